@@ -6,13 +6,13 @@
 //! medians are printed. The first is the total time until the picture is drawn. The second is the
 //! part of that time that `lab play` spends on the run and its trace.
 
-use test_support::{Stage, on_each};
+use test_support::{PlayPage, for_each_play_page};
 
 /// The number of clicks that are measured for each part.
 const MEASURED_CLICKS: usize = 21;
 
 fn main() {
-    on_each(&["2A", "2B", "2C", "2D", "3A", "3B", "4A", "4B"], |stage, part| {
+    for_each_play_page(&["2A", "2B", "2C", "2D", "3A", "3B", "4A", "4B"], |stage, part| {
         let times = (0..MEASURED_CLICKS).map(|_| {
             let times = click_and_measure_ms(stage, &[".server.leader", "#acts button"]);
             click_and_measure_ms(stage, &["#undo"]);
@@ -25,11 +25,12 @@ fn main() {
 
 /// Clicks these elements in order. Returns the milliseconds from the last click to the new picture,
 /// and how many of them `lab play` spent on rerunning the simulation.
-fn click_and_measure_ms(stage: &mut Stage, clicks: &[&str]) -> (u64, u64) {
-    stage.visit.ask("delete document.body.dataset.latency");
+fn click_and_measure_ms(stage: &mut PlayPage, clicks: &[&str]) -> (u64, u64) {
+    stage.visit.evaluate("delete document.body.dataset.latency");
     clicks.iter().for_each(|selector| stage.visit.click(selector));
     stage.visit.wait_for("document.body.dataset.latency");
-    let mut number = |what: &str| stage.visit.ask(what).as_u64().expect("a number of milliseconds");
+    let mut number =
+        |what: &str| stage.visit.evaluate(what).as_u64().expect("a number of milliseconds");
     (number("Number(document.body.dataset.latency)"), number("answer.milliseconds"))
 }
 

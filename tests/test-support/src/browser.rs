@@ -58,7 +58,11 @@ pub(crate) fn headless_arguments(directory: &Path) -> Vec<String> {
 
 /// Loads a page, passing the options in `more` to the browser. Returns the DOM after the scripts
 /// have run, and the browser's log. If there is no browser, prints a note and returns `None`.
-pub fn load(page: &Path, directory: &Path, more: &[&str]) -> Option<(String, String)> {
+pub fn load_page_in_browser(
+    page: &Path,
+    directory: &Path,
+    more: &[&str],
+) -> Option<(String, String)> {
     let program = find_browser_or_note_skip(&page.display().to_string())?;
     let (dom, log) = (directory.join("dom"), directory.join("log"));
     let file = |path| std::fs::File::create(path).expect("a file in a temporary directory");

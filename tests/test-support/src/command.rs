@@ -4,7 +4,7 @@ use std::process::{Command, Output};
 
 use tempfile::TempDir;
 
-use super::programs::lab;
+use super::programs::lab_program_path;
 
 /// Runs `lab` in a temporary folder, without the user's `LAB_` environment variables.
 pub struct Lab {
@@ -28,7 +28,7 @@ impl Lab {
     /// Returns a command that runs `lab` with these arguments, so that the caller can configure it
     /// further.
     pub fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(lab());
+        let mut command = Command::new(lab_program_path());
         command.args(arguments).current_dir(self.folder.path());
         for name in ["SEED", "RUNS", "JOBS", "CLOCK", "TIME_LIMIT"] {
             command.env_remove(format!("LAB_{name}"));
@@ -47,31 +47,31 @@ impl Lab {
 
 /// Runs `lab`, checks its exit code, and returns its standard output.
 #[track_caller]
-pub fn expect(code: i32, arguments: &[&str]) -> String {
+pub fn run_lab_expecting_code(code: i32, arguments: &[&str]) -> String {
     let output = Lab::new().run(arguments);
-    let (stdout, stderr) = (text(&output.stdout), text(&output.stderr));
+    let (stdout, stderr) = (output_to_string(&output.stdout), output_to_string(&output.stderr));
     assert_eq!(output.status.code(), Some(code), "lab {arguments:?}\n{stdout}{stderr}");
     stdout
 }
 
 /// Runs `lab` with arguments that it must refuse, and returns its error message.
 #[track_caller]
-pub fn refused(code: i32, arguments: &[&str]) -> String {
+pub fn run_lab_expecting_refusal(code: i32, arguments: &[&str]) -> String {
     let output = Lab::new().run(arguments);
-    let (stdout, stderr) = (text(&output.stdout), text(&output.stderr));
+    let (stdout, stderr) = (output_to_string(&output.stdout), output_to_string(&output.stderr));
     assert_eq!(output.status.code(), Some(code), "lab {arguments:?}\n{stdout}{stderr}");
     assert_eq!(stdout, "", "a refused command must print nothing on standard output");
     stderr
 }
 
 /// Converts a program's output to text.
-pub fn text(bytes: &[u8]) -> String {
+pub fn output_to_string(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
 /// Panics unless `text` contains all of `parts`.
 #[track_caller]
-pub fn contains(text: &str, parts: &[&str]) {
+pub fn assert_contains_all(text: &str, parts: &[&str]) {
     for part in parts {
         assert!(text.contains(part), "`{part}` is missing in:\n{text}");
     }

@@ -5,7 +5,7 @@
 //! suites, or outdated ones. This crate therefore builds all programs when a test first asks for
 //! one.
 //!
-//! This crate must not depend on the code under test. Start reading at [`lab`].
+//! This crate must not depend on the code under test. Start reading at [`lab_program_path`].
 
 mod browser;
 mod command;
@@ -16,11 +16,13 @@ mod saved;
 mod stage;
 mod visit;
 
-pub use browser::load;
-pub use command::{Lab, contains, expect, refused, text};
-pub use figure_8::figure_8;
-pub use processes::{all_end, descendants, eventually};
-pub use programs::{cases, folder, lab};
-pub use saved::saved;
-pub use stage::{Served, Stage, on_each};
-pub use visit::Visit;
+pub use browser::load_page_in_browser;
+pub use command::{
+    Lab, assert_contains_all, output_to_string, run_lab_expecting_code, run_lab_expecting_refusal,
+};
+pub use figure_8::play_figure_8;
+pub use processes::{descendants, poll_until_some, wait_until_all_exit};
+pub use programs::{all_test_cases, lab_program_path, programs_folder};
+pub use saved::text_in_each_encoding;
+pub use stage::{PlayPage, PlayServer, for_each_play_page};
+pub use visit::BrowserPage;

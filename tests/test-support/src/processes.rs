@@ -25,10 +25,10 @@ pub fn descendants(process: u32) -> Vec<u32> {
 /// # Panics
 /// If one of them is still alive after half a minute.
 #[track_caller]
-pub fn all_end(processes: &[u32]) {
+pub fn wait_until_all_exit(processes: &[u32]) {
     let is_over =
         || !living_processes_with_parents().iter().any(|(one, _)| processes.contains(one));
-    eventually("all processes exit", || is_over().then_some(()));
+    poll_until_some("all processes exit", || is_over().then_some(()));
 }
 
 /// Polls `find` until it returns a value.
@@ -36,7 +36,7 @@ pub fn all_end(processes: &[u32]) {
 /// # Panics
 /// If it has returned none after half a minute.
 #[track_caller]
-pub fn eventually<T>(what: &str, find: impl Fn() -> Option<T>) -> T {
+pub fn poll_until_some<T>(what: &str, find: impl Fn() -> Option<T>) -> T {
     let started = Instant::now();
     loop {
         if let Some(found) = find() {

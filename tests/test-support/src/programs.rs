@@ -11,7 +11,7 @@ use runner::{build, suites};
 use xtask::cargo;
 
 /// Builds all programs, and returns the folder in which cargo has put them.
-pub fn folder() -> &'static Path {
+pub fn programs_folder() -> &'static Path {
     static FOLDER: OnceLock<PathBuf> = OnceLock::new();
     FOLDER.get_or_init(build_all_programs)
 }
@@ -39,11 +39,11 @@ fn build_all_programs() -> PathBuf {
 }
 
 /// Returns the path of `lab`.
-pub fn lab() -> PathBuf {
-    folder().join("lab")
+pub fn lab_program_path() -> PathBuf {
+    programs_folder().join("lab")
 }
 
 /// Returns the tests of all suites, in the course's order.
-pub fn cases() -> Vec<TestCase> {
-    suites::tests_in_suites(&suites::load_from_folder(folder()))
+pub fn all_test_cases() -> Vec<TestCase> {
+    suites::tests_in_suites(&suites::load_from_folder(programs_folder()))
 }

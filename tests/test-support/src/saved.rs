@@ -2,7 +2,7 @@
 //! produce.
 
 /// Returns the name and the bytes of each encoding of `text`.
-pub fn saved(text: &str) -> Vec<(&'static str, Vec<u8>)> {
+pub fn text_in_each_encoding(text: &str) -> Vec<(&'static str, Vec<u8>)> {
     let marked = format!("\u{FEFF}{text}");
     let wide = |bytes: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(bytes).collect();
     vec![

@@ -22,7 +22,7 @@ use super::browser::{find_browser_or_note_skip, headless_arguments};
 const START_WITH_PIPES_SCRIPT: &str = r#"exec "$@" 3<"$ORDERS" 4>"$ANSWERS""#;
 
 /// An open page. Dropping it kills the browser.
-pub struct Visit {
+pub struct BrowserPage {
     browser: Child,
     orders: File,
     answers: BufReader<File>,
@@ -33,7 +33,7 @@ pub struct Visit {
     _folder: TempDir,
 }
 
-impl Drop for Visit {
+impl Drop for BrowserPage {
     fn drop(&mut self) {
         // The browser may have exited already.
         self.browser.kill().ok();
@@ -41,10 +41,10 @@ impl Drop for Visit {
     }
 }
 
-impl Visit {
+impl BrowserPage {
     /// Opens `address` in a window of this size. If there is no browser, prints a note and returns
     /// `None`.
-    pub fn to(address: &str, (width, height): (u32, u32)) -> Option<Visit> {
+    pub fn open(address: &str, (width, height): (u32, u32)) -> Option<BrowserPage> {
         let program = find_browser_or_note_skip(address)?;
         let folder = tempfile::tempdir().expect("a temporary directory");
         let pipe = |name: &str| {
@@ -76,7 +76,7 @@ impl Visit {
             .stderr(Stdio::null())
             .spawn()
             .expect("a shell");
-        let mut visit = Visit {
+        let mut visit = BrowserPage {
             browser,
             orders: to,
             answers: BufReader::new(from),
@@ -91,13 +91,13 @@ impl Visit {
             Some(visit.call_devtools("Target.attachToTarget", how)["sessionId"].clone());
         visit.call_devtools("Page.enable", json!({}));
         visit.call_devtools("Page.setLifecycleEventsEnabled", json!({ "enabled": true }));
-        visit.go(address);
+        visit.navigate_to(address);
         Some(visit)
     }
 
     /// Navigates to another page.
     #[track_caller]
-    pub fn go(&mut self, address: &str) {
+    pub fn navigate_to(&mut self, address: &str) {
         let begun = self.call_devtools("Page.navigate", json!({ "url": address }));
         assert!(begun["errorText"].is_null(), "{address}: {}", begun["errorText"]);
         let loader = begun["loaderId"].as_str().expect("another page has a loader").to_owned();
@@ -151,7 +151,7 @@ impl Visit {
 
     /// Emulates user preferences, such as `("color-scheme", "dark")` or `("reduced-motion",
     /// "reduce")`.
-    pub fn prefers(&mut self, preferences: &[(&str, &str)]) {
+    pub fn emulate_preferences(&mut self, preferences: &[(&str, &str)]) {
         let wish = |(name, value): &(&str, &str)| json!({ "name": format!("prefers-{name}"), "value": value });
         let features: Vec<Value> = preferences.iter().map(wish).collect();
         self.call_devtools("Emulation.setEmulatedMedia", json!({ "features": features }));
@@ -185,7 +185,7 @@ impl Visit {
     }
 
     /// Types a text.
-    pub fn write(&mut self, text: &str) {
+    pub fn type_text(&mut self, text: &str) {
         text.chars().for_each(|key| self.press(&key.to_string()));
     }
 
@@ -218,7 +218,7 @@ impl Visit {
 
     /// Evaluates a JavaScript expression on the page. A `Promise` is awaited.
     #[track_caller]
-    pub fn ask(&mut self, expression: &str) -> Value {
+    pub fn evaluate(&mut self, expression: &str) -> Value {
         let how = json!({ "expression": expression, "awaitPromise": true, "returnByValue": true });
         let answer = self.call_devtools("Runtime.evaluate", how);
         assert!(
@@ -237,9 +237,9 @@ impl Visit {
             "new Promise((done) => {{ let left = 3600;
              const look = () => (({condition}) ? done(true) : left-- ? requestAnimationFrame(look) : done(false)); look(); }})"
         );
-        if self.ask(&frames) != true {
+        if self.evaluate(&frames) != true {
             let seen = self
-                .ask("`${location}, ${document.readyState}:\\n${document.body.innerText.slice(0, 3000)}`");
+                .evaluate("`${location}, ${document.readyState}:\\n${document.body.innerText.slice(0, 3000)}`");
             panic!(
                 "this condition never became true on the page: {condition}\n{}",
                 seen.as_str().unwrap_or_default()
@@ -258,7 +258,7 @@ impl Visit {
         }
     }
 
-    /// Like [`Visit::click`], with a finger.
+    /// Like [`BrowserPage::click`], with a finger.
     #[track_caller]
     pub fn tap(&mut self, selector: &str) {
         let place = self.centre_of_element(selector);
@@ -269,7 +269,7 @@ impl Visit {
     /// its centre.
     #[track_caller]
     fn centre_of_element(&mut self, selector: &str) -> (f64, f64) {
-        let place = self.ask(&format!(
+        let place = self.evaluate(&format!(
             "(() => {{ const one = document.querySelector({}); if (!one) return null; one.scrollIntoView({{ block: 'nearest' }});
              const box = one.getBoundingClientRect(); return [box.x + box.width / 2, box.y + box.height / 2]; }})()",
             json!(selector)

@@ -2,7 +2,7 @@
 
 use std::{fs, process::Output};
 
-use test_support::{Lab, saved};
+use test_support::{Lab, text_in_each_encoding};
 
 /// Runs `lab check` on a file that contains `history`. Returns the exit code, the standard output,
 /// the standard error, and the `Lab` whose temporary folder holds the files.
@@ -243,10 +243,10 @@ fn a_history_is_read_however_it_is_saved() {
         r#"{"client":3,"op":"get","key":"k","value":"xé","call":9,"return":12}"#,
     );
     let right = history.replace("\"y\"", "\"é\"");
-    for (form, bytes) in saved(&right) {
+    for (form, bytes) in text_in_each_encoding(&right) {
         assert_eq!(check(bytes, &[]).0, Some(0), "{form}");
     }
-    for (form, bytes) in saved(&history) {
+    for (form, bytes) in text_in_each_encoding(&history) {
         assert_eq!(check(bytes, &[]).0, Some(1), "{form}");
     }
     let latin = history.chars().map(|letter| letter as u8).collect::<Vec<_>>();

@@ -2,7 +2,7 @@
 
 use std::{fs, process::Command};
 
-use test_support::saved;
+use test_support::text_in_each_encoding;
 
 /// Checks `history`, and asserts the exit code and that the output contains all of `expected`.
 #[track_caller]
@@ -63,7 +63,7 @@ fn every_layout_and_encoding_gives_the_same_verdict() {
             json.replace(',', ",\n  "),
             json,
         ];
-        for (_, bytes) in layouts.iter().flat_map(|layout| saved(layout)) {
+        for (_, bytes) in layouts.iter().flat_map(|layout| text_in_each_encoding(layout)) {
             check(bytes, &[], code, &["linearizable: 2 operations", "using `--model register`"]);
         }
     }

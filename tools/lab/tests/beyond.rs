@@ -3,7 +3,7 @@
 
 use std::{fs, os::unix::fs::PermissionsExt};
 
-use test_support::{Lab, contains, expect, text};
+use test_support::{Lab, assert_contains_all, output_to_string, run_lab_expecting_code};
 
 /// The name of a quick extra test of part 2A.
 const QUICK_EXTRA_TEST: &str = "TestNewerTermInAppendReply2A";
@@ -13,8 +13,11 @@ const QUICK_EXTRA_TEST: &str = "TestNewerTermInAppendReply2A";
 /// with many runs, or a run with `--extra`.
 #[test]
 fn a_part_that_passes_is_followed_by_the_extra_tests() {
-    let printed = expect(0, &["test", "2A", "--seed", "1"]);
-    contains(&printed, &["PASS\n", "beyond the course: ", " too\n", "runs: 3 passed, 0 failed\n"]);
+    let printed = run_lab_expecting_code(0, &["test", "2A", "--seed", "1"]);
+    assert_contains_all(
+        &printed,
+        &["PASS\n", "beyond the course: ", " too\n", "runs: 3 passed, 0 failed\n"],
+    );
     assert!(printed.ends_with("runs: 3 passed, 0 failed\n"), "{printed}");
     assert!(!printed.contains(QUICK_EXTRA_TEST), "{printed}");
     for other in [
@@ -22,7 +25,7 @@ fn a_part_that_passes_is_followed_by_the_extra_tests() {
         &["test", "2A", "--runs", "2"],
         &["test", "2A", "--extra"],
     ] {
-        assert!(!expect(0, other).contains("beyond the course"), "{other:?}");
+        assert!(!run_lab_expecting_code(0, other).contains("beyond the course"), "{other:?}");
     }
 }
 
@@ -41,7 +44,7 @@ fn run_part_with_unrunnable_tests(names: &[&str], part: &str) -> (Option<i32>, S
 fn run_part_with_edited_test_list(edits: &str, part: &str) -> (Option<i32>, String) {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let suite = folder.path().join("raft-suite");
-    let real = test_support::folder().join("raft-suite");
+    let real = test_support::programs_folder().join("raft-suite");
     let script = format!("#!/bin/sh\n'{}' \"$@\" | sed{edits}\n", real.display());
     fs::write(&suite, script).expect("it can be written");
     fs::set_permissions(&suite, fs::Permissions::from_mode(0o755)).expect("it is ours");
@@ -52,7 +55,7 @@ fn run_part_with_edited_test_list(edits: &str, part: &str) -> (Option<i32>, Stri
         .env("RAFT", "mine")
         .output()
         .expect("lab can be started");
-    (output.status.code(), text(&output.stdout))
+    (output.status.code(), output_to_string(&output.stdout))
 }
 
 /// Checks that a failed extra test is reported with its message and replay command, and does not
@@ -62,7 +65,7 @@ fn run_part_with_edited_test_list(edits: &str, part: &str) -> (Option<i32>, Stri
 fn an_extra_test_that_fails_is_reported_and_not_counted() {
     let (code, printed) = run_part_with_unrunnable_tests(&[QUICK_EXTRA_TEST], "2A");
     assert_eq!(code, Some(0), "{printed}");
-    contains(
+    assert_contains_all(
         &printed,
         &[
             "beyond the course: 1 of ",
@@ -82,14 +85,14 @@ fn extra_tests_that_did_not_run_are_named() {
         r#" -E -e 's/("TestFixtureSkipped2A"[^}]*)"fixture"([^}]*"early":)false/\1"extra"\2true/'"#;
     let skipped =
         "  skipped: TestFixtureSkipped2A: this test needs the optional method Raft::status()\n";
-    contains(&run_part_with_edited_test_list(extra, "2A").1, &[" pass too\n", skipped]);
+    assert_contains_all(&run_part_with_edited_test_list(extra, "2A").1, &[" pass too\n", skipped]);
     let failing = format!("{extra} -e s/{QUICK_EXTRA_TEST}/TestAbsent2A/");
-    contains(
+    assert_contains_all(
         &run_part_with_edited_test_list(&failing, "2A").1,
         &["beyond the course: 1 of ", skipped],
     );
     let slow = extra.replace("2true", "2false");
-    contains(
+    assert_contains_all(
         &run_part_with_edited_test_list(&slow, "2A").1,
         &[" slow extra test(s); ARGS=--extra runs all\n"],
     );
@@ -108,7 +111,10 @@ fn a_part_that_has_failed_is_explained_by_the_extra_tests() {
     let (code, printed) =
         run_part_with_unrunnable_tests(&["TestBasicAgree2B", "TestRefusedEntries2B"], "2B");
     assert_eq!(code, Some(1), "{printed}");
-    contains(&printed, &["FAIL", "beyond the course: 1 of ", "  2B TestAbsentRefusedEntries2B: "]);
+    assert_contains_all(
+        &printed,
+        &["FAIL", "beyond the course: 1 of ", "  2B TestAbsentRefusedEntries2B: "],
+    );
     assert!(!printed.contains("the official result is not affected"), "{printed}");
 }
 
@@ -119,7 +125,7 @@ fn a_part_in_which_every_test_fails_prints_at_most_120_lines() {
     let (code, printed) =
         run_part_with_edited_test_list(r#" -e 's/"Test\([A-Z]\)/"TestAbsent\1/g'"#, "2");
     assert_eq!(code, Some(1), "{printed}");
-    contains(
+    assert_contains_all(
         &printed,
         &["runs: 0 passed, ", "  also failed: ", "only the first failure is explained"],
     );

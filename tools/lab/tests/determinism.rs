@@ -10,7 +10,7 @@ use serde_json::Value;
 /// Runs `lab test` with these arguments in a temporary folder.
 fn run_lab_test(arguments: &[&str]) -> Output {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let mut command = Command::new(test_support::lab());
+    let mut command = Command::new(test_support::lab_program_path());
     command.arg("test").args(arguments).current_dir(folder.path()).env("TMPDIR", folder.path());
     command.output().expect("lab can be started")
 }

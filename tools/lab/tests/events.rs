@@ -4,21 +4,21 @@
 use std::collections::BTreeSet;
 
 use protocol::Kind;
-use test_support::{Lab, cases, text};
+use test_support::{Lab, all_test_cases, output_to_string};
 use trace::{EventKind, TOPICS, Trace};
 
 /// Decodes every event of one run of each part. Together, the runs must cover all topics.
 #[test]
 fn every_event_of_every_part_can_be_decoded() {
     let (mut parts, mut topics) = (BTreeSet::new(), BTreeSet::new());
-    for case in cases().iter().filter(|case| case.kind == Kind::Official) {
+    for case in all_test_cases().iter().filter(|case| case.kind == Kind::Official) {
         // Lab 1 and the codec have no network, and so no events.
         if !case.part.starts_with(['2', '3', '4']) || !parts.insert(case.part) {
             continue;
         }
         let (lab, name) = (Lab::new(), format!("{}/{}", case.part, case.name));
         let output = lab.run(&["test", &name, "--seed=1", "--trace=run.jsonl"]);
-        assert_eq!(output.status.code(), Some(0), "{name}: {}", text(&output.stderr));
+        assert_eq!(output.status.code(), Some(0), "{name}: {}", output_to_string(&output.stderr));
         let trace =
             Trace::read(&lab.folder.path().join("run.jsonl")).expect("it has just been written");
         assert!(trace.broken.is_empty() && !trace.events.is_empty(), "{name}: {:?}", trace.broken);

@@ -1,10 +1,10 @@
 //! Checks that failure messages say what each server did, without the reader needing the source.
 
-use test_support::{contains, expect};
+use test_support::{assert_contains_all, run_lab_expecting_code};
 
 /// Runs a test that must fail, and returns the output.
 fn output_of_failing_test(test: &str) -> String {
-    expect(1, &["test", test, "--seed", "1"])
+    run_lab_expecting_code(1, &["test", test, "--seed", "1"])
 }
 
 /// Checks that reports print a server's ID reduced modulo the number of servers. The fixture
@@ -12,7 +12,7 @@ fn output_of_failing_test(test: &str) -> String {
 #[test]
 fn reports_print_server_ids_modulo_the_group_size() {
     let report = output_of_failing_test("TestFixtureLeader2B");
-    contains(
+    assert_contains_all(
         &report,
         &["no leader within 5s among servers [", "waiting for a leader among servers ["],
     );
@@ -29,7 +29,7 @@ fn reports_print_server_ids_modulo_the_group_size() {
 /// the servers that delivered it. The fixture's leader cannot reach its followers.
 #[test]
 fn an_uncommitted_command_is_reported_with_its_servers_and_index() {
-    contains(
+    assert_contains_all(
         &output_of_failing_test("TestFixtureAgreement2B"),
         &[
             "one(7) failed to reach agreement\n        accepted once, most recently by server ",
@@ -42,7 +42,7 @@ fn an_uncommitted_command_is_reported_with_its_servers_and_index() {
 /// expects its first command at index 5.
 #[test]
 fn the_report_of_a_wrong_index_shows_where_each_command_is() {
-    contains(
+    assert_contains_all(
         &output_of_failing_test("TestFixtureIndex2B"),
         &[
             "got index 1 but expected 5\n        7 was delivered at index 1 by servers [0, 1, 2]; no server has delivered index 5",
@@ -55,7 +55,7 @@ fn the_report_of_a_wrong_index_shows_where_each_command_is() {
 #[test]
 fn a_broken_invariant_is_reported_without_a_source_location() {
     let report = output_of_failing_test("TestFixtureTwice3A");
-    contains(&report, &["s)\n    Exactly once (Lab 3, §8): an append of \"x 0 0 y\""]);
+    assert_contains_all(&report, &["s)\n    Exactly once (Lab 3, §8): an append of \"x 0 0 y\""]);
     assert!(
         !report.contains("Passed"),
         "the final Get should fail, so nothing may be reported as passed: {report}"

@@ -7,7 +7,7 @@ use std::{
 };
 
 use regex_lite::{Regex, escape};
-use test_support::{Lab, expect};
+use test_support::{Lab, run_lab_expecting_code};
 
 /// Panics unless `printed` matches `shown`, in which `#` stands for a number, `*` for a path, and
 /// a line `…` for any indented lines.
@@ -40,7 +40,10 @@ wall # s
 runs: 3 passed, 0 failed
 ";
     assert_matches_template(
-        &expect(0, &["test", "TestGOB", "TestBackup2B", "TestCount2B", "--seed=7", "--jobs=3"]),
+        &run_lab_expecting_code(
+            0,
+            &["test", "TestGOB", "TestBackup2B", "TestCount2B", "--seed=7", "--jobs=3"],
+        ),
         shown,
     );
 }
@@ -65,7 +68,7 @@ wall # s
 runs: 1 passed, 1 failed
 ";
     assert_matches_template(
-        &expect(1, &["test", "TestGOB", "TestFixtureIndex2B", "--seed=7"]),
+        &run_lab_expecting_code(1, &["test", "TestGOB", "TestFixtureIndex2B", "--seed=7"]),
         shown,
     );
 }

@@ -2,7 +2,7 @@
 //! runs, and fails.
 
 use serde_json::Value;
-use test_support::{contains, expect};
+use test_support::{assert_contains_all, run_lab_expecting_code};
 
 /// Of a hundred runs of an endless loop only two are executed. A test that fails quickly gets all
 /// its runs.
@@ -21,12 +21,12 @@ fn a_test_that_has_hung_twice_is_not_run_again() {
         "--jobs",
         "1",
     ];
-    let text = expect(1, &both);
+    let text = run_lab_expecting_code(1, &both);
     assert_eq!(text.matches("--- FAIL: TestFixtureSpin").count(), 2, "{text}");
     // The second hang is not repeated to record a trace, because that would take just as long
     // again.
     assert_eq!(text.matches("events: not kept").count(), 1, "{text}");
-    contains(
+    assert_contains_all(
         &text,
         &[
             "left out: 98 runs of sim/TestFixtureSpin, because that test hung or was too slow 2 times\n",
@@ -37,7 +37,7 @@ fn a_test_that_has_hung_twice_is_not_run_again() {
 
 #[test]
 fn json_output_also_reports_the_runs_left_out() {
-    let text = expect(
+    let text = run_lab_expecting_code(
         1,
         &[
             "test",

@@ -12,7 +12,7 @@ use std::{
     process::Command,
 };
 
-use test_support::{Lab, contains, text};
+use test_support::{Lab, assert_contains_all, output_to_string};
 
 /// Builds the programs of Lab 1, because the test needs `mrsequential`.
 fn build_lab_1_programs() {
@@ -29,7 +29,7 @@ fn run_wc_test_with_scripts(coordinator: &str, worker: &str) -> String {
     build_lab_1_programs();
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     for program in ["mapreduce-suite", "mrsequential"] {
-        fs::copy(test_support::folder().join(program), folder.path().join(program))
+        fs::copy(test_support::programs_folder().join(program), folder.path().join(program))
             .expect("it can be copied");
     }
     // The script writes its events to the journal file that `MR_JOURNAL` names.
@@ -41,8 +41,8 @@ fn run_wc_test_with_scripts(coordinator: &str, worker: &str) -> String {
     let lab = Lab::new();
     let output = lab.command(&["test", "--", "1/wc"]).env("LAB_SUITES", folder.path()).output();
     let output = output.expect("lab can be started");
-    let printed = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(1), "{printed}{}", text(&output.stderr));
+    let printed = output_to_string(&output.stdout);
+    assert_eq!(output.status.code(), Some(1), "{printed}{}", output_to_string(&output.stderr));
     assert!(printed.contains("*** FAILED SOME TESTS\n"), "{printed}");
     printed
 }
@@ -108,7 +108,7 @@ echo '{{"at":'$now',"worker":7,"event":{{"Given":{{"Map":6}}}}}}' >> "$MR_JOURNA
 echo '{{"at":'$now',"worker":7,"event":"Left"}}' >> "$MR_JOURNAL""#
     );
     let printed = run_wc_test_with_scripts(&coordinator, "exit 0");
-    contains(
+    assert_contains_all(
         &printed,
         &[
             "tasks done: 0 of 8 maps, 0 of 10 reduces",

@@ -17,7 +17,10 @@ use nix::{
     unistd::Pid,
 };
 use serde_json::Value;
-use test_support::{Lab, all_end, contains, descendants, eventually, expect, refused, text};
+use test_support::{
+    Lab, assert_contains_all, descendants, output_to_string, poll_until_some,
+    run_lab_expecting_code, run_lab_expecting_refusal, wait_until_all_exit,
+};
 
 /// The time limit for any wait. It is generous, because other tests keep the machine busy.
 const WAIT_TIME_LIMIT: Duration = Duration::from_secs(30);
@@ -28,9 +31,9 @@ fn last_line(text: &str) -> &str {
 
 #[test]
 fn a_pass_exits_with_0_and_prints_the_summary_line() {
-    let text = expect(0, &["test", "TestCarelessCode", "--seed", "7"]);
+    let text = run_lab_expecting_code(0, &["test", "TestCarelessCode", "--seed", "7"]);
     assert_eq!(text.lines().next(), Some("seed 7 (virtual clock; replay with SEED=7)"));
-    contains(&text, &["PASS\nok  \ttests/suites/ground-suite\t"]);
+    assert_contains_all(&text, &["PASS\nok  \ttests/suites/ground-suite\t"]);
     assert_eq!(last_line(&text), "runs: 1 passed, 0 failed");
 }
 
@@ -38,16 +41,21 @@ fn a_pass_exits_with_0_and_prints_the_summary_line() {
 fn figure_2_is_printed_and_written_as_a_page() {
     let lab = Lab::new();
     let output = lab.run(&["test", "--figure2", "TestInitialElection2A", "--seed", "1"]);
-    let printed = text(&output.stdout);
+    let printed = output_to_string(&output.stdout);
     let count =
         printed.lines().find(|line| line.contains(" sentences kept, 0 broken, ")).expect("a count");
     let file =
         printed.lines().find_map(|line| line.strip_prefix("page: ")).expect("a page is named");
     let page = fs::read_to_string(file).expect("it is there");
-    contains(&page, &[count, "<h2>RequestVote</h2>", "class=\"kept\"", "class=\"unmet\""]);
+    assert_contains_all(
+        &page,
+        &[count, "<h2>RequestVote</h2>", "class=\"kept\"", "class=\"unmet\""],
+    );
     assert!(!printed.contains("has failed"), "{printed}");
-    let failed = text(&lab.run(&["test", "--figure2", "TestFixtureCheck", "--seed", "1"]).stdout);
-    contains(
+    let failed = output_to_string(
+        &lab.run(&["test", "--figure2", "TestFixtureCheck", "--seed", "1"]).stdout,
+    );
+    assert_contains_all(
         &failed,
         &[
             "no request was sent",
@@ -58,9 +66,9 @@ fn figure_2_is_printed_and_written_as_a_page() {
 
 #[test]
 fn a_failure_exits_with_1_and_prints_its_location_and_replay_command() {
-    let text = expect(1, &["test", "TestFixtureCheck", "--seed", "42"]);
+    let text = run_lab_expecting_code(1, &["test", "TestFixtureCheck", "--seed", "42"]);
     let replay = "    replay: make test-sim TEST=TestFixtureCheck SEED=42\n";
-    contains(
+    assert_contains_all(
         &text,
         &[
             "--- FAIL: TestFixtureCheck (",
@@ -78,16 +86,16 @@ fn a_failure_exits_with_1_and_prints_its_location_and_replay_command() {
 fn an_installed_lab_finds_the_tests_of_its_workspace() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let installed = folder.path().join("lab");
-    fs::copy(test_support::lab(), &installed).expect("a program can be copied");
+    fs::copy(test_support::lab_program_path(), &installed).expect("a program can be copied");
     let mut lab = Command::new(&installed);
     lab.args(["test", "TestCarelessCode", "--seed", "7"]).current_dir(env!("CARGO_MANIFEST_DIR"));
-    let target = test_support::folder().parent().expect("programs are in target/debug");
+    let target = test_support::programs_folder().parent().expect("programs are in target/debug");
     let output = lab.env("CARGO_TARGET_DIR", target).output().expect("it can be started");
     assert_eq!(
-        last_line(&text(&output.stdout)),
+        last_line(&output_to_string(&output.stdout)),
         "runs: 1 passed, 0 failed",
         "{}",
-        text(&output.stderr)
+        output_to_string(&output.stderr)
     );
 }
 
@@ -98,12 +106,12 @@ fn a_lab_without_suites_does_not_exec_itself() {
     let target = tempfile::tempdir().expect("a folder can be made");
     let lab = target.path().join("debug/lab");
     fs::create_dir(target.path().join("debug")).expect("it can be made");
-    fs::copy(test_support::lab(), &lab).expect("a program can be copied");
+    fs::copy(test_support::lab_program_path(), &lab).expect("a program can be copied");
     let mut hint = Command::new(&lab);
     hint.args(["hint", "TestBackup2B"]).current_dir(env!("CARGO_MANIFEST_DIR"));
     let output = hint.env("CARGO_TARGET_DIR", target.path()).output().expect("it can be started");
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
-    contains(&text(&output.stdout), &["what it checks"]);
+    assert_eq!(output.status.code(), Some(0), "{}", output_to_string(&output.stderr));
+    assert_contains_all(&output_to_string(&output.stdout), &["what it checks"]);
 }
 
 /// The replay command repeats the variables that `make` has passed on, so that it gives the same
@@ -115,29 +123,32 @@ fn the_replay_command_repeats_the_make_variables() {
     let output =
         command.env("RAFT", "my raft").env("DISK", "1").output().expect("lab can be started");
     let text = String::from_utf8_lossy(&output.stdout);
-    contains(&text, &["TEST=TestFixtureCheck SEED=42 RAFT='my raft' DISK=1\n"]);
+    assert_contains_all(&text, &["TEST=TestFixtureCheck SEED=42 RAFT='my raft' DISK=1\n"]);
 }
 
 #[test]
 fn an_early_exit_never_counts_as_a_pass() {
     for fixture in ["TestFixtureExit0", "TestFixtureAbort"] {
-        let text = expect(1, &["test", fixture]);
-        contains(&text, &["--- FAIL: ", "kind: died", "SEED="]);
+        let text = run_lab_expecting_code(1, &["test", fixture]);
+        assert_contains_all(&text, &["--- FAIL: ", "kind: died", "SEED="]);
     }
 }
 
 #[test]
 fn a_panic_in_any_task_fails_the_run() {
     for fixture in ["TestFixturePanic", "TestFixtureTaskPanic"] {
-        contains(&expect(1, &["test", fixture]), &["--- FAIL: ", "kind: panic"]);
+        assert_contains_all(
+            &run_lab_expecting_code(1, &["test", fixture]),
+            &["--- FAIL: ", "kind: panic"],
+        );
     }
 }
 
 #[test]
 fn an_endless_wait_fails_in_virtual_time() {
     let started = Instant::now();
-    let text = expect(1, &["test", "TestFixtureHang"]);
-    contains(&text, &["--- FAIL: TestFixtureHang (120.00s)"]);
+    let text = run_lab_expecting_code(1, &["test", "TestFixtureHang"]);
+    assert_contains_all(&text, &["--- FAIL: TestFixtureHang (120.00s)"]);
     assert!(started.elapsed() < WAIT_TIME_LIMIT, "it took {:?} of wall time", started.elapsed());
 }
 
@@ -145,28 +156,37 @@ fn an_endless_wait_fails_in_virtual_time() {
 fn blocking_or_looping_code_is_stopped() {
     for fixture in ["TestFixtureSpin", "TestFixtureDeadlock"] {
         let debug = format!("    next: make debug TEST=sim/{fixture} SEED=5\n");
-        let text = expect(1, &["test", fixture, "--timeout", "1", "--seed", "5"]);
-        contains(&text, &["--- FAIL: ", "kind: hang", &debug]);
+        let text = run_lab_expecting_code(1, &["test", fixture, "--timeout", "1", "--seed", "5"]);
+        assert_contains_all(&text, &["--- FAIL: ", "kind: hang", &debug]);
     }
 }
 
 #[test]
 fn printing_a_success_message_does_not_make_a_test_pass() {
-    let text = expect(1, &["test", "TestFixtureForge", "--timeout", "2"]);
-    contains(&text, &["a forged result ...\n  ... Passed --", "--- FAIL: TestFixtureForge"]);
+    let text = run_lab_expecting_code(1, &["test", "TestFixtureForge", "--timeout", "2"]);
+    assert_contains_all(
+        &text,
+        &["a forged result ...\n  ... Passed --", "--- FAIL: TestFixtureForge"],
+    );
     assert_eq!(last_line(&text), "runs: 0 passed, 1 failed");
 }
 
 #[test]
 fn one_failure_does_not_keep_the_others_from_running() {
-    let text = expect(1, &["test", "TestFixtureAbort", "TestCarelessCode", "TestFixtureCheck"]);
+    let text = run_lab_expecting_code(
+        1,
+        &["test", "TestFixtureAbort", "TestCarelessCode", "TestFixtureCheck"],
+    );
     assert_eq!(last_line(&text), "runs: 1 passed, 2 failed");
 }
 
 #[test]
 fn unseeded_randomness_is_a_framework_fault() {
-    let text = expect(5, &["test", "TestFixtureRace", "--check-determinism", "--seed", "1"]);
-    contains(
+    let text = run_lab_expecting_code(
+        5,
+        &["test", "TestFixtureRace", "--check-determinism", "--seed", "1"],
+    );
+    assert_contains_all(
         &text,
         &[
             "not deterministic",
@@ -180,7 +200,10 @@ fn unseeded_randomness_is_a_framework_fault() {
 
 #[test]
 fn the_determinism_check_accepts_code_that_uses_system_randomness() {
-    let text = expect(0, &["test", "TestCarelessCode", "--check-determinism", "--runs", "3"]);
+    let text = run_lab_expecting_code(
+        0,
+        &["test", "TestCarelessCode", "--check-determinism", "--runs", "3"],
+    );
     assert_eq!(last_line(&text), "runs: 3 passed, 0 failed");
 }
 
@@ -197,27 +220,39 @@ fn invalid_numbers_exit_with_2_and_print_the_usage() {
         ["test", "--timeout", "1e300"],
         ["test", "--nonsense", "1"],
     ] {
-        contains(&refused(2, &arguments), &["Usage: lab test"]);
+        assert_contains_all(&run_lab_expecting_refusal(2, &arguments), &["Usage: lab test"]);
     }
 }
 
 #[test]
 fn conflicting_options_exit_with_2() {
-    refused(2, &["test", "sim", "--check-determinism", "--clock", "real"]);
-    refused(2, &["test", "TestCarelessCode", "--check-determinism", "--trace", "x"]);
-    contains(&refused(2, &["test", "TestCarelessCode", "--runs", "2", "--trace", "x"]), &["TEST="]);
-    contains(&refused(2, &["test", "TestFigure8("]), &["regular expression"]);
+    run_lab_expecting_refusal(2, &["test", "sim", "--check-determinism", "--clock", "real"]);
+    run_lab_expecting_refusal(
+        2,
+        &["test", "TestCarelessCode", "--check-determinism", "--trace", "x"],
+    );
+    assert_contains_all(
+        &run_lab_expecting_refusal(2, &["test", "TestCarelessCode", "--runs", "2", "--trace", "x"]),
+        &["TEST="],
+    );
+    assert_contains_all(
+        &run_lab_expecting_refusal(2, &["test", "TestFigure8("]),
+        &["regular expression"],
+    );
 }
 
 #[test]
 fn an_unknown_name_exits_with_4_and_suggests_names() {
-    contains(
-        &refused(4, &["test", "TestCarelesCode"]),
+    assert_contains_all(
+        &run_lab_expecting_refusal(4, &["test", "TestCarelesCode"]),
         &["no test matches `TestCarelesCode`", "TestCarelessCode"],
     );
-    contains(&refused(4, &["test", "careless_cod"]), &["careless_code"]);
-    contains(&refused(4, &["list", "sims"]), &["did you mean: sim"]);
-    refused(4, &["test", "TestFixture.*"]);
+    assert_contains_all(
+        &run_lab_expecting_refusal(4, &["test", "careless_cod"]),
+        &["careless_code"],
+    );
+    assert_contains_all(&run_lab_expecting_refusal(4, &["list", "sims"]), &["did you mean: sim"]);
+    run_lab_expecting_refusal(4, &["test", "TestFixture.*"]);
 }
 
 #[test]
@@ -225,8 +260,8 @@ fn a_trace_that_cannot_be_written_is_reported_before_anything_runs() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let folder = folder.path().to_str().expect("its name is plain");
     for file in [folder, &format!("{folder}/missing/trace.jsonl")] {
-        contains(
-            &refused(2, &["test", "TestCarelessCode", "--trace", file]),
+        assert_contains_all(
+            &run_lab_expecting_refusal(2, &["test", "TestCarelessCode", "--trace", file]),
             &["cannot write the trace", file],
         );
     }
@@ -245,7 +280,7 @@ fn a_trace_is_json_lines() {
 #[test]
 fn the_events_of_a_failure_are_kept_and_their_file_is_named() {
     let lab = Lab::new();
-    let text = text(&lab.run(&["test", "TestFixtureCheck", "--seed", "3"]).stdout);
+    let text = output_to_string(&lab.run(&["test", "TestFixtureCheck", "--seed", "3"]).stdout);
     let named = text.lines().find_map(|line| line.trim().strip_prefix("events: "));
     let file = Path::new(named.unwrap_or_else(|| panic!("no file is named in:\n{text}")));
     assert!(lab.folder.path().join(file).is_file(), "{}", file.display());
@@ -261,9 +296,9 @@ fn an_unwritable_trace_causes_a_note_but_does_not_change_the_result() {
         [&["test", "TestFixtureCheck"][..], &["test", "TestFixtureCheck", "--check-determinism"]]
     {
         let output = lab.run(arguments);
-        let printed = text(&output.stdout);
+        let printed = output_to_string(&output.stdout);
         assert_eq!(output.status.code(), Some(1), "{printed}");
-        contains(&printed, &["--- FAIL: TestFixtureCheck", "events could not be kept"]);
+        assert_contains_all(&printed, &["--- FAIL: TestFixtureCheck", "events could not be kept"]);
         assert!(
             !printed.contains("NOT DETERMINISTIC")
                 && !printed.contains("fault of the test framework"),
@@ -272,8 +307,11 @@ fn an_unwritable_trace_causes_a_note_but_does_not_change_the_result() {
     }
     if Path::new("/dev/full").exists() {
         let output = lab.run(&["test", "TestCarelessCode", "--trace", "/dev/full"]);
-        assert_eq!(output.status.code(), Some(0), "{}", text(&output.stdout));
-        contains(&text(&output.stdout), &["note: the trace is incomplete", "runs: 1 passed"]);
+        assert_eq!(output.status.code(), Some(0), "{}", output_to_string(&output.stdout));
+        assert_contains_all(
+            &output_to_string(&output.stdout),
+            &["note: the trace is incomplete", "runs: 1 passed"],
+        );
     }
 }
 
@@ -297,7 +335,7 @@ fn json_has_one_line_per_run_and_a_summary() {
         "--format",
         "jsonl",
     ];
-    let lines = json_lines(&expect(1, &arguments));
+    let lines = json_lines(&run_lab_expecting_code(1, &arguments));
     let (summary, runs) = lines.split_last().expect("there is a summary");
     assert_eq!(runs.len(), 4);
     for run in runs {
@@ -318,27 +356,32 @@ fn json_has_one_line_per_run_and_a_summary() {
 
 #[test]
 fn many_runs_end_in_a_table() {
-    let text = expect(
+    let text = run_lab_expecting_code(
         1,
         &["test", "TestFixtureCheck", "TestCarelessCode", "--runs", "12", "--seed", "100"],
     );
-    contains(&text, &["test ", "failing seeds", "100 101 102 103 104 … and 7 more"]);
-    contains(&text, &["\n12 of 24 failed: failure rate below 69 % with 95 % confidence\n"]);
+    assert_contains_all(&text, &["test ", "failing seeds", "100 101 102 103 104 … and 7 more"]);
+    assert_contains_all(
+        &text,
+        &["\n12 of 24 failed: failure rate below 69 % with 95 % confidence\n"],
+    );
     assert_eq!(
         text.matches("\n    replay: ").count(),
         10,
         "the first ten failures are printed in full"
     );
     assert_eq!(text.matches("\n--- FAIL: ").count(), 12);
-    contains(&text, &["the smallest cause of the first failure, SEED=100:\n"]);
+    assert_contains_all(&text, &["the smallest cause of the first failure, SEED=100:\n"]);
     assert_eq!(last_line(&text), "runs: 12 passed, 12 failed");
 }
 
 #[test]
 fn seeds_come_from_the_system_unless_given() {
-    let seed = || expect(0, &["test", "TestCarelessCode"]).lines().next().map(str::to_owned);
+    let seed = || {
+        run_lab_expecting_code(0, &["test", "TestCarelessCode"]).lines().next().map(str::to_owned)
+    };
     assert_ne!(seed(), seed());
-    let last = expect(
+    let last = run_lab_expecting_code(
         0,
         &[
             "test",
@@ -351,7 +394,7 @@ fn seeds_come_from_the_system_unless_given() {
             "jsonl",
         ],
     );
-    contains(&last, &["\"seed\":18446744073709551615,", "\"seed\":0,"]);
+    assert_contains_all(&last, &["\"seed\":18446744073709551615,", "\"seed\":0,"]);
 }
 
 #[test]
@@ -361,8 +404,8 @@ fn environment_variables_set_defaults_unless_empty() {
         let mut command = lab.command(&["test", "TestCarelessCode"]);
         command.env(name, value).output().expect("lab can be started")
     };
-    contains(&text(&output("LAB_SEED", "77").stdout), &["seed 77 "]);
-    contains(&text(&output("LAB_RUNS", "3").stdout), &["runs: 3 passed"]);
+    assert_contains_all(&output_to_string(&output("LAB_SEED", "77").stdout), &["seed 77 "]);
+    assert_contains_all(&output_to_string(&output("LAB_RUNS", "3").stdout), &["runs: 3 passed"]);
     assert_eq!(output("LAB_JOBS", "many").status.code(), Some(2));
     for name in ["LAB_SEED", "LAB_RUNS", "LAB_JOBS", "LAB_CLOCK", "LAB_TIME_LIMIT"] {
         assert_eq!(output(name, "").status.code(), Some(0), "{name} is empty");
@@ -371,20 +414,29 @@ fn environment_variables_set_defaults_unless_empty() {
 
 #[test]
 fn run_filters_names_like_go_test() {
-    let listed = expect(0, &["list", "labgob", "--run", "GOB|^TestDef"]);
+    let listed = run_lab_expecting_code(0, &["list", "labgob", "--run", "GOB|^TestDef"]);
     let names: Vec<_> = listed.lines().filter_map(|line| line.split_whitespace().nth(1)).collect();
     assert_eq!(names, ["TestGOB", "TestDefault"]);
-    contains(&expect(0, &["test", "labgob", "--run=Capital"]), &["runs: 1 passed, 0 failed"]);
-    contains(&refused(4, &["test", "labgob", "--run=capital"]), &["letter case matters"]);
-    refused(2, &["test", "labgob", "--run=("]);
+    assert_contains_all(
+        &run_lab_expecting_code(0, &["test", "labgob", "--run=Capital"]),
+        &["runs: 1 passed, 0 failed"],
+    );
+    assert_contains_all(
+        &run_lab_expecting_refusal(4, &["test", "labgob", "--run=capital"]),
+        &["letter case matters"],
+    );
+    run_lab_expecting_refusal(2, &["test", "labgob", "--run=("]);
 }
 
 #[test]
 fn lab_list_shows_extra_tests_but_no_fixtures() {
-    contains(&expect(0, &["list", "--extra"]), &["sim", "TestCarelessCode", "careless_code"]);
-    let lines = json_lines(&expect(0, &["list", "--format", "jsonl", "sim"]));
+    assert_contains_all(
+        &run_lab_expecting_code(0, &["list", "--extra"]),
+        &["sim", "TestCarelessCode", "careless_code"],
+    );
+    let lines = json_lines(&run_lab_expecting_code(0, &["list", "--format", "jsonl", "sim"]));
     assert!(lines.iter().any(|line| line["name"] == "TestCarelessCode"), "{lines:?}");
-    assert!(!expect(0, &["list", "--extra"]).contains("Fixture"));
+    assert!(!run_lab_expecting_code(0, &["list", "--extra"]).contains("Fixture"));
 }
 
 /// Runs `lab` with its standard output closed, as `lab … | head -0` does. Returns its exit status
@@ -396,7 +448,7 @@ fn run_with_closed_stdout(arguments: &[&str]) -> (Option<i32>, String) {
         command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("lab can be started");
     drop(child.stdout.take());
     let output = child.wait_with_output().expect("it ends");
-    (output.status.code(), text(&output.stderr))
+    (output.status.code(), output_to_string(&output.stderr))
 }
 
 #[test]
@@ -426,7 +478,7 @@ fn ctrl_c_ends_the_runs_and_shows_the_table() {
         let process = child.id();
         // Wait until only the endless run is left, and then a little longer, so that the quick run
         // has surely finished.
-        eventually("only the endless run is left", || {
+        poll_until_some("only the endless run is left", || {
             (descendants(process).len() == 1).then_some(())
         });
         thread::sleep(Duration::from_millis(500));
@@ -434,13 +486,13 @@ fn ctrl_c_ends_the_runs_and_shows_the_table() {
         send_signal(signal, process);
         let output = child.wait_with_output().expect("it ends");
         assert_eq!(output.status.code(), Some(code));
-        let text = text(&output.stdout);
-        contains(
+        let text = output_to_string(&output.stdout);
+        assert_contains_all(
             &text,
             &["--- PASS: TestCarelessCode ", "failing seeds", "interrupted: 1 of 2 runs done"],
         );
         assert_eq!(last_line(&text), "runs: 1 passed, 0 failed");
-        all_end(&runs);
+        wait_until_all_exit(&runs);
     }
 }
 
@@ -451,10 +503,10 @@ fn runs_end_even_if_lab_is_killed() {
     let mut command = lab.command(&["test", "TestFixtureSpin", "--timeout", "600"]);
     let mut child = command.stdout(Stdio::null()).spawn().expect("lab can be started");
     let runs = || Some(descendants(child.id())).filter(|runs| !runs.is_empty());
-    let runs = eventually("a run is under way", runs);
+    let runs = poll_until_some("a run is under way", runs);
     send_signal(Signal::SIGKILL, child.id());
     assert_eq!(child.wait().expect("it ends").code(), None);
-    all_end(&runs);
+    wait_until_all_exit(&runs);
 }
 
 #[cfg(target_os = "linux")]

@@ -10,7 +10,9 @@ use std::{
     process::{Command, Output},
 };
 
-use test_support::{Lab, contains, expect, refused, text};
+use test_support::{
+    Lab, assert_contains_all, output_to_string, run_lab_expecting_code, run_lab_expecting_refusal,
+};
 
 /// Runs `lab doctor` with these programs, each of which prints the given version.
 fn run_doctor_with_mock_programs(programs: &[(&str, &str)]) -> Output {
@@ -66,8 +68,11 @@ const RUSTUP_INSTALL_COMMAND: &str =
 #[test]
 fn every_check_prints_its_state_and_any_fix() {
     let output = Lab::new().run(&["doctor"]);
-    let text = text(&output.stdout);
-    contains(&text, &["rust  ", "make  ", "a test run    labgob and labrpc pass", "determinism"]);
+    let text = output_to_string(&output.stdout);
+    assert_contains_all(
+        &text,
+        &["rust  ", "make  ", "a test run    labgob and labrpc pass", "determinism"],
+    );
     let missing = text.lines().any(|line| line.starts_with("missing "));
     assert_eq!(output.status.code(), Some(i32::from(missing)), "{text}");
     for (line, next) in text.lines().zip(text.lines().skip(1)) {
@@ -82,7 +87,7 @@ fn every_check_prints_its_state_and_any_fix() {
 #[test]
 fn with_an_empty_path_every_program_is_reported_as_absent() {
     let output = run_doctor_with_mock_programs(&[]);
-    let text = text(&output.stdout);
+    let text = output_to_string(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");
     expect_line(&text, "missing", "rust ", RUSTUP_INSTALL_COMMAND);
     expect_line(&text, "missing", "cargo", RUSTUP_INSTALL_COMMAND);
@@ -93,7 +98,7 @@ fn with_an_empty_path_every_program_is_reported_as_absent() {
     expect_line(&text, "optional", "git", "install git");
     expect_line(&text, "optional", "chromium", "install chromium");
     // The checks that need no other program still pass.
-    contains(&text, &["labgob and labrpc pass", "\n4 things are missing, see above\n"]);
+    assert_contains_all(&text, &["labgob and labrpc pass", "\n4 things are missing, see above\n"]);
 }
 
 #[test]
@@ -101,7 +106,7 @@ fn fixes_use_the_installed_package_manager() {
     for (manager, fix) in [("apt-get", "sudo apt-get install -y gcc"), ("apk", "sudo apk add gcc")]
     {
         let output = run_doctor_with_mock_programs(&[(manager, "1.0")]);
-        expect_line(&text(&output.stdout), "missing", "cc", fix);
+        expect_line(&output_to_string(&output.stdout), "missing", "cc", fix);
     }
 }
 
@@ -114,14 +119,17 @@ fn an_old_rustc_and_a_non_gnu_make_count_as_missing() {
         ("cargo", "cargo 1"),
     ];
     let output = run_doctor_with_mock_programs(&present);
-    let text = text(&output.stdout);
+    let text = output_to_string(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");
     expect_line(&text, "missing", "rust ", "rustup update stable");
-    contains(find_check_line_and_fix(&text, "rust ").0, &["rustc 1.60.0 (old), but "]);
+    assert_contains_all(find_check_line_and_fix(&text, "rust ").0, &["rustc 1.60.0 (old), but "]);
     expect_line(&text, "missing", "make", "install make");
-    contains(find_check_line_and_fix(&text, "make").0, &["bmake 2024, which is not GNU make"]);
+    assert_contains_all(
+        find_check_line_and_fix(&text, "make").0,
+        &["bmake 2024, which is not GNU make"],
+    );
     expect_line(&text, "ok", "cc", "");
-    contains(&text, &["\n2 things are missing, see above\n"]);
+    assert_contains_all(&text, &["\n2 things are missing, see above\n"]);
 }
 
 #[test]
@@ -134,10 +142,10 @@ fn missing_optional_tools_are_not_an_error() {
         ("cargo", "cargo 1"),
     ];
     let output = run_doctor_with_mock_programs(&all);
-    let text = text(&output.stdout);
+    let text = output_to_string(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{text}");
     expect_line(&text, "optional", "git", "install git");
-    contains(&text, &["this machine is ready; begin with: make test-2A\n"]);
+    assert_contains_all(&text, &["this machine is ready; begin with: make test-2A\n"]);
 }
 
 #[test]
@@ -145,12 +153,18 @@ fn a_low_file_limit_and_a_missing_temporary_folder_are_reported() {
     let lab = Lab::new();
     let script = "ulimit -n 512; ulimit -S -n 200; exec \"$0\" doctor";
     let mut command = Command::new("/bin/sh");
-    command.args(["-c", script]).arg(test_support::lab()).current_dir(lab.folder.path());
+    command
+        .args(["-c", script])
+        .arg(test_support::lab_program_path())
+        .current_dir(lab.folder.path());
     let output = command.env("TMPDIR", "/not/there").output().expect("a shell can be started");
-    let text = text(&output.stdout);
+    let text = output_to_string(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");
     expect_line(&text, "missing", "open files", "ulimit -n 512");
-    contains(find_check_line_and_fix(&text, "open files").0, &["only 200 allowed, 256 needed"]);
+    assert_contains_all(
+        find_check_line_and_fix(&text, "open files").0,
+        &["only 200 allowed, 256 needed"],
+    );
     expect_line(&text, "missing", "temporary", "export TMPDIR=/var/tmp");
 }
 
@@ -164,8 +178,11 @@ fn make_says_that_cargo_is_missing() {
     let output = Command::new(make).arg("-C").arg(root).arg("doctor").env("PATH", path).output();
     let output = output.expect("make can be started");
     assert_eq!(output.status.code(), Some(2));
-    let text = text(&output.stdout);
-    contains(&text, &["missing   cargo: nothing can be built without it\n", "fix: curl "]);
+    let text = output_to_string(&output.stdout);
+    assert_contains_all(
+        &text,
+        &["missing   cargo: nothing can be built without it\n", "fix: curl "],
+    );
 }
 
 /// Searches `PATH` for a program.
@@ -176,9 +193,9 @@ fn find_in_path(name: &str) -> Option<PathBuf> {
 
 #[test]
 fn doctor_takes_no_arguments() {
-    contains(&refused(2, &["doctor", "2A"]), &["Usage: lab doctor"]);
-    contains(
-        &expect(0, &["doctor", "--help"]),
+    assert_contains_all(&run_lab_expecting_refusal(2, &["doctor", "2A"]), &["Usage: lab doctor"]);
+    assert_contains_all(
+        &run_lab_expecting_code(0, &["doctor", "--help"]),
         &["Exit codes: 0 the machine is ready, 1 something is missing"],
     );
 }

@@ -6,38 +6,49 @@ use protocol::{
     Kind,
     course::{Edition, edition_of},
 };
-use test_support::{Lab, contains, expect, refused, text};
+use test_support::{
+    Lab, assert_contains_all, output_to_string, run_lab_expecting_code, run_lab_expecting_refusal,
+};
 
 #[test]
 fn a_hint_is_shown_one_level_at_a_time() {
-    let first = expect(0, &["hint", "TestGOB"]);
-    contains(
+    let first = run_lab_expecting_code(0, &["hint", "TestGOB"]);
+    assert_contains_all(
         &first,
         &["labgob TestGOB", "1. what it checks", "next: make hint TEST=TestGOB LEVEL=2"],
     );
     assert!(!first.contains("2. what"), "one level at a time:\n{first}");
-    contains(
-        &expect(0, &["hint", "labgob", "--level", "all"]),
+    assert_contains_all(
+        &run_lab_expecting_code(0, &["hint", "labgob", "--level", "all"]),
         &["TestCapital", "3. where to read about it"],
     );
     // Hints cover the whole course whichever suites are built, including names that occur twice.
-    contains(
-        &expect(0, &["hint", "4A/TestBasic", "--level", "3"]),
+    assert_contains_all(
+        &run_lab_expecting_code(0, &["hint", "4A/TestBasic", "--level", "3"]),
         &["4A TestBasic", "Lab 4 page"],
     );
-    contains(
-        &expect(0, &["hint", "labrpc/TestBasic"]),
+    assert_contains_all(
+        &run_lab_expecting_code(0, &["hint", "labrpc/TestBasic"]),
         &["next: make hint TEST=labrpc/TestBasic LEVEL=2"],
     );
 }
 
 #[test]
 fn asking_for_a_missing_hint_is_an_error() {
-    contains(&refused(4, &["hint", "TestFigure9"]), &["no official test matches", "TestFigure82C"]);
-    contains(&refused(4, &["hint", "TestCarelessCode"]), &["careless_code"]);
-    contains(&refused(2, &["hint", "TestGOB", "--level", "4"]), &["Usage: lab hint"]);
-    contains(&refused(2, &["hint"]), &["Usage: lab hint"]);
-    refused(2, &["hint", "TestFigure8("]);
+    assert_contains_all(
+        &run_lab_expecting_refusal(4, &["hint", "TestFigure9"]),
+        &["no official test matches", "TestFigure82C"],
+    );
+    assert_contains_all(
+        &run_lab_expecting_refusal(4, &["hint", "TestCarelessCode"]),
+        &["careless_code"],
+    );
+    assert_contains_all(
+        &run_lab_expecting_refusal(2, &["hint", "TestGOB", "--level", "4"]),
+        &["Usage: lab hint"],
+    );
+    assert_contains_all(&run_lab_expecting_refusal(2, &["hint"]), &["Usage: lab hint"]);
+    run_lab_expecting_refusal(2, &["hint", "TestFigure8("]);
 }
 
 #[test]
@@ -46,9 +57,9 @@ fn the_hint_of_an_extra_test_is_its_goal() {
     let mut command = lab.command(&["hint", "TestHealedGetStrict3A"]);
     let output =
         command.current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("lab can be started");
-    let printed = text(&output.stdout);
+    let printed = output_to_string(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{printed}");
-    contains(
+    assert_contains_all(
         &printed,
         &[
             "3A TestHealedGetStrict3A (an extra test",
@@ -61,11 +72,11 @@ fn the_hint_of_an_extra_test_is_its_goal() {
 /// Compares the hints with the suites' tests, part by part and function by function.
 #[test]
 fn hints_and_official_tests_correspond_one_to_one() {
-    let all = test_support::cases();
+    let all = test_support::all_test_cases();
     let official: Vec<_> = all.iter().filter(|case| case.kind == Kind::Official).collect();
     let parts: BTreeSet<&str> = official.iter().map(|case| case.part).collect();
     for part in parts {
-        let printed = expect(0, &["hint", part]);
+        let printed = run_lab_expecting_code(0, &["hint", part]);
         let is_heading = |line: &&str| line.starts_with(part) && !line.starts_with(' ');
         let hinted: Vec<&str> = printed.lines().filter(is_heading).collect();
         let of_part = official.iter().filter(|case| case.part == part);
@@ -74,8 +85,8 @@ fn hints_and_official_tests_correspond_one_to_one() {
     // Look up only the hints of 2022 by function name, because those of 2026 can be found only by
     // the test's name.
     for case in official.iter().filter(|case| edition_of(case.part) == Edition::Spring2022) {
-        contains(
-            &expect(0, &["hint", case.function_name()]),
+        assert_contains_all(
+            &run_lab_expecting_code(0, &["hint", case.function_name()]),
             &[&format!("{} {}\n", case.part, case.name)],
         );
     }
@@ -89,15 +100,15 @@ fn every_extra_test_has_a_hint() {
         // Run inside the workspace, because the hints of extra tests are read from the sources.
         let output =
             command.current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("lab can be started");
-        (output.status.code(), text(&output.stdout))
+        (output.status.code(), output_to_string(&output.stdout))
     };
-    for case in test_support::cases()
+    for case in test_support::all_test_cases()
         .iter()
         .filter(|case| matches!(case.kind, Kind::Threaded | Kind::Extra | Kind::Scenario))
     {
         let (code, printed) = hint(case.name);
         assert_eq!(code, Some(0), "{} has no goal", case.name);
-        contains(
+        assert_contains_all(
             &printed,
             &[&format!(
                 "{} {} (an extra test, which has only this one hint)",

@@ -19,7 +19,7 @@ fn write_trace_file(folder: &Path, name: &str, lines: &[&str]) -> String {
 
 /// Runs `lab logs` with these arguments, without colours.
 fn run_lab_logs(arguments: &[&str]) -> Output {
-    let lab = test_support::lab();
+    let lab = test_support::lab_program_path();
     Command::new(lab)
         .arg("logs")
         .args(arguments)
@@ -58,7 +58,7 @@ fn vote_line(t: u64, server: u64, candidate: u64, theirs: (u64, u64), ours: (u64
 fn a_run_can_be_recorded_and_looked_at() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
-    let run = Command::new(test_support::lab())
+    let run = Command::new(test_support::lab_program_path())
         .args(["test", "TestBasicAgree2B", "--seed", "1", "--trace", &file])
         .output()
         .expect("lab can be run");
@@ -82,7 +82,9 @@ fn a_trace_is_read_however_it_is_saved() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let path = folder.path().join("trace.jsonl");
     let elected = event_line(5, 2, 3, "LEADER", "elected", "");
-    for (form, bytes) in test_support::saved(&format!("{TRACE_HEADER}\n{elected}\n")) {
+    for (form, bytes) in
+        test_support::text_in_each_encoding(&format!("{TRACE_HEADER}\n{elected}\n"))
+    {
         fs::write(&path, bytes).expect("a file can be written");
         let shown = run_lab_logs(&[&path.display().to_string()]);
         assert!(
@@ -211,7 +213,10 @@ fn a_failed_check_is_found_in_its_trace() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
     let lab = |arguments: &[&str]| {
-        Command::new(test_support::lab()).args(arguments).output().expect("lab can be run")
+        Command::new(test_support::lab_program_path())
+            .args(arguments)
+            .output()
+            .expect("lab can be run")
     };
     let run = lab(&["test", "TestFixtureCheck", "--seed", "1", "--trace", &file]);
     assert_eq!(run.status.code(), Some(1), "{}", stdout(&run));
@@ -233,7 +238,7 @@ fn a_failed_check_is_found_in_its_trace() {
 fn first_bad_works_even_if_the_columns_do_not_fit() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
-    let run = Command::new(test_support::lab())
+    let run = Command::new(test_support::lab_program_path())
         .args(["test", "TestStaticShards", "--seed", "1", "--trace", &file])
         .output();
     assert!(run.expect("lab can be run").status.success());
@@ -251,7 +256,10 @@ fn a_refused_vote_is_shown_with_its_reason() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
     let lab = |arguments: &[&str]| {
-        Command::new(test_support::lab()).args(arguments).output().expect("lab can be run")
+        Command::new(test_support::lab_program_path())
+            .args(arguments)
+            .output()
+            .expect("lab can be run")
     };
     let run = lab(&["test", "TestBackup2B", "--seed", "1", "--trace", &file]);
     assert_eq!(run.status.code(), Some(0), "{}", stdout(&run));
@@ -311,13 +319,16 @@ fn a_key_a_shard_and_a_client_have_their_histories() {
         "the contents of shard 8 come from server-100-",
         "client 0 is answered by server-101-",
     ];
-    test_support::contains(&key, &lines);
+    test_support::assert_contains_all(&key, &lines);
     assert!(lines.map(|line| key.find(line)).is_sorted(), "{key}");
-    test_support::contains(
+    test_support::assert_contains_all(
         &history("--shard=8"),
         &["is answered by server-100-", "is answered by server-101-"],
     );
-    test_support::contains(&history("--client=0"), &["), its call 1\n", "), its call 2\n"]);
+    test_support::assert_contains_all(
+        &history("--client=0"),
+        &["), its call 1\n", "), its call 2\n"],
+    );
     for unknown in ["--key=80", "--client=9"] {
         assert_eq!(lab.run(&["logs", "run.jsonl", unknown]).status.code(), Some(2), "{unknown}");
     }

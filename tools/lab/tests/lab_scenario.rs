@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 /// Runs `lab scenario` with these arguments in `folder`.
 fn run_lab_scenario(folder: &Path, arguments: &[&str]) -> Output {
-    let mut command = Command::new(test_support::lab());
+    let mut command = Command::new(test_support::lab_program_path());
     command.arg("scenario").args(arguments).current_dir(folder).env("TMPDIR", folder);
     command.output().expect("lab can be run")
 }
@@ -43,7 +43,8 @@ fn scenario_names() -> Vec<String> {
 #[test]
 fn every_scenario_is_reported_and_can_be_looked_at() {
     let names = scenario_names();
-    let cases = test_support::cases().into_iter().filter(|case| case.kind == Kind::Scenario);
+    let cases =
+        test_support::all_test_cases().into_iter().filter(|case| case.kind == Kind::Scenario);
     assert_eq!(names.len(), cases.count(), "{names:?}");
     let scene = Regex::new(r"(?m)^ +\d+\.\d{3} s  \S").expect("a regular expression");
     for name in names {
@@ -63,7 +64,7 @@ fn every_scenario_is_reported_and_can_be_looked_at() {
         let look = printed.lines().last().expect("a line");
         let topics = look.strip_prefix("events: make logs FILE=kept.jsonl ARGS='--topic ");
         let topics = topics.unwrap_or_else(|| panic!("{look}")).trim_end_matches('\'');
-        let shown = Command::new(test_support::lab())
+        let shown = Command::new(test_support::lab_program_path())
             .args(["logs", "kept.jsonl", "--topic", topics])
             .current_dir(folder.path())
             .output()

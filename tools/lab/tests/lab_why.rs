@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use test_support::{contains, expect, refused};
+use test_support::{assert_contains_all, run_lab_expecting_code, run_lab_expecting_refusal};
 
 /// The first line of a trace file.
 const TRACE_HEADER: &str =
@@ -99,7 +99,7 @@ impl SyntheticTrace {
         let folder = tempfile::tempdir().expect("a folder can be made");
         let file = folder.path().join("trace.jsonl").display().to_string();
         fs::write(&file, self.lines.join("\n") + "\n").expect("a file can be written");
-        let text = expect(0, &[&["why", "--server", "2", &file], more].concat());
+        let text = run_lab_expecting_code(0, &[&["why", "--server", "2", &file], more].concat());
         let (answer, look) =
             text.split_once("look: ").expect("the answer ends with a `look:` line");
         assert!(look.starts_with("make logs FILE="), "{look}");
@@ -271,7 +271,10 @@ fn an_uncommitted_entry_is_explained_by_a_missing_majority_or_leader() {
     );
     assert_eq!(why(both, "1"), "entry 1 is committed on server 2 at 0.300 s\n");
     assert!(why(SyntheticTrace::new(), "1").contains("it has never stood for election"));
-    contains(&refused(2, &["why", "--server", "1", "--not", "committed", "x"]), &["--index <N>"]);
+    assert_contains_all(
+        &run_lab_expecting_refusal(2, &["why", "--server", "1", "--not", "committed", "x"]),
+        &["--index <N>"],
+    );
 }
 
 /// Checks that refusals that delay an entry are reported for both the leader and the follower, and
@@ -297,13 +300,13 @@ fn repeated_refusals_explain_an_uncommitted_entry() {
         run
     };
     let slow = "has refused 3 requests in a row, from 0.201 s to 0.401 s: prevLogIndex has gone from 9 to 7, so the leader goes back by at most one entry per refusal (see §5.3 of the Raft paper)\n";
-    contains(&why(refused([2, 1], &[9, 8, 7])), &[&format!("  server 1 {slow}")]);
-    contains(&why(refused([1, 2], &[9, 8, 7])), &[&format!("  server 2 {slow}")]);
-    contains(
+    assert_contains_all(&why(refused([2, 1], &[9, 8, 7])), &[&format!("  server 1 {slow}")]);
+    assert_contains_all(&why(refused([1, 2], &[9, 8, 7])), &[&format!("  server 2 {slow}")]);
+    assert_contains_all(
         &why(refused([2, 1], &[9, 9])),
         &["prevLogIndex stays 9: the leader does not lower nextIndex"],
     );
-    contains(&why(refused([2, 1], &[9, 3])), &["prevLogIndex has gone from 9 to 3\n"]);
+    assert_contains_all(&why(refused([2, 1], &[9, 3])), &["prevLogIndex has gone from 9 to 3\n"]);
     let mut over = refused([2, 1], &[9, 8, 7]);
     over.add_accepted_append(600, [2, 1], 2, (6, 1));
     assert!(!why(over).contains("refused"));
@@ -315,13 +318,19 @@ fn repeated_refusals_explain_an_uncommitted_entry() {
 fn a_run_can_be_selected_by_test_and_seed() {
     let run = ["why", "--test", "TestBackup2B", "--seed", "1", "--server"];
     let asked = |more: &[&'static str]| [&run, more].concat();
-    contains(&expect(0, &asked(&["1", "--at", "4.6"])), &["the log of server 1 ends with entry"]);
+    assert_contains_all(
+        &run_lab_expecting_code(0, &asked(&["1", "--at", "4.6"])),
+        &["the log of server 1 ends with entry"],
+    );
     for (more, said) in [
         (&["1", "--at", "1000"][..], "the run ended at "),
         (&["9"], "there is no server `9` in this run; the servers are 0, 1, 2, 3, 4"),
         (&["1", "--not", "king"], "[possible values: leader, committed]"),
     ] {
-        contains(&refused(2, &asked(more)), &[said]);
+        assert_contains_all(&run_lab_expecting_refusal(2, &asked(more)), &[said]);
     }
-    contains(&refused(2, &["why", "--server", "1"]), &["no run is given"]);
+    assert_contains_all(
+        &run_lab_expecting_refusal(2, &["why", "--server", "1"]),
+        &["no run is given"],
+    );
 }

@@ -11,7 +11,7 @@ use std::{
 };
 
 use nix::unistd::geteuid;
-use test_support::{Lab, contains, expect, text};
+use test_support::{Lab, assert_contains_all, output_to_string, run_lab_expecting_code};
 
 /// The UID of an unprivileged user without any processes. It is needed because the process limit
 /// does not apply to root.
@@ -21,11 +21,11 @@ const UNPRIVILEGED_UID: &str = "64117";
 fn a_storm_of_messages_names_its_sender_and_its_request() {
     let lab = Lab::new();
     let output = lab.run(&["test", "TestFixtureStorm", "--seed", "1"]);
-    let printed = text(&output.stdout);
+    let printed = output_to_string(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{printed}");
     let whose =
         "20000 requests within one millisecond, 90 % of them `string` requests from server 2";
-    contains(
+    assert_contains_all(
         &printed,
         &[&format!("    a storm of messages: {whose}\n"), "kind: storm of messages"],
     );
@@ -34,10 +34,13 @@ fn a_storm_of_messages_names_its_sender_and_its_request() {
         .lines()
         .find_map(|line| line.trim().strip_prefix("events: "))
         .expect("its events are kept");
-    let found = text(&lab.run(&["logs", file, "--first-bad"]).stdout);
-    contains(&found, &["here the test noticed: a storm of messages", whose]);
-    let twice = expect(1, &["test", "TestFixtureStorm", "--seed", "1", "--check-determinism"]);
-    contains(&twice, &[whose]);
+    let found = output_to_string(&lab.run(&["logs", file, "--first-bad"]).stdout);
+    assert_contains_all(&found, &["here the test noticed: a storm of messages", whose]);
+    let twice = run_lab_expecting_code(
+        1,
+        &["test", "TestFixtureStorm", "--seed", "1", "--check-determinism"],
+    );
+    assert_contains_all(&twice, &[whose]);
 }
 
 #[test]
@@ -51,7 +54,10 @@ fn a_busy_loop_is_distinguished_from_a_blocking_call() {
         ),
         ("TestFixtureSpawn", "a loop spawns tasks without ever waiting"),
     ] {
-        contains(&expect(1, &["test", fixture, "--timeout", "1"]), &[why, "kind: hang"]);
+        assert_contains_all(
+            &run_lab_expecting_code(1, &["test", fixture, "--timeout", "1"]),
+            &[why, "kind: hang"],
+        );
     }
 }
 
@@ -78,14 +84,15 @@ fn a_blocking_call_is_detected_without_proc() {
         ("TestFixtureSpin", "virtual time has stopped at 0.000 s: a loop that never waits"),
     ] {
         let output = limited.run(":", &["test", fixture, "--timeout", "1", "--seed", "1"]);
-        contains(&text(&output.stdout), &[why]);
+        assert_contains_all(&output_to_string(&output.stdout), &[why]);
     }
 }
 
 #[test]
 fn slow_code_is_not_reported_as_an_endless_loop() {
-    let printed = expect(1, &["test", "TestFixtureWork", "--timeout", "1", "--seed", "1"]);
-    contains(
+    let printed =
+        run_lab_expecting_code(1, &["test", "TestFixtureWork", "--timeout", "1", "--seed", "1"]);
+    assert_contains_all(
         &printed,
         &[
             // The exact count and time depend on the machine.
@@ -97,15 +104,19 @@ fn slow_code_is_not_reported_as_an_endless_loop() {
         ],
     );
     assert!(!printed.contains("endless") && !printed.contains("NOT DETERMINISTIC"), "{printed}");
-    expect(1, &["test", "TestFixtureWork", "--timeout", "1", "--seed", "1", "--check-determinism"]);
+    run_lab_expecting_code(
+        1,
+        &["test", "TestFixtureWork", "--timeout", "1", "--seed", "1", "--check-determinism"],
+    );
 }
 
 /// Checks that the speed test also counts CPU work on the virtual clock. The fixture is so slow
 /// that its three servers would need 36 ms per operation even with one CPU each.
 #[test]
 fn the_speed_test_counts_cpu_work_on_the_virtual_clock() {
-    let printed = expect(1, &["test", "TestFixtureSlowOperations3A", "--seed", "1"]);
-    contains(
+    let printed =
+        run_lab_expecting_code(1, &["test", "TestFixtureSlowOperations3A", "--seed", "1"]);
+    assert_contains_all(
         &printed,
         &[
             "Operations completed too slowly: after 20, 1",
@@ -119,9 +130,10 @@ fn the_speed_test_counts_cpu_work_on_the_virtual_clock() {
 /// hung.
 #[test]
 fn a_slow_history_check_is_not_reported_as_a_hang() {
-    let printed = expect(5, &["test", "TestFixtureHardHistory3A", "--timeout", "0.2"]);
+    let printed =
+        run_lab_expecting_code(5, &["test", "TestFixtureHardHistory3A", "--timeout", "0.2"]);
     let sentence = "could not decide whether this history of 25 operations is linearizable: after 200001 states, the limit on";
-    contains(&printed, &[sentence, "kind: fault of the test framework"]);
+    assert_contains_all(&printed, &[sentence, "kind: fault of the test framework"]);
 }
 
 /// A copy of `lab` and of one suite that any user can execute, for tests under a `ulimit`.
@@ -135,7 +147,7 @@ impl LimitedLab {
         let lab = Lab::new();
         let folder = lab.folder.path();
         for name in ["lab", "ground-suite"] {
-            fs::copy(test_support::folder().join(name), folder.join(name))
+            fs::copy(test_support::programs_folder().join(name), folder.join(name))
                 .expect("programs can be copied");
         }
         fs::set_permissions(folder, Permissions::from_mode(0o777)).expect("it is ours");
@@ -160,12 +172,15 @@ impl LimitedLab {
         for limit in limits {
             let output =
                 self.run(limit, &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"]);
-            let printed = text(&output.stdout) + &text(&output.stderr);
+            let printed = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
             match output.status.code() {
                 Some(0) => {}
                 Some(5) => {
                     blamed += 1;
-                    contains(&printed, &[&format!("the machine lacks {what}: "), "fix: "]);
+                    assert_contains_all(
+                        &printed,
+                        &[&format!("the machine lacks {what}: "), "fix: "],
+                    );
                     assert!(fixes.iter().any(|fix| printed.contains(fix)), "{limit}: {printed}");
                 }
                 other => panic!("{limit}: {other:?}\n{printed}"),
@@ -212,9 +227,9 @@ fn too_little_memory_is_the_machines_fault() {
     let limited = LimitedLab::new();
     let output = limited
         .run("ulimit -v 20000", &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"]);
-    let printed = text(&output.stdout) + &text(&output.stderr);
+    let printed = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
     assert_eq!(output.status.code(), Some(5), "{printed}");
-    contains(&printed, &["the machine lacks memory: "]);
+    assert_contains_all(&printed, &["the machine lacks memory: "]);
 }
 
 /// A cgroup with a memory limit, as containers have. Only root can create one.
@@ -251,9 +266,9 @@ fn an_oom_kill_is_reported_as_a_lack_of_memory() {
     };
     let enter = format!("echo $$ > '{}/cgroup.procs'", room.0.display());
     let output = LimitedLab::new().run(&enter, &["test", "TestFixtureHoard", "--seed", "1"]);
-    let printed = text(&output.stdout) + &text(&output.stderr);
+    let printed = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
     assert_eq!(output.status.code(), Some(5), "{printed}");
-    contains(
+    assert_contains_all(
         &printed,
         &[
             "the machine lacks memory: the kernel killed the process because memory ran out; ",
@@ -268,11 +283,14 @@ fn too_little_disk_space_is_the_machines_fault() {
     let lab = Lab::new();
     let script = "ulimit -f 100; exec \"$0\" test 1/wc --seed 1";
     let mut command = Command::new("bash");
-    command.args(["-c", script]).arg(test_support::lab()).current_dir(lab.folder.path());
+    command
+        .args(["-c", script])
+        .arg(test_support::lab_program_path())
+        .current_dir(lab.folder.path());
     let output = command.env("TMPDIR", lab.folder.path()).output().expect("there is a bash");
-    let printed = text(&output.stdout) + &text(&output.stderr);
+    let printed = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
     assert_eq!(output.status.code(), Some(5), "{printed}");
-    contains(
+    assert_contains_all(
         &printed,
         &["the machine lacks room on the disk: ", "kind: fault of the machine", "fix: "],
     );

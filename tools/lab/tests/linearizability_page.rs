@@ -97,7 +97,8 @@ fn the_page_marks_the_first_bad_operation() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let page = directory.path().join("illegal.html");
     write_page(&page, &history_with_stale_read(), Verdict::Illegal);
-    let Some((dom, log)) = test_support::load(&page, directory.path(), &[VIRTUAL_TIME_OPTION])
+    let Some((dom, log)) =
+        test_support::load_page_in_browser(&page, directory.path(), &[VIRTUAL_TIME_OPTION])
     else {
         return;
     };
@@ -147,7 +148,8 @@ fn the_page_responds_to_mouse_and_keyboard() {
         .expect("written above")
         .replace("</body>", &format!("{INTERACTION_SCRIPT}</body>"));
     std::fs::write(&page, text).expect("a temporary directory");
-    let Some((dom, log)) = test_support::load(&page, directory.path(), &[VIRTUAL_TIME_OPTION])
+    let Some((dom, log)) =
+        test_support::load_page_in_browser(&page, directory.path(), &[VIRTUAL_TIME_OPTION])
     else {
         return;
     };
@@ -176,7 +178,8 @@ fn large_histories_load() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let page = directory.path().join("large.html");
         write_page(&page, &history, verdict);
-        let Some((dom, log)) = test_support::load(&page, directory.path(), &[VIRTUAL_TIME_OPTION])
+        let Some((dom, log)) =
+            test_support::load_page_in_browser(&page, directory.path(), &[VIRTUAL_TIME_OPTION])
         else {
             return;
         };

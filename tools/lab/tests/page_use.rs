@@ -9,7 +9,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use test_support::{Lab, contains, expect, load, text};
+use test_support::{
+    Lab, assert_contains_all, load_page_in_browser, output_to_string, run_lab_expecting_code,
+};
 
 /// The browser option that grants 3000 ms of virtual time, without which a headless browser
 /// produces no animation frames.
@@ -42,7 +44,8 @@ fn body_tag_after_script(
     let end = format!("<script>{SCRIPT_HELPERS}{script}</script></body>");
     fs::write(&copy, whole.replace("</body>", &end)).expect("a temporary directory");
     let address = PathBuf::from(format!("{}{fragment}", copy.display()));
-    let (dom, log) = load(&address, folder.path(), &[&[VIRTUAL_TIME_OPTION], options].concat())?;
+    let (dom, log) =
+        load_page_in_browser(&address, folder.path(), &[&[VIRTUAL_TIME_OPTION], options].concat())?;
     let errors = &dom[dom.find("<pre id=\"errors\"").expect("a place for errors")..];
     assert!(errors.starts_with("<pre id=\"errors\" role=\"alert\"></pre>"), "{}", &errors[..300]);
     assert!(dom.contains("data-state=\"ready\""), "the script did not run to its end: {log}");
@@ -54,21 +57,27 @@ fn body_tag_after_script(
 /// Runs a fixture that fails, and returns its trace.
 fn trace_of_failing_test(lab: &Lab, test: &str) -> PathBuf {
     let output = lab.run(&["test", test, "--seed=1"]);
-    assert_eq!(output.status.code(), Some(1), "{}{}", text(&output.stdout), text(&output.stderr));
+    assert_eq!(
+        output.status.code(),
+        Some(1),
+        "{}{}",
+        output_to_string(&output.stdout),
+        output_to_string(&output.stderr)
+    );
     lab.folder.path().join(format!("lab/3A-{test}-1.jsonl"))
 }
 
 /// Runs `lab view` on a trace, and returns the path of the page.
 fn run_lab_view(lab: &Lab, trace: &Path) -> PathBuf {
     let output = lab.run(&["view", &trace.display().to_string()]);
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
+    assert_eq!(output.status.code(), Some(0), "{}", output_to_string(&output.stderr));
     trace.with_extension("html")
 }
 
 /// Runs `lab logs` on a trace with the options `more`, and returns its output.
 fn run_lab_logs(lab: &Lab, trace: &Path, more: &[&str]) -> String {
     let output = lab.run(&[&["logs", &trace.display().to_string()], more].concat());
-    text(&output.stdout)
+    output_to_string(&output.stdout)
 }
 
 /// A history page names its run and replay command, uses the trace's times, and links to the same
@@ -92,20 +101,23 @@ fn the_history_page_and_the_diagram_link_to_each_other() {
         press('Enter', element('search'));
         note('found', data.operations[view.chosen].text);";
     let Some(body) = body_tag_after_script(&history, "", script, &[]) else { return };
-    contains(
+    assert_contains_all(
         &body,
         &["data-run=\"TestFixtureStale3A (3A) · seed 1 · virtual clock\"", "data-suspect=\"true\""],
     );
-    contains(
+    assert_contains_all(
         &body,
         &["data-replay=\"make test-3A TEST=3A/TestFixtureStale3A SEED=1\"", "put('k', 'newer')"],
     );
-    expect(1, &["test", "3A/TestFixtureStale3A", "--seed=1"]);
+    run_lab_expecting_code(1, &["test", "3A/TestFixtureStale3A", "--seed=1"]);
     // The page shows the same times as the trace.
     let called = attribute(&body, "called");
     let shown = run_lab_logs(&lab, &trace, &["--list", "--topic=TEST"]);
-    contains(&shown, &[&format!("since={called}"), "not linearizable", "get('k') -> 'old'"]);
-    contains(
+    assert_contains_all(
+        &shown,
+        &[&format!("since={called}"), "not linearizable", "get('k') -> 'old'"],
+    );
+    assert_contains_all(
         &body,
         &[&format!("from {:.3} s to ", called.parse::<f64>().expect("microseconds") / 1e6)],
     );
@@ -126,7 +138,7 @@ fn the_history_page_and_the_diagram_link_to_each_other() {
     };
     let moment: f64 =
         fragment["#t=".len()..].split('&').next().expect("a number").parse().expect("seconds");
-    contains(
+    assert_contains_all(
         &body,
         &[
             &format!("data-moment=\"At {moment:.3} s\""),
@@ -163,14 +175,14 @@ fn two_minutes_of_failed_elections_are_folded_into_a_few_lines() {
     for more in [&["--list"][..], &["--list", "--messages"], &["--list", "--first-bad"]] {
         let shown = run_lab_logs(&lab, &trace, more);
         assert!(shown.lines().count() < 500, "{} lines: {shown}", shown.lines().count());
-        contains(
+        assert_contains_all(
             &shown,
             &[
                 "elections without a winner (candidates 0, 1, 4; terms ",
                 "entries appended by 3, none committed",
             ],
         );
-        contains(&shown, &["test took longer than 120 seconds"]);
+        assert_contains_all(&shown, &["test took longer than 120 seconds"]);
     }
     assert!(
         run_lab_logs(&lab, &trace, &["--list", "--messages", "--unfolded"]).lines().count()
@@ -214,9 +226,9 @@ fn two_minutes_of_failed_elections_are_folded_into_a_few_lines() {
         return;
     };
     for shown in ["fold", "further", "missing", "suspect", "fits"] {
-        contains(&body, &[&format!("data-{shown}=\"true\"")]);
+        assert_contains_all(&body, &[&format!("data-{shown}=\"true\"")]);
     }
-    contains(
+    assert_contains_all(
         &body,
         &[
             "data-servers=\"0 1 2 3 4 -\"",
@@ -225,7 +237,7 @@ fn two_minutes_of_failed_elections_are_folded_into_a_few_lines() {
             "data-focus=\"search\"",
         ],
     );
-    contains(&body, &["data-found=\"votes for 1\"", "data-line=\"7\""]);
+    assert_contains_all(&body, &["data-found=\"votes for 1\"", "data-line=\"7\""]);
     let visible: u64 = attribute(&body, "visible").parse().expect("a number");
     assert!(visible < 200 && attribute(&body, "folds") != "0", "{body}");
 }
@@ -255,7 +267,7 @@ fn pages_follow_dark_mode_but_print_on_white() {
             else {
                 return;
             };
-            contains(
+            assert_contains_all(
                 &body,
                 &[
                     &format!("data-scheme=\"{shown}\""),
@@ -268,10 +280,16 @@ fn pages_follow_dark_mode_but_print_on_white() {
         let sheet = page.with_extension("pdf");
         let option = format!("--print-to-pdf={}", sheet.display());
         let folder = tempfile::tempdir().expect("a temporary directory");
-        if load(&page, folder.path(), &[VIRTUAL_TIME_OPTION, DARK_MODE_OPTION, &option]).is_none() {
+        if load_page_in_browser(
+            &page,
+            folder.path(),
+            &[VIRTUAL_TIME_OPTION, DARK_MODE_OPTION, &option],
+        )
+        .is_none()
+        {
             return;
         }
         let paper = fs::read(&sheet).expect("what was printed");
-        assert!(text(&paper).contains("/Count 1\n"), "{} sheets", page.display());
+        assert!(output_to_string(&paper).contains("/Count 1\n"), "{} sheets", page.display());
     }
 }

@@ -9,7 +9,7 @@ type TestNamesAndTitles = &'static [(&'static str, &'static str)];
 /// Asserts that the official tests of `part` have the expected names and titles, in this order.
 #[track_caller]
 fn assert_official_tests(part: &str, expected: TestNamesAndTitles) {
-    let all = test_support::cases();
+    let all = test_support::all_test_cases();
     let official = all.iter().filter(|case| case.kind == Kind::Official && case.part == part);
     let found: Vec<_> = official.map(|case| (case.name, case.title)).collect();
     assert_eq!(found, expected, "part {part}");
@@ -35,7 +35,7 @@ fn labrpc() {
         "TestKilled",
         "TestBenchmark",
     ];
-    let all = test_support::cases();
+    let all = test_support::all_test_cases();
     let official = all.iter().filter(|case| case.kind == Kind::Official && case.part == "labrpc");
     assert_eq!(official.map(|case| case.name).collect::<Vec<_>>(), names);
 }
@@ -200,7 +200,7 @@ fn lab_4b() {
 #[test]
 fn names_are_unique_within_their_part() {
     let mut names: Vec<_> =
-        test_support::cases().iter().map(|case| (case.part, case.name)).collect();
+        test_support::all_test_cases().iter().map(|case| (case.part, case.name)).collect();
     let count = names.len();
     names.sort_unstable();
     names.dedup();

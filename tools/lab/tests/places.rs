@@ -5,7 +5,7 @@
 
 use std::{fs, path::Path, process::Command};
 
-use test_support::{Lab, contains, expect, text};
+use test_support::{Lab, assert_contains_all, output_to_string, run_lab_expecting_code};
 
 /// Returns `file:line` for the first line that contains `code` after the line that contains
 /// `after`.
@@ -30,9 +30,9 @@ fn an_endless_loop_and_a_double_lock_are_reported_with_their_source_lines() {
         ("TestFixtureDeadlock", "async fn deadlock", "drop(lock.lock())"),
         ("TestFixtureGrind", "async fn grind", "vec![0u8"),
     ] {
-        let text = expect(1, &["test", fixture, "--timeout", "1"]);
+        let text = run_lab_expecting_code(1, &["test", fixture, "--timeout", "1"]);
         let place = find_source_location(SIMULATOR_FIXTURES_FILE, function, code);
-        contains(
+        assert_contains_all(
             &text,
             &[
                 &format!("    {place}: virtual time has stopped at 0.000 s: "),
@@ -44,10 +44,10 @@ fn an_endless_loop_and_a_double_lock_are_reported_with_their_source_lines() {
 
 #[test]
 fn a_call_of_thread_sleep_is_reported_with_advice() {
-    let text = expect(1, &["test", "TestFixtureSleep", "--timeout", "1"]);
+    let text = run_lab_expecting_code(1, &["test", "TestFixtureSleep", "--timeout", "1"]);
     let place =
         find_source_location(SIMULATOR_FIXTURES_FILE, "async fn sleep", "std::thread::sleep");
-    contains(
+    assert_contains_all(
         &text,
         &[
             &format!("    the test's thread was at {place}"),
@@ -55,16 +55,16 @@ fn a_call_of_thread_sleep_is_reported_with_advice() {
         ],
     );
     assert!(
-        !expect(1, &["test", "TestFixtureDeadlock", "--timeout", "1"])
+        !run_lab_expecting_code(1, &["test", "TestFixtureDeadlock", "--timeout", "1"])
             .contains("std::thread::sleep")
     );
 }
 
 #[test]
 fn a_timeout_reports_the_lines_where_the_test_and_the_servers_wait() {
-    let text = expect(1, &["test", "TestFixtureNoAnswer2A"]);
+    let text = run_lab_expecting_code(1, &["test", "TestFixtureNoAnswer2A"]);
     let test = find_source_location(RAFT_FIXTURES, "async fn no_answer_2a", "answer.await");
-    contains(
+    assert_contains_all(
         &text,
         &[
             &format!("    {test}: test took longer than 120 seconds"),
@@ -77,41 +77,41 @@ fn a_timeout_reports_the_lines_where_the_test_and_the_servers_wait() {
         "async fn apply_forever",
         "self.applier.notified().await",
     );
-    contains(&text, &[&format!("    server 0, server 1, server 2 wait at {tick}\n")]);
-    contains(&text, &[&format!("    server 0, server 1, server 2 wait at {apply}\n")]);
+    assert_contains_all(&text, &[&format!("    server 0, server 1, server 2 wait at {tick}\n")]);
+    assert_contains_all(&text, &[&format!("    server 0, server 1, server 2 wait at {apply}\n")]);
 }
 
 #[test]
 fn the_report_shows_where_a_server_waits_on_the_apply_channel() {
-    let text = expect(1, &["test", "TestFixtureNobodyApplies2B"]);
+    let text = run_lab_expecting_code(1, &["test", "TestFixtureNobodyApplies2B"]);
     let send =
         find_source_location(RAFT_NODE_FILE, "async fn apply_forever", "self.apply.taken().await");
-    contains(&text, &[&format!("    server 0, server 1, server 2 wait at {send}")]);
+    assert_contains_all(&text, &[&format!("    server 0, server 1, server 2 wait at {send}")]);
 }
 
 /// Checks that tasks are located however they were spawned. The fixture starts one task with each
 /// of tokio's spawn functions, and each task waits at a different line.
 #[test]
 fn a_task_is_found_however_it_was_started() {
-    let text = expect(1, &["test", "TestFixtureTasks"]);
+    let text = run_lab_expecting_code(1, &["test", "TestFixtureTasks"]);
     for code in
         ["spawned.notified()", "of_module.notified()", "in_set.notified()", "tokio::select!"]
     {
         let place = find_source_location(SIMULATOR_FIXTURES_FILE, "async fn tasks_that_wait", code);
-        contains(&text, &[&format!("    server 3 waits at {place}")]);
+        assert_contains_all(&text, &[&format!("    server 3 waits at {place}")]);
     }
     let test = find_source_location(
         SIMULATOR_FIXTURES_FILE,
         "async fn tasks_that_wait",
         "set.join_next()",
     );
-    contains(&text, &[&format!("    the test waits at {test}")]);
+    assert_contains_all(&text, &[&format!("    the test waits at {test}")]);
 }
 
 #[test]
 fn a_wait_that_nothing_can_wake_is_reported_as_such() {
-    contains(
-        &expect(1, &["test", "TestFixtureHang"]),
+    assert_contains_all(
+        &run_lab_expecting_code(1, &["test", "TestFixtureHang"]),
         &["    the test waits for a future that will never wake its task\n"],
     );
 }
@@ -127,21 +127,21 @@ fn a_panic_in_a_provided_crate_is_reported_with_its_caller() {
         .rsplit_once(':')
         .and_then(|(file, line)| Some((file, line.parse::<u32>().ok()? + 1)));
     let (file, line) = next.expect("a file and a line");
-    contains(
-        &expect(1, &["test", "TestFixturePanic"]),
+    assert_contains_all(
+        &run_lab_expecting_code(1, &["test", "TestFixturePanic"]),
         &[&format!("    called from {file}:{line}")],
     );
 }
 
 #[test]
 fn a_panic_caused_by_a_request_names_the_line_that_sent_it() {
-    let text = expect(1, &["test", "TestFixtureNoService2A"]);
+    let text = run_lab_expecting_code(1, &["test", "TestFixtureNoService2A"]);
     let sent = find_source_location(
         RAFT_NODE_FILE,
         "async fn send_request_vote",
         ".request_vote(context::current(), args).await",
     );
-    contains(
+    assert_contains_all(
         &text,
         &[": labrpc: unknown service RaftService", &format!("    the request was sent at {sent}")],
     );
@@ -152,15 +152,17 @@ fn the_full_backtrace_is_printed_on_request() {
     let lab = Lab::new();
     let run = |value: &str| {
         let mut command = lab.command(&["test", "TestFixturePanic"]);
-        text(&command.env("RUST_BACKTRACE", value).output().expect("lab can be started").stdout)
+        output_to_string(
+            &command.env("RUST_BACKTRACE", value).output().expect("lab can be started").stdout,
+        )
     };
-    contains(
+    assert_contains_all(
         &run("full"),
         &["stack of that panic:\n", "Network::make_end", "/library/core/src/panicking.rs:"],
     );
     // `RUST_BACKTRACE=1` must not print the whole stack, because many users always have it set.
     let (usual, without) = (run("1"), run("0"));
-    contains(
+    assert_contains_all(
         &usual,
         &["    called from ", "    to see the whole stack, set RUST_BACKTRACE=full\n"],
     );
@@ -170,8 +172,8 @@ fn the_full_backtrace_is_printed_on_request() {
 
 #[test]
 fn a_server_without_a_status_method_is_reported_as_unknown_not_busy() {
-    let text = expect(1, &["test", "TestFixtureNoStatus2A"]);
-    contains(
+    let text = run_lab_expecting_code(1, &["test", "TestFixtureNoStatus2A"]);
+    assert_contains_all(
         &text,
         &[
             "    server 0: state unknown because Raft lacks the optional method status() [disconnected]\n",
@@ -184,8 +186,8 @@ fn a_server_without_a_status_method_is_reported_as_unknown_not_busy() {
 /// passed. The fixture needs `status()`.
 #[test]
 fn a_test_that_needs_a_missing_optional_feature_is_reported_as_skipped() {
-    let text = expect(0, &["test", "TestFixtureSkipped2A", "--seed", "1"]);
-    contains(
+    let text = run_lab_expecting_code(0, &["test", "TestFixtureSkipped2A", "--seed", "1"]);
+    assert_contains_all(
         &text,
         &[
             "... Skipped: TestFixtureSkipped2A: this test needs the optional method Raft::status()\n",
@@ -194,10 +196,11 @@ fn a_test_that_needs_a_missing_optional_feature_is_reported_as_skipped() {
         ],
     );
     assert!(!text.contains("PASS"), "{text}");
-    let both = expect(0, &["test", "TestFixtureSkipped2A", "TestInitialElection2A"]);
-    contains(&both, &["PASS\nok", "runs: 1 passed, 0 failed, 1 skipped\n"]);
-    let many = expect(0, &["test", "TestFixtureSkipped2A", "--runs", "3"]);
-    contains(
+    let both =
+        run_lab_expecting_code(0, &["test", "TestFixtureSkipped2A", "TestInitialElection2A"]);
+    assert_contains_all(&both, &["PASS\nok", "runs: 1 passed, 0 failed, 1 skipped\n"]);
+    let many = run_lab_expecting_code(0, &["test", "TestFixtureSkipped2A", "--runs", "3"]);
+    assert_contains_all(
         &many,
         &[
             "skipped: this test needs the optional method Raft::status()",
@@ -205,8 +208,8 @@ fn a_test_that_needs_a_missing_optional_feature_is_reported_as_skipped() {
         ],
     );
     assert!(!many.contains("confidence"), "{many}");
-    let lines = expect(0, &["test", "TestFixtureSkipped2A", "--format", "jsonl"]);
-    contains(
+    let lines = run_lab_expecting_code(0, &["test", "TestFixtureSkipped2A", "--format", "jsonl"]);
+    assert_contains_all(
         &lines,
         &[r#""skipped":"this test needs the optional method Raft::status()"#, r#""skipped":1"#],
     );
@@ -221,15 +224,19 @@ fn a_truncated_trace_is_reported_as_incomplete() {
     fs::create_dir(&folder).expect("it is ours");
     let mut command = Command::new("unshare");
     command.args(["--mount", "sh", "-c", "mount -t tmpfs -o size=64k tmpfs \"$0\" && exec \"$@\""]);
-    command.arg(&folder).arg(test_support::lab()).args(["test", "TestFixtureStorm", "--seed=1"]);
+    command.arg(&folder).arg(test_support::lab_program_path()).args([
+        "test",
+        "TestFixtureStorm",
+        "--seed=1",
+    ]);
     let output = command.current_dir(lab.folder.path()).env("TMPDIR", lab.folder.path()).output();
-    let printed = output.map(|output| text(&output.stdout)).unwrap_or_default();
+    let printed = output.map(|output| output_to_string(&output.stdout)).unwrap_or_default();
     if printed.is_empty() {
         return eprintln!(
             "SKIPPED: only root can mount the small file system that this test fills"
         );
     }
-    contains(
+    assert_contains_all(
         &printed,
         &["a storm of messages", "its last events could not be written: No space left"],
     );

@@ -9,7 +9,7 @@ use std::{
 };
 
 use tempfile::TempDir;
-use test_support::{Lab, contains, text};
+use test_support::{Lab, assert_contains_all, output_to_string};
 
 /// Creates a temporary folder.
 fn temporary_folder() -> TempDir {
@@ -34,18 +34,23 @@ fn run_lab_with_suites_in(folder: &Path, arguments: &[&str]) -> Output {
 fn a_suite_that_is_older_than_its_source_causes_a_warning() {
     let folder = temporary_folder();
     let (program, source) = (folder.path().join("ground-suite"), folder.path().join("rules.rs"));
-    fs::copy(test_support::folder().join("ground-suite"), &program).expect("it can be copied");
+    fs::copy(test_support::programs_folder().join("ground-suite"), &program)
+        .expect("it can be copied");
     File::create(&source)
         .and_then(|file| file.set_modified(SystemTime::now() + Duration::from_secs(60)))
         .expect("it can be dated");
-    let run = || text(&run_lab_with_suites_in(folder.path(), &["test", "TestGOB"]).stderr);
+    let run =
+        || output_to_string(&run_lab_with_suites_in(folder.path(), &["test", "TestGOB"]).stderr);
     assert_eq!(run(), "", "without cargo's .d file there should be no warning");
     fs::write(
         program.with_extension("d"),
         format!("{}: {}\n", program.display(), source.display()),
     )
     .expect("it can be written");
-    contains(&run(), &["warning: ground-suite is older than", "rules.rs", "--bin ground-suite"]);
+    assert_contains_all(
+        &run(),
+        &["warning: ground-suite is older than", "rules.rs", "--bin ground-suite"],
+    );
 }
 
 /// A program that is not a suite, or uses another protocol version, does not keep the real suites
@@ -53,17 +58,20 @@ fn a_suite_that_is_older_than_its_source_causes_a_warning() {
 #[test]
 fn an_invalid_suite_only_causes_a_note() {
     let folder = temporary_folder();
-    fs::copy(test_support::folder().join("ground-suite"), folder.path().join("ground-suite"))
-        .expect("it can be copied");
+    fs::copy(
+        test_support::programs_folder().join("ground-suite"),
+        folder.path().join("ground-suite"),
+    )
+    .expect("it can be copied");
     write_shell_script(&folder.path().join("dead-suite"), "exit 7");
     write_shell_script(
         &folder.path().join("future-suite"),
         "echo '{\"protocol\":99,\"seedable\":true,\"tests\":[]}'",
     );
     let output = run_lab_with_suites_in(folder.path(), &["test", "TestGOB"]);
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stdout));
-    let notes = text(&output.stderr);
-    contains(
+    assert_eq!(output.status.code(), Some(0), "{}", output_to_string(&output.stdout));
+    let notes = output_to_string(&output.stderr);
+    assert_contains_all(
         &notes,
         &["dead-suite cannot list its tests: exit status: 7", "suite uses version 99"],
     );
@@ -74,7 +82,7 @@ fn an_invalid_suite_only_causes_a_note() {
 fn an_external_subcommand_reports_its_missing_program() {
     let folder = temporary_folder();
     let lab = folder.path().join("lab");
-    fs::copy(test_support::lab(), &lab).expect("it can be copied");
+    fs::copy(test_support::lab_program_path(), &lab).expect("it can be copied");
     let run = |arguments: &[&str]| {
         // Run outside the workspace, because inside it `lab` would find the programs that are built
         // there.
@@ -89,17 +97,17 @@ fn an_external_subcommand_reports_its_missing_program() {
     ] {
         let output = run(&[word]);
         assert_eq!(output.status.code(), Some(2), "{word}");
-        contains(
-            &text(&output.stderr),
+        assert_contains_all(
+            &output_to_string(&output.stderr),
             &[program, &format!("cargo build --workspace --bin {program}")],
         );
     }
     assert!(
-        !text(&run(&["--help"]).stdout).contains("lab watch"),
+        !output_to_string(&run(&["--help"]).stdout).contains("lab watch"),
         "--help should not list a command whose program is missing"
     );
-    contains(
-        &text(&Lab::new().run(&["--help"]).stdout),
+    assert_contains_all(
+        &output_to_string(&Lab::new().run(&["--help"]).stdout),
         &["lab watch, lab explore, lab shrink, lab check, lab hand-in, lab handout, lab grade"],
     );
     assert_eq!(run(&["test", "2A"]).status.code(), Some(4), "no test matches without a suite");
@@ -109,16 +117,16 @@ fn an_external_subcommand_reports_its_missing_program() {
 #[test]
 fn a_suite_runs_one_test_in_its_own_process() {
     let run = |arguments: &[&str]| {
-        let suite = test_support::folder().join("ground-suite");
+        let suite = test_support::programs_folder().join("ground-suite");
         let output = Command::new(suite).args(arguments).output().expect("a suite can be started");
-        (output.status.code(), text(&output.stdout), text(&output.stderr))
+        (output.status.code(), output_to_string(&output.stdout), output_to_string(&output.stderr))
     };
     let (code, printed, _) = run(&["debug", "labrpc/TestBasic", "7"]);
     assert_eq!(code, Some(0), "{printed}");
-    contains(&printed, &["passed (seed 7, "]);
+    assert_contains_all(&printed, &["passed (seed 7, "]);
     let (code, printed, _) = run(&["debug", "TestFixtureCheck", "7"]);
     assert_eq!(code, Some(1), "{printed}");
-    contains(
+    assert_contains_all(
         &printed,
         &["failed (seed 7, ", "fixtures.rs:", "one is not two", "server 0: a fixture"],
     );
@@ -130,7 +138,7 @@ fn a_suite_runs_one_test_in_its_own_process() {
     ] {
         let (ended, _, complaint) = run(arguments);
         assert_eq!(ended, Some(code), "{arguments:?}: {complaint}");
-        contains(&complaint, &[words]);
+        assert_contains_all(&complaint, &[words]);
     }
 }
 
@@ -151,9 +159,9 @@ fn the_debugger_is_started_with_the_test_and_seed() {
         command.output().expect("lab can be started")
     };
     let output = debug(&["labgob/TestGOB", "--seed", "7"]);
-    let printed = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(0), "{printed}{}", text(&output.stderr));
-    contains(
+    let printed = output_to_string(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{printed}{}", output_to_string(&output.stderr));
+    assert_contains_all(
         &printed,
         &[
             "break simulator::context::Sim::note_failure",
@@ -163,7 +171,10 @@ fn the_debugger_is_started_with_the_test_and_seed() {
     );
     let many = debug(&["labgob"]);
     assert_eq!(many.status.code(), Some(2));
-    contains(&text(&many.stderr), &["only one test can be debugged at a time"]);
+    assert_contains_all(
+        &output_to_string(&many.stderr),
+        &["only one test can be debugged at a time"],
+    );
     assert_eq!(debug(&["labgob/TestGOBB"]).status.code(), Some(4));
     assert_eq!(debug(&[]).status.code(), Some(2));
 }
@@ -172,7 +183,8 @@ fn the_debugger_is_started_with_the_test_and_seed() {
 #[test]
 fn suites_for_a_debugger_are_listed() {
     let folder = temporary_folder();
-    let (cargo, suite) = (folder.path().join("cargo"), test_support::folder().join("ground-suite"));
+    let (cargo, suite) =
+        (folder.path().join("cargo"), test_support::programs_folder().join("ground-suite"));
     let metadata = format!("[ \"$1\" != metadata ] || exec '{}' \"$@\"", env!("CARGO"));
     write_shell_script(
         &cargo,
@@ -182,9 +194,9 @@ fn suites_for_a_debugger_are_listed() {
     let mut command = lab.command(&["debug", "--build-only"]);
     let output = command.current_dir(env!("CARGO_MANIFEST_DIR")).env("CARGO", &cargo).output();
     let output = output.expect("lab can be started");
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
-    contains(
-        &text(&output.stdout),
+    assert_eq!(output.status.code(), Some(0), "{}", output_to_string(&output.stderr));
+    assert_contains_all(
+        &output_to_string(&output.stdout),
         &["/ground-suite debug TEST SEED\n", "/raft-suite debug TEST SEED\n"],
     );
 }
@@ -194,7 +206,7 @@ fn suites_for_a_debugger_are_listed() {
 #[test]
 fn starting_a_running_server_restarts_it_in_every_lab() {
     for part in ["3A", "4A", "4B"] {
-        test_support::expect(
+        test_support::run_lab_expecting_code(
             0,
             &["test", &format!("TestFixtureRestart{part}"), "--runs", "5", "--seed", "1"],
         );

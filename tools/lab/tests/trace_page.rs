@@ -10,7 +10,7 @@ use std::{
 };
 
 use tempfile::TempDir;
-use test_support::load;
+use test_support::load_page_in_browser;
 
 /// Markup that causes an error or an extra element if the page fails to escape it.
 const HTML_INJECTION: &str = "</script><script>throw 1</script><img src=x onerror='throw 2'><!--";
@@ -55,7 +55,7 @@ note("cycle", `${Math.round(performance.now() - loadMs)}`);
 
 /// Runs `lab` with these arguments in `folder`.
 fn run_lab(folder: &TempDir, arguments: &[&str]) -> Output {
-    Command::new(test_support::lab())
+    Command::new(test_support::lab_program_path())
         .args(arguments)
         .current_dir(folder.path())
         .output()
@@ -89,7 +89,7 @@ fn body_tag_after_interaction(folder: &TempDir) -> Option<String> {
     let text = std::fs::read_to_string(&page).expect("just written");
     std::fs::write(&page, text.replace("</body>", &format!("{INTERACTION_SCRIPT}</body>")))
         .expect("a temporary directory");
-    let (dom, log) = load(&page, folder.path(), &[])?;
+    let (dom, log) = load_page_in_browser(&page, folder.path(), &[])?;
     assert!(dom.contains("data-state=\"ready\""), "the script did not run to its end: {log}");
     assert!(dom.contains("<pre id=\"errors\" role=\"alert\"></pre>"), "errors on the page: {log}");
     assert!(!log.contains("CONSOLE"), "the page wrote to the browser console: {log}");
@@ -198,7 +198,9 @@ fn the_page_opens_at_the_failure() {
     let (_, stderr) =
         run_lab_expecting_status(0, &folder, &["view", "run.jsonl", "--out=other.html"]);
     assert!(stderr.contains("run.jsonl, line 3: "), "{stderr}");
-    let Some((dom, log)) = load(&folder.path().join("other.html"), folder.path(), &[]) else {
+    let Some((dom, log)) =
+        load_page_in_browser(&folder.path().join("other.html"), folder.path(), &[])
+    else {
         return;
     };
     assert!(dom.contains("data-state=\"ready\"") && !log.contains("CONSOLE"), "{log}");
@@ -240,7 +242,9 @@ fn bad_files_are_refused() {
 fn an_empty_trace_is_an_empty_page() {
     let folder = folder_with_trace(&format!("{TRACE_HEADER}\n"));
     run_lab_expecting_status(0, &folder, &["view", "run.jsonl"]);
-    let Some((dom, log)) = load(&folder.path().join("run.html"), folder.path(), &[]) else {
+    let Some((dom, log)) =
+        load_page_in_browser(&folder.path().join("run.html"), folder.path(), &[])
+    else {
         return;
     };
     assert!(dom.contains("data-state=\"ready\"") && !log.contains("CONSOLE"), "{log}");

@@ -9,7 +9,7 @@ use std::{
     process::Command,
 };
 
-use test_support::{contains, text};
+use test_support::{assert_contains_all, output_to_string};
 
 /// Returns the folder in which students run commands.
 fn workspace() -> PathBuf {
@@ -37,7 +37,7 @@ fn run_shell_command(line: &str) -> (bool, String) {
     // Use a short time limit, so that hangs are reported quickly.
     command.env("LAB_TIME_LIMIT", "4");
     let output = command.output().expect("there is a shell");
-    (output.status.success(), text(&output.stdout) + &text(&output.stderr))
+    (output.status.success(), output_to_string(&output.stdout) + &output_to_string(&output.stderr))
 }
 
 /// Returns the text after `name: ` in a report.
@@ -62,26 +62,26 @@ fn assert_suggested_commands_reveal_cause(fault: &FailingFixture) {
     // 1. The test fails, and prints the command that replays it.
     let (passed, report) = run_shell_command(&format!("make test-{part} TEST={test} SEED=1"));
     assert!(!passed, "{report}");
-    contains(&report, first);
+    assert_contains_all(&report, first);
     let mut read = report.clone();
     // 2. The replay prints the same report, except for wall times.
     let replay = value_of_report_line(&report, "replay")
         .unwrap_or_else(|| panic!("no replay command in:\n{report}"));
     let (passed, again) = run_shell_command(replay);
     assert!(!passed, "{again}");
-    contains(&again, first);
+    assert_contains_all(&again, first);
     // 3. The saved trace shows the first wrong event.
     if let Some(events) =
         value_of_report_line(&report, "events").filter(|events| !events.starts_with("not kept"))
     {
         // Ignore the exit status, which is 1 when `--first-bad` finds a wrong event.
         let (_, printed) = run_shell_command(&format!("make logs FILE={events} ARGS=--first-bad"));
-        contains(&printed, &[">>> "]);
+        assert_contains_all(&printed, &[">>> "]);
         read += &printed;
         let (drawn, printed) = run_shell_command(&format!("make view FILE={events}"));
         assert!(drawn, "{printed}");
     }
-    contains(&read, cause);
+    assert_contains_all(&read, cause);
     // A debugger would wait for input, so only check with `--dry-run` that make accepts the
     // command.
     if let Some(debug) =
@@ -89,7 +89,7 @@ fn assert_suggested_commands_reveal_cause(fault: &FailingFixture) {
     {
         let (_, printed) =
             run_shell_command(&format!("make --dry-run {}", debug.trim_start_matches("make ")));
-        contains(&printed, &["debug", test]);
+        assert_contains_all(&printed, &["debug", test]);
     }
 }
 
@@ -230,12 +230,12 @@ fn the_report_suggests_a_working_fix_for_a_lack_of_resources() {
     // Build first, while there are still enough resources.
     let (passed, printed) = run_shell_command("make test-sim TEST=TestCarelessCode SEED=1");
     assert!(passed, "{printed}");
-    let lab = test_support::lab().display().to_string();
+    let lab = test_support::lab_program_path().display().to_string();
     let short =
         format!("ulimit -S -n 9; '{lab}' test TestCarelessCode --seed 1 --clock real --jobs 1");
     let (passed, printed) = run_shell_command(&format!("{short}; test $? -eq 5 && exit 5"));
     assert!(!passed, "{printed}");
-    contains(&printed, &["the machine lacks open files: ", "fix: "]);
+    assert_contains_all(&printed, &["the machine lacks open files: ", "fix: "]);
     let fix = value_of_report_line(&printed, "fix")
         .unwrap_or_else(|| panic!("no fix is given in:\n{printed}"));
     let (passed, printed) = run_shell_command(&short.replace("; '", &format!("; {fix}; '")));

@@ -10,7 +10,7 @@ use std::{
     process::Command,
 };
 
-use test_support::text;
+use test_support::output_to_string;
 
 const TYPESCRIPT: &str = "typescript@5.9.3";
 
@@ -31,7 +31,12 @@ fn the_scripts_pass_the_type_check() {
         check.args(files.filter(|file| file.extension().is_some_and(|kind| kind == "js")));
     }
     let output = check.output().expect("node should be installed, because npm is");
-    assert!(output.status.success(), "{}{}", text(&output.stdout), text(&output.stderr));
+    assert!(
+        output.status.success(),
+        "{}{}",
+        output_to_string(&output.stdout),
+        output_to_string(&output.stderr)
+    );
 }
 
 /// Returns the path of the TypeScript compiler, which npm installs once into cargo's temporary
@@ -48,7 +53,7 @@ fn typescript_compiler() -> Option<PathBuf> {
         .current_dir(&folder);
     let missing = match npm.output() {
         Ok(output) if output.status.success() => return Some(program),
-        Ok(output) => text(&output.stderr),
+        Ok(output) => output_to_string(&output.stderr),
         Err(error) => error.to_string(),
     };
     // A developer without a network cannot install TypeScript. In CI, that is an error if npm

@@ -5,13 +5,15 @@ use std::{fs, time::Duration};
 use protocol::Start;
 use runner::suites;
 use search::{Search, SearchOptions};
-use test_support::{Lab, contains, refused, saved, text};
+use test_support::{
+    Lab, assert_contains_all, output_to_string, run_lab_expecting_refusal, text_in_each_encoding,
+};
 
 /// Runs `lab`, checks its exit code, and returns everything that it printed.
 #[track_caller]
 fn output_of(lab: &Lab, code: i32, arguments: &[&str]) -> String {
     let output = lab.run(arguments);
-    let printed = text(&output.stdout) + &text(&output.stderr);
+    let printed = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
     assert_eq!(output.status.code(), Some(code), "lab {arguments:?}\n{printed}");
     printed
 }
@@ -29,7 +31,7 @@ fn path_after_label(printed: &str, before: &str) -> String {
 fn one_fault_is_found_and_can_be_played_again() {
     let lab = Lab::new();
     let report = output_of(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1"]);
-    contains(
+    assert_contains_all(
         &report,
         &[
             "1 decision",
@@ -37,7 +39,7 @@ fn one_fault_is_found_and_can_be_played_again() {
             "      reply to add 1 from client to counter: lost\n",
         ],
     );
-    contains(
+    assert_contains_all(
         &report,
         &[
             "the answer to Add from client to counter is lost",
@@ -47,7 +49,7 @@ fn one_fault_is_found_and_can_be_played_again() {
     let schedule = path_after_label(&report, "schedule: ");
     let played =
         output_of(&lab, 1, &["test", "TestWorldCounter", "--seed=1", "--schedule", &schedule]);
-    contains(&played, &["it counts 3", "SEED=1 ARGS='--schedule "]);
+    assert_contains_all(&played, &["it counts 3", "SEED=1 ARGS='--schedule "]);
     let edited = "# mine\n";
     fs::write(&schedule, edited).expect("it can be written");
     let again = output_of(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1"]);
@@ -55,12 +57,12 @@ fn one_fault_is_found_and_can_be_played_again() {
     let spared = spared.lines().next().expect("a name");
     assert_eq!(fs::read_to_string(lab.folder.path().join(spared)).expect("it is there"), edited);
     let trace = fs::read_to_string(path_after_label(&report, "events: ")).expect("it is there");
-    contains(
+    assert_contains_all(
         trace.lines().next().unwrap_or_default(),
         &["\"reply to add 1 from client to counter: lost\""],
     );
     let json = output_of(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1", "--json"]);
-    contains(
+    assert_contains_all(
         &json,
         &["\"headline\":", "\"story\":[", "\"without_accidents\":", "\"sentence\":\"\""],
     );
@@ -80,22 +82,22 @@ fn a_schedule_can_be_written_by_hand() {
     )
     .expect("it can be written");
     let passed = output_of(&lab, 0, &play);
-    contains(
+    assert_contains_all(
         &passed,
         &["this line of the schedule was never reached: add 9 from client to counter: lost"],
     );
     assert!(!passed.contains("add 1 from"), "{passed}");
     fs::write(file, "add 1 from client to counter: eaten").expect("it can be written");
-    contains(
-        &refused(2, &play),
+    assert_contains_all(
+        &run_lab_expecting_refusal(2, &play),
         &["by-hand cannot be read: line 1: unknown action `eaten`; the actions are `lost`"],
     );
-    contains(
-        &refused(2, &["test", "TestWorldCounter", "--schedule", "nowhere"]),
+    assert_contains_all(
+        &run_lab_expecting_refusal(2, &["test", "TestWorldCounter", "--schedule", "nowhere"]),
         &["nowhere cannot be read"],
     );
-    contains(
-        &refused(2, &[&play[..], &["--clock", "real"]].concat()),
+    assert_contains_all(
+        &run_lab_expecting_refusal(2, &[&play[..], &["--clock", "real"]].concat()),
         &["--schedule needs the virtual clock"],
     );
 }
@@ -112,7 +114,9 @@ fn a_schedule_is_read_however_it_is_saved() {
         "--schedule",
         file.to_str().expect("a plain name"),
     ];
-    for (form, bytes) in saved("reply to add 1 from client to counter: Lost\n# that is all\n") {
+    for (form, bytes) in
+        text_in_each_encoding("reply to add 1 from client to counter: Lost\n# that is all\n")
+    {
         fs::write(&file, bytes).expect("it can be written");
         let played = output_of(&lab, 1, &play);
         assert!(
@@ -121,7 +125,10 @@ fn a_schedule_is_read_however_it_is_saved() {
         );
     }
     fs::write(&file, vec![b'#'; 64_000_001]).expect("it can be written");
-    contains(&refused(2, &play), &["by-hand cannot be read: larger than the limit of 64 MB"]);
+    assert_contains_all(
+        &run_lab_expecting_refusal(2, &play),
+        &["by-hand cannot be read: larger than the limit of 64 MB"],
+    );
 }
 
 /// The client fails only after two particular losses, so a search with one fault finds nothing.
@@ -131,14 +138,14 @@ fn a_failure_that_needs_two_faults_is_found() {
     let all = output_of(&lab, 0, &["explore", "TestWorldPatience", "--faults=1"]);
     // There are three calls with six faults each: a lost, late or duplicated (early or late)
     // request, and a lost or late reply.
-    contains(
+    assert_contains_all(
         &all,
         &[
             "TestWorldPatience: all 19 schedules with at most 1 fault tried, none breaks an invariant",
         ],
     );
     let report = output_of(&lab, 1, &["explore", "TestWorldPatience", "--faults=2"]);
-    contains(
+    assert_contains_all(
         &report,
         &["2 decisions", "the first call was answered, but the second and third were not"],
     );
@@ -149,7 +156,7 @@ fn a_failure_that_needs_two_faults_is_found() {
 #[test]
 fn servers_crash_and_are_cut_off() {
     let all = output_of(&Lab::new(), 0, &["explore", "TestWorldServers", "--faults=1"]);
-    contains(
+    assert_contains_all(
         &all,
         &["TestWorldServers: all 5 schedules with at most 1 fault tried, none breaks an invariant"],
     );
@@ -160,13 +167,16 @@ fn servers_crash_and_are_cut_off() {
 fn a_skipped_scenario_is_reported() {
     let skipped = "\nnot tried: TestWorldAbsent: the solution lacks it";
     let alone = output_of(&Lab::new(), 0, &["explore", "TestWorldAbsent"]);
-    contains(&alone, &["TestWorldAbsent: no scenario can be run with this solution", skipped]);
+    assert_contains_all(
+        &alone,
+        &["TestWorldAbsent: no scenario can be run with this solution", skipped],
+    );
     let both = output_of(
         &Lab::new(),
         0,
         &["explore", "TestWorldAbsent", "TestWorldPatience", "--faults=1"],
     );
-    contains(
+    assert_contains_all(
         &both,
         &["all 19 schedules with at most 1 fault tried, none breaks an invariant", skipped],
     );
@@ -179,14 +189,14 @@ fn a_skipped_scenario_is_reported() {
 fn repeated_messages_get_faults_only_with_unreduced() {
     let explore = ["explore", "TestWorldRepetitions", "--faults=1"];
     let few = output_of(&Lab::new(), 0, &explore);
-    contains(
+    assert_contains_all(
         &few,
         &[
             "TestWorldRepetitions: all 7 schedules with at most 1 fault tried, none breaks an invariant",
         ],
     );
     let all = output_of(&Lab::new(), 0, &[&explore[..], &["--unreduced"]].concat());
-    contains(&all, &["all 25 schedules"]);
+    assert_contains_all(&all, &["all 25 schedules"]);
 }
 
 /// A search from the middle of a run keeps the earlier events and the run's schedule. A call and
@@ -195,7 +205,7 @@ fn repeated_messages_get_faults_only_with_unreduced() {
 async fn a_search_begins_in_the_middle_of_a_run() {
     let (folder, suites) = (
         tempfile::tempdir().expect("a folder can be made"),
-        suites::load_from_folder(test_support::folder()),
+        suites::load_from_folder(test_support::programs_folder()),
     );
     let of_suite = |suite: &suites::Suite| {
         suite.listing.tests.iter().find(|case| case.name == "TestWorldCounter").copied()
@@ -228,7 +238,7 @@ async fn a_search_begins_in_the_middle_of_a_run() {
 /// when it gets no reply.
 #[test]
 fn an_endless_loop_is_found() {
-    contains(
+    assert_contains_all(
         &output_of(&Lab::new(), 1, &["explore", "TestWorldLoop"]),
         &["1 decision", "a loop that never waits"],
     );
@@ -240,10 +250,10 @@ fn an_endless_loop_is_found() {
 fn a_random_failure_shrinks_to_its_cause() {
     let lab = Lab::new();
     let report = output_of(&lab, 1, &["shrink", "TestFixtureRepetition", "--seed=1"]);
-    contains(&report, &["1 decision", ": lost\n", "the counter was asked to add"]);
-    contains(&report, &["      reply to add "]);
+    assert_contains_all(&report, &["1 decision", ": lost\n", "the counter was asked to add"]);
+    assert_contains_all(&report, &["      reply to add "]);
     let passes = output_of(&lab, 0, &["shrink", "TestCarelessCode", "--seed=1"]);
-    contains(&passes, &["passes with SEED=1: there is nothing to shrink"]);
+    assert_contains_all(&passes, &["passes with SEED=1: there is nothing to shrink"]);
 }
 
 /// Shrinking keeps the schedule's number of servers. The fixture fails only with five.
@@ -251,7 +261,7 @@ fn a_random_failure_shrinks_to_its_cause() {
 fn a_saved_test_keeps_its_servers_while_it_shrinks() {
     let lab = Lab::new();
     let report = output_of(&lab, 1, &["shrink", "TestFixtureSaved", "--seed=1"]);
-    contains(
+    assert_contains_all(
         &report,
         &["1 decision", ": lost\n", "the call got no answer in a run with five servers"],
     );
@@ -272,7 +282,7 @@ fn a_soak_ends_with_the_smallest_cause_of_its_first_failure() {
     let (_, cause) = soaked
         .split_once("the smallest cause of the first failure, SEED=1:\n")
         .expect("it is printed");
-    contains(
+    assert_contains_all(
         cause,
         &[
             "  --- FAIL: TestFixtureRepetition (1 decision, ",
@@ -303,20 +313,26 @@ fn view_shows_the_shrunk_run_by_default() {
 
 #[test]
 fn invalid_arguments_are_refused() {
-    contains(
-        &refused(4, &["explore", "9Z"]),
+    assert_contains_all(
+        &run_lab_expecting_refusal(4, &["explore", "9Z"]),
         &["there is no scenario to explore for `9Z`", "TestWorldCounter"],
     );
-    contains(
-        &refused(4, &["shrink", "TestNothing", "--seed=1"]),
+    assert_contains_all(
+        &run_lab_expecting_refusal(4, &["shrink", "TestNothing", "--seed=1"]),
         &["no test matches `TestNothing`"],
     );
-    contains(&refused(2, &["shrink", "TestWorldCounter"]), &["--seed"]);
+    assert_contains_all(
+        &run_lab_expecting_refusal(2, &["shrink", "TestWorldCounter"]),
+        &["--seed"],
+    );
     // Two labs have a `TestBasic`, so a name alone may not be enough.
-    let several = refused(2, &["shrink", "TestWorld.*", "--seed=1"]);
-    contains(
+    let several = run_lab_expecting_refusal(2, &["shrink", "TestWorld.*", "--seed=1"]);
+    assert_contains_all(
         &several,
         &["only one test can be shrunk at a time, but `TestWorld.*` matches ", "/TestWorldCounter"],
     );
-    contains(&refused(2, &["explore", "2A", "--seconds=0"]), &["must be above 0"]);
+    assert_contains_all(
+        &run_lab_expecting_refusal(2, &["explore", "2A", "--seconds=0"]),
+        &["must be above 0"],
+    );
 }

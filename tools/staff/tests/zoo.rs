@@ -7,7 +7,9 @@
 
 use std::{fs, path::Path, process::Command};
 
-use test_support::{Served, Stage, figure_8, folder, lab, text};
+use test_support::{
+    PlayPage, PlayServer, lab_program_path, output_to_string, play_figure_8, programs_folder,
+};
 
 /// Mutants with a wrong vote, election, commit and log entry, and one that violates no invariant.
 const MUTANTS: [&str; 5] = [
@@ -21,16 +23,19 @@ const MUTANTS: [&str; 5] = [
 #[test]
 fn trace_tools_find_the_first_wrong_event_of_each_mutant() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let mut zoo = Command::new(folder().join("lab-staff"));
+    let mut zoo = Command::new(programs_folder().join("lab-staff"));
     let output =
         zoo.arg("zoo").args(MUTANTS).current_dir(&root).output().expect("lab-staff can be started");
-    let printed = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(0), "{printed}{}", text(&output.stderr));
+    let printed = output_to_string(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{printed}{}", output_to_string(&output.stderr));
     for mutant in MUTANTS {
         let trace = root.join("target/zoo/traces").join(mutant.replace('/', "-") + ".jsonl");
-        let view =
-            Command::new(lab()).arg("view").arg(&trace).output().expect("lab can be started");
-        assert_eq!(view.status.code(), Some(0), "{mutant}: {}", text(&view.stderr));
+        let view = Command::new(lab_program_path())
+            .arg("view")
+            .arg(&trace)
+            .output()
+            .expect("lab can be started");
+        assert_eq!(view.status.code(), Some(0), "{mutant}: {}", output_to_string(&view.stderr));
         let page =
             fs::read_to_string(trace.with_extension("html")).expect("`lab view` wrote the page");
         assert!(
@@ -46,14 +51,14 @@ fn trace_tools_find_the_first_wrong_event_of_each_mutant() {
 /// If cargo cannot be started, the command says so and does not count the mutant as undetected.
 fn missing_cargo_is_reported(root: &Path) {
     let empty = tempfile::tempdir().expect("a temporary folder can be created");
-    let mut zoo = Command::new(folder().join("lab-staff"));
+    let mut zoo = Command::new(programs_folder().join("lab-staff"));
     zoo.args(["zoo", "raft/conflicts-kept"])
         .current_dir(root)
         .env_remove("CARGO")
         .env_remove("CARGO_HOME");
     let output = zoo.env("PATH", empty.path()).env("HOME", empty.path()).output();
     let output = output.expect("lab-staff can be started");
-    let printed = text(&output.stderr);
+    let printed = output_to_string(&output.stderr);
     assert!(printed.contains("`cargo`, which builds everything, cannot be started"), "{printed}");
     assert_eq!(output.status.code(), Some(5), "{printed}");
 }
@@ -61,15 +66,17 @@ fn missing_cargo_is_reported(root: &Path) {
 /// Exploration alone finds the bug from the paper's Figure 8, and the hand-written schedule
 /// reproduces it. The reference passes with the same schedule.
 fn figure_8_is_found_and_replayed(root: &Path) {
-    let mut search = Command::new(folder().join("lab-staff"));
+    let mut search = Command::new(programs_folder().join("lab-staff"));
     let output =
         search.args(["zoo", "--search", "raft/figure8-rule-missing"]).current_dir(root).output();
     let output = output.expect("lab-staff can be started");
-    let printed = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(0), "{printed}{}", text(&output.stderr));
+    let printed = output_to_string(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{printed}{}", output_to_string(&output.stderr));
     assert!(printed.contains("1 of 1 mutants found by exploration alone"), "{printed}");
-    for (suites, code) in [(root.join("target/zoo/target/debug"), 1), (folder().to_owned(), 0)] {
-        let mut play = Command::new(lab());
+    for (suites, code) in
+        [(root.join("target/zoo/target/debug"), 1), (programs_folder().to_owned(), 0)]
+    {
+        let mut play = Command::new(lab_program_path());
         play.args([
             "test",
             "TestFigure8Stage2C",
@@ -79,7 +86,7 @@ fn figure_8_is_found_and_replayed(root: &Path) {
         ]);
         let output =
             play.current_dir(root).env("LAB_SUITES", suites).output().expect("lab can be started");
-        let printed = text(&output.stdout);
+        let printed = output_to_string(&output.stdout);
         assert_eq!(output.status.code(), Some(code), "{printed}");
         assert_eq!(
             printed.contains("No commit of an older term by counting"),
@@ -94,16 +101,16 @@ fn figure_8_is_found_and_replayed(root: &Path) {
 /// fix while the page is open.
 fn figure_8_is_reproduced_in_the_browser(root: &Path) {
     let (zoo, rules) = (root.join("target/zoo"), "raft/src/rules.rs");
-    let mut play = Command::new(lab());
+    let mut play = Command::new(lab_program_path());
     play.args(["play", "--no-browser", "2A"]).current_dir(zoo.join("workspace"));
     play.env("LAB_SUITES", zoo.join("target/debug"));
     play.env("CARGO_BUILD_BUILD_DIR", root.join("target"))
         .env("CARGO_TARGET_DIR", zoo.join("target"));
-    let served = Served::by(play);
-    let Some(mut stage) = Stage::open(&served) else { return };
-    let printed = figure_8(&mut stage);
+    let served = PlayServer::spawn(play);
+    let Some(mut stage) = PlayPage::open(&served) else { return };
+    let printed = play_figure_8(&mut stage);
     assert!(printed.contains("No commit of an older term by counting"), "{printed}");
     fs::copy(root.join(rules), zoo.join("workspace").join(rules)).expect("the fix can be copied");
-    stage.shows("element('outcome').textContent === '✓ no invariant is broken'");
-    assert!(stage.holds("view.parted !== null"), "the diagram marks where the new run diverges");
+    stage.wait_until_true("element('outcome').textContent === '✓ no invariant is broken'");
+    assert!(stage.is_true("view.parted !== null"), "the diagram marks where the new run diverges");
 }

@@ -86,8 +86,10 @@ impl WatchProcess {
         let program = root.join("bin/lab-watch");
         // Copy with `cp`. If this process opened the file for writing, children of other tests
         // could inherit the descriptor, and the program could not be started (ETXTBSY).
-        let copied =
-            Command::new("cp").arg(test_support::folder().join("lab-watch")).arg(&program).status();
+        let copied = Command::new("cp")
+            .arg(test_support::programs_folder().join("lab-watch"))
+            .arg(&program)
+            .status();
         assert!(copied.is_ok_and(|status| status.success()), "it can be copied");
         let output = File::create(root.join("output")).expect("it can be written");
         let mut command = Command::new(program);
@@ -96,9 +98,9 @@ impl WatchProcess {
             // Start in a subfolder, because the command must work in any folder of the workspace.
             .current_dir(root.join("raft"))
             .env("CARGO", root.join("cargo"))
-            .env("REAL_LAB", test_support::lab())
+            .env("REAL_LAB", test_support::lab_program_path())
             .env("WARNED_RUN", runner::words::SINGLE_RUN_WARNING_HEADING)
-            .env("SUITES", test_support::folder())
+            .env("SUITES", test_support::programs_folder())
             .env_remove("LAB_SEED")
             .env_remove("LAB_CLOCK")
             .stdin(Stdio::null())
@@ -203,7 +205,7 @@ fn warnings_of_passing_tests_are_shown() {
     let printed = watched.wait_until_idle(1);
     let first = "  labgob/TestCapital: a rule is broken\n    make test-labgob SEED=1\nok  ";
     let summary = "--- 3 of 3 tests passed, 2 with a warning\n";
-    test_support::contains(&printed, &[first, "), with a warning\n", summary]);
+    test_support::assert_contains_all(&printed, &[first, "), with a warning\n", summary]);
     assert_eq!(watched.interrupt_and_wait(), Some(130));
 }
 
@@ -211,7 +213,7 @@ fn warnings_of_passing_tests_are_shown() {
 fn a_skipped_test_is_not_counted_as_passed() {
     let printed = WatchProcess::start("2A/TestFixtureSkipped2A", "green").wait_until_idle(1);
     let why = "): this test needs the optional method Raft::status()\n";
-    test_support::contains(
+    test_support::assert_contains_all(
         &printed,
         &["SKIP  2A/TestFixtureSkipped2A (seed ", why, "--- 0 of 1 tests passed, 1 skipped\n"],
     );
@@ -301,7 +303,7 @@ fn temporary_and_unreadable_files_are_ignored() {
 #[test]
 fn watching_outside_a_workspace_is_refused() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let mut command = Command::new(test_support::lab());
+    let mut command = Command::new(test_support::lab_program_path());
     let output = command
         .args(["watch", "2A"])
         .current_dir(folder.path())

@@ -196,8 +196,9 @@ impl<'a, M: Model> BlockChecker<'a, M> {
         .collect()
     }
 
-    /// Returns the block with an epoch's operations, or `None` if no answer before the moment `now`
-    /// revealed any of them.
+    /// Returns the block of this epoch's operations whose position in the order can be inferred
+    /// from the answers received before the moment `now`. Returns `None` if the epoch has no such
+    /// operation.
     fn block_of_epoch(&self, epoch: (usize, usize), now: u32) -> Option<OperationBlock> {
         // Treat the initial epoch as if an operation had started it and returned before all others.
         let begun = if self.seen[epoch.0].epoch == INITIAL { 0 } else { NEVER };

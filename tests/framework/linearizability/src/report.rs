@@ -114,11 +114,14 @@ pub struct PartReport {
     /// that explains every answer received before [`first_bad`](Self::first_bad) returned. Pending
     /// operations that need not have happened are omitted.
     pub best: Vec<usize>,
-    /// Maximal partial orders, longest first. For every operation, this holds the longest order
-    /// found that contains it, without duplicates and up to
-    /// [`LINEARIZATIONS_MAX`](super::search::LINEARIZATIONS_MAX) orders. If the verdict is Ok, it
-    /// holds only the full order. If no search was needed, it holds only the best order, and
-    /// [`explain`](super::explain()) can look for more.
+    /// The longest legal sequences of operations that the search found, longest first. A sequence
+    /// may contain only some of the operations. For each operation, the list has the longest
+    /// sequence that contains that operation. No sequence is listed twice, and the list has at most
+    /// [`LINEARIZATIONS_MAX`](super::search::LINEARIZATIONS_MAX) sequences.
+    ///
+    /// If the verdict is Ok, the list has only the order of the whole part. If no search was
+    /// needed, the list has only [`best`](Self::best), and [`explain`](super::explain()) can look
+    /// for more sequences.
     pub linearizations: Vec<Vec<usize>>,
     /// The first operation that cannot be linearized. Every answer received before it returned can
     /// be explained, but its own answer cannot. This is set if the verdict is Illegal, unless the

@@ -88,11 +88,11 @@ impl Value {
 
     /// Returns whether two values of equal length have the same characters. Compares from the end,
     /// and stops at a difference or at a piece that both values share.
-    fn same_characters(&self, other: &Self) -> bool {
+    fn has_same_characters(&self, other: &Self) -> bool {
         let (mut left, mut right) = (self, other);
         let (mut a, mut b): (&[u8], &[u8]) = (&[], &[]);
         loop {
-            if a.is_empty() && b.is_empty() && left.shares_last_piece(right) {
+            if a.is_empty() && b.is_empty() && left.has_same_last_piece(right) {
                 return true;
             }
             if a.is_empty()
@@ -115,7 +115,7 @@ impl Value {
 
     /// Returns whether both values point to the same last piece, in which case they share all
     /// earlier pieces too.
-    fn shares_last_piece(&self, other: &Self) -> bool {
+    fn has_same_last_piece(&self, other: &Self) -> bool {
         match (&self.0, &other.0) {
             (None, None) => true,
             (Some(a), Some(b)) => Arc::ptr_eq(a, b),
@@ -134,7 +134,7 @@ impl PartialEq for Value {
     fn eq(&self, other: &Self) -> bool {
         self.len() == other.len()
             && self.hash_so_far() == other.hash_so_far()
-            && self.same_characters(other)
+            && self.has_same_characters(other)
     }
 }
 
@@ -213,7 +213,7 @@ mod tests {
     }
 
     /// Goal: a difference in any one character is detected, even if the hashes collide. Method:
-    /// call `same_characters` directly, which ignores the hashes.
+    /// call `has_same_characters` directly, which ignores the hashes.
     #[test]
     fn different_characters_are_different_values() {
         let text = "abcdef";
@@ -223,7 +223,7 @@ mod tests {
             for cut in 0..=text.len() {
                 let value = Value::from(&text[..cut]).append(&text[cut..]);
                 assert!(
-                    !value.same_characters(&Value::from(changed.as_str())),
+                    !value.has_same_characters(&Value::from(changed.as_str())),
                     "{changed} cut at {cut}"
                 );
                 assert_ne!(value, Value::from(changed.as_str()));

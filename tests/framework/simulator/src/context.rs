@@ -447,7 +447,7 @@ impl Sim {
         self.shared.notes.lock().sections.clone()
     }
 
-    pub(crate) fn wire(&self) -> &RunOutput {
+    pub(crate) fn run_output(&self) -> &RunOutput {
         &self.shared.wire
     }
 }

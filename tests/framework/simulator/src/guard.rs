@@ -103,7 +103,7 @@ fn wait_for_stall(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(Failu
             ));
         }
         if number.is_multiple_of(SAMPLES_PER_HEARTBEAT) {
-            sim.wire().send(&Message::Alive);
+            sim.run_output().send(&Message::Alive);
         }
         if let Some(objection) = progress.update(look) {
             return Some(describe_stall(objection, sim, look, runtime));
@@ -115,14 +115,14 @@ fn wait_for_stall(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(Failu
 /// Spawns a probe task, and returns whether the run's tasks yield so that the probe can run. If
 /// they yield although the clock is stopped, one of them keeps waking itself. The probe changes the
 /// scheduling order, so call this only when the run is about to be ended.
-fn tasks_still_yield(sim: &Sim, runtime: &Handle) -> bool {
+fn are_tasks_yielding(sim: &Sim, runtime: &Handle) -> bool {
     let came = Arc::new(AtomicBool::new(false));
     let come = Arc::clone(&came);
     runtime.spawn(async move { come.store(true, Ordering::Release) });
     let asked = cpu::run_cpu_time();
     while !came.load(Ordering::Acquire) && cpu::run_cpu_time() - asked < PROBE_CPU_TIME_MAX {
         std::thread::sleep(PROBE_CPU_TIME_MAX / 10);
-        sim.wire().send(&Message::Alive);
+        sim.run_output().send(&Message::Alive);
     }
     came.load(Ordering::Acquire)
 }
@@ -130,13 +130,13 @@ fn tasks_still_yield(sim: &Sim, runtime: &Handle) -> bool {
 /// Finds where the test's thread is stuck, or where it spends most of its time.
 fn locate_test_thread(sim: &Sim, kind: FailureKind) -> StallReport {
     let look = || {
-        sim.wire().send(&Message::Alive);
+        sim.run_output().send(&Message::Alive);
         waits::current_source_line()
     };
     match kind {
         FailureKind::Slow => waits::most_sampled_line((0..STACK_SAMPLES).filter_map(|_| look())),
         _ => {
-            sim.wire().send(&Message::Alive);
+            sim.run_output().send(&Message::Alive);
             waits::thread_location()
         }
     }
@@ -156,7 +156,7 @@ fn describe_stall(
         Stall::Blocks => still(
             "a blocking call that never returns is the cause, such as locking a mutex that the same thread already holds",
         ),
-        Stall::Loops if tasks_still_yield(sim, runtime) => still(
+        Stall::Loops if are_tasks_yielding(sim, runtime) => still(
             "a loop whose awaits never wait is the cause; other tasks still run, but virtual time passes only when all tasks wait",
         ),
         Stall::Loops => still("a loop that never waits is the cause"),
@@ -180,7 +180,7 @@ fn wait_for_wall_time_limit(sim: &Sim, limit: Duration) -> (FailureKind, String)
             break;
         }
         std::thread::sleep(left.min(SAMPLE_INTERVAL * SAMPLES_PER_HEARTBEAT));
-        sim.wire().send(&Message::Alive);
+        sim.run_output().send(&Message::Alive);
     }
     let (limit, cpu) = (limit.as_secs_f64(), cpu::run_cpu_time().as_secs_f64());
     let done = sim.describe_work_done();

@@ -36,7 +36,7 @@ fn send_run_record(sim: &Sim, recorder: Option<&Recorder>) {
         trace_events: trace_events.unwrap_or(0),
         sentences: sim.checks().obeyed_rule_counts(),
     };
-    sim.wire().send(&Message::Done(Box::new(record)));
+    sim.run_output().send(&Message::Done(Box::new(record)));
 }
 
 /// Creates a failure that has only a kind and a message, without a location, a time or the servers'
@@ -105,12 +105,15 @@ mod tests {
             let sim = Sim::unwatched(1);
             fails.iter().for_each(|fail| fail(&sim));
             report_run_once(&sim, None);
-            assert!(sim.wire().has_failed(), "{expected}: the run must be reported as failed");
+            assert!(
+                sim.run_output().has_failed(),
+                "{expected}: the run must be reported as failed"
+            );
             let failure = sim.failure().expect("it was reported");
             assert!(failure.message.starts_with(expected), "{expected}: {}", failure.message);
         }
         let sim = Sim::unwatched(1);
         report_run_once(&sim, None);
-        assert!(!sim.wire().has_failed(), "nothing has gone wrong");
+        assert!(!sim.run_output().has_failed(), "nothing has gone wrong");
     }
 }

@@ -133,7 +133,7 @@ async fn run_body(case: Case, spec: RunSpec, wire: RunOutput, jumps: &ClockJumps
     processes::register_run(&sim, recorder.as_ref());
     if is_watched && let Err(error) = guard::spawn_watchdog(&sim, recorder.clone()) {
         return report_start_failure(
-            sim.wire(),
+            sim.run_output(),
             &sim.shared.spec,
             &format!("cannot start a thread: {error}"),
         );

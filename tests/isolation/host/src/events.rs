@@ -59,7 +59,7 @@ impl Subscriber for EventForwarder {
 
     fn event(&self, event: &Event<'_>) {
         let buffer = mem::take(&mut *self.spare.lock().unwrap_or_else(PoisonError::into_inner));
-        let fields = Fields::reusing(buffer);
+        let fields = Fields::with_reused_buffer(buffer);
         let mut row = EventFieldCollector { fields, filter: Filter::new(self.is_traced) };
         event.record(&mut row);
         if row.filter.wants_event() {

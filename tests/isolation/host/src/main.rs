@@ -7,10 +7,10 @@ use host::{Clerk, Server, Start, StartArgs};
 use raft::{Raft, apply_channel};
 
 fn main() -> ExitCode {
-    host::run(Start { server, clerk: |_| NoClerk })
+    host::run(Start { server: start_server, clerk: |_| NoClerk })
 }
 
-fn server(start_args: StartArgs) -> Server {
+fn start_server(start_args: StartArgs) -> Server {
     let (sender, receiver) = apply_channel();
     let raft = Raft::make(start_args.peers, start_args.me, start_args.persister, sender);
     Server { services: labrpc::Server::new().with(raft.service()), applied: Some(receiver), raft }

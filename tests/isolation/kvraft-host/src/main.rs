@@ -8,10 +8,13 @@ use kvraft::{KvClerk, KvServer};
 use messages::service::KvOperation;
 
 fn main() -> ExitCode {
-    host::run(Start { server, clerk: |start_args| HostedClerk(KvClerk::new(&start_args.ends)) })
+    host::run(Start {
+        server: start_server,
+        clerk: |start_args| HostedClerk(KvClerk::new(&start_args.ends)),
+    })
 }
 
-fn server(start_args: StartArgs) -> Server {
+fn start_server(start_args: StartArgs) -> Server {
     let raft_state_bytes_max: Option<usize> =
         labgob::decode(&start_args.lab).expect("the test process sent valid data");
     let server = KvServer::start(

@@ -27,7 +27,7 @@ pub struct Fields(Vec<u8>);
 
 impl Fields {
     /// Returns an empty list of fields that reuses the given buffer.
-    pub fn reusing(Fields(mut buffer): Fields) -> Fields {
+    pub fn with_reused_buffer(Fields(mut buffer): Fields) -> Fields {
         buffer.clear();
         Fields(buffer)
     }
@@ -100,7 +100,7 @@ mod tests {
         fields.add(3, Value::Number(u64::MAX));
         let mut events = Vec::new();
         write(&mut events, 7, &fields);
-        let mut fields = Fields::reusing(fields);
+        let mut fields = Fields::with_reused_buffer(fields);
         fields.add(1, Value::Signed(-1));
         fields.add(2, Value::Flag(true));
         write(&mut events, 8, &fields);

@@ -9,12 +9,12 @@ use shardctrler::Config;
 
 fn main() -> ExitCode {
     host::run(Start {
-        server,
+        server: start_server,
         clerk: |start_args| HostedClerk(shardctrler::Clerk::new(&start_args.ends)),
     })
 }
 
-fn server(start_args: StartArgs) -> Server {
+fn start_server(start_args: StartArgs) -> Server {
     let server = shardctrler::start_server(start_args.peers, start_args.me, start_args.persister);
     Server { raft: server.raft().clone(), services: server.services(), applied: None }
 }

@@ -9,7 +9,7 @@ use shardkv::{MakeEnd, Place, ShardKvServer};
 
 fn main() -> ExitCode {
     host::run(Start {
-        server,
+        server: start_server,
         clerk: |start_args| HostedClerk(shardkv::Clerk::new(&start_args.ends, make_end())),
     })
 }
@@ -18,7 +18,7 @@ fn make_end() -> MakeEnd {
     Arc::new(StartArgs::make_end)
 }
 
-fn server(start_args: StartArgs) -> Server {
+fn start_server(start_args: StartArgs) -> Server {
     let ShardKvArgs { raft_state_bytes_max, gid } =
         labgob::decode(&start_args.lab).expect("the test process sent valid data");
     let server = ShardKvServer::start(Place {

@@ -15,7 +15,7 @@ fn policy(text: &str, hidden: Option<&str>) -> Result<Policy> {
         folder: Path::new("/nowhere"),
         hidden: hidden.map(str::to_owned),
     };
-    plan::plan(&source, &test_support::cases(), &[])
+    plan::plan(&source, &test_support::all_test_cases(), &[])
 }
 
 /// Returns the tests that a valid policy grades.
@@ -30,7 +30,7 @@ fn points(tests: &[PlannedTest], part: &str) -> Vec<f64> {
 #[test]
 fn the_default_grades_every_official_and_every_threaded_test_once() {
     let tests = planned_tests(DEFAULT_POLICY_TOML, None);
-    let official = test_support::cases().into_iter().filter(|case| {
+    let official = test_support::all_test_cases().into_iter().filter(|case| {
         matches!(case.kind, Kind::Official | Kind::Threaded)
             && Lab::of_part(case.part).is_some_and(|lab| lab.edition() == Edition::Spring2022)
     });
@@ -169,7 +169,7 @@ fn custom_tests_are_graded_only_if_the_policy_names_them() {
         planned_tests(text, None).iter().filter(|test| is_my_test(test.case.name)).count()
     };
     assert_eq!(mine("extra = true"), 0);
-    let name = test_support::cases()
+    let name = test_support::all_test_cases()
         .into_iter()
         .find(|case| is_my_test(case.name) && case.part == "2B")
         .expect("an example");

@@ -1,14 +1,14 @@
 //! Everything that works with a mouse also works on a touch screen.
 
-use test_support::{Served, Stage};
+use test_support::{PlayPage, PlayServer};
 
 use crate::drag_arrival;
 
 /// Crashes the leader, zooms, scrolls and delays a message, using only touch.
 #[test]
 fn the_page_works_with_touch_alone() {
-    let served = Served::new(&["2A"]);
-    let Some(mut stage) = Stage::open(&served) else { return };
+    let served = PlayServer::new(&["2A"]);
+    let Some(mut stage) = PlayPage::open(&served) else { return };
     stage.disable_autoplay();
     stage.visit.tap(".server.leader");
     stage.visit.wait_for("!acts.hidden");
@@ -17,9 +17,10 @@ fn the_page_works_with_touch_alone() {
     stage.visit.tap("#undo");
     stage.visit.wait_for("current === 0");
 
-    let place = stage.visit.ask("(() => { const box = canvas.getBoundingClientRect(); return [x(view.cursor) + box.x, box.y + 60]; })()");
+    let place = stage.visit.evaluate("(() => { const box = canvas.getBoundingClientRect(); return [x(view.cursor) + box.x, box.y + 60]; })()");
     let [x, y] = [0, 1].map(|at| place[at].as_f64().expect("a number"));
-    let scale = |stage: &mut Stage| stage.visit.ask("view.scale").as_f64().expect("a number");
+    let scale =
+        |stage: &mut PlayPage| stage.visit.evaluate("view.scale").as_f64().expect("a number");
     let far = scale(&mut stage);
     // Zoom in until an arrow is long enough to be dragged.
     for _ in 0..4 {
@@ -31,10 +32,10 @@ fn the_page_works_with_touch_alone() {
         "zooming 4x four times must multiply the scale by 256, but it went from {far} to {near}"
     );
 
-    let left = stage.visit.ask("view.left").as_f64().expect("a number");
+    let left = stage.visit.evaluate("view.left").as_f64().expect("a number");
     // Touch a point that is not the end of an arrow.
     stage.visit.touch(&[[(x, y - 50.0), (x - 50.0, y - 50.0)]]);
-    let moved = stage.visit.ask("view.left").as_f64().expect("a number") - left;
+    let moved = stage.visit.evaluate("view.left").as_f64().expect("a number") - left;
     assert!(
         (moved * near - 50.0).abs() < 1.0,
         "the diagram must scroll 50 pixels with the finger, but scrolled {}",

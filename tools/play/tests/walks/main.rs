@@ -15,13 +15,13 @@ use std::{
 };
 
 use serde_json::Value;
-use test_support::{Served, Stage, Visit, figure_8, on_each};
+use test_support::{BrowserPage, PlayPage, PlayServer, for_each_play_page, play_figure_8};
 
 /// A script may read the address and close the pipe. The server keeps running, because it prints
 /// nothing more.
 #[test]
 fn the_address_is_all_that_is_printed() {
-    let mut command = Command::new(test_support::lab());
+    let mut command = Command::new(test_support::lab_program_path());
     command.args(["play", "--no-browser", "2A"]).stdout(Stdio::piped());
     let mut program = command.spawn().expect("lab can be started");
     let (mut said, mut address) =
@@ -48,15 +48,15 @@ fn the_address_is_all_that_is_printed() {
 /// Two clicks crash the leader and show a new one, and one more click undoes that.
 #[test]
 fn two_clicks_crash_the_leader_and_show_a_new_one() {
-    let served = Served::new(&["2A"]);
-    let Some(mut stage) = Stage::open(&served) else { return };
-    let first = stage.leader();
+    let served = PlayServer::new(&["2A"]);
+    let Some(mut stage) = PlayPage::open(&served) else { return };
+    let first = stage.leader_name();
     stage.visit.click(".server.leader");
     stage.visit.click("#acts button");
     let leader = "document.querySelector('.server.leader')?.dataset.server";
     stage.visit.wait_for(&format!("({leader} ?? '{first}') !== '{first}'"));
-    assert!(stage.holds(&format!("document.querySelector(`[data-server='{first}'].down`)")));
-    assert_eq!(stage.visit.ask("document.querySelectorAll('#lines li').length"), 1);
+    assert!(stage.is_true(&format!("document.querySelector(`[data-server='{first}'].down`)")));
+    assert_eq!(stage.visit.evaluate("document.querySelectorAll('#lines li').length"), 1);
     stage.visit.click("#undo");
     stage
         .visit
@@ -67,51 +67,51 @@ fn two_clicks_crash_the_leader_and_show_a_new_one() {
 /// different fault instead.
 #[test]
 fn lab_2_can_be_steered() {
-    on_each(&["2A", "2B", "2C", "2D"], inject_and_undo_faults);
+    for_each_play_page(&["2A", "2B", "2C", "2D"], inject_and_undo_faults);
 }
 
 /// In Labs 3 and 4, a user can drop a message, crash the leader, undo that, and try a different
 /// fault instead.
 #[test]
 fn labs_3_and_4_can_be_steered() {
-    on_each(&["3A", "3B", "4A", "4B"], inject_and_undo_faults);
+    for_each_play_page(&["3A", "3B", "4A", "4B"], inject_and_undo_faults);
 }
 
 /// Drops a message, crashes the leader and undoes both by clicking, and checks the page each time.
-fn inject_and_undo_faults(stage: &mut Stage, part: &str) {
-    assert_eq!(stage.visit.ask("answer.failure"), Value::Null, "{part}");
+fn inject_and_undo_faults(stage: &mut PlayPage, part: &str) {
+    assert_eq!(stage.visit.evaluate("answer.failure"), Value::Null, "{part}");
     assert_eq!(
-        stage.visit.ask("answer.never.join()"),
+        stage.visit.evaluate("answer.never.join()"),
         "",
         "{part}: every line of the default schedule must take effect"
     );
     // Click the last message, because its dot is on top if several dots overlap.
     let last = ".message:last-child";
-    let name = stage.visit.ask(&format!("document.querySelector('{last}').dataset.message"));
+    let name = stage.visit.evaluate(&format!("document.querySelector('{last}').dataset.message"));
     let name = name.as_str().expect("it has a name").to_owned();
-    stage.does(last, ": lost");
+    stage.click_menu_item(last, ": lost");
     let last = "document.querySelector('#lines li:last-child input[type=text]').value";
-    assert_eq!(stage.visit.ask(last), format!("{name}: lost"), "{part}");
-    assert!(stage.holds("messages.why.some((why) => strings[why] === 'request lost')"), "{part}");
-    let leader = stage.leader();
-    stage.server(&leader, ": crash");
-    stage.steps_until(&format!("document.querySelector(`[data-server='{leader}'].down`)"));
+    assert_eq!(stage.visit.evaluate(last), format!("{name}: lost"), "{part}");
+    assert!(stage.is_true("messages.why.some((why) => strings[why] === 'request lost')"), "{part}");
+    let leader = stage.leader_name();
+    stage.click_server_menu_item(&leader, ": crash");
+    stage.step_until(&format!("document.querySelector(`[data-server='{leader}'].down`)"));
     let group = format!("data.lanes.find((lane) => lane.name === '{leader}').group");
-    stage.clicks_until("#election", &format!(
+    stage.click_until("#election", &format!(
         "data.lanes.some((lane, at) => lane.group === {group} && lane.kind === 'server' && serverAt(at, stage.now).role === 'leader')"
     ));
     stage.visit.click("#undo");
     stage.visit.wait_for("current === 1");
     assert_eq!(
-        stage.visit.ask(last),
+        stage.visit.evaluate(last),
         format!("{name}: lost"),
         "{part}: undo must remove only the crash, and keep the lost message"
     );
     stage.visit.click("#undo");
     stage.visit.wait_for("current === 0");
-    stage.server(&leader, ": cut");
+    stage.click_server_menu_item(&leader, ": cut");
     assert_eq!(
-        stage.visit.ask("tries.map((one) => one.parent).join()"),
+        stage.visit.evaluate("tries.map((one) => one.parent).join()"),
         "-1,0,1,0",
         "{part}: another branch"
     );
@@ -120,14 +120,14 @@ fn inject_and_undo_faults(stage: &mut Stage, part: &str) {
 /// At the end of each lab's default schedule, the page shows that the clients got their answers.
 #[test]
 fn clients_are_answered() {
-    on_each(&["2B", "3A"], |stage, part| {
+    for_each_play_page(&["2B", "3A"], |stage, part| {
         let is_seen = match part {
             "2B" => "logsAt.some((list) => lastItem(list)?.length > 0)",
             _ => "clients.textContent.includes('✓')",
         };
-        stage.visit.ask("goToMoment(end.plain)");
-        assert!(stage.holds(is_seen), "{part}");
-        assert!(!stage.holds("operations.some((operation) => operation.to === null)"), "{part}");
+        stage.visit.evaluate("goToMoment(end.plain)");
+        assert!(stage.is_true(is_seen), "{part}");
+        assert!(!stage.is_true("operations.some((operation) => operation.to === null)"), "{part}");
     });
 }
 
@@ -135,28 +135,28 @@ fn clients_are_answered() {
 /// The last links are cut by the second event that a search for `partition` finds.
 #[test]
 fn a_failed_run_shows_its_cause() {
-    let served = Served::new(&["TestFixtureNoMajority3A", "--seed=1"]);
-    let Some(mut stage) = Stage::open(&served) else { return };
+    let served = PlayServer::new(&["TestFixtureNoMajority3A", "--seed=1"]);
+    let Some(mut stage) = PlayPage::open(&served) else { return };
     assert_eq!(stage.text("#outcome"), "✕ test took longer than 120 seconds");
-    assert!(stage.holds("strings[ev.name[firstEventAfter(stage.now) - 1]] === 'failure'"));
+    assert!(stage.is_true("strings[ev.name[firstEventAfter(stage.now) - 1]] === 'failure'"));
     stage.visit.press("/");
-    stage.visit.write("partition");
+    stage.visit.type_text("partition");
     stage.visit.press("Enter");
     stage.visit.press("Enter");
-    assert_eq!(stage.visit.ask("document.querySelectorAll('.link.cut').length"), 8);
+    assert_eq!(stage.visit.evaluate("document.querySelectorAll('.link.cut').length"), 8);
     assert_eq!(
-        stage.visit.ask("document.querySelectorAll('.link:not(.cut)[data-link]').length"),
+        stage.visit.evaluate("document.querySelectorAll('.link:not(.cut)[data-link]').length"),
         2
     );
     // In Lab 4B, shards never arrive because their old group has lost its majority.
-    let served = Served::new(&["TestFixtureStuckShard4B", "--seed=1"]);
-    stage.go(&served.address);
+    let served = PlayServer::new(&["TestFixtureStuckShard4B", "--seed=1"]);
+    stage.navigate_to(&served.address);
     assert_eq!(stage.text("#outcome"), "✕ get('0') has no answer after 3 s");
     let cut =
         "[...document.querySelectorAll('.server.cut')].map((one) => one.dataset.server).join()";
-    assert_eq!(stage.visit.ask(cut), "server-100-0,server-100-1");
+    assert_eq!(stage.visit.evaluate(cut), "server-100-0,server-100-1");
     assert_eq!(
-        stage.visit.ask("document.querySelectorAll('#shards .entry:not(.committed)').length"),
+        stage.visit.evaluate("document.querySelectorAll('#shards .entry:not(.committed)').length"),
         10
     );
 }
@@ -164,16 +164,16 @@ fn a_failed_run_shows_its_cause() {
 /// Keys that are typed into the request field are text, not shortcuts, and Enter sends the request.
 #[test]
 fn a_client_request_can_be_typed() {
-    let served = Served::new(&["3A"]);
-    let Some(mut stage) = Stage::open(&served) else { return };
+    let served = PlayServer::new(&["3A"]);
+    let Some(mut stage) = PlayPage::open(&served) else { return };
     stage.disable_autoplay();
-    stage.visit.ask("element('call').select()");
-    stage.visit.write("append x 12");
+    stage.visit.evaluate("element('call').select()");
+    stage.visit.type_text("append x 12");
     stage.visit.press("Enter");
     stage.visit.wait_for("tries.length === 2");
-    assert!(stage.holds("lastItem(order.lines).text.endsWith(': calls append x 12')"));
-    stage.visit.ask("goToMoment(end.plain)");
-    assert!(stage.holds("operations.length === 4 && operations.every((one) => one.to !== null)"));
+    assert!(stage.is_true("lastItem(order.lines).text.endsWith(': calls append x 12')"));
+    stage.visit.evaluate("goToMoment(end.plain)");
+    assert!(stage.is_true("operations.length === 4 && operations.every((one) => one.to !== null)"));
 }
 
 /// The search starts at the time that is shown, and its result is added to the tried schedules. Any
@@ -181,18 +181,20 @@ fn a_client_request_can_be_typed() {
 /// the search must drop the second.
 #[test]
 fn a_search_starts_at_the_shown_time() {
-    let served = Served::new(&["TestWorldCounter", "--seed=1"]);
-    let Some(mut stage) = Stage::open(&served) else { return };
+    let served = PlayServer::new(&["TestWorldCounter", "--seed=1"]);
+    let Some(mut stage) = PlayPage::open(&served) else { return };
     stage.disable_autoplay();
-    stage.visit.ask("goToMoment(plain[messages.back[0]])");
+    stage.visit.evaluate("goToMoment(plain[messages.back[0]])");
     stage.visit.click("#find");
     stage.visit.wait_for("tries.length === 2 && !finding");
     assert!(
-        stage.holds("lastItem(order.lines).text === 'reply to add 2 from client to counter: lost'")
+        stage.is_true(
+            "lastItem(order.lines).text === 'reply to add 2 from client to counter: lost'"
+        )
     );
     assert_eq!(stage.text("#outcome"), "✕ the counter was asked to add 2 times, but it counts 3");
     assert!(
-        stage.holds("tries[1].parent === 0 && finder.disabled"),
+        stage.is_true("tries[1].parent === 0 && finder.disabled"),
         "the search must be disabled for a run that already fails"
     );
     stage.assert_no_errors();
@@ -202,8 +204,8 @@ fn a_search_starts_at_the_shown_time() {
 /// run of the reference solution.
 #[test]
 fn a_search_reports_how_much_it_has_tried() {
-    on_each(&["2A", "2C", "3A", "4A", "4B"], |stage, part| {
-        stage.visit.ask("goToMoment(end.plain - 50000)");
+    for_each_play_page(&["2A", "2C", "3A", "4A", "4B"], |stage, part| {
+        stage.visit.evaluate("goToMoment(end.plain - 50000)");
         stage.visit.click("#find");
         stage.visit.wait_for("!finding && searched.textContent");
         let printed = stage.text("#searched");
@@ -211,7 +213,7 @@ fn a_search_reports_how_much_it_has_tried() {
             printed.contains(" schedules ") && printed.ends_with("none breaks an invariant."),
             "{part}: {printed}"
         );
-        assert!(stage.holds("tries.length === 1"), "{part}");
+        assert!(stage.is_true("tries.length === 1"), "{part}");
         stage.assert_no_errors();
     });
 }
@@ -220,87 +222,87 @@ fn a_search_reports_how_much_it_has_tried() {
 #[cfg(target_os = "linux")]
 #[test]
 fn an_abandoned_search_is_killed() {
-    let served = Served::new(&["4B"]);
-    let Some(mut stage) = Stage::open(&served) else { return };
+    let served = PlayServer::new(&["4B"]);
+    let Some(mut stage) = PlayPage::open(&served) else { return };
     stage.disable_autoplay();
     stage.visit.click("#find");
-    let processes = served.hold_search();
+    let processes = served.suspend_search();
     stage.visit.click("#find");
     stage.visit.wait_for("!finding && searched.textContent.startsWith('Stopped after ')");
-    test_support::all_end(&processes);
+    test_support::wait_until_all_exit(&processes);
 
     stage.visit.click("#find");
-    let processes = served.hold_search();
-    stage.go(&served.address);
-    test_support::all_end(&processes);
+    let processes = served.suspend_search();
+    stage.navigate_to(&served.address);
+    test_support::wait_until_all_exit(&processes);
 
     stage.visit.click("#find");
-    let processes = served.hold_search();
+    let processes = served.suspend_search();
     drop(served);
-    test_support::all_end(&processes);
+    test_support::wait_until_all_exit(&processes);
 }
 
 /// Dragging the end of an arrow to the right delays the message, and the runs with and without the
 /// delay can be compared.
 #[test]
 fn dragging_an_arrow_delays_its_message_and_the_runs_can_be_compared() {
-    let served = Served::new(&["2A"]);
-    let Some(mut stage) = Stage::open(&served) else { return };
+    let served = PlayServer::new(&["2A"]);
+    let Some(mut stage) = PlayPage::open(&served) else { return };
     stage.disable_autoplay();
     // Zoom in until an arrow is long enough to be dragged.
     (0..12).for_each(|_| stage.visit.press("+"));
-    drag_arrival(&mut stage, Visit::drag);
+    drag_arrival(&mut stage, BrowserPage::drag);
     stage.visit.click("#tries li:first-child button[aria-label^=Compare]");
     stage.visit.wait_for("element('compared').textContent.startsWith('The same until ')");
     assert!(
-        stage.holds("view.parted === stage.now"),
+        stage.is_true("view.parted === stage.now"),
         "the page must show the time at which the two runs diverge"
     );
 }
 
 /// Drags the end of an arrow 60 pixels to the right, which must add a line to the schedule.
-fn drag_arrival(stage: &mut Stage, drag: impl Fn(&mut Visit, (f64, f64), (f64, f64))) {
+fn drag_arrival(stage: &mut PlayPage, drag: impl Fn(&mut BrowserPage, (f64, f64), (f64, f64))) {
     let arrow = "arrowsDrawn.find((one) => !one.isLost && one.x1 - one.x0 > DRAGGABLE_ARROW_PIXELS_MIN && one.x1 < view.width - 100)";
     stage.visit.wait_for(&format!("!waiting && {arrow}"));
-    let place = stage.visit.ask(&format!(
+    let place = stage.visit.evaluate(&format!(
         "(() => {{ const box = canvas.getBoundingClientRect(), one = {arrow}; return [box.x + one.x1, box.y + one.y1]; }})()"
     ));
     let [x, y] = [0, 1].map(|at| place[at].as_f64().expect("a number"));
     drag(&mut stage.visit, (x, y), (x + 60.0, y));
     stage.visit.wait_for("/: waits [1-9]\\d* ms$/.test(order.lines[0]?.text)");
-    assert!(stage.holds("!answer.never.length"));
+    assert!(stage.is_true("!answer.never.length"));
 }
 
 /// Figure 8 can be played with clicks alone, and the reference does not commit an entry of an older
 /// term by counting replicas.
 #[test]
 fn figure_8_is_played_by_clicks() {
-    let served = Served::new(&["2A"]);
-    let Some(mut stage) = Stage::open(&served) else { return };
-    assert_eq!(figure_8(&mut stage), "✓ no invariant is broken");
+    let served = PlayServer::new(&["2A"]);
+    let Some(mut stage) = PlayPage::open(&served) else { return };
+    assert_eq!(play_figure_8(&mut stage), "✓ no invariant is broken");
 }
 
 /// The page works without a mouse. Tab selects the leader, Enter and the arrow keys crash it, and
 /// `u` undoes the crash.
 #[test]
 fn the_page_works_with_the_keyboard_alone() {
-    let served = Served::new(&["2A"]);
-    let Some(mut stage) = Stage::open(&served) else { return };
+    let served = PlayServer::new(&["2A"]);
+    let Some(mut stage) = PlayPage::open(&served) else { return };
     stage.disable_autoplay();
     let is_leader = "document.activeElement.matches('.server.leader')";
     for _ in 0..100 {
-        if stage.holds(is_leader) {
+        if stage.is_true(is_leader) {
             break;
         }
         stage.visit.press("Tab");
     }
-    assert!(stage.holds(is_leader), "Tab must reach the leader");
+    assert!(stage.is_true(is_leader), "Tab must reach the leader");
     for key in ["Enter", "ArrowDown", "Enter"] {
         stage.visit.press(key);
     }
     stage.visit.wait_for("tries.length === 2");
-    assert!(stage.holds("order.lines[0].text.endsWith(': crash for 500 ms')"));
-    assert!(stage.holds(is_leader), "the keyboard focus must stay on the leader");
+    assert!(stage.is_true("order.lines[0].text.endsWith(': crash for 500 ms')"));
+    assert!(stage.is_true(is_leader), "the keyboard focus must stay on the leader");
     stage.visit.press("u");
     stage.visit.wait_for("current === 0 && order.lines.length === 0");
 }

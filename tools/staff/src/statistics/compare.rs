@@ -227,7 +227,7 @@ mod tests {
         let official = |case: &&protocol::TestCase| {
             case.kind == protocol::Kind::Official && case.part.starts_with(['2', '3'])
         };
-        for case in test_support::cases().iter().filter(official) {
+        for case in test_support::all_test_cases().iter().filter(official) {
             let is_listed = course.section.iter().any(|section| section.title == case.title);
             assert!(is_listed, "{}: {} is missing from course.toml", case.name, case.title);
         }

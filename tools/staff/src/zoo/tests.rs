@@ -43,7 +43,7 @@ fn every_exercise_is_a_mutant() {
 
 #[test]
 fn every_test_that_is_named_exists() {
-    let all = test_support::cases();
+    let all = test_support::all_test_cases();
     for patch in mutants() {
         if let Some(krate) = patch.unit_test_crate() {
             for test in &patch.expect {

@@ -22,7 +22,7 @@ fn grade_all(rig: &GradingFixture) -> Command {
         fs::create_dir_all(&cache).expect("a folder can be made");
         symlink(GradingFixture::cache(), cache.join("slot-1")).expect("a link can be made");
     }
-    let mut command = Command::new(test_support::lab());
+    let mut command = Command::new(test_support::lab_program_path());
     command.arg("grade-all").arg(rig.root().join("all")).args(["--jobs", "1", "--isolate=never"]);
     command
         .arg("--out")

@@ -227,7 +227,7 @@ fn grade_all(rig: &GradingFixture) -> Output {
     fs::create_dir_all(&cache).expect("a folder can be made");
     symlink(GradingFixture::cache(), cache.join("slot-1")).expect("a link can be made");
     fs::write(rig.root().join("list.csv"), CLASS_LIST_CSV).expect("a file can be written");
-    let mut command = Command::new(test_support::lab());
+    let mut command = Command::new(test_support::lab_program_path());
     command
         .arg("grade-all")
         .arg(rig.root().join("all"))
@@ -297,7 +297,7 @@ fn a_class_gets_the_right_points_and_reasons() {
         Ok(18.0),
         "one late day must cost 2 points: {grades:#?}"
     );
-    let mut check = Command::new(test_support::lab());
+    let mut check = Command::new(test_support::lab_program_path());
     let checked =
         check.args(["grade", "--check-policy"]).arg(rig.root().join("policy.toml")).output();
     let checked = text(&checked.expect("lab can be started"));

@@ -122,7 +122,7 @@ fn a_folder_that_is_not_there_is_a_usage_error() {
 #[test]
 fn the_default_policy_can_be_printed_and_read() {
     let rig = GradingFixture::empty();
-    let lab = test_support::lab();
+    let lab = test_support::lab_program_path();
     let output = std::process::Command::new(lab)
         .args(["grade", "--print-policy"])
         .output()

@@ -173,8 +173,10 @@ impl GradingFixture {
 
     /// Returns the scratch workspace that all tests share, so that it is built only once.
     pub(crate) fn cache() -> PathBuf {
-        let folder =
-            test_support::folder().parent().expect("the program is in target/debug").join("grade");
+        let folder = test_support::programs_folder()
+            .parent()
+            .expect("the program is in target/debug")
+            .join("grade");
         // Some tests create symbolic links to it, so it must exist before the first build.
         fs::create_dir_all(&folder).expect("a folder can be made");
         folder
@@ -190,7 +192,7 @@ impl GradingFixture {
 
     /// Returns the grading command with the default options.
     pub(crate) fn command_with_default_options(&self) -> Command {
-        let mut command = Command::new(test_support::lab());
+        let mut command = Command::new(test_support::lab_program_path());
         command.arg("grade").arg("--submission").arg(self.submission());
         command.arg("--policy").arg(self.root.path().join("policy.toml"));
         command.arg("--out").arg(self.reports_folder()).arg("--cache").arg(Self::cache());

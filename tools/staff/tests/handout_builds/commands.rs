@@ -16,7 +16,7 @@ use nix::{
 use regex_lite::Regex;
 use serde_json::Value;
 use staff::handout::{Lab, Scope, Style};
-use test_support::{contains, text};
+use test_support::{assert_contains_all, output_to_string};
 
 use crate::{results, workspace::Workspace};
 
@@ -44,16 +44,22 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, failed: &Value) {
     make(2, &[&format!("soak-{part}"), &one, "RUNS=2"]);
     check_watch(workspace, part, &one);
     check_search(workspace, scope, &[&one, &seed]);
-    contains(&make(0, &["doctor"]), &["this machine is ready", &format!("make test-{part}")]);
+    assert_contains_all(
+        &make(0, &["doctor"]),
+        &["this machine is ready", &format!("make test-{part}")],
+    );
     make(0, &["hint", &one, "LEVEL=2"]);
-    contains(&make(0, &["hand-in", "ARGS=--only-archive"]), &["hand in this file", "/src/lib.rs"]);
+    assert_contains_all(
+        &make(0, &["hand-in", "ARGS=--only-archive"]),
+        &["hand in this file", "/src/lib.rs"],
+    );
     for part in scope.parts() {
         assert_hinted_files_exist(
             workspace,
             &make(0, &["hint", &format!("TEST={part}"), "LEVEL=all"]),
         );
     }
-    contains(&make(0, &["logs", &trace, "ARGS=--first-bad"]), &[">>> "]);
+    assert_contains_all(&make(0, &["logs", &trace, "ARGS=--first-bad"]), &[">>> "]);
     make(0, &["view", &trace, "OUT=page.html"]);
     let page = fs::read_to_string(workspace.folder.join("page.html")).expect("it is drawn");
     assert!(page.starts_with("<!DOCTYPE html>"), "{test}");
@@ -61,7 +67,9 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, failed: &Value) {
         let report = make(2, &[&format!("test-{part}"), &one, &seed, "RAFT=stand-in"]);
         match scope.lab() {
             // The in-memory log cannot serve several groups, and the report says so.
-            Lab::SHARDKV => contains(&report, &["the in-memory log serves one group per process"]),
+            Lab::SHARDKV => {
+                assert_contains_all(&report, &["the in-memory log serves one group per process"]);
+            }
             _ => results::assert_clear_report(scope, &test, &report),
         }
     }
@@ -79,7 +87,7 @@ fn check_search(workspace: &Workspace, scope: &Scope, failed: &[&str]) {
         return assert!(make(workspace, 2, &[&["shrink"], failed].concat()).is_empty());
     }
     let shrunk = make(workspace, 2, &[&["shrink"], failed].concat());
-    contains(
+    assert_contains_all(
         &shrunk,
         &["--- FAIL: Test", "(no faults except", "schedule: target/lab/", "replay: make test-"],
     );
@@ -87,7 +95,10 @@ fn check_search(workspace: &Workspace, scope: &Scope, failed: &[&str]) {
         return;
     }
     let explored = make(workspace, 2, &[&format!("explore-{part}"), "FAULTS=1"]);
-    contains(&explored, &["--- FAIL: TestWorld", "schedule: target/lab/", "replay: make test-"]);
+    assert_contains_all(
+        &explored,
+        &["--- FAIL: TestWorld", "schedule: target/lab/", "replay: make test-"],
+    );
 }
 
 /// Checks that Lab 3 passes with `RAFT=stand-in`, which replaces Raft with a shared in-memory log,
@@ -106,13 +117,13 @@ fn check_stand_in_raft(workspace: &Workspace) {
 #[track_caller]
 pub(super) fn make(workspace: &Workspace, code: i32, words: &[&str]) -> String {
     let output = workspace.command("make").args(words).output().expect("make can be started");
-    let printed = text(&output.stdout);
+    let printed = output_to_string(&output.stdout);
     assert_eq!(
         output.status.code(),
         Some(code),
         "make {}\n{printed}{}",
         words.join(" "),
-        text(&output.stderr)
+        output_to_string(&output.stderr)
     );
     printed
 }
@@ -146,7 +157,7 @@ fn check_watch(workspace: &Workspace, part: &str, test: &str) {
     command.wait().expect("it is ours");
     let printed = printed
         .unwrap_or_else(|printed| panic!("make watch-{part} {test} does not wait\n{printed}"));
-    contains(&printed, &["--- building", "FAIL  "]);
+    assert_contains_all(&printed, &["--- building", "FAIL  "]);
 }
 
 /// Waits until a file contains `words`, and returns its text. On timeout the text is the error.

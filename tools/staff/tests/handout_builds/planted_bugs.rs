@@ -5,7 +5,7 @@
 
 use std::fs;
 
-use test_support::text;
+use test_support::output_to_string;
 
 use crate::{
     play::{read, save_solution},
@@ -81,7 +81,7 @@ pub(super) fn check(workspace: &Workspace) {
             let output =
                 workspace.command("sh").args(["-c", line]).env("MISTAKE", mistake).output();
             let output = output.expect("there is a shell");
-            let printed = text(&output.stdout) + &text(&output.stderr);
+            let printed = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
             let words = printed.split_whitespace().collect::<Vec<_>>().join(" ");
             let is_said = sentences.iter().any(|sentence| words.contains(sentence));
             assert!(is_said, "{mistake}: `{line}` printed none of {sentences:?}:\n{printed}");

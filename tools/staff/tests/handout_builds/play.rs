@@ -7,7 +7,7 @@
 
 use std::{fs, path::Path};
 
-use test_support::{Served, Stage, contains};
+use test_support::{PlayPage, PlayServer, assert_contains_all};
 
 use crate::{commands::make, workspace::Workspace};
 
@@ -19,8 +19,8 @@ const BUG: [&str; 2] =
 pub(super) fn check(workspace: &Workspace) {
     let mut command = workspace.command("make");
     command.args(["play-2A", "ARGS=--no-browser"]);
-    let served = Served::by(command);
-    let Some(mut stage) = Stage::open(&served) else { return };
+    let served = PlayServer::spawn(command);
+    let Some(mut stage) = PlayPage::open(&served) else { return };
     stage.disable_autoplay();
     assert_eq!(
         stage.text("#outcome"),
@@ -30,7 +30,7 @@ pub(super) fn check(workspace: &Workspace) {
 
     let raft = workspace.folder.join("raft/src");
     save_solution(&workspace.reference.join("tests/solutions/classic-raft/src"), &raft);
-    stage.shows("messages.send.length > 0");
+    stage.wait_until_true("messages.send.length > 0");
     replace_leader(&mut stage);
 
     let (library, election) = (raft.join("lib.rs"), raft.join("election.rs"));
@@ -38,24 +38,29 @@ pub(super) fn check(workspace: &Workspace) {
     fs::write(&library, format!("{text}const HALF: usize = \"half\";\n"))
         .expect("it can be written");
     let line = text.lines().count() + 1;
-    stage.shows(&format!("element('compiler').textContent.includes('raft/src/lib.rs:{line}')"));
+    stage.wait_until_true(&format!(
+        "element('compiler').textContent.includes('raft/src/lib.rs:{line}')"
+    ));
 
     fs::write(&library, text).expect("it can be written");
     fs::write(&election, rules.replace(BUG[0], BUG[1])).expect("it can be written");
-    stage.shows("element('outcome').textContent.includes('index out of bounds')");
-    contains(&stage.text("#outcome"), &["raft/src/election.rs:"]);
+    stage.wait_until_true("element('outcome').textContent.includes('index out of bounds')");
+    assert_contains_all(&stage.text("#outcome"), &["raft/src/election.rs:"]);
 
     let test = save_as_test(&mut stage);
     let test: Vec<&str> = test.split_whitespace().skip(1).collect();
-    contains(&make(workspace, 2, &test), &["index out of bounds"]);
+    assert_contains_all(&make(workspace, 2, &test), &["index out of bounds"]);
     fs::write(&election, rules).expect("it can be written");
-    stage.shows("element('outcome').className === ''");
-    contains(&make(workspace, 0, &test), &["... Passed"]);
+    stage.wait_until_true("element('outcome').className === ''");
+    assert_contains_all(&make(workspace, 0, &test), &["... Passed"]);
 
     // This solution writes no events itself. They are derived from its `status()`.
     make(workspace, 0, &["test-2B", "TEST=TestRejoin2B", "SEED=1", "TRACE=target/rejoin.jsonl"]);
     let logs = make(workspace, 0, &["logs", "FILE=target/rejoin.jsonl", "ARGS=--list --index 2"]);
-    contains(&logs, &["log ends with entry 2 of term", "committed up to 2", "applied up to 2"]);
+    assert_contains_all(
+        &logs,
+        &["log ends with entry 2 of term", "committed up to 2", "applied up to 2"],
+    );
 }
 
 pub(super) fn read(file: &Path) -> String {
@@ -73,18 +78,18 @@ pub(super) fn save_solution(from: &Path, to: &Path) {
 }
 
 /// Crashes the leader and waits for another. The page must recognise leaders by their messages.
-fn replace_leader(stage: &mut Stage) {
+fn replace_leader(stage: &mut PlayPage) {
     let leader = "document.querySelector('.server.leader')?.dataset.server";
-    stage.steps_until(leader);
-    let first = stage.leader();
-    stage.server(&first, ": crash");
-    stage.steps_until(&format!("({leader} ?? '{first}') !== '{first}'"));
+    stage.step_until(leader);
+    let first = stage.leader_name();
+    stage.click_server_menu_item(&first, ": crash");
+    stage.step_until(&format!("({leader} ?? '{first}') !== '{first}'"));
 }
 
 /// Saves the run as a test, and returns the command that runs it.
-fn save_as_test(stage: &mut Stage) -> String {
+fn save_as_test(stage: &mut PlayPage) -> String {
     stage.visit.click("#save-test");
-    stage.visit.write("one step too far");
+    stage.visit.type_text("one step too far");
     stage.visit.press("Enter");
     stage.visit.wait_for("element('kept').textContent");
     let printed = stage.text("#kept");

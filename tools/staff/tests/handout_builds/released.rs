@@ -11,7 +11,7 @@ use std::{
 };
 
 use staff::handout::{Files, Lab, Scope, Style, remove_real_servers};
-use test_support::text;
+use test_support::output_to_string;
 use xtask::copy::{Replacement, WorkspaceCopy};
 
 use crate::workspace::Workspace;
@@ -83,7 +83,8 @@ pub(super) fn check(workspace: &Workspace) {
             assert!(prepared.notes.iter().all(is_about_age), "{name}: {:#?}", prepared.notes);
             for lab in LABS.into_iter().filter(|lab| *lab != Lab::RAFT) {
                 let manifest = Path::new(lab.row().suite_folder).join("Cargo.toml");
-                let is_on = text(&prepared.files[&manifest]).contains(r#"default = ["inside"]"#);
+                let is_on = output_to_string(&prepared.files[&manifest])
+                    .contains(r#"default = ["inside"]"#);
                 let expected = style == Style::Guided && release.white_box.contains(&lab);
                 assert_eq!(is_on, expected, "{name}: the white-box tests of {lab}");
             }
@@ -115,7 +116,11 @@ fn assert_compiles(workspace: &Workspace, name: &str, arguments: &[&str]) {
     let mut cargo = workspace.command(env!("CARGO"));
     let output = cargo.args(arguments).arg("--message-format=short").output();
     let output = output.expect("cargo can be started");
-    assert!(output.status.success(), "{name} does not compile:\n{}", text(&output.stderr));
+    assert!(
+        output.status.success(),
+        "{name} does not compile:\n{}",
+        output_to_string(&output.stderr)
+    );
 }
 
 impl Release {
@@ -127,7 +132,7 @@ impl Release {
         assert!(
             output.status.success(),
             "this test needs the full git history: {}",
-            text(&output.stderr)
+            output_to_string(&output.stderr)
         );
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         tar::Archive::new(&*output.stdout).unpack(folder.path()).expect("git wrote an archive");

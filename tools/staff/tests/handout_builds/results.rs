@@ -5,7 +5,7 @@ use std::fs;
 use regex_lite::Regex;
 use serde_json::Value;
 use staff::handout::{KvraftKind, Lab, Scope, Style};
-use test_support::text;
+use test_support::output_to_string;
 
 use crate::workspace::Workspace;
 
@@ -69,7 +69,7 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, tested: &mut Vec<&'sta
 fn runs(workspace: &Workspace, patterns: &[&str]) -> Vec<Value> {
     let output =
         workspace.lab(&[&["test", "--format=jsonl", "--seed=2613355788"], patterns].concat());
-    let printed = text(&output.stdout);
+    let printed = output_to_string(&output.stdout);
     let lines =
         printed.lines().map(|line| serde_json::from_str::<Value>(line).expect("a line of JSON"));
     lines.filter(|line| line["status"].is_string()).collect()

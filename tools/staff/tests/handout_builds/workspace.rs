@@ -8,7 +8,7 @@ use std::{
 
 use runner::build;
 use staff::handout::{Lab, Scope, find};
-use test_support::text;
+use test_support::output_to_string;
 use toml_edit::{DocumentMut, value};
 use xtask::files::Mirror;
 
@@ -59,7 +59,7 @@ impl Workspace {
                 write(path, bytes);
                 continue;
             }
-            let mut manifest: DocumentMut = text(bytes).parse().expect("a manifest");
+            let mut manifest: DocumentMut = output_to_string(bytes).parse().expect("a manifest");
             manifest["workspace"]["package"]["version"] = value("0.1.1");
             for (path, text) in omitted::add(&self.reference, &mut manifest) {
                 write(Path::new(&path), text.as_bytes());
@@ -114,9 +114,14 @@ impl Workspace {
         let mut cargo = self.command(env!("CARGO"));
         let output =
             cargo.current_dir(workspace).args(arguments).output().expect("cargo can be started");
-        let printed = text(&output.stderr);
+        let printed = output_to_string(&output.stderr);
         let is_clean = output.status.success() && !printed.contains("warning");
-        assert!(is_clean, "cargo {}:\n{printed}{}", arguments.join(" "), text(&output.stdout));
+        assert!(
+            is_clean,
+            "cargo {}:\n{printed}{}",
+            arguments.join(" "),
+            output_to_string(&output.stdout)
+        );
         printed
     }
 

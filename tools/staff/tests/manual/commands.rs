@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, process::Command};
 
 use runner::select::select;
-use test_support::{expect, text};
+use test_support::{output_to_string, run_lab_expecting_code};
 
 use super::pages::{Page, captures, code_spans_and_blocks, page, pages, regex, workspace};
 
@@ -24,14 +24,14 @@ fn options_in_text(text: &str) -> Names {
 
 /// Returns the options that `lab COMMAND --help` lists.
 fn options_in_help(command: &str) -> Names {
-    let help = expect(0, &[command, "--help"]);
+    let help = run_lab_expecting_code(0, &[command, "--help"]);
     let lines = help.lines().map(str::trim_start).filter(|line| line.starts_with('-'));
     lines.flat_map(|line| options_in_text(line.split("  ").next().unwrap_or_default())).collect()
 }
 
 /// Returns the subcommands of `lab`, including those that are separate programs.
 fn all_commands() -> Names {
-    let help = expect(0, &["--help"]);
+    let help = run_lab_expecting_code(0, &["--help"]);
     let (_, list) = help.split_once("Commands:\n").expect("the help lists the commands");
     let (built_in, rest) = list.split_once("\n\n").expect("a blank line ends the list");
     let built_in =
@@ -47,7 +47,7 @@ fn make_targets() -> Names {
         .env_remove("MAKEFLAGS")
         .current_dir(workspace())
         .output();
-    let database = text(&output.expect("make can be started").stdout);
+    let database = output_to_string(&output.expect("make can be started").stdout);
     // The database also lists plain files, each below a line that marks it as not a target.
     let lines = database.lines().zip(database.lines().skip(1));
     let rules = lines.filter(|(before, _)| *before != "# Not a target:").map(|(_, line)| line);
@@ -145,7 +145,7 @@ fn pages_mention_only_existing_commands() {
 /// The page lists the same exit codes as `lab --help`.
 #[test]
 fn documented_exit_codes_match_the_help() {
-    let (page, help) = (commands_page(), expect(0, &["--help"]));
+    let (page, help) = (commands_page(), run_lab_expecting_code(0, &["--help"]));
     let (_, help) = help.split_once("Exit codes:").expect("the help lists the exit codes");
     let (_, page) = page.text.split_once("## Exit codes").expect("the page has this section");
     assert_eq!(
@@ -159,7 +159,7 @@ fn documented_exit_codes_match_the_help() {
 #[test]
 fn documented_commands_select_a_test() {
     let command = regex(r"make (?:test|soak|watch)-(\w+)[^`\n]* TEST=('[^']+'|[^\s`]+)");
-    let (all, mut found) = (test_support::cases(), 0);
+    let (all, mut found) = (test_support::all_test_cases(), 0);
     for Page { path, text } in pages().into_iter().filter(|page| page.path != "CONTRIBUTING.md") {
         for command in
             command.captures_iter(&text).filter(|command| !command[2].contains("TestMine"))

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
-use test_support::expect;
+use test_support::run_lab_expecting_code;
 
 use super::{
     figures::GENERATED_SECTION_MARKER,
@@ -44,7 +44,7 @@ fn documented_events_match_real_traces() {
     let trace = folder.path().join("t.jsonl");
     let mut events: BTreeMap<(String, String), BTreeSet<String>> = BTreeMap::new();
     for run in TESTS_COVERING_ALL_EVENTS {
-        expect(0, &["test", run, "--seed=1", "--trace", &trace.to_string_lossy()]);
+        run_lab_expecting_code(0, &["test", run, "--seed=1", "--trace", &trace.to_string_lossy()]);
         for line in read(&trace).lines().skip(1) {
             let event: Value = serde_json::from_str(line).expect("a line is JSON");
             let string_field =
@@ -80,9 +80,12 @@ fn documented_events_match_real_traces() {
 fn documented_scenarios_match_real_runs() {
     let (page, line) = (read("docs/src/questions.md"), regex(r"(?m)^ +(\d+\.\d{3} s)  (.+)$"));
     let mut played = BTreeSet::new();
-    for name in expect(0, &["scenario"]).lines().filter_map(|line| line.split_whitespace().next()) {
+    for name in run_lab_expecting_code(0, &["scenario"])
+        .lines()
+        .filter_map(|line| line.split_whitespace().next())
+    {
         assert!(page.contains(&format!("make scenario NAME={name}`")), "{name} is not on the page");
-        let printed = expect(0, &["scenario", name, "--out", "played"]);
+        let printed = run_lab_expecting_code(0, &["scenario", name, "--out", "played"]);
         played.extend(
             line.captures_iter(&printed).map(|scene| format!("| {} | {} |", &scene[1], &scene[2])),
         );

@@ -112,7 +112,7 @@ fn documented_options_exist() {
 #[test]
 fn documented_tests_exist() {
     // `TestMine` is the prefix of the user's own tests, and `TestCase` is a type.
-    let known: HashSet<&str> = test_support::cases()
+    let known: HashSet<&str> = test_support::all_test_cases()
         .iter()
         .map(|case| case.name)
         .chain(["TestMine", "TestCase"])

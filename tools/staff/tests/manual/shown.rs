@@ -8,7 +8,7 @@ use std::{path::PathBuf, process::Command};
 
 use regex_lite::{Regex, escape};
 use tempfile::TempDir;
-use test_support::text;
+use test_support::output_to_string;
 
 use super::pages::{Page, pages, read, regex, workspace};
 
@@ -44,7 +44,7 @@ impl Shell {
         command.args(["-c", &format!("exec 2>&1; {}", line.replace(TRACE, &trace))]);
         command
             .current_dir(workspace())
-            .env("PATH", format!("{}:{path}", test_support::folder().display()));
+            .env("PATH", format!("{}:{path}", test_support::programs_folder().display()));
         for name in [
             "LAB_RUNS",
             "LAB_JOBS",
@@ -57,7 +57,8 @@ impl Shell {
             command.env_remove(name);
         }
         command.envs(seed.map(|seed| ("LAB_SEED", seed)));
-        text(&command.output().expect("sh can be started").stdout).replace(&trace, TRACE)
+        output_to_string(&command.output().expect("sh can be started").stdout)
+            .replace(&trace, TRACE)
     }
 }
 

@@ -119,7 +119,7 @@ fn the_class_script_generates_forty_submissions() {
         .expect("a link can be made");
     let mut script = Command::new(examples_folder().join("slurm/class.sh"));
     let output = script
-        .env("LAB", test_support::lab())
+        .env("LAB", test_support::lab_program_path())
         .current_dir(&stage)
         .output()
         .expect("the script can be started");
@@ -266,7 +266,7 @@ fn options_in_examples_exist() {
 }
 
 fn help(command: &str) -> String {
-    let output = Command::new(test_support::lab())
+    let output = Command::new(test_support::lab_program_path())
         .args([command, "--help"])
         .output()
         .expect("lab can be started");
@@ -281,7 +281,7 @@ fn the_policy_gives_a_hundred_points() {
     let folder = tempfile::tempdir().expect("a folder");
     let (empty, out) = (folder.path().join("empty"), folder.path().join("out"));
     fs::create_dir(&empty).expect("made");
-    let mut grade = Command::new(test_support::lab());
+    let mut grade = Command::new(test_support::lab_program_path());
     grade.arg("grade").arg("--submission").arg(&empty).arg("--out").arg(&out);
     grade.arg("--cache").arg(folder.path().join("cache"));
     let output = grade

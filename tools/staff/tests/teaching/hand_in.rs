@@ -8,7 +8,7 @@ use std::{
 };
 
 use tempfile::TempDir;
-use test_support::text;
+use test_support::output_to_string;
 
 /// A policy that gives points by part. One run in three has a hidden seed, and one test is the
 /// staff's own.
@@ -24,12 +24,12 @@ fn handout() -> TempDir {
     fs::write(&policy, POLICY).expect("a file can be written");
     fs::write(folder.path().join("seeds.txt"), HIDDEN_SEED).expect("a file can be written");
     let output = lab(folder.path(), &["handout", "--lab=2", "--policy=policy.toml", "lab"]);
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
+    assert_eq!(output.status.code(), Some(0), "{}", output_to_string(&output.stderr));
     folder
 }
 
 fn lab(folder: &Path, arguments: &[&str]) -> Output {
-    let mut command = Command::new(test_support::lab());
+    let mut command = Command::new(test_support::lab_program_path());
     command.args(arguments).current_dir(folder).env_remove("LAB_HIDDEN_SEEDS");
     command.output().expect("lab can be started")
 }
@@ -49,8 +49,8 @@ fn the_archive_has_only_graded_files() {
     fs::write(&test, fs::read_to_string(&test).expect("a file") + "// easier\n")
         .expect("the test owns it");
     let output = hand_in(&handout);
-    let printed = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(0), "{printed}{}", text(&output.stderr));
+    let printed = output_to_string(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{printed}{}", output_to_string(&output.stderr));
     for words in [
         "hand-in/lab-2.zip: hand in this file",
         "raft/src/notes.txt: ignored, because only Rust files are graded",
@@ -79,10 +79,14 @@ fn handing_in_the_reference_gives_a_warning() {
     let out = out.path().display().to_string();
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
     let output = lab(here, &["hand-in", "--only-archive", "--lab=4a", "--out", &out]);
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
+    assert_eq!(output.status.code(), Some(0), "{}", output_to_string(&output.stderr));
     let warning = "this folder came with our solutions";
-    assert!(text(&output.stderr).contains(warning), "{}", text(&output.stderr));
-    assert!(!text(&hand_in(&handout()).stderr).contains(warning));
+    assert!(
+        output_to_string(&output.stderr).contains(warning),
+        "{}",
+        output_to_string(&output.stderr)
+    );
+    assert!(!output_to_string(&hand_in(&handout()).stderr).contains(warning));
 }
 
 /// A student learns before the deadline that an extra crate or a missing lab would be refused.
@@ -99,8 +103,8 @@ fn hand_in_rejects_submissions_that_the_grader_would_refuse() {
     let text_of = fs::read_to_string(&library).expect("a file");
     fs::write(&library, text_of + "use rayon::prelude as _;\n").expect("the test owns it");
     let output = hand_in(&handout);
-    assert_eq!(output.status.code(), Some(1), "{}", text(&output.stdout));
-    let printed = text(&output.stderr);
+    assert_eq!(output.status.code(), Some(1), "{}", output_to_string(&output.stdout));
+    let printed = output_to_string(&output.stderr);
     assert!(
         printed.contains("the course would refuse this submission: raft/src/lib.rs")
             && printed.contains("rayon"),
@@ -109,11 +113,11 @@ fn hand_in_rejects_submissions_that_the_grader_would_refuse() {
     assert!(!here.join("hand-in").exists());
     fs::remove_dir_all(here.join("raft")).expect("the test owns it");
     let output = hand_in(&handout);
-    assert_eq!(output.status.code(), Some(2), "{}", text(&output.stdout));
+    assert_eq!(output.status.code(), Some(2), "{}", output_to_string(&output.stdout));
     assert!(
-        text(&output.stderr).contains("Lab 2 is not in this workspace"),
+        output_to_string(&output.stderr).contains("Lab 2 is not in this workspace"),
         "{}",
-        text(&output.stderr)
+        output_to_string(&output.stderr)
     );
 }
 
@@ -141,8 +145,8 @@ fn a_handout_has_the_rules_that_students_may_know() {
         );
     }
     let output = lab(&here, &["grade", "--check-policy=policy.toml"]);
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
-    let overview = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{}", output_to_string(&output.stderr));
+    let overview = output_to_string(&output.stdout);
     let row = |part: &str| {
         overview
             .lines()

@@ -8,13 +8,13 @@ use std::{
 };
 
 use serde_json::Value;
-use test_support::load;
+use test_support::load_page_in_browser;
 
 fn lab(arguments: &[&str]) -> Output {
     let folder = tempfile::tempdir().expect("a folder");
     fs::create_dir_all(folder.path().join("in/ada")).expect("made");
     fs::create_dir(folder.path().join("empty")).expect("made");
-    let mut command = Command::new(test_support::lab());
+    let mut command = Command::new(test_support::lab_program_path());
     command.args(arguments).current_dir(folder.path()).output().expect("lab can be started")
 }
 
@@ -69,7 +69,7 @@ fn a_missing_compiler_is_reported() {
         (&grade[..], "there is no compiler: `rustc` is neither on PATH nor"),
         (&["debug", "TestBackup2B"], "`cargo`, which builds everything, cannot be started"),
     ] {
-        let mut lab = Command::new(test_support::lab());
+        let mut lab = Command::new(test_support::lab_program_path());
         lab.args(arguments).env_remove("CARGO").env_remove("CARGO_HOME");
         let lab = lab.env("PATH", folder.path()).env("HOME", folder.path()).current_dir(&root);
         let output = lab.output().expect("lab can be started");
@@ -107,7 +107,7 @@ fn two_gradings_are_compared() {
 
 /// Runs `lab` in a folder, and returns its exit code and standard output.
 fn run_lab_in(folder: &Path, arguments: &[&str]) -> (Option<i32>, String) {
-    let mut command = Command::new(test_support::lab());
+    let mut command = Command::new(test_support::lab_program_path());
     let output = command.args(arguments).current_dir(folder).output().expect("lab can be started");
     (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
 }
@@ -150,7 +150,7 @@ fn change_points(report: &Path, points: f64) {
 fn a_click_on_a_heading_sorts() {
     let folder = tempfile::tempdir().expect("a folder");
     let grade_all = |shard: &str| {
-        let mut command = Command::new(test_support::lab());
+        let mut command = Command::new(test_support::lab_program_path());
         command
             .args(["grade-all", "in", "--out", "out", "--shard", shard])
             .current_dir(folder.path());
@@ -180,7 +180,7 @@ fn a_click_on_a_heading_sorts() {
     </script></body>";
     let clicked = folder.path().join("clicked.html");
     fs::write(&clicked, page.replace("</body>", clicks)).expect("it can be written");
-    let Some((dom, log)) = load(&clicked, folder.path(), &[]) else { return };
+    let Some((dom, log)) = load_page_in_browser(&clicked, folder.path(), &[]) else { return };
     let expected = "<title>ada bob cleo, cleo ada bob, bob ada cleo, ada bob cleo</title>";
     assert!(dom.contains(expected), "{dom}\n{log}");
 }

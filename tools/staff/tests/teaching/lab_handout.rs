@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use test_support::{contains, expect, refused};
+use test_support::{assert_contains_all, run_lab_expecting_code, run_lab_expecting_refusal};
 
 #[test]
 fn invalid_options_are_refused_before_anything_is_written() {
@@ -20,23 +20,29 @@ fn invalid_options_are_refused_before_anything_is_written() {
         ("--part=2A", "--lab"),
     ] {
         let arguments: Vec<&str> = ["handout", out].into_iter().chain(options.split(' ')).collect();
-        contains(&refused(2, &arguments), &[complaint]);
+        assert_contains_all(&run_lab_expecting_refusal(2, &arguments), &[complaint]);
     }
-    contains(&refused(2, &["handout", "--lab=2"]), &["<DIR>"]);
+    assert_contains_all(&run_lab_expecting_refusal(2, &["handout", "--lab=2"]), &["<DIR>"]);
     assert!(!dir.exists());
     fs::write(&dir, "").expect("a file can be written");
-    contains(&refused(2, &["handout", "--lab=2", out]), &["is not a folder"]);
+    assert_contains_all(
+        &run_lab_expecting_refusal(2, &["handout", "--lab=2", out]),
+        &["is not a folder"],
+    );
 }
 
 #[test]
 fn existing_files_are_never_overwritten() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let out = folder.path().to_str().expect("the path is UTF-8");
-    let printed = expect(0, &["handout", "--lab", "2", "--part", "2b", out]);
+    let printed = run_lab_expecting_code(0, &["handout", "--lab", "2", "--part", "2b", out]);
     // Students run the printed command many times, so it must only run the tests.
     assert!(printed.ends_with(&format!("then run: make -C {out} test-2B\n")), "{printed}");
     let page = || fs::read(folder.path().join("HANDOUT.md")).expect("it is there");
     let before = page();
-    contains(&refused(2, &["handout", "--lab", "1", out]), &["exists and is not empty"]);
+    assert_contains_all(
+        &run_lab_expecting_refusal(2, &["handout", "--lab", "1", out]),
+        &["exists and is not empty"],
+    );
     assert_eq!(page(), before);
 }

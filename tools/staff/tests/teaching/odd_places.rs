@@ -15,7 +15,7 @@ use std::{
 };
 
 use tempfile::TempDir;
-use test_support::{contains, text};
+use test_support::{assert_contains_all, output_to_string};
 
 /// A name with every character that a shell or make could misinterpret.
 const NAME_WITH_SPECIAL_CHARACTERS: &str = "pa  ths it's \"ü\"";
@@ -97,11 +97,11 @@ impl Workspace {
             command.env_remove(name);
         }
         command.args(["-c", &line]).current_dir(self.root());
-        command.env("PATH", self.search_path()).env("PROGRAMS", test_support::folder());
+        command.env("PATH", self.search_path()).env("PROGRAMS", test_support::programs_folder());
         command.env("REAL_CARGO", env!("CARGO")).env("CARGO_TARGET_DIR", "target");
         command.env("TMPDIR", self.folder.path()).envs(environment.iter().copied());
         let output = command.output().expect("there is a shell");
-        let shown = text(&output.stdout) + &text(&output.stderr);
+        let shown = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{line}\n{shown}");
         shown
     }
@@ -125,16 +125,16 @@ fn report_field<'a>(report: &'a str, name: &str) -> &'a str {
 fn a_handout_is_made_and_its_first_command_runs() {
     let workspace = Workspace::new();
     let shown = workspace.run(0, "make handout LAB=2 PART=2D OUT=ODD/ODD");
-    contains(&shown, &["functions of part 2D"]);
+    assert_contains_all(&shown, &["functions of part 2D"]);
     let out =
         workspace.root().join(NAME_WITH_SPECIAL_CHARACTERS).join(NAME_WITH_SPECIAL_CHARACTERS);
     assert!(out.join("HANDOUT.md").is_file(), "{shown}");
-    contains(
+    assert_contains_all(
         &workspace
             .run(0, &format!("{} TEST=TestSnapshotBasic2D", report_field(&shown, "then run"))),
         &["... Passed"],
     );
-    contains(
+    assert_contains_all(
         &workspace.run(2, "make handout LAB=2 OUT=ODD/ODD"),
         &[NAME_WITH_SPECIAL_CHARACTERS, "exists and is not empty"],
     );
@@ -145,7 +145,7 @@ fn another_raft_is_tested_and_the_replay_command_uses_it_too() {
     let workspace = Workspace::new();
     workspace.run(0, "cp -RL tests/solutions/stand-in-raft ODD");
     let report = workspace.run(2, "make test-sim TEST=TestFixtureCheck SEED=1 RAFT=ODD");
-    contains(&workspace.run(2, report_field(&report, "replay")), &["one is not two"]);
+    assert_contains_all(&workspace.run(2, report_field(&report, "replay")), &["one is not two"]);
     let copies: Vec<_> =
         fs::read_dir(workspace.root().join("target/with-labs")).expect("it is there").collect();
     let [Ok(copy)] = &copies[..] else { panic!("one folder, one copy: {copies:?}") };
@@ -162,12 +162,12 @@ fn another_raft_is_tested_and_the_replay_command_uses_it_too() {
         0,
         &format!("make test-3A TEST=TestBasic3A RAFT={}", protocol::shell::quote_word(&other)),
     );
-    contains(&shown, &["... Passed"]);
+    assert_contains_all(&shown, &["... Passed"]);
     assert_eq!(
         fs::read_dir(workspace.root().join("target/with-labs")).expect("it is there").count(),
         2
     );
-    contains(
+    assert_contains_all(
         &workspace.run(2, "make test-3A RAFT=ODD-nowhere"),
         &["not a folder with a crate named raft"],
     );
@@ -205,7 +205,7 @@ fn a_missing_variable_is_reported() {
         ("grade-all", "OUT="),
         ("bench-build", "BASE="),
     ] {
-        contains(&workspace.run(2, &format!("make {target}")), &[variable]);
+        assert_contains_all(&workspace.run(2, &format!("make {target}")), &[variable]);
     }
 }
 
@@ -226,7 +226,7 @@ fn a_missing_file_is_reported_before_the_build() {
         ("wc", "CORPUS"),
     ] {
         let shown = workspace.run(2, &format!("make {target} {variable}=ODD"));
-        contains(
+        assert_contains_all(
             &shown,
             &[&format!(
                 "{variable}={NAME_WITH_SPECIAL_CHARACTERS}: there is no such file or folder"
@@ -236,7 +236,7 @@ fn a_missing_file_is_reported_before_the_build() {
     let etcd = workspace.path("bin/etcd");
     fs::write(&etcd, "#!/bin/sh\nexit 127\n").expect("it can be written");
     fs::set_permissions(&etcd, Permissions::from_mode(0o755)).expect("the test owns it");
-    contains(&workspace.run(2, "make bench-cluster"), &["etcd is missing"]);
+    assert_contains_all(&workspace.run(2, "make bench-cluster"), &["etcd is missing"]);
     assert!(!workspace.root().join("target/debug").exists());
 }
 
@@ -245,7 +245,7 @@ fn a_missing_file_is_reported_before_the_build() {
 #[test]
 fn lint_others_uses_the_alternative_solutions() {
     let workspace = Workspace::new();
-    contains(&workspace.run(2, "make lint-others"), &["cargo fmt: not here"]);
+    assert_contains_all(&workspace.run(2, "make lint-others"), &["cargo fmt: not here"]);
     for solution in ["raft", "kvraft", "shardctrler", "shardkv"] {
         let copied = format!("cat target/with-labs/*/workspace/{solution}/src/lib.rs");
         assert_eq!(
@@ -268,28 +268,34 @@ fn a_shorthand_must_match_the_whole_folder_name() {
 fn traces_can_be_saved_printed_and_viewed() {
     let workspace = Workspace::new();
     workspace.run(2, "make test-sim TEST=TestFixtureCheck SEED=1 TRACE=ODD.jsonl");
-    contains(&workspace.run(0, "make logs FILE=ODD.jsonl ARGS=--first-bad"), &["one is not two"]);
+    assert_contains_all(
+        &workspace.run(0, "make logs FILE=ODD.jsonl ARGS=--first-bad"),
+        &["one is not two"],
+    );
     // A reader that closes the pipe early is not an error.
     let printed = workspace.run(0, "{ make logs FILE=ODD.jsonl; echo \"ended with $?\" >&2; } | :");
-    contains(&printed, &["ended with 0"]);
-    contains(
+    assert_contains_all(&printed, &["ended with 0"]);
+    assert_contains_all(
         &workspace.run(0, "make view FILE=ODD.jsonl OUT=ODD.html"),
         &[&format!("{NAME_WITH_SPECIAL_CHARACTERS}.html")],
     );
-    contains(&workspace.run(0, "make view FILE=ODD.jsonl"), &[NAME_WITH_SPECIAL_CHARACTERS]);
+    assert_contains_all(
+        &workspace.run(0, "make view FILE=ODD.jsonl"),
+        &[NAME_WITH_SPECIAL_CHARACTERS],
+    );
     let page =
         fs::read_to_string(workspace.root().join(format!("{NAME_WITH_SPECIAL_CHARACTERS}.html")))
             .expect("it is drawn");
     assert!(page.starts_with("<!DOCTYPE html>"));
     let shown = workspace.run(0, "make scenario NAME=two-leaders OUT=ODD.html");
-    contains(&shown, &["Answer: "]);
+    assert_contains_all(&shown, &["Answer: "]);
 }
 
 #[test]
 fn make_wc_counts_the_words_of_a_corpus() {
     let workspace = Workspace::new();
     workspace.run(0, "mkdir ODD && echo 'to be or not to be' > ODD/ODD.txt");
-    contains(&workspace.run(0, "make wc CORPUS=ODD"), &["be 2"]);
+    assert_contains_all(&workspace.run(0, "make wc CORPUS=ODD"), &["be 2"]);
 }
 
 #[test]
@@ -297,9 +303,9 @@ fn paths_of_submissions_reach_the_grader() {
     let workspace = Workspace::new();
     workspace.run(0, "mkdir -p ODD/raft/src");
     let shown = workspace.run(2, "make grade SUBMISSION=ODD OUT=ODD-out POLICY=ODD.toml");
-    contains(&shown, &[&format!("{NAME_WITH_SPECIAL_CHARACTERS}.toml")]);
+    assert_contains_all(&shown, &[&format!("{NAME_WITH_SPECIAL_CHARACTERS}.toml")]);
     let shown = workspace.run(2, "make grade-all SUBMISSIONS=ODD OUT=ODD/out");
-    contains(&shown, &["is inside the submissions", NAME_WITH_SPECIAL_CHARACTERS]);
+    assert_contains_all(&shown, &["is inside the submissions", NAME_WITH_SPECIAL_CHARACTERS]);
 }
 
 #[test]
@@ -307,7 +313,7 @@ fn the_target_folder_may_be_anywhere() {
     let workspace = Workspace::new();
     for folder in [NAME_WITH_SPECIAL_CHARACTERS, "./ünder/../bi lt"] {
         let shown = workspace.run_with(0, "make test-labgob", &[("CARGO_TARGET_DIR", folder)]);
-        contains(&shown, &["PASS"]);
+        assert_contains_all(&shown, &["PASS"]);
         assert!(workspace.root().join(folder).join("debug/lab").is_file());
         // `make doctor` uses the suites that exist, and builds no others.
         workspace.run_with(

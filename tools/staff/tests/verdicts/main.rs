@@ -10,7 +10,7 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-use test_support::{Stage, contains, text};
+use test_support::{PlayPage, assert_contains_all, output_to_string};
 
 /// A lock on the folder that all tests patch. Sharing the folder means that only Raft and the
 /// crates that depend on it are rebuilt.
@@ -30,7 +30,7 @@ fn workspace() -> PathBuf {
 #[track_caller]
 fn run_successfully(command: &mut Command) {
     let output = command.output().expect("the program can be started");
-    assert!(output.status.success(), "{command:?}: {}", text(&output.stderr));
+    assert!(output.status.success(), "{command:?}: {}", output_to_string(&output.stderr));
 }
 
 impl Solution {
@@ -77,12 +77,12 @@ impl Solution {
         let mut make = Command::new("make");
         make.args(arguments.split(' ')).arg(format!("RAFT={}", self.raft)).current_dir(workspace());
         let output = make.env_remove("MAKEFLAGS").output().expect("make can be started");
-        let printed = text(&output.stdout);
+        let printed = output_to_string(&output.stdout);
         assert_eq!(
             output.status.success(),
             succeeds,
             "make {arguments}\n{printed}{}",
-            text(&output.stderr)
+            output_to_string(&output.stderr)
         );
         printed
     }
@@ -123,11 +123,11 @@ fn valid_design_choices_cause_no_warning() {
 fn one_way_messages_pass_with_a_note() {
     let raft = Solution::patched(&["one-way-messages"]);
     let output = raft.assert_make_passes("test-2A SEED=1 RUNS=10 ARGS=--strict");
-    contains(
+    assert_contains_all(
         &output,
         &["note: the rules of Figure 2 were not checked", "the request RequestVoteReply"],
     );
-    contains(&raft.assert_make_passes("test-2A SEED=1"), &["extra tests pass too"]);
+    assert_contains_all(&raft.assert_make_passes("test-2A SEED=1"), &["extra tests pass too"]);
 }
 
 #[test]
@@ -147,7 +147,7 @@ fn a_passing_run_reports_an_unrecognised_rpc_field() {
 fn a_hidden_empty_log_entry_is_not_reported_as_a_bug() {
     let raft = Solution::patched(&["hidden-empty-entry"]);
     let output = raft.assert_make_passes("test-2C TEST=TestFigure8Scripted2C SEED=1");
-    contains(&output, &["Skipped", "a leader appends no entry of its own"]);
+    assert_contains_all(&output, &["Skipped", "a leader appends no entry of its own"]);
     raft.assert_make_passes("test-2B SEED=1 RUNS=5 ARGS=--strict");
 }
 
@@ -155,13 +155,16 @@ fn a_hidden_empty_log_entry_is_not_reported_as_a_bug() {
 fn reports_begin_with_the_proven_violation() {
     let raft = Solution::patched(&["harmless-headline", "snapshot-of-old-leader"]);
     let output = raft.assert_make_fails("test-2D TEST=TestRefusedSnapshot2D SEED=1");
-    contains(headline(&output), &["installs a snapshot", "Figure 13, InstallSnapshot 1"]);
+    assert_contains_all(
+        headline(&output),
+        &["installs a snapshot", "Figure 13, InstallSnapshot 1"],
+    );
     // On other platforms this test is skipped, because it cannot observe locks there.
     if cfg!(all(target_os = "linux", target_env = "gnu")) {
         for seed in 1..=8 {
             let output = raft
                 .assert_make_fails(&format!("test-2B TEST=TestPreemptedGetState2B SEED={seed}"));
-            contains(headline(&output), &["GetState()"]);
+            assert_contains_all(headline(&output), &["GetState()"]);
             assert!(!output.contains("All Servers 2"), "{output}");
         }
     }
@@ -173,22 +176,28 @@ fn an_inferred_violation_is_a_warning_in_an_official_test() {
     let raft = Solution::patched(&["commit-without-majority"]);
     let (run, rule) = ("test-2B TEST=TestBasicAgree2B SEED=1", "Figure 2, Leaders, match_index");
     let replay = format!("{run} ARGS=--strict");
-    contains(&raft.assert_make_passes(run), &["PASS\n", "warning: 1 run passed", rule, &replay]);
+    assert_contains_all(
+        &raft.assert_make_passes(run),
+        &["PASS\n", "warning: 1 run passed", rule, &replay],
+    );
     let strict = raft.assert_make_fails(&replay);
-    contains(headline(&strict), &[rule]);
-    contains(&strict, &[&format!("replay: make {replay}")]);
-    contains(&raft.assert_make_fails("soak-2B TEST=TestBasicAgree2B SEED=1 RUNS=2"), &[rule]);
+    assert_contains_all(headline(&strict), &[rule]);
+    assert_contains_all(&strict, &[&format!("replay: make {replay}")]);
+    assert_contains_all(
+        &raft.assert_make_fails("soak-2B TEST=TestBasicAgree2B SEED=1 RUNS=2"),
+        &[rule],
+    );
     // `TestFailNoAgree2B` detects the bug itself, so the warning only explains the failure of the
     // course's own check.
     let output = raft.assert_make_fails("test-2B TEST=TestFailNoAgree2B SEED=1");
-    contains(headline(&output), &["agreement_2b.rs"]);
-    contains(&output, &["earlier in this run: ", rule]);
+    assert_contains_all(headline(&output), &["agreement_2b.rs"]);
+    assert_contains_all(&output, &["earlier in this run: ", rule]);
 }
 
 #[test]
 fn a_raft_with_only_the_documented_interface_passes() {
     let raft = Solution::named("minimal");
-    contains(&raft.assert_make_passes("figure2 SEED=1"), &[" 0 broken"]);
+    assert_contains_all(&raft.assert_make_passes("figure2 SEED=1"), &[" 0 broken"]);
     raft.assert_make_passes("test-3 SEED=1 ARGS=--extra");
     raft.assert_make_passes("test-4 SEED=1");
 }
@@ -198,8 +207,10 @@ fn the_play_page_shows_unreported_logs_as_unknown() {
     let raft = Solution::named("minimal");
     let page = Path::new(env!("CARGO_TARGET_TMPDIR")).join("minimal-raft.html");
     raft.assert_make_passes(&format!("play-2A SEED=1 ARGS=--save={}", page.display()));
-    let Some(mut stage) = Stage::at(&format!("file://{}#t=2", page.display())) else { return };
-    contains(&stage.text("#tries"), &["leads: "]);
+    let Some(mut stage) = PlayPage::open_address(&format!("file://{}#t=2", page.display())) else {
+        return;
+    };
+    assert_contains_all(&stage.text("#tries"), &["leads: "]);
     let logs = stage.text("#logs");
     assert!(logs.contains("★ leads") && logs.contains('?') && !logs.contains("empty"), "{logs}");
 }

@@ -144,7 +144,7 @@ fn assert_checkers_agree(history: &[KvOperation], seed: u64) -> bool {
         "seed {seed}: {history:#?}"
     );
     let expected = oracle::is_linearizable(&KvModel, history);
-    assert_eq!(report.verdict, super::verdict(expected), "seed {seed}: {history:#?}");
+    assert_eq!(report.verdict, super::expected_verdict(expected), "seed {seed}: {history:#?}");
     for part in &report.parts {
         oracle::assert_part_report_is_correct(&KvModel, history, part);
     }

@@ -41,6 +41,6 @@ fn append(key: &str, text: &str, call: u64, ret: u64) -> KvOperation {
 }
 
 /// Ok for `true`, Illegal for `false`.
-fn verdict(ok: bool) -> Verdict {
+fn expected_verdict(ok: bool) -> Verdict {
     if ok { Verdict::Ok } else { Verdict::Illegal }
 }

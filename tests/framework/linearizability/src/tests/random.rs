@@ -2,7 +2,7 @@
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 
 use super::models::UnpartitionedKvModel;
-use super::{oracle, verdict};
+use super::{expected_verdict, oracle};
 use crate::bank::{BankInput, BankModel, BankOutput};
 use crate::kv::{Input, KvModel, Op};
 use crate::register::{RegisterInput, RegisterModel, RegisterOutput};
@@ -77,7 +77,7 @@ fn assert_agrees_with_brute_force<M: Model>(
 ) -> bool {
     let expected = oracle::is_linearizable(model, history);
     let report = check(model, history, &Budget::default());
-    assert_eq!(report.verdict, verdict(expected), "seed {seed}: {history:#?}");
+    assert_eq!(report.verdict, expected_verdict(expected), "seed {seed}: {history:#?}");
     for part in &report.parts {
         oracle::assert_part_report_is_correct(model, history, part);
     }
@@ -165,7 +165,7 @@ fn kv_histories_agree_with_brute_force() {
         let history = random_history(random, ties, kv_operation);
         let expected = assert_agrees_with_brute_force(&UnpartitionedKvModel, &history, ties, seed);
         let report = check(&KvModel, &history, &Budget::default());
-        assert_eq!(report.verdict, verdict(expected), "seed {seed}: {history:#?}");
+        assert_eq!(report.verdict, expected_verdict(expected), "seed {seed}: {history:#?}");
         report
             .parts
             .iter()
@@ -208,6 +208,6 @@ fn the_order_of_recording_does_not_matter() {
                 "seed {seed}"
             );
         }
-        report.verdict == verdict(true)
+        report.verdict == expected_verdict(true)
     });
 }

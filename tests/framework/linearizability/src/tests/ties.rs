@@ -1,5 +1,5 @@
 //! Tests that equal stamps count as concurrent, and that the counter never produces equal stamps.
-use super::{get, put, verdict};
+use super::{expected_verdict, get, put};
 use crate::kv::KvModel;
 use crate::{Budget, Stamps, check};
 
@@ -12,7 +12,7 @@ fn operations_that_share_a_timestamp_are_concurrent() {
         let history = [put("k", "new", 0, 10), get("k", "", call, 20)];
         assert_eq!(
             check(&KvModel, &history, &Budget::default()).verdict,
-            verdict(legal),
+            expected_verdict(legal),
             "called at {call}"
         );
     }
@@ -25,7 +25,10 @@ fn unique_stamps_expose_a_stale_read_right_after_a_write() {
     let write = put("k", "new", stamps.next(), stamps.next());
     let stale = get("k", "", stamps.next(), stamps.next());
     assert!(write.ret < stale.call);
-    assert_eq!(check(&KvModel, &[write, stale], &Budget::default()).verdict, verdict(false));
+    assert_eq!(
+        check(&KvModel, &[write, stale], &Budget::default()).verdict,
+        expected_verdict(false)
+    );
 }
 
 /// Goal: clones share one counter across threads. Method: four threads take stamps. All stamps must

@@ -1,7 +1,7 @@
 //! The small published test vectors. Each is a history with intervals `[call, return]` and a known
 //! verdict.
+use super::expected_verdict;
 use super::models::{NondeterministicInput, NondeterministicModel};
-use super::verdict;
 use crate::register::{RegisterInput, RegisterModel, RegisterOutput, SetInput, SetModel};
 use crate::{Budget, Model, Operation, Verdict, check};
 
@@ -35,7 +35,7 @@ fn concurrent_set_history(
 
 fn assert_verdict<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>], ok: bool) {
     let report = check(model, history, &Budget::default());
-    assert_eq!(report.verdict, verdict(ok), "{history:#?}\n{report:#?}");
+    assert_eq!(report.verdict, expected_verdict(ok), "{history:#?}\n{report:#?}");
 }
 
 /// Goal: reads during a long write may see the old or the new value, but not the old one after the

@@ -42,37 +42,37 @@ impl SharedSearchState {
         Ok(SharedSearchState(place))
     }
 
-    fn shared(&self) -> &SearchCounters {
+    fn shared_counters(&self) -> &SearchCounters {
         // SAFETY: `new` initialized the memory, and it is never unmapped.
         unsafe { self.0.as_ref() }
     }
 
     /// Counts one more schedule as tried.
     pub(crate) fn count_tried_schedule(&self) {
-        self.shared().tried.fetch_add(1, Ordering::Relaxed);
+        self.shared_counters().tried.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Returns how many schedules all processes of the search have tried so far.
     pub(crate) fn tried_schedule_count(&self) -> u64 {
-        self.shared().tried.load(Ordering::Relaxed)
+        self.shared_counters().tried.load(Ordering::Relaxed)
     }
 
     /// Ends the search. Returns true only for the first process that does so.
     pub(crate) fn end_search(&self) -> bool {
-        !self.shared().is_over.swap(true, Ordering::AcqRel)
+        !self.shared_counters().is_over.swap(true, Ordering::AcqRel)
     }
 
     /// Records that a schedule has failed. The code under test cannot undo this.
     pub(crate) fn record_failure(&self) {
-        self.shared().has_failed.store(true, Ordering::Release);
+        self.shared_counters().has_failed.store(true, Ordering::Release);
     }
 
     pub(crate) fn has_failed(&self) -> bool {
-        self.shared().has_failed.load(Ordering::Acquire)
+        self.shared_counters().has_failed.load(Ordering::Acquire)
     }
 
     pub(crate) fn is_over(&self) -> bool {
-        self.shared().is_over.load(Ordering::Acquire)
+        self.shared_counters().is_over.load(Ordering::Acquire)
     }
 }
 

@@ -61,7 +61,7 @@ pub(super) struct Attempt<'a> {
 
 impl Attempt<'_> {
     /// Returns when the reply reached the client.
-    pub(super) fn returned(&self) -> Option<Moment> {
+    pub(super) fn reply_received_at(&self) -> Option<Moment> {
         self.ended.filter(|_| self.is_returned)
     }
 
@@ -73,7 +73,7 @@ impl Attempt<'_> {
 
 /// Returns the complete text of each long value, by the index of its call or return event. The
 /// event itself contains only the value's last characters.
-fn whole_values(trace: &Trace) -> FxHashMap<usize, String> {
+fn full_values_by_event(trace: &Trace) -> FxHashMap<usize, String> {
     let mut values = FxHashMap::default();
     let take =
         |at: Moment, _, bytes| values.extend(String::from_utf8(bytes).map(|text| (at.event, text)));
@@ -82,8 +82,8 @@ fn whole_values(trace: &Trace) -> FxHashMap<usize, String> {
 }
 
 /// Returns all calls in a trace, in order.
-pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
-    let mut whole = whole_values(trace);
+pub(super) fn calls_in_trace(trace: &Trace) -> Vec<Call<'_>> {
+    let mut whole = full_values_by_event(trace);
     let mut text = |event: usize, end| match whole.remove(&event) {
         Some(text) => (Cow::Owned(text), true),
         None => (Cow::Borrowed(end), str::chars(end).count() < RECORDED_VALUE_CHARACTERS_MAX),
@@ -165,7 +165,7 @@ impl<'a> Call<'a> {
     }
 
     /// Formats the operation, with the beginning of a long value.
-    pub(super) fn operation(&self) -> String {
+    pub(super) fn format_operation(&self) -> String {
         table::format_operation(self.op, self.key, &truncate_with_ellipsis(&self.value, 24))
     }
 
@@ -179,12 +179,12 @@ impl<'a> Call<'a> {
     }
 
     /// Returns the server whose reply completed the call.
-    pub(super) fn answered_by(&self) -> Option<&'a str> {
+    pub(super) fn answering_server(&self) -> Option<&'a str> {
         Some(self.last_reply()?.to)
     }
 
     /// Returns when the answer left the server, which is before the client receives it.
-    pub(super) fn answered_at(&self) -> Option<Moment> {
+    pub(super) fn answer_sent_at(&self) -> Option<Moment> {
         let answer = self.answer.as_ref()?;
         Some(self.last_reply().and_then(|attempt| attempt.replied).unwrap_or(answer.at))
     }
@@ -196,17 +196,17 @@ impl<'a> Call<'a> {
             && self
                 .attempts
                 .last()
-                .is_some_and(|last| last.at > attempt.returned().unwrap_or(attempt.at))
+                .is_some_and(|last| last.at > attempt.reply_received_at().unwrap_or(attempt.at))
     }
 
     /// Returns whether the call returned before this event.
-    pub(super) fn has_ended(&self, before: usize) -> bool {
+    pub(super) fn has_returned_before(&self, before: usize) -> bool {
         self.answer.as_ref().is_some_and(|answer| answer.at.event < before)
     }
 
     /// Returns the names and values of the request's fields that can identify the call: numbers and
     /// long strings, except for the key, the value, and fields that only route the request.
-    pub(super) fn identity(&self, attempt: &Attempt<'a>) -> Vec<(&'a str, &'a str)> {
+    pub(super) fn identifying_fields(&self, attempt: &Attempt<'a>) -> Vec<(&'a str, &'a str)> {
         let mut fields = Vec::new();
         let mut name = "";
         for (position, part) in attempt.request.split('"').enumerate() {
@@ -240,13 +240,13 @@ impl<'a> Call<'a> {
         let failed: Vec<&Attempt<'_>> =
             self.attempts.iter().filter(|attempt| Some(attempt.at) != last).collect();
         let by_group = failed.chunk_by(|one, other| gid_of(one.to) == gid_of(other.to));
-        lines.extend(by_group.map(|attempts| self.asked(attempts)));
-        lines.extend(self.answer.as_ref().map(|answer| self.answered(answer)));
+        lines.extend(by_group.map(|attempts| self.failed_attempts_line(attempts)));
+        lines.extend(self.answer.as_ref().map(|answer| self.answer_line(answer)));
         lines
     }
 
     /// Returns a line that summarizes unsuccessful attempts at one group.
-    fn asked(&self, attempts: &[&Attempt<'_>]) -> Line {
+    fn failed_attempts_line(&self, attempts: &[&Attempt<'_>]) -> Line {
         let (first, last) = (attempts[0], attempts[attempts.len() - 1]);
         let target =
             gid_of(first.to).map_or("the servers".to_owned(), |gid| format!("group {gid}"));
@@ -264,8 +264,8 @@ impl<'a> Call<'a> {
     }
 
     /// Returns the history line that shows the call's result and which server sent it.
-    pub(super) fn answered(&self, answer: &Answer<'_>) -> Line {
-        let by = self.answered_by().map_or(String::new(), |server| format!(" by {server}"));
+    pub(super) fn answer_line(&self, answer: &Answer<'_>) -> Line {
+        let by = self.answering_server().map_or(String::new(), |server| format!(" by {server}"));
         let result =
             table::format_operation_with_result(self.op, self.key, last_characters(&answer.output));
         Line::at(answer.at, format!("{} is answered{by}: {result}", self.client))
@@ -281,7 +281,7 @@ fn last_characters(text: &str) -> &str {
 }
 
 /// Formats fields as the trace does, such as `` `client=7 seq=2` ``.
-pub(super) fn fields_text(fields: &[(&str, &str)]) -> String {
+pub(super) fn format_fields(fields: &[(&str, &str)]) -> String {
     let field = |(name, value): &(&str, &str)| {
         if name.is_empty() { (*value).to_owned() } else { format!("{name}={value}") }
     };

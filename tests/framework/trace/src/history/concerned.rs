@@ -4,9 +4,9 @@ use super::Subject;
 use crate::{EventKind, Trace};
 
 /// The prefix of a failure that names a write that was applied too often.
-const EXACTLY_ONCE: &str = "Exactly once ";
+const EXACTLY_ONCE_FAILURE_PREFIX: &str = "Exactly once ";
 /// The prefix of a failure that says which value a read should have returned.
-const LINEARIZABILITY: &str = "Linearizability ";
+const LINEARIZABILITY_FAILURE_PREFIX: &str = "Linearizability ";
 
 /// Returns the key, shard or client that the event at this index is about. For a failure, this is
 /// the key that a client has just read, or else the key for which a client has waited longest.
@@ -50,7 +50,7 @@ fn longest_pending_key(trace: &Trace, index: usize) -> Option<&str> {
 /// Returns whether a failure message of Lab 3 or Lab 4B is about a value that a client has just
 /// read.
 fn is_about_a_value(why: &str) -> bool {
-    ["Get(", "get wrong value, ", EXACTLY_ONCE, LINEARIZABILITY]
+    ["Get(", "get wrong value, ", EXACTLY_ONCE_FAILURE_PREFIX, LINEARIZABILITY_FAILURE_PREFIX]
         .iter()
         .any(|begin| why.starts_with(begin))
         || why.contains(" in Append result")

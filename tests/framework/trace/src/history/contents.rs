@@ -9,7 +9,7 @@ use super::Moment;
 use crate::{Event, Name, Trace, payload};
 
 /// The maximum total size, in bytes, of the decoded payloads of a trace.
-const BYTES_MAX: usize = 1 << 30;
+const DECODED_BYTES_MAX: usize = 1 << 30;
 
 /// A log entry.
 pub(super) struct Entry<'a> {
@@ -29,7 +29,7 @@ pub(super) struct Entry<'a> {
 
 /// The state of a leader's log, as its requests show it.
 #[derive(Clone, Copy)]
-pub(super) struct Leader<'a> {
+pub(super) struct LeaderLogState<'a> {
     pub(super) server: &'a str,
     /// When the server sent its first request as the leader of this term.
     pub(super) since: Moment,
@@ -41,23 +41,23 @@ pub(super) struct Leader<'a> {
 
 /// All entries that the leaders of one group have sent.
 #[derive(Default)]
-pub(super) struct Log<'a> {
+pub(super) struct GroupLog<'a> {
     /// The entries, in the order in which they were first sent.
     pub(super) entries: Vec<Entry<'a>>,
     /// Maps an index and a term to a position in `entries`.
     positions: BTreeMap<(u64, u64), usize>,
     /// The leader of the highest term.
-    pub(super) leader: Option<Leader<'a>>,
+    pub(super) leader: Option<LeaderLogState<'a>>,
 }
 
-impl<'a> Log<'a> {
+impl<'a> GroupLog<'a> {
     /// Returns the committed entries.
-    pub(super) fn committed(&self) -> impl DoubleEndedIterator<Item = &Entry<'a>> {
+    pub(super) fn committed_entries(&self) -> impl DoubleEndedIterator<Item = &Entry<'a>> {
         self.entries.iter().filter(|entry| entry.committed.is_some())
     }
 
     /// Returns the different entry that was committed at this entry's index, if there is one.
-    pub(super) fn replacement(&self, entry: &Entry<'_>) -> Option<&Entry<'a>> {
+    pub(super) fn replacing_entry(&self, entry: &Entry<'_>) -> Option<&Entry<'a>> {
         let same_index = self.positions.range((entry.index, 0)..=(entry.index, u64::MAX));
         let mut others = same_index.map(|(_, position)| &self.entries[*position]);
         others.find(|other| other.term != entry.term && other.committed.is_some())
@@ -65,7 +65,7 @@ impl<'a> Log<'a> {
 
     /// Records the state of a leader's log, and marks the entries up to its commit index as
     /// committed. It finds them by going backwards from the leader's last entry.
-    fn update(&mut self, mut leader: Leader<'a>) {
+    fn record_leader_state(&mut self, mut leader: LeaderLogState<'a>) {
         let mut next = (leader.last_index, leader.last_term);
         while let Some(entry) = self.positions.get(&next).map(|at| &mut self.entries[*at]) {
             if entry.committed.is_some() || entry.index == 0 {
@@ -105,18 +105,18 @@ pub(super) struct Transfer<'a> {
 
 /// The decoded payloads. It is empty if the trace has none, or lacks some of them.
 #[derive(Default)]
-pub(super) struct Contents<'a> {
-    /// Each group's log, keyed by the name prefix that [`group_of`] returns.
-    pub(super) logs: BTreeMap<&'a str, Log<'a>>,
+pub(super) struct DecodedPayloads<'a> {
+    /// Each group's log, keyed by the name prefix that [`group_prefix_of`] returns.
+    pub(super) logs: BTreeMap<&'a str, GroupLog<'a>>,
     pub(super) snapshots: Vec<Snapshot<'a>>,
     pub(super) transfers: Vec<Transfer<'a>>,
 }
 
-impl<'a> Contents<'a> {
+impl<'a> DecodedPayloads<'a> {
     /// Decodes the payloads. If any is missing, all are ignored, because a diagnosis draws
     /// conclusions from the fact that no payload contains a value.
     pub(super) fn new(trace: &'a Trace) -> Self {
-        let mut contents = Contents::default();
+        let mut contents = DecodedPayloads::default();
         let is_whole = trace.broken.is_empty()
             && decode(
                 trace,
@@ -125,7 +125,7 @@ impl<'a> Contents<'a> {
                     contents.add(at, event, bytes);
                 },
             );
-        if is_whole { contents } else { Contents::default() }
+        if is_whole { contents } else { DecodedPayloads::default() }
     }
 
     /// Adds one decoded payload: a log entry, the state of a leader's log, a snapshot or a message
@@ -137,7 +137,7 @@ impl<'a> Contents<'a> {
             "entry" => {
                 let (index, term, prev_term) =
                     (number("index"), number("term"), number("prev_term"));
-                let log = self.logs.entry(group_of(server)).or_default();
+                let log = self.logs.entry(group_prefix_of(server)).or_default();
                 log.positions.insert((index, term), log.entries.len());
                 log.entries.push(Entry {
                     at,
@@ -150,14 +150,16 @@ impl<'a> Contents<'a> {
                     configuration: None,
                 });
             }
-            "log" => self.logs.entry(group_of(server)).or_default().update(Leader {
-                server,
-                since: at,
-                term: number("term"),
-                commit: number("commit"),
-                last_index: number("last_index"),
-                last_term: number("last_term"),
-            }),
+            "log" => self.logs.entry(group_prefix_of(server)).or_default().record_leader_state(
+                LeaderLogState {
+                    server,
+                    since: at,
+                    term: number("term"),
+                    commit: number("commit"),
+                    last_index: number("last_index"),
+                    last_term: number("last_term"),
+                },
+            ),
             "snapshot" => {
                 let index = event.number(Name::Index);
                 match self.snapshots.iter_mut().rfind(|known| known.server == server) {
@@ -175,8 +177,8 @@ impl<'a> Contents<'a> {
     }
 
     /// Returns the log of this server's group, if any of its entries could be read.
-    pub(super) fn log(&self, server: &str) -> Option<&Log<'a>> {
-        self.logs.get(group_of(server))
+    pub(super) fn log(&self, server: &str) -> Option<&GroupLog<'a>> {
+        self.logs.get(group_prefix_of(server))
     }
 }
 
@@ -199,7 +201,7 @@ pub(super) fn decode<'a>(
             return false;
         };
         total += bytes.len();
-        if total > BYTES_MAX {
+        if total > DECODED_BYTES_MAX {
             return false;
         }
         previous.clone_from(&bytes);
@@ -210,7 +212,7 @@ pub(super) fn decode<'a>(
 }
 
 /// Returns the prefix that the names of a group's servers share.
-pub(super) fn group_of(server: &str) -> &str {
+pub(super) fn group_prefix_of(server: &str) -> &str {
     server.trim_end_matches(|c: char| c.is_ascii_digit())
 }
 

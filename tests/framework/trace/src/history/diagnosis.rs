@@ -8,12 +8,12 @@ use super::{
     Line, Moment, Subject,
     calls::Call,
     evidence::{Evidence, Findings, server_name},
-    wrong_read::{self, Fault},
+    wrong_read::{self, ReadFault},
 };
 use crate::{EventKind, Trace, format_micros_as_seconds, gid_of, invariants::suspect};
 
 /// The maximum number of lines of evidence.
-const EVIDENCE_MAX: usize = 11;
+const EVIDENCE_LINES_MAX: usize = 11;
 
 /// What a trace shows about a failure of Lab 3 or Lab 4.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,14 +50,14 @@ impl Diagnosis {
         lines.dedup();
         // If there are too many lines, drop some from the middle. The first line shows the client's
         // call, and the last lines are closest to the fault.
-        if lines.len() > EVIDENCE_MAX {
-            lines.drain(1..=lines.len() - EVIDENCE_MAX);
+        if lines.len() > EVIDENCE_LINES_MAX {
+            lines.drain(1..=lines.len() - EVIDENCE_LINES_MAX);
         }
         Diagnosis { summary, evidence: lines, cause, blocked, subject: None }
     }
 
     /// Sets the subject of the diagnosis to the call's key, if the call has a key.
-    pub(super) fn about(self, call: &Call<'_>) -> Self {
+    pub(super) fn with_subject_from_call(self, call: &Call<'_>) -> Self {
         Diagnosis { subject: (!call.key.is_empty()).then(|| Subject::Key(call.key.into())), ..self }
     }
 }
@@ -85,16 +85,16 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
         return None;
     }
     if says(&["logs were not trimmed", "but maxraftstate"]) {
-        return evidence.long_log();
+        return evidence.diagnose_untrimmed_log();
     }
     if says(&["snapshot too large"]) && !says(&["should not be used"]) {
-        return evidence.growing_snapshot();
+        return evidence.diagnose_growing_snapshot();
     }
     if says(&["are too big"]) {
-        return evidence.kept_shards();
+        return evidence.diagnose_undeleted_shards();
     }
     if says(&["in minority completed"]) {
-        return evidence.answered_alone(if says(&["Get"]) { "Get" } else { "Put" });
+        return evidence.diagnose_answer_from_minority(if says(&["Get"]) { "Get" } else { "Put" });
     }
     let misfit = suspect::find_non_linearizable_answer(trace).map(|found| found.event);
     let reads = evidence.calls.iter().filter(|call| {
@@ -102,12 +102,13 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
         call.op == "Get" && call.answer.as_ref().is_some_and(|answer| is_checked(answer.at))
     });
     let reads: Vec<&Call<'_>> = reads.collect();
-    let wrong_read = reads.iter().rev().find_map(|read| evidence.wrong_read(read)).or_else(|| {
-        let read = reads.last().filter(|_| says(&["Get("]))?;
-        Some(evidence.uncommitted_before(read)?.about(read))
-    });
+    let wrong_read =
+        reads.iter().rev().find_map(|read| evidence.diagnose_wrong_read(read)).or_else(|| {
+            let read = reads.last().filter(|_| says(&["Get("]))?;
+            Some(evidence.diagnose_read_after_uncommitted_write(read)?.with_subject_from_call(read))
+        });
     let mut diagnosis = match wrong_read {
-        None if is_stuck || (reads.is_empty() && !file.is_empty()) => evidence.hang()?,
+        None if is_stuck || (reads.is_empty() && !file.is_empty()) => evidence.diagnose_hang()?,
         found => found?,
     };
     // The causes that a diagnosis gives assume a correct Raft, so omit the cause if the failure
@@ -121,38 +122,38 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
 impl Evidence<'_> {
     /// Diagnoses a Get that returned a wrong value. Returns `None` if the clients' calls do not
     /// prove what is wrong with the value.
-    fn wrong_read(&self, read: &Call<'_>) -> Option<Diagnosis> {
-        let diagnosis = match wrong_read::fault(&self.calls, read)? {
-            Fault::Lost { write, base } => self.lost(write, base, read),
-            Fault::Doubled(write) => self.diagnose_duplicate_write(write, read),
-            Fault::Foreign(write) => {
+    fn diagnose_wrong_read(&self, read: &Call<'_>) -> Option<Diagnosis> {
+        let diagnosis = match wrong_read::find_read_fault(&self.calls, read)? {
+            ReadFault::Lost { write, base } => self.diagnose_lost_write(write, base, read),
+            ReadFault::Doubled(write) => self.diagnose_duplicate_write(write, read),
+            ReadFault::Foreign(write) => {
                 let mut findings = Findings::default();
                 self.describe_call(read, &mut findings);
-                let cause = self.unconfirmed_read(read, &mut findings);
+                let cause = self.diagnose_unconfirmed_read(read, &mut findings);
                 let summary = format!(
                     "{} returned text that only {} wrote",
-                    read.operation(),
-                    write.operation()
+                    read.format_operation(),
+                    write.format_operation()
                 );
                 Diagnosis::new(summary, findings, cause)
             }
         };
-        Some(diagnosis.about(read))
+        Some(diagnosis.with_subject_from_call(read))
     }
 
     /// Diagnoses the latest completed call of the operation `op`, which should not have completed
     /// because its client could reach only a minority of the servers.
-    fn answered_alone(&self, op: &str) -> Option<Diagnosis> {
+    fn diagnose_answer_from_minority(&self, op: &str) -> Option<Diagnosis> {
         let call = self.calls.iter().rfind(|call| call.op == op && call.answer.is_some())?;
-        let server = call.answered_by().map_or("no server".to_owned(), server_name);
+        let server = call.answering_server().map_or("no server".to_owned(), server_name);
         let mut findings = Findings::default();
         self.describe_call(call, &mut findings);
         let cause = if call.is_write() {
-            self.uncommitted_write(call, &mut findings)
+            self.diagnose_uncommitted_write(call, &mut findings)
         } else {
-            self.unconfirmed_read(call, &mut findings)
+            self.diagnose_unconfirmed_read(call, &mut findings)
         };
-        let summary = format!("{} returned after a reply from {server}", call.operation());
-        Some(Diagnosis::new(summary, findings, cause).about(call))
+        let summary = format!("{} returned after a reply from {server}", call.format_operation());
+        Some(Diagnosis::new(summary, findings, cause).with_subject_from_call(call))
     }
 }

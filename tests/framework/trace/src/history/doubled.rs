@@ -3,12 +3,13 @@
 
 use super::{
     Diagnosis, Moment,
-    calls::{Call, fields_text},
-    contents::{Entry, Transfer, contains, contains_string, group_of},
+    calls::{Call, format_fields},
+    contents::{Entry, Transfer, contains, contains_string, group_prefix_of},
     evidence::{
-        ENTRY_OVERHEAD_MAX, Evidence, Findings, Restore, group_name, server_name, snapshot_name,
+        ENTRY_OVERHEAD_MAX, Evidence, Findings, SnapshotRestore, group_name, server_name,
+        snapshot_name,
     },
-    lost::DISTINCTIVE_LENGTH,
+    lost::DISTINCTIVE_TEXT_LENGTH_MIN,
 };
 
 impl Evidence<'_> {
@@ -19,9 +20,10 @@ impl Evidence<'_> {
         let mut entries = self.entries_of(write);
         entries.retain(|entry| entry.committed.is_some());
         let cause = match entries[..] {
-            [entry] => self.replayed(write, entry, read, &mut findings),
-            _ => Self::renumbered(write, &mut findings)
-                .or_else(|| self.unrecognized(write, &entries, read, &mut findings)),
+            [entry] => self.diagnose_replayed_entry(write, entry, read, &mut findings),
+            _ => Self::diagnose_renumbered_retry(write, &mut findings).or_else(|| {
+                self.diagnose_undetected_duplicate(write, &entries, read, &mut findings)
+            }),
         };
         let fault = if write.op == "Put" {
             "in which the Put has undone a later write"
@@ -30,25 +32,25 @@ impl Evidence<'_> {
         };
         self.describe_read(read, fault, &mut findings);
         let summary =
-            format!("{} was called once, but took effect more than once", write.operation());
+            format!("{} was called once, but took effect more than once", write.format_operation());
         Diagnosis::new(summary, findings, cause)
     }
 
     /// Returns a cause if the clerk changed the identifying fields of a request, such as its
     /// sequence number, between two attempts of one call.
-    fn renumbered(write: &Call<'_>, findings: &mut Findings) -> Option<String> {
+    fn diagnose_renumbered_retry(write: &Call<'_>, findings: &mut Findings) -> Option<String> {
         let (first, last) = (
             write.attempts.iter().find(|attempt| attempt.delivered.is_some())?,
             write.attempts.last()?,
         );
-        let (before, after) = (write.identity(first), write.identity(last));
+        let (before, after) = (write.identifying_fields(first), write.identifying_fields(last));
         let changed = before.iter().zip(&after).filter(|(before, after)| before != after);
         let (before, after): (Vec<_>, Vec<_>) =
             changed.map(|(before, after)| (*before, *after)).unzip();
         if before.is_empty() {
             return None;
         }
-        let (before, after) = (fields_text(&before), fields_text(&after));
+        let (before, after) = (format_fields(&before), format_fields(&after));
         findings.add(
             last.at,
             format!("the clerk retries the request with {after}; an earlier attempt had {before}"),
@@ -63,7 +65,7 @@ impl Evidence<'_> {
     /// Returns the first server that is known to have applied the write twice, and when that was
     /// observed. This is the first server whose snapshot contains the write twice, or else the
     /// server that answered the read.
-    fn first_witness<'s>(
+    fn first_server_with_duplicate<'s>(
         &'s self,
         write: &Call<'_>,
         read: &'s Call<'_>,
@@ -73,9 +75,9 @@ impl Evidence<'_> {
         // Search snapshots for the part of the value that runs from the first copy of the write to
         // the last. Only a state with both copies contains that text.
         let (first, last) = (answer.output.find(&*write.value), answer.output.rfind(&*write.value));
-        let span = first
-            .zip(last)
-            .filter(|(first, last)| first < last && write.value.len() >= DISTINCTIVE_LENGTH);
+        let span = first.zip(last).filter(|(first, last)| {
+            first < last && write.value.len() >= DISTINCTIVE_TEXT_LENGTH_MIN
+        });
         let span =
             span.map(|(first, last)| &answer.output.as_bytes()[first..last + write.value.len()]);
         let mut snapshots = self
@@ -86,7 +88,7 @@ impl Evidence<'_> {
         let Some(snapshot) =
             span.and_then(|span| snapshots.find(|snapshot| contains(&snapshot.bytes, span)))
         else {
-            return read.answered_by().zip(read.answered_at());
+            return read.answering_server().zip(read.answer_sent_at());
         };
         let (server, name) = (server_name(snapshot.server), snapshot_name(snapshot));
         findings
@@ -96,15 +98,16 @@ impl Evidence<'_> {
 
     /// Diagnoses a write that was applied twice although it has only one committed entry. Returns
     /// the cause, if the evidence shows it.
-    fn replayed(
+    fn diagnose_replayed_entry(
         &self,
         write: &Call<'_>,
         entry: &Entry<'_>,
         read: &Call<'_>,
         findings: &mut Findings,
     ) -> Option<String> {
-        let (server, until) = self.first_witness(write, read, findings)?;
-        let (marker, restores) = (self.marker(write)?, self.restores(server));
+        let (server, until) = self.first_server_with_duplicate(write, read, findings)?;
+        let (marker, restores) =
+            (self.text_identifying_write(write)?, self.snapshot_restores(server));
         let restore = restores.iter().rfind(|restore| {
             restore.at < until
                 && restore.snapshot.at > entry.at
@@ -125,7 +128,7 @@ impl Evidence<'_> {
     }
 
     /// Diagnoses a write that has several committed entries with the same identity.
-    fn unrecognized(
+    fn diagnose_undetected_duplicate(
         &self,
         write: &Call<'_>,
         entries: &[&Entry<'_>],
@@ -134,16 +137,17 @@ impl Evidence<'_> {
     ) -> Option<String> {
         let (first, last) = (*entries.first()?, *entries.last()?);
         // The shard may also have left the group and come back between the two entries.
-        if group_of(first.server) != group_of(last.server)
-            || self.arrival(write, first, last).is_some()
+        if group_prefix_of(first.server) != group_prefix_of(last.server)
+            || self.transfer_between_entries(write, first, last).is_some()
         {
-            let own =
-                entries.iter().filter(|entry| group_of(entry.server) == group_of(last.server));
-            return self.unrecognized_after_move(write, first, last, own.count(), findings);
+            let own = entries
+                .iter()
+                .filter(|entry| group_prefix_of(entry.server) == group_prefix_of(last.server));
+            return self.diagnose_duplicate_after_move(write, first, last, own.count(), findings);
         }
-        let (server, until) = self.first_witness(write, read, findings)?;
-        let merged = self.merged_sessions(write, first, last);
-        let is_between = |restore: &&Restore<'_>| {
+        let (server, until) = self.first_server_with_duplicate(write, read, findings)?;
+        let merged = self.entry_installing_client_session(write, first, last);
+        let is_between = |restore: &&SnapshotRestore<'_>| {
             let snapshot = restore.snapshot;
             restore.at < until
                 && snapshot.at > first.at
@@ -153,9 +157,9 @@ impl Evidence<'_> {
         };
         // The server that has the write twice may have got its state from any server of the group
         // that applied both entries.
-        let mut restores = self.restores(server);
-        if group_of(server) != group_of(first.server) {
-            restores = self.restores(last.server);
+        let mut restores = self.snapshot_restores(server);
+        if group_prefix_of(server) != group_prefix_of(first.server) {
+            restores = self.snapshot_restores(last.server);
         }
         let Some(restore) = restores.iter().rfind(is_between) else {
             let is_inherited = restores
@@ -185,19 +189,19 @@ impl Evidence<'_> {
                 first.index, last.index
             ));
         };
-        Some(self.unrecognized_after_restore(write, restore, findings))
+        Some(self.diagnose_duplicate_after_restore(write, restore, findings))
     }
 
     /// Returns the cause of a duplicate that a server applied after it had restored a snapshot
     /// from between the write's two entries.
-    fn unrecognized_after_restore(
+    fn diagnose_duplicate_after_restore(
         &self,
         write: &Call<'_>,
-        restore: &Restore<'_>,
+        restore: &SnapshotRestore<'_>,
         findings: &mut Findings,
     ) -> String {
         let name = server_name(restore.snapshot.server);
-        let Some(id) = self.id_of(write) else {
+        let Some(id) = self.client_id_of(write) else {
             findings.add(
                 restore.at,
                 format!(
@@ -230,18 +234,19 @@ impl Evidence<'_> {
     /// Returns an entry between `first` and `last` that installs another group's record of the
     /// client. Such an entry contains the client's ID, is too large to be one of its requests, and
     /// follows a message with that ID from another group.
-    fn merged_sessions(
+    fn entry_installing_client_session(
         &self,
         write: &Call<'_>,
         first: &Entry<'_>,
         last: &Entry<'_>,
     ) -> Option<&Entry<'_>> {
-        let id = self.id_of(write)?;
+        let id = self.client_id_of(write)?;
         let arrived = self.contents.transfers.iter().find(|transfer| {
-            group_of(transfer.to) == group_of(last.server) && id.is_in(&transfer.bytes)
+            group_prefix_of(transfer.to) == group_prefix_of(last.server)
+                && id.is_in(&transfer.bytes)
         })?;
         let request_size = write.attempts.first()?.bytes;
-        self.contents.log(last.server)?.committed().find(|entry| {
+        self.contents.log(last.server)?.committed_entries().find(|entry| {
             (first.index + 1..last.index).contains(&entry.index)
                 && entry.at >= arrived.at
                 && entry.bytes.len() > request_size + ENTRY_OVERHEAD_MAX
@@ -252,16 +257,16 @@ impl Evidence<'_> {
 
     /// Returns the first message between the entries `first` and `last` that brought the write's
     /// shard, with the write, to the group of `last`.
-    fn arrival(
+    fn transfer_between_entries(
         &self,
         write: &Call<'_>,
         first: &Entry<'_>,
         last: &Entry<'_>,
     ) -> Option<&Transfer<'_>> {
-        let marker = self.marker(write)?;
+        let marker = self.text_identifying_write(write)?;
         self.contents.transfers.iter().find(|transfer| {
             (first.at..last.at).contains(&transfer.at)
-                && group_of(transfer.to) == group_of(last.server)
+                && group_prefix_of(transfer.to) == group_prefix_of(last.server)
                 && contains_string(&transfer.bytes, write.key)
                 && contains(&transfer.bytes, marker.as_bytes())
         })
@@ -269,7 +274,7 @@ impl Evidence<'_> {
 
     /// Diagnoses a write that was committed in entry `first`, and again in entry `last` after its
     /// shard had moved. `count` is the number of entries for this write in the last group's log.
-    fn unrecognized_after_move(
+    fn diagnose_duplicate_after_move(
         &self,
         write: &Call<'_>,
         first: &Entry<'_>,
@@ -277,9 +282,10 @@ impl Evidence<'_> {
         count: usize,
         findings: &mut Findings,
     ) -> Option<String> {
-        let (shard, marker) = (self.shards.of_key(write.key), self.marker(write)?);
+        let (shard, marker) =
+            (self.shards.shard_of_key(write.key), self.text_identifying_write(write)?);
         let destination = group_name(last.server);
-        let Some(transfer) = self.arrival(write, first, last) else {
+        let Some(transfer) = self.transfer_between_entries(write, first, last) else {
             // No transfer carried the write, so the first group must have rejected it, and the
             // second group produced both copies.
             return (count > 1).then(|| format!(
@@ -290,7 +296,7 @@ impl Evidence<'_> {
         let source = group_name(transfer.from);
         let moved =
             format!("shard {shard} goes from {} to {} with the write", transfer.from, transfer.to);
-        let Some(id) = self.id_of(write) else {
+        let Some(id) = self.client_id_of(write) else {
             findings.add(transfer.at, moved);
             return Some(format!(
                 "{destination} applied the retry after it had got the shard with the write from {source}. \
@@ -298,7 +304,8 @@ impl Evidence<'_> {
             ));
         };
         let mut messages = self.contents.transfers.iter().filter(|other| {
-            (first.at..last.at).contains(&other.at) && group_of(other.to) == group_of(last.server)
+            (first.at..last.at).contains(&other.at)
+                && group_prefix_of(other.to) == group_prefix_of(last.server)
         });
         if messages.any(|message| id.is_in(&message.bytes)) {
             findings.add(transfer.at, format!("{moved}; the client's ID arrives too"));
@@ -310,7 +317,7 @@ impl Evidence<'_> {
         findings.add(transfer.at, format!("{moved}, but without the client's ID {}", id.text));
         // If no message has ever carried the ID, that is a bug whatever the snapshots contain.
         let is_ever_sent = self.contents.transfers.iter().any(|message| id.is_in(&message.bytes));
-        let restores = self.restores(transfer.from);
+        let restores = self.snapshot_restores(transfer.from);
         let forgetful = restores.iter().rfind(|restore| {
             (first.at..transfer.at).contains(&restore.at)
                 && contains(&restore.snapshot.bytes, marker.as_bytes())

@@ -10,7 +10,8 @@ use super::{
     History, Line, Moment,
     calls::{Attempt, Call},
     contents::{
-        Contents, Entry, Log, Snapshot, contains, contains_string, encoded_number, group_of,
+        DecodedPayloads, Entry, GroupLog, Snapshot, contains, contains_string, encoded_number,
+        group_prefix_of,
     },
 };
 use crate::{EventKind, Message, Messages, Trace, gid_of, truncate_with_ellipsis};
@@ -21,15 +22,15 @@ pub(super) const ENTRY_OVERHEAD_MAX: usize = 64;
 /// The maximum time, in microseconds, from a request's arrival at a leader until the leader sends
 /// its log entry. Later entries are not attributed to the request. Even a leader that is cut off is
 /// assumed to try to send the entry within this time.
-const SENT_WITHIN: u64 = 10_000_000;
+const ENTRY_SEND_DELAY_MICROS_MAX: u64 = 10_000_000;
 
 /// How many characters of a message a report shows.
-const SHOWN: usize = 48;
+const SHOWN_CHARACTERS_MAX: usize = 48;
 
 /// A trace's history together with its decoded payloads.
 pub(super) struct Evidence<'a> {
     history: History<'a>,
-    pub(super) contents: Contents<'a>,
+    pub(super) contents: DecodedPayloads<'a>,
     pub(super) messages: Messages<'a>,
     /// When the run failed.
     pub(super) end: Moment,
@@ -58,14 +59,14 @@ impl Findings {
 }
 
 /// A moment at which a service has to replace its state with a snapshot.
-pub(super) struct Restore<'e> {
+pub(super) struct SnapshotRestore<'e> {
     pub(super) at: Moment,
     /// Whether the server restarted. Otherwise it received the snapshot from its leader.
     pub(super) is_restart: bool,
     pub(super) snapshot: &'e Snapshot<'e>,
 }
 
-impl Restore<'_> {
+impl SnapshotRestore<'_> {
     /// Describes the event. The caller adds what the snapshot contains.
     pub(super) fn describe(&self) -> String {
         let verb = if self.is_restart { "restarts from its" } else { "gets the leader's" };
@@ -75,7 +76,7 @@ impl Restore<'_> {
 
 impl<'a> Evidence<'a> {
     pub(super) fn new(trace: &'a Trace, end: Moment) -> Self {
-        let (history, mut contents) = (History::new(trace), Contents::new(trace));
+        let (history, mut contents) = (History::new(trace), DecodedPayloads::new(trace));
         // An entry is taken to contain a configuration if its bytes include the configuration's
         // number, followed by the owner of each shard.
         let encoded = |(num, owners): (u64, &[u64])| {
@@ -90,13 +91,13 @@ impl<'a> Evidence<'a> {
         Evidence { history, contents, messages: Messages::new(&trace.events), end }
     }
 
-    pub(super) fn moment(&self, event: usize) -> Moment {
+    pub(super) fn moment_of_event(&self, event: usize) -> Moment {
         Moment { event, micros: self.trace.events[event].micros() }
     }
 
     /// Returns whether clients' writes can be recognized in the log entries. If they cannot,
     /// finding no entry for a call does not prove that the call was never logged.
-    pub(super) fn sees_entries(&self) -> bool {
+    pub(super) fn can_recognize_writes_in_entries(&self) -> bool {
         let writes = self.calls.iter().filter(|call| call.is_write());
         writes.take(20).any(|write| !self.entries_of(write).is_empty())
     }
@@ -116,7 +117,7 @@ impl<'a> Evidence<'a> {
         };
         let until = self.calls.iter().find(is_alike).map_or(usize::MAX, |next| next.at.event);
         // Other clients may use the same key and value, but they have other IDs.
-        let id = self.id_of(call);
+        let id = self.client_id_of(call);
         let is_other_write = |entry: &Entry<'_>| {
             let mut writes =
                 self.calls.iter().filter(|other| other.key == call.key && !other.value.is_empty());
@@ -150,7 +151,8 @@ impl<'a> Evidence<'a> {
             let until = retry.map_or(until, |at| at.event.min(until));
             let later = &log.entries[log.entries.partition_point(|entry| entry.at < delivered)..];
             let is_soon = |entry: &&Entry<'_>| {
-                entry.at.event < until && entry.at.micros < delivered.micros + SENT_WITHIN
+                entry.at.event < until
+                    && entry.at.micros < delivered.micros + ENTRY_SEND_DELAY_MICROS_MAX
             };
             let matching = later.iter().take_while(is_soon).filter(|entry| {
                 entry.server == attempt.to
@@ -166,9 +168,9 @@ impl<'a> Evidence<'a> {
 
     /// Returns the large number or the long string by which the call's requests identify their
     /// client, if it also appears in a log.
-    pub(super) fn id_of(&self, call: &Call<'_>) -> Option<Id> {
-        let fields = call.identity(call.attempts.first()?);
-        let mut ids = fields.into_iter().flat_map(|(_, text)| Id::encodings(text));
+    pub(super) fn client_id_of(&self, call: &Call<'_>) -> Option<EncodedClientId> {
+        let fields = call.identifying_fields(call.attempts.first()?);
+        let mut ids = fields.into_iter().flat_map(|(_, text)| EncodedClientId::encodings(text));
         let entries = || self.contents.logs.values().flat_map(|log| &log.entries);
         let id = ids.find(|id| entries().any(|entry| id.is_in(&entry.bytes)))?;
         call.attempts.iter().all(|attempt| attempt.request.contains(&id.text)).then_some(id)
@@ -177,7 +179,7 @@ impl<'a> Evidence<'a> {
     /// Adds lines to `findings` for the call's start, its lost requests and replies, its log
     /// entries and its answer.
     pub(super) fn describe_call(&self, call: &Call<'_>, findings: &mut Findings) {
-        findings.add(call.at, format!("{} calls {}", call.client, call.operation()));
+        findings.add(call.at, format!("{} calls {}", call.client, call.format_operation()));
         let entries = self.entries_of(call);
         let hidden = entries.len().saturating_sub(3);
         for (position, entry) in entries.iter().enumerate() {
@@ -192,8 +194,8 @@ impl<'a> Evidence<'a> {
             let is_retried = |attempt: &&Attempt<'_>| call.is_retried(attempt) && position < 2;
             if let Some(attempt) = attempt.filter(is_retried) {
                 let (server, at) = (server_name(attempt.to), attempt.ended.unwrap_or(entry.at));
-                let outcome = match attempt.returned() {
-                    Some(_) => format!("{server} replies {}", shown(attempt.reply)),
+                let outcome = match attempt.reply_received_at() {
+                    Some(_) => format!("{server} replies {}", shorten_and_quote(attempt.reply)),
                     None => format!("no reply arrives from {server}"),
                 };
                 findings.add(at, format!("{outcome}, and the clerk tries again"));
@@ -202,7 +204,11 @@ impl<'a> Evidence<'a> {
         let Some(answer) = &call.answer else { return };
         let reply = match call.last_reply() {
             Some(attempt) => {
-                format!("after {} replied {}", server_name(attempt.to), shown(attempt.reply))
+                format!(
+                    "after {} replied {}",
+                    server_name(attempt.to),
+                    shorten_and_quote(attempt.reply)
+                )
             }
             None => "although its last request got no reply".to_owned(),
         };
@@ -211,7 +217,8 @@ impl<'a> Evidence<'a> {
 
     /// Describes an entry that holds `what`, and whether it was committed.
     pub(super) fn describe_entry(&self, entry: &Entry<'_>, what: &str) -> String {
-        let replacement = self.contents.log(entry.server).and_then(|log| log.replacement(entry));
+        let replacement =
+            self.contents.log(entry.server).and_then(|log| log.replacing_entry(entry));
         let fate = match (entry.committed, replacement) {
             (Some(_), _) => "it is committed".to_owned(),
             (None, Some(other)) => format!("an entry of term {} replaces it", other.term),
@@ -223,17 +230,18 @@ impl<'a> Evidence<'a> {
 
     /// Returns whether `server` completed a round trip to a server of its group during `events`.
     pub(super) fn has_round_trip(&self, server: &str, events: Range<usize>) -> bool {
-        self.sent_since(events.start).iter().take_while(|message| message.sent < events.end).any(
-            |message| {
+        self.messages_sent_since(events.start)
+            .iter()
+            .take_while(|message| message.sent < events.end)
+            .any(|message| {
                 message.from == server
-                    && group_of(message.to) == group_of(server)
+                    && group_prefix_of(message.to) == group_prefix_of(server)
                     && message.returned.is_some_and(|at| at < events.end)
-            },
-        )
+            })
     }
 
     /// Returns the messages that were sent from this event on.
-    pub(super) fn sent_since(&self, event: usize) -> &[Message<'a>] {
+    pub(super) fn messages_sent_since(&self, event: usize) -> &[Message<'a>] {
         &self.messages.list[self.messages.list.partition_point(|message| message.sent < event)..]
     }
 
@@ -246,7 +254,7 @@ impl<'a> Evidence<'a> {
     }
 
     /// Returns the server's restarts from a snapshot and the snapshots that it got from a leader.
-    pub(super) fn restores(&self, server: &str) -> Vec<Restore<'_>> {
+    pub(super) fn snapshot_restores(&self, server: &str) -> Vec<SnapshotRestore<'_>> {
         let mut restores = Vec::new();
         for (event, fields) in self.trace.events.iter().enumerate() {
             if fields.topic() == "CRASH"
@@ -255,8 +263,8 @@ impl<'a> Evidence<'a> {
             {
                 let snapshot =
                     self.snapshots_of(server).rfind(|snapshot| snapshot.at.event < event);
-                let at = self.moment(event);
-                restores.extend(snapshot.map(|snapshot| Restore {
+                let at = self.moment_of_event(event);
+                restores.extend(snapshot.map(|snapshot| SnapshotRestore {
                     at,
                     is_restart: true,
                     snapshot,
@@ -274,7 +282,7 @@ impl<'a> Evidence<'a> {
                     .any(|sent| sent.at < saved.at && sent.bytes == saved.bytes)
             };
             let snapshot = saved.filter(is_leaders);
-            restores.extend(snapshot.map(|snapshot| Restore {
+            restores.extend(snapshot.map(|snapshot| SnapshotRestore {
                 at: snapshot.at,
                 is_restart: false,
                 snapshot,
@@ -288,19 +296,20 @@ impl<'a> Evidence<'a> {
     /// Returns the committed entries of this server's group that hold a configuration, each with
     /// the configuration's number.
     pub(super) fn logged_configurations(&self, server: &str) -> Vec<(u64, &Entry<'a>)> {
-        let entries = self.contents.log(server).into_iter().flat_map(Log::committed);
+        let entries = self.contents.log(server).into_iter().flat_map(GroupLog::committed_entries);
         entries.filter_map(|entry| Some((entry.configuration?, entry))).collect()
     }
 
     /// Describes how a group skipped a configuration that changes its shards, if it did so before
     /// the moment `until`.
-    pub(super) fn skipped(
+    pub(super) fn diagnose_skipped_configuration(
         &self,
         gid: u64,
         until: Moment,
         findings: &mut Findings,
     ) -> Option<String> {
-        let (missed, received, at) = self.shards.skipped(gid).filter(|(.., at)| *at < until)?;
+        let (missed, received, at) =
+            self.shards.first_skipped_configuration(gid).filter(|(.., at)| *at < until)?;
         // Merely receiving a later configuration is harmless. The group has skipped one only if it
         // has also committed a later configuration.
         let logged = self.logged_configurations(&format!("server-{gid}-0"));
@@ -319,16 +328,16 @@ impl<'a> Evidence<'a> {
 }
 
 /// A value in a request that identifies its client.
-pub(super) struct Id {
+pub(super) struct EncodedClientId {
     /// The value as the trace shows it.
     pub(super) text: String,
     bytes: Vec<u8>,
 }
 
-impl Id {
+impl EncodedClientId {
     /// Returns the byte sequences as which a field's value may appear in a payload. Returns none
     /// for a number that is so small that it could appear by chance.
-    fn encodings(text: &str) -> Vec<Id> {
+    fn encodings(text: &str) -> Vec<EncodedClientId> {
         let encodings = match text.parse::<i128>() {
             Ok(number) if number.unsigned_abs() < 1 << 20 => Vec::new(),
             Ok(number) => {
@@ -338,7 +347,10 @@ impl Id {
             }
             Err(_) => vec![text.as_bytes().to_vec()],
         };
-        encodings.into_iter().map(|bytes| Id { text: text.to_owned(), bytes }).collect()
+        encodings
+            .into_iter()
+            .map(|bytes| EncodedClientId { text: text.to_owned(), bytes })
+            .collect()
     }
 
     /// Returns whether `bytes` contains the encoded ID.
@@ -350,14 +362,14 @@ impl Id {
 /// Returns a server's name as a report prints it. In Labs 3 and 4A, servers are named only by
 /// numbers, so the word "server" is added.
 pub(super) fn server_name(server: &str) -> String {
-    if group_of(server).is_empty() { format!("server {server}") } else { server.to_owned() }
+    if group_prefix_of(server).is_empty() { format!("server {server}") } else { server.to_owned() }
 }
 
 /// Returns the name of a server's group as a report prints it, such as "group 100".
 pub(super) fn group_name(server: &str) -> String {
     match gid_of(server) {
         Some(gid) => format!("group {gid}"),
-        None if group_of(server).is_empty() => "the cluster".to_owned(),
+        None if group_prefix_of(server).is_empty() => "the cluster".to_owned(),
         None => "the controller".to_owned(),
     }
 }
@@ -368,6 +380,6 @@ pub(super) fn snapshot_name(snapshot: &Snapshot<'_>) -> String {
 }
 
 /// Shortens the text of a message and puts it in backticks.
-pub(super) fn shown(text: &str) -> String {
-    format!("`{}`", truncate_with_ellipsis(text, SHOWN))
+pub(super) fn shorten_and_quote(text: &str) -> String {
+    format!("`{}`", truncate_with_ellipsis(text, SHOWN_CHARACTERS_MAX))
 }

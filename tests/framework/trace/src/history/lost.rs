@@ -5,17 +5,17 @@ use std::ops::Range;
 
 use super::{
     Diagnosis, Line, Moment,
-    calls::{Attempt, Call, fields_text},
-    contents::{Entry, Log, Snapshot, Transfer, contains, contains_string, group_of},
-    evidence::{Evidence, Findings, group_name, server_name, shown, snapshot_name},
+    calls::{Attempt, Call, format_fields},
+    contents::{Entry, GroupLog, Snapshot, Transfer, contains, contains_string, group_prefix_of},
+    evidence::{Evidence, Findings, group_name, server_name, shorten_and_quote, snapshot_name},
 };
 use crate::gid_of;
 
 /// A text of this length is unlikely to appear in a payload by chance.
-pub(super) const DISTINCTIVE_LENGTH: usize = 5;
+pub(super) const DISTINCTIVE_TEXT_LENGTH_MIN: usize = 5;
 
 /// How many writes are examined when a diagnosis compares them with each other.
-const WRITES_COMPARED: usize = 20;
+const COMPARED_WRITES_MAX: usize = 20;
 
 /// Returns a reply without its numbers, such as terms and indexes, which differ from call to call.
 fn without_digits(reply: &str) -> String {
@@ -41,28 +41,30 @@ struct LostWrite<'e> {
 impl<'e> Evidence<'e> {
     /// Diagnoses a read whose value lacks `write`. `base` is the Put with which that value begins,
     /// if any.
-    pub(super) fn lost(
+    pub(super) fn diagnose_lost_write(
         &self,
         write: &Call<'_>,
         base: Option<&Call<'_>>,
         read: &Call<'_>,
     ) -> Diagnosis {
-        if let Some(base) = base.filter(|base| self.is_logged_around(base, write)) {
+        if let Some(base) = base.filter(|base| self.is_committed_before_and_after(base, write)) {
             return self.diagnose_duplicate_write(base, read);
         }
         let mut findings = Findings::default();
         self.describe_call(write, &mut findings);
         let cause = self
-            .reused_identity(write, &mut findings)
-            .or_else(|| self.uncommitted_write(write, &mut findings))
-            .or_else(|| self.unconfirmed_read(read, &mut findings))
-            .or_else(|| self.trail(write, read)?.follow(&mut findings))
-            .or_else(|| self.empty_repeated_read(read, &mut findings));
+            .diagnose_reused_request_id(write, &mut findings)
+            .or_else(|| self.diagnose_uncommitted_write(write, &mut findings))
+            .or_else(|| self.diagnose_unconfirmed_read(read, &mut findings))
+            .or_else(|| {
+                self.prepare_lost_write_search(write, read)?.find_cause_of_loss(&mut findings)
+            })
+            .or_else(|| self.diagnose_empty_retried_read(read, &mut findings));
         self.describe_read(read, "without the write", &mut findings);
         let summary = format!(
             "{} was acknowledged, but a later {} lacks it",
-            write.operation(),
-            read.operation()
+            write.format_operation(),
+            read.format_operation()
         );
         Diagnosis::new(summary, findings, cause)
     }
@@ -76,13 +78,15 @@ impl<'e> Evidence<'e> {
         } else {
             format!("a value {fault}")
         };
-        let server = read.answered_by().map(|server| format!(", from {}", server_name(server)));
-        let (client, get, server) = (read.client, read.operation(), server.unwrap_or_default());
+        let server =
+            read.answering_server().map(|server| format!(", from {}", server_name(server)));
+        let (client, get, server) =
+            (read.client, read.format_operation(), server.unwrap_or_default());
         findings.add(answer.at, format!("{client}'s {get} returns {value}{server}"));
     }
 
     /// Returns whether `put` was committed both before and after `write`.
-    fn is_logged_around(&self, put: &Call<'_>, write: &Call<'_>) -> bool {
+    fn is_committed_before_and_after(&self, put: &Call<'_>, write: &Call<'_>) -> bool {
         let committed =
             |call| self.entries_of(call).into_iter().filter(|entry| entry.committed.is_some());
         committed(write).next().is_some_and(|entry| {
@@ -92,16 +96,23 @@ impl<'e> Evidence<'e> {
     }
 
     /// Checks whether the write's request looks like a retry of a different, earlier write.
-    fn reused_identity(&self, write: &Call<'_>, findings: &mut Findings) -> Option<String> {
-        let identity = write.identity(write.last_reply()?);
+    fn diagnose_reused_request_id(
+        &self,
+        write: &Call<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let identity = write.identifying_fields(write.last_reply()?);
         let earlier = self.calls.iter().rfind(|other| {
             other.is_write()
                 && other.at < write.at
-                && other.attempts.first().is_some_and(|attempt| other.identity(attempt) == identity)
+                && other
+                    .attempts
+                    .first()
+                    .is_some_and(|attempt| other.identifying_fields(attempt) == identity)
         });
         let earlier = earlier.filter(|_| !identity.is_empty())?;
-        let fields = fields_text(&identity);
-        let (client, operation) = (earlier.client, earlier.operation());
+        let fields = format_fields(&identity);
+        let (client, operation) = (earlier.client, earlier.format_operation());
         findings.add(earlier.at, format!("{client} sends {operation} with {fields}"));
         Some(format!(
             "two different writes were sent with the same {fields}, so a server cannot tell the second \
@@ -110,7 +121,7 @@ impl<'e> Evidence<'e> {
     }
 
     /// Returns a cause if the clerk returned from the call without a successful reply.
-    fn impatient_clerk(&self, call: &Call<'_>) -> Option<String> {
+    fn diagnose_return_without_success(&self, call: &Call<'_>) -> Option<String> {
         let Some(attempt) = call.last_reply() else {
             return Some(
                 "the clerk returned although its last request got no reply. It must retry until a server \
@@ -124,14 +135,15 @@ impl<'e> Evidence<'e> {
             return Some(format!(
                 "the clerk returned after the reply {}, but committed writes are answered with {}. It must \
                  retry until a server reports success.",
-                shown(attempt.reply),
-                shown(success)
+                shorten_and_quote(attempt.reply),
+                shorten_and_quote(success)
             ));
         }
         let others =
             self.calls.iter().flat_map(|call| call.attempts.iter().map(move |one| (call, one)));
-        let alike =
-            others.filter(|(_, other)| other.returned().is_some() && other.reply == attempt.reply);
+        let alike = others.filter(|(_, other)| {
+            other.reply_received_at().is_some() && other.reply == attempt.reply
+        });
         // A clerk with a timeout also retries after some successful replies. A reply therefore
         // counts as a failure only if clerks retried after most replies with the same text.
         let (retried, accepted): (Vec<_>, Vec<_>) =
@@ -140,7 +152,7 @@ impl<'e> Evidence<'e> {
             format!(
                 "the clerk returned after the reply {}, although it retries after the same reply in other \
                  calls. It must retry until a server reports success.",
-                shown(attempt.reply)
+                shorten_and_quote(attempt.reply)
             )
         })
     }
@@ -150,10 +162,10 @@ impl<'e> Evidence<'e> {
     fn success_reply(&self) -> Option<&'e str> {
         let is_committed = |call: &&Call<'_>| {
             self.entries_of(call).last().is_some_and(|entry| {
-                entry.committed.is_some() && call.answered_by() == Some(entry.server)
+                entry.committed.is_some() && call.answering_server() == Some(entry.server)
             })
         };
-        let writes = self.calls.iter().filter(|call| call.is_write()).take(WRITES_COMPARED);
+        let writes = self.calls.iter().filter(|call| call.is_write()).take(COMPARED_WRITES_MAX);
         let mut replies =
             writes.filter(is_committed).filter_map(|call| Some(call.last_reply()?.reply));
         let first = replies.next()?;
@@ -162,41 +174,45 @@ impl<'e> Evidence<'e> {
 
     /// Diagnoses a read that the test rejects although some order of the calls explains it. That
     /// happens if the test knows when a write must take effect, and the write never did.
-    pub(super) fn uncommitted_before(&self, read: &Call<'_>) -> Option<Diagnosis> {
+    pub(super) fn diagnose_read_after_uncommitted_write(
+        &self,
+        read: &Call<'_>,
+    ) -> Option<Diagnosis> {
         let is_replaced = |write: &&Call<'_>| {
             let entries = self.entries_of(write);
             let log = |entry: &Entry<'_>| self.contents.log(entry.server);
             !entries.is_empty()
                 && entries
                     .iter()
-                    .all(|entry| log(entry).and_then(|log| log.replacement(entry)).is_some())
+                    .all(|entry| log(entry).and_then(|log| log.replacing_entry(entry)).is_some())
         };
         let writes = self.calls.iter().rev().filter(|call| {
-            call.is_write() && call.key == read.key && call.has_ended(read.at.event)
+            call.is_write() && call.key == read.key && call.has_returned_before(read.at.event)
         });
-        let write = writes.take(WRITES_COMPARED).find(is_replaced)?;
+        let write = writes.take(COMPARED_WRITES_MAX).find(is_replaced)?;
         let mut findings = Findings::default();
         self.describe_call(write, &mut findings);
-        let cause = self.uncommitted_write(write, &mut findings);
+        let cause = self.diagnose_uncommitted_write(write, &mut findings);
         self.describe_read(read, "that the test did not expect", &mut findings);
-        let summary = format!("{} returned, but was never committed", write.operation());
+        let summary = format!("{} returned, but was never committed", write.format_operation());
         Some(Diagnosis::new(summary, findings, cause))
     }
 
     /// Checks whether a write was acknowledged without being committed.
-    pub(super) fn uncommitted_write(
+    pub(super) fn diagnose_uncommitted_write(
         &self,
         write: &Call<'_>,
         findings: &mut Findings,
     ) -> Option<String> {
         let entries = self.entries_of(write);
         let is_committed = entries.iter().any(|entry| entry.committed.is_some());
-        if let Some(cause) =
-            self.impatient_clerk(write).filter(|_| !is_committed || write.last_reply().is_some())
+        if let Some(cause) = self
+            .diagnose_return_without_success(write)
+            .filter(|_| !is_committed || write.last_reply().is_some())
         {
             return Some(cause);
         }
-        let attempt = write.last_reply().filter(|_| self.sees_entries())?;
+        let attempt = write.last_reply().filter(|_| self.can_recognize_writes_in_entries())?;
         let (server, replied) = (server_name(attempt.to), attempt.replied?);
         let Some(entry) = entries.last() else {
             return Some(format!(
@@ -215,13 +231,13 @@ impl<'e> Evidence<'e> {
         if is_committed {
             None
         } else {
-            self.answered_without_commit(entry, attempt.to, replied, findings)
+            self.diagnose_answer_without_commit(entry, attempt.to, replied, findings)
         }
     }
 
     /// Returns the cause for a call that ended with a reply although `entry` was not committed.
     /// Returns `None` if the entry may have been committed after all.
-    fn answered_without_commit(
+    fn diagnose_answer_without_commit(
         &self,
         entry: &Entry<'_>,
         server: &str,
@@ -229,28 +245,28 @@ impl<'e> Evidence<'e> {
         findings: &mut Findings,
     ) -> Option<String> {
         let (name, index, log) = (server_name(server), entry.index, self.contents.log(server)?);
-        let Some(other) = log.replacement(entry) else {
+        let Some(other) = log.replacing_entry(entry) else {
             // A leader announces a commit only with its next AppendEntries request, so the entry is
             // certainly uncommitted only if such a request followed the reply.
-            let is_announced = self.sent_since(replied.event).iter().any(|message| {
+            let is_announced = self.messages_sent_since(replied.event).iter().any(|message| {
                 message.from == server && message.method.to_lowercase().contains("append")
             });
             return is_announced.then(|| format!(
                 "the call returned after a reply from {name}, although entry {index} was not committed. {}",
-                self.rule_for_replies(server, replied)
+                self.rule_broken_by_reply(server, replied)
             ));
         };
         findings.add(other.at, self.describe_entry(other, "another command"));
         Some(format!(
             "the call returned after a reply from {name}, but its entry {index} was never committed: another \
              command took that index. {}",
-            self.rule_for_replies(server, replied)
+            self.rule_broken_by_reply(server, replied)
         ))
     }
 
     /// Returns the rule that is broken if a call without a committed entry ends with this reply.
     /// The clerk may be at fault too, unless the reply is known to mean success.
-    fn rule_for_replies(&self, server: &str, replied: Moment) -> String {
+    fn rule_broken_by_reply(&self, server: &str, replied: Moment) -> String {
         let mut attempts = self.calls.iter().flat_map(|call| &call.attempts);
         let attempt = attempts.find(|one| one.to == server && one.replied == Some(replied));
         let is_success = attempt.zip(self.success_reply()).is_some_and(|(attempt, success)| {
@@ -264,21 +280,22 @@ impl<'e> Evidence<'e> {
 
     /// Returns a cause if a read was answered without a committed log entry, and without the server
     /// confirming with a peer that it is still the leader.
-    pub(super) fn unconfirmed_read(
+    pub(super) fn diagnose_unconfirmed_read(
         &self,
         read: &Call<'_>,
         findings: &mut Findings,
     ) -> Option<String> {
-        if let Some(cause) = self.impatient_clerk(read) {
+        if let Some(cause) = self.diagnose_return_without_success(read) {
             return Some(cause);
         }
-        let attempt = read.last_reply().filter(|_| self.sees_entries())?;
+        let attempt = read.last_reply().filter(|_| self.can_recognize_writes_in_entries())?;
         let (delivered, replied) = (attempt.delivered?, attempt.replied?);
         let entries = self.entries_of(read);
         let own = entries.iter().rfind(|entry| entry.server == attempt.to && entry.at >= delivered);
         if let Some(entry) = own.filter(|entry| entry.committed.is_none()) {
-            let cause = self.answered_without_commit(entry, attempt.to, replied, findings)?;
-            findings.add(entry.at, self.describe_entry(entry, &read.operation()));
+            let cause =
+                self.diagnose_answer_without_commit(entry, attempt.to, replied, findings)?;
+            findings.add(entry.at, self.describe_entry(entry, &read.format_operation()));
             return Some(cause);
         }
         if entries.iter().any(|entry| entry.committed.is_some()) {
@@ -288,21 +305,22 @@ impl<'e> Evidence<'e> {
         // A lease allows a leader to read locally, so a local read is at fault only on a server
         // that may not have applied the newest committed entry.
         let log = self.contents.log(attempt.to)?;
-        let newest = log.committed().rfind(|entry| entry.at < delivered);
+        let newest = log.committed_entries().rfind(|entry| entry.at < delivered);
         let leader =
             log.entries.iter().rfind(|entry| entry.at < delivered).map(|entry| entry.server);
         let is_current = leader == Some(attempt.to)
             && newest.is_some_and(|entry| {
-                entry.server == attempt.to && !self.has_started(attempt.to, entry.at..delivered)
+                entry.server == attempt.to
+                    && !self.has_started_during(attempt.to, entry.at..delivered)
             })
-            && log.committed().next_back().is_some_and(|entry| entry.server == attempt.to)
+            && log.committed_entries().next_back().is_some_and(|entry| entry.server == attempt.to)
             && self.has_round_trip(attempt.to, newest?.at.event..delivered.event);
         if self.has_round_trip(attempt.to, delivered.event..replied.event) {
             return None;
         }
         let text = format!(
             "{server} answers {} without a log entry for it, and without confirming with a peer that it is the leader",
-            read.operation()
+            read.format_operation()
         );
         findings.add(replied, text);
         (!is_current).then(|| format!(
@@ -312,13 +330,17 @@ impl<'e> Evidence<'e> {
     }
 
     /// Returns whether the server has started during this time.
-    fn has_started(&self, server: &str, during: Range<Moment>) -> bool {
+    fn has_started_during(&self, server: &str, during: Range<Moment>) -> bool {
         let mut events = self.trace.events[during.start.event..during.end.event].iter();
         events.any(|event| event.topic() == "CRASH" && event.server() == server)
     }
 
     /// Returns a cause if the retry of a Get that was already committed returned an empty value.
-    fn empty_repeated_read(&self, read: &Call<'_>, findings: &mut Findings) -> Option<String> {
+    fn diagnose_empty_retried_read(
+        &self,
+        read: &Call<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
         read.answer.as_ref().filter(|answer| answer.output.is_empty())?;
         let attempt = read.last_reply()?;
         let mut entries =
@@ -329,18 +351,18 @@ impl<'e> Evidence<'e> {
         let source = read.attempts.iter().rfind(is_source)?;
         // Blame the handling of the retry only if the server still had the key's value, and the
         // Get's first entry cannot have been rejected.
-        let is_intact = self.restores(attempt.to).is_empty()
+        let is_intact = self.snapshot_restores(attempt.to).is_empty()
             || self
                 .snapshots_of(attempt.to)
                 .next_back()
                 .is_some_and(|last| contains_string(&last.bytes, read.key));
         if !is_intact
-            || (self.has_shards() && source.returned().is_some())
-            || group_of(first.server) != group_of(attempt.to)
+            || (self.has_shards() && source.reply_received_at().is_some())
+            || group_prefix_of(first.server) != group_prefix_of(attempt.to)
         {
             return None;
         }
-        findings.add(first.at, self.describe_entry(first, &read.operation()));
+        findings.add(first.at, self.describe_entry(first, &read.format_operation()));
         findings.add(
             attempt.delivered?,
             format!("a retry of that Get reaches {}", server_name(attempt.to)),
@@ -354,27 +376,34 @@ impl<'e> Evidence<'e> {
 
     /// Collects what is needed to follow a committed write through the payloads. Returns `None` if
     /// the write cannot be recognized in them.
-    fn trail(&'e self, write: &'e Call<'e>, read: &'e Call<'e>) -> Option<LostWrite<'e>> {
-        let acknowledged = write.answered_at()?;
-        let group = group_of(write.answered_by()?);
+    fn prepare_lost_write_search(
+        &'e self,
+        write: &'e Call<'e>,
+        read: &'e Call<'e>,
+    ) -> Option<LostWrite<'e>> {
+        let acknowledged = write.answer_sent_at()?;
+        let group = group_prefix_of(write.answering_server()?);
         let entries = self.entries_of(write).into_iter().filter(|entry| entry.committed.is_some());
         let entries: Vec<_> = entries.filter(|entry| entry.at < acknowledged).collect();
-        let entry =
-            entries.iter().rfind(|entry| group_of(entry.server) == group).or(entries.last())?;
-        let reader = (read.answered_by()?, read.answered_at()?);
+        let entry = entries
+            .iter()
+            .rfind(|entry| group_prefix_of(entry.server) == group)
+            .or(entries.last())?;
+        let reader = (read.answering_server()?, read.answer_sent_at()?);
         let of_key = self.calls.iter().filter(|call| call.is_write() && call.key == write.key);
         let of_key: Vec<&Call<'_>> = of_key.filter(|call| call.at < reader.1).collect();
         // Another Put may have replaced the write, and then a payload without it proves nothing.
-        let is_replaceable = of_key
-            .iter()
-            .any(|put| put.op == "Put" && put.at != write.at && !put.has_ended(write.at.event));
-        let marker = self.marker(write).filter(|_| !is_replaceable)?;
+        let is_replaceable = of_key.iter().any(|put| {
+            put.op == "Put" && put.at != write.at && !put.has_returned_before(write.at.event)
+        });
+        let marker = self.text_identifying_write(write).filter(|_| !is_replaceable)?;
         let last_put =
             of_key.iter().rposition(|put| put.op == "Put" && put.at < write.at).unwrap_or(0);
         let first = of_key[last_put..].iter().find(|call| !call.value.is_empty());
         let anchors = first.into_iter().map(|call| &*call.value).chain([&*write.value]);
-        let anchors =
-            anchors.enumerate().filter(|(at, text)| *at == 0 || text.len() >= DISTINCTIVE_LENGTH);
+        let anchors = anchors
+            .enumerate()
+            .filter(|(at, text)| *at == 0 || text.len() >= DISTINCTIVE_TEXT_LENGTH_MIN);
         let anchors = anchors.map(|(_, text)| text).collect();
         Some(LostWrite { evidence: self, write, read, entry, reader, marker, anchors })
     }
@@ -382,19 +411,20 @@ impl<'e> Evidence<'e> {
     /// Returns a text whose presence in a payload proves that the payload contains this write, or
     /// `None` if there is no such text. If the written value is short or is also written to another
     /// key, the text begins with the values of the directly preceding writes.
-    pub(super) fn marker(&self, write: &Call<'_>) -> Option<String> {
+    pub(super) fn text_identifying_write(&self, write: &Call<'_>) -> Option<String> {
         let writes = || self.calls.iter().filter(|call| call.is_write());
         let is_shared = writes().any(|other| other.key != write.key && other.value == write.value);
-        if write.value.len() >= DISTINCTIVE_LENGTH && !is_shared {
+        if write.value.len() >= DISTINCTIVE_TEXT_LENGTH_MIN && !is_shared {
             return Some(write.value.to_string());
         }
         let of_key: Vec<&Call<'_>> = writes().filter(|call| call.key == write.key).collect();
         let (mut marker, mut first) = (write.value.to_string(), write);
-        while first.op == "Append" && marker.len() < write.value.len() + DISTINCTIVE_LENGTH {
+        while first.op == "Append" && marker.len() < write.value.len() + DISTINCTIVE_TEXT_LENGTH_MIN
+        {
             let overlaps = |other: &&Call<'_>| {
                 other.at != first.at
-                    && !other.has_ended(first.at.event)
-                    && !first.has_ended(other.at.event)
+                    && !other.has_returned_before(first.at.event)
+                    && !first.has_returned_before(other.at.event)
             };
             if of_key.iter().any(overlaps) {
                 return None;
@@ -426,19 +456,19 @@ impl<'e> LostWrite<'e> {
     }
 
     /// Follows the write from group to group, and returns the cause of its loss.
-    fn follow(&self, findings: &mut Findings) -> Option<String> {
+    fn find_cause_of_loss(&self, findings: &mut Findings) -> Option<String> {
         let evidence = self.evidence;
         if !evidence.has_shards() {
-            return self.lost_in_group(self.entry, self.reader, findings);
+            return self.diagnose_loss_in_snapshots(self.entry, self.reader, findings);
         }
-        if let Some(cause) = self.written_without_shard(findings) {
+        if let Some(cause) = self.diagnose_write_without_shard(findings) {
             return Some(cause);
         }
-        let shard = evidence.shards.of_key(self.write.key);
+        let shard = evidence.shards.shard_of_key(self.write.key);
         let (mut entry, mut hops) = (self.entry, Findings::default());
         let cause = loop {
-            let Some(transfer) = self.handover(entry) else {
-                break self.not_transferred(entry, findings);
+            let Some(transfer) = self.transfer_to_next_owner(entry) else {
+                break self.diagnose_missing_transfer(entry, findings);
             };
             let (from, to) = (transfer.from, transfer.to);
             if !self.has_write(&transfer.bytes) {
@@ -446,14 +476,15 @@ impl<'e> LostWrite<'e> {
                     transfer.at,
                     format!("shard {shard} goes from {from} to {to} without the write"),
                 );
-                break self.lost_while_owned(entry, (from, transfer.at), findings);
+                break self.diagnose_loss_at_shard_owner(entry, (from, transfer.at), findings);
             }
             hops.lines.clear();
             hops.add(transfer.at, format!("shard {shard} goes from {from} to {to} with the write"));
-            let mut installs = self.installs(to).filter(|install| install.at >= transfer.at);
+            let mut installs =
+                self.entries_installing_key(to).filter(|install| install.at >= transfer.at);
             match installs.find(|install| self.has_write(&install.bytes)) {
                 Some(install) => entry = install,
-                None => break self.not_installed(transfer, findings),
+                None => break self.diagnose_uninstalled_transfer(transfer, findings),
             }
         };
         findings.lines.append(&mut hops.lines);
@@ -462,9 +493,10 @@ impl<'e> LostWrite<'e> {
 
     /// Returns the first transfer that takes the key's data from the entry's group to the shard's
     /// next owner.
-    fn handover(&self, entry: &Entry<'_>) -> Option<&'e Transfer<'e>> {
-        let mut transfers = self.transfers().filter(|transfer| {
-            transfer.at > entry.at && group_of(transfer.from) == group_of(entry.server)
+    fn transfer_to_next_owner(&self, entry: &Entry<'_>) -> Option<&'e Transfer<'e>> {
+        let mut transfers = self.transfers_before_read().filter(|transfer| {
+            transfer.at > entry.at
+                && group_prefix_of(transfer.from) == group_prefix_of(entry.server)
         });
         if self.evidence.logged_configurations(entry.server).is_empty() {
             return transfers.next();
@@ -472,14 +504,17 @@ impl<'e> LostWrite<'e> {
         // Other messages may contain the key too, such as a late copy of an earlier transfer or a
         // copy of a group's whole store. So require that the transfer goes to the next owner, after
         // the configuration that moves the shard.
-        let ((num, left), shards) = (self.departure(entry)?, &self.evidence.shards);
-        let step =
-            shards.moves(shards.of_key(self.write.key)).into_iter().find(|step| step.num >= num)?;
+        let ((num, left), shards) =
+            (self.configuration_removing_shard(entry)?, &self.evidence.shards);
+        let step = shards
+            .moves(shards.shard_of_key(self.write.key))
+            .into_iter()
+            .find(|step| step.num >= num)?;
         transfers.find(|transfer| transfer.at > left.at && gid_of(transfer.to) == Some(step.to))
     }
 
     /// Returns whether the wrong value still has data from before the write.
-    fn keeps_older_data(&self) -> bool {
+    fn has_older_data_in_result(&self) -> bool {
         let output = self.read.answer.as_ref().map_or("", |answer| &answer.output);
         self.anchors
             .first()
@@ -490,8 +525,8 @@ impl<'e> LostWrite<'e> {
     fn is_observed_on(&self, server: &str, during: Range<Moment>) -> bool {
         let mut reads = self.evidence.calls.iter().filter(|call| {
             call.key == self.write.key
-                && call.answered_by() == Some(server)
-                && call.answered_at().is_some_and(|at| during.contains(&at))
+                && call.answering_server() == Some(server)
+                && call.answer_sent_at().is_some_and(|at| during.contains(&at))
         });
         reads.any(|read| {
             read.answer.as_ref().is_some_and(|answer| answer.output.contains(&self.marker))
@@ -503,16 +538,18 @@ impl<'e> LostWrite<'e> {
     }
 
     /// Returns the transfers of the key's data before the read.
-    fn transfers(&self) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> {
+    fn transfers_before_read(&self) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> {
         let transfers = self.evidence.contents.transfers.iter();
         transfers.filter(|transfer| transfer.at < self.reader.1 && self.has_data(&transfer.bytes))
     }
 
     /// Returns the committed entries of a server's group that hold the key's data from another
     /// group, up to the read.
-    fn installs(&self, server: &str) -> impl Iterator<Item = &'e Entry<'e>> {
+    fn entries_installing_key(&self, server: &str) -> impl Iterator<Item = &'e Entry<'e>> {
         let evidence = self.evidence;
-        let arrival = self.transfers().find(|transfer| group_of(transfer.to) == group_of(server));
+        let arrival = self
+            .transfers_before_read()
+            .find(|transfer| group_prefix_of(transfer.to) == group_prefix_of(server));
         let since = arrival.map(|transfer| transfer.at);
         let read = evidence.entries_of(self.read).last().map_or(self.reader.1, |entry| entry.at);
         let writes = evidence
@@ -521,7 +558,8 @@ impl<'e> LostWrite<'e> {
             .filter(|call| call.key == self.write.key && self.anchors.contains(&&*call.value));
         let requests: Vec<Moment> =
             writes.flat_map(|call| evidence.entries_of(call)).map(|entry| entry.at).collect();
-        let entries = evidence.contents.log(server).into_iter().flat_map(Log::committed);
+        let entries =
+            evidence.contents.log(server).into_iter().flat_map(GroupLog::committed_entries);
         entries.filter(move |entry| {
             since.is_some_and(|since| (since..read).contains(&entry.at))
                 && self.has_data(&entry.bytes)
@@ -532,7 +570,7 @@ impl<'e> LostWrite<'e> {
     /// Finds the newest configuration among the committed entries of the server's group for which
     /// `at` returns true. Returns its number, its entry, and whether it assigns the write's shard
     /// to that group.
-    fn configuration(
+    fn newest_matching_configuration(
         &self,
         server: &str,
         at: impl Fn(&Entry<'_>) -> bool,
@@ -540,47 +578,53 @@ impl<'e> LostWrite<'e> {
         let (shards, logged) = (&self.evidence.shards, self.evidence.logged_configurations(server));
         let earlier = logged.into_iter().rev().filter(|(_, entry)| at(entry));
         let (num, entry) = earlier.max_by_key(|(num, _)| *num)?;
-        Some((num, entry, Some(shards.owner(num, shards.of_key(self.write.key))) == gid_of(server)))
+        Some((
+            num,
+            entry,
+            Some(shards.owner(num, shards.shard_of_key(self.write.key))) == gid_of(server),
+        ))
     }
 
     /// Returns the first configuration after `entry` that takes the shard from the entry's group.
-    fn departure(&self, entry: &Entry<'_>) -> Option<(u64, &'e Entry<'e>)> {
+    fn configuration_removing_shard(&self, entry: &Entry<'_>) -> Option<(u64, &'e Entry<'e>)> {
         let (shards, gid) = (&self.evidence.shards, gid_of(entry.server)?);
         let current = self
-            .configuration(entry.server, |other| other.index < entry.index)
+            .newest_matching_configuration(entry.server, |other| other.index < entry.index)
             .map_or(0, |found| found.0);
         let mut logged = self.evidence.logged_configurations(entry.server).into_iter();
         logged.find(|(num, other)| {
             other.index > entry.index
                 && *num > current
-                && shards.owner(*num, shards.of_key(self.write.key)) != gid
+                && shards.owner(*num, shards.shard_of_key(self.write.key)) != gid
         })
     }
 
     /// Checks whether the write was committed while its group did not have the shard.
-    fn written_without_shard(&self, findings: &mut Findings) -> Option<String> {
+    fn diagnose_write_without_shard(&self, findings: &mut Findings) -> Option<String> {
         let (evidence, entry) = (self.evidence, self.entry);
-        let (group, shard) = (group_name(entry.server), evidence.shards.of_key(self.write.key));
+        let (group, shard) =
+            (group_name(entry.server), evidence.shards.shard_of_key(self.write.key));
         // An earlier entry of the same write may be the one that was applied.
         let entries = evidence.entries_of(self.write);
         let mut committed =
             entries.iter().filter(|other| other.committed.is_some() && other.at <= entry.at);
-        let configuration =
-            |of: &Entry<'_>| self.configuration(of.server, |other| other.index < of.index);
+        let configuration = |of: &Entry<'_>| {
+            self.newest_matching_configuration(of.server, |other| other.index < of.index)
+        };
         if committed.any(|other| configuration(other).is_none_or(|(.., is_owner)| is_owner)) {
             return None;
         }
         // A group may log a configuration without applying it yet. If a later transfer contains the
         // write, the write was not lost here.
-        if self.transfers().any(|transfer| {
+        if self.transfers_before_read().any(|transfer| {
             transfer.at > entry.at
                 && self.has_write(&transfer.bytes)
-                && group_of(transfer.to) == group_of(self.reader.0)
+                && group_prefix_of(transfer.to) == group_prefix_of(self.reader.0)
         }) {
             return None;
         }
         let (num, configuration, _) = configuration(entry)?;
-        if evidence.shards.may_have_regained(gid_of(entry.server)?, shard, num, entry.at) {
+        if evidence.shards.may_have_regained_shard(gid_of(entry.server)?, shard, num, entry.at) {
             return None;
         }
         findings.add(
@@ -595,54 +639,65 @@ impl<'e> LostWrite<'e> {
     }
 
     /// Diagnoses a write whose group sent no copy of the shard between `entry` and the read.
-    fn not_transferred(&self, entry: &'e Entry<'e>, findings: &mut Findings) -> Option<String> {
+    fn diagnose_missing_transfer(
+        &self,
+        entry: &'e Entry<'e>,
+        findings: &mut Findings,
+    ) -> Option<String> {
         let (evidence, (reader, at)) = (self.evidence, self.reader);
         let read = evidence.entries_of(self.read).last().map_or(at, |entry| entry.at);
-        if let Some(cause) = self.served_after_departure(findings) {
+        if let Some(cause) = self.diagnose_read_from_former_owner(findings) {
             return Some(cause);
         }
         let skipped = |findings: &mut Findings| {
-            [reader, entry.server]
-                .into_iter()
-                .find_map(|server| evidence.skipped(gid_of(server)?, at, findings))
+            [reader, entry.server].into_iter().find_map(|server| {
+                evidence.diagnose_skipped_configuration(gid_of(server)?, at, findings)
+            })
         };
-        if group_of(reader) == group_of(entry.server)
-            && self.departure(entry).is_none_or(|(_, left)| left.at > read)
+        if group_prefix_of(reader) == group_prefix_of(entry.server)
+            && self.configuration_removing_shard(entry).is_none_or(|(_, left)| left.at > read)
         {
             return self
-                .lost_while_owned(entry, self.reader, findings)
+                .diagnose_loss_at_shard_owner(entry, self.reader, findings)
                 .or_else(|| skipped(findings));
         }
         if let Some(cause) = skipped(findings) {
             return Some(cause);
         }
         let sent = self
-            .transfers()
+            .transfers_before_read()
             .next_back()
-            .filter(|transfer| group_of(transfer.from) == group_of(entry.server));
+            .filter(|transfer| group_prefix_of(transfer.from) == group_prefix_of(entry.server));
         if let Some(Transfer { at, from, to, .. }) = sent.filter(|transfer| transfer.at < entry.at)
         {
-            let (source, shard) = (group_name(from), evidence.shards.of_key(self.write.key));
+            let (source, shard) = (group_name(from), evidence.shards.shard_of_key(self.write.key));
             findings.add(*at, format!("shard {shard} goes from {from} to {to}"));
             return Some(format!(
                 "{source} accepted a write after it had sent shard {shard} away. A group must stop serving a \
                  shard before it hands over a copy."
             ));
         }
-        self.served_without_data(
-            self.departure(entry).map_or(entry.at, |(_, left)| left.at),
+        self.diagnose_read_without_shard_data(
+            self.configuration_removing_shard(entry).map_or(entry.at, |(_, left)| left.at),
             findings,
         )
     }
 
     /// Checks whether the read was answered by a group that got no copy of the shard after `since`.
-    fn served_without_data(&self, since: Moment, findings: &mut Findings) -> Option<String> {
+    fn diagnose_read_without_shard_data(
+        &self,
+        since: Moment,
+        findings: &mut Findings,
+    ) -> Option<String> {
         let (evidence, (reader, at)) = (self.evidence, self.reader);
-        let (group, shard) = (group_name(reader), evidence.shards.of_key(self.write.key));
+        let (group, shard) = (group_name(reader), evidence.shards.shard_of_key(self.write.key));
         let is_incoming = |message: &&Transfer<'_>| {
-            (since..at).contains(&message.at) && group_of(message.to) == group_of(reader)
+            (since..at).contains(&message.at)
+                && group_prefix_of(message.to) == group_prefix_of(reader)
         };
-        if let Some(Transfer { at, from, to, bytes }) = self.transfers().rfind(is_incoming) {
+        if let Some(Transfer { at, from, to, bytes }) =
+            self.transfers_before_read().rfind(is_incoming)
+        {
             let copy = if self.has_write(bytes) { "with" } else { "without" };
             findings.add(*at, format!("shard {shard} goes from {from} to {to} {copy} the write"));
             return None;
@@ -650,7 +705,9 @@ impl<'e> LostWrite<'e> {
         if let Some(cause) = self.moved_on_without_shard(since, findings) {
             return Some(cause);
         }
-        if let Some((num, logged, _)) = self.configuration(reader, |entry| entry.at < at) {
+        if let Some((num, logged, _)) =
+            self.newest_matching_configuration(reader, |entry| entry.at < at)
+        {
             findings
                 .add(logged.at, evidence.describe_entry(logged, &format!("configuration {num}")));
         }
@@ -672,8 +729,9 @@ impl<'e> LostWrite<'e> {
     /// Checks whether, after `since`, a group that was to receive the shard committed a later
     /// configuration before the shard's data had reached it.
     fn moved_on_without_shard(&self, since: Moment, findings: &mut Findings) -> Option<String> {
-        let (evidence, shard) = (self.evidence, self.evidence.shards.of_key(self.write.key));
-        let (left, _) = self.departure(self.entry).filter(|(_, left)| left.at == since)?;
+        let (evidence, shard) = (self.evidence, self.evidence.shards.shard_of_key(self.write.key));
+        let (left, _) =
+            self.configuration_removing_shard(self.entry).filter(|(_, left)| left.at == since)?;
         let step = evidence.shards.moves(shard).into_iter().find(|step| step.num >= left)?;
         let logged = evidence.logged_configurations(&format!("server-{}-0", step.to));
         let (_, given) = logged.iter().find(|(num, _)| *num == step.num)?;
@@ -699,20 +757,28 @@ impl<'e> LostWrite<'e> {
     }
 
     /// Diagnoses a write that reached a group but is not in its log.
-    fn not_installed(&self, transfer: &Transfer<'_>, findings: &mut Findings) -> Option<String> {
-        let (group, shard) = (group_name(transfer.to), self.evidence.shards.of_key(self.write.key));
-        if let Some(cause) = self.evidence.skipped(gid_of(self.reader.0)?, self.reader.1, findings)
-        {
+    fn diagnose_uninstalled_transfer(
+        &self,
+        transfer: &Transfer<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let (group, shard) =
+            (group_name(transfer.to), self.evidence.shards.shard_of_key(self.write.key));
+        if let Some(cause) = self.evidence.diagnose_skipped_configuration(
+            gid_of(self.reader.0)?,
+            self.reader.1,
+            findings,
+        ) {
             return Some(cause);
         }
-        let is_reader = group_of(transfer.to) == group_of(self.reader.0);
+        let is_reader = group_prefix_of(transfer.to) == group_prefix_of(self.reader.0);
         let is_owner = self
-            .configuration(transfer.to, |entry| entry.at < self.reader.1)
+            .newest_matching_configuration(transfer.to, |entry| entry.at < self.reader.1)
             .is_none_or(|found| found.2);
         if !is_reader || !is_owner {
             return self
-                .served_after_departure(findings)
-                .or_else(|| self.served_without_data(transfer.at, findings));
+                .diagnose_read_from_former_owner(findings)
+                .or_else(|| self.diagnose_read_without_shard_data(transfer.at, findings));
         }
         Some(format!(
             "{group} served shard {shard} although the data that it had received was not committed in its \
@@ -721,13 +787,14 @@ impl<'e> LostWrite<'e> {
     }
 
     /// Checks whether the read was answered by a group that no longer owned the shard.
-    fn served_after_departure(&self, findings: &mut Findings) -> Option<String> {
+    fn diagnose_read_from_former_owner(&self, findings: &mut Findings) -> Option<String> {
         let (evidence, (reader, at)) = (self.evidence, self.reader);
-        let (group, shard) = (group_name(reader), evidence.shards.of_key(self.write.key));
+        let (group, shard) = (group_name(reader), evidence.shards.shard_of_key(self.write.key));
         let read = evidence.entries_of(self.read).last().map_or(at, |entry| entry.at);
-        let (num, logged, _) =
-            self.configuration(reader, |entry| entry.at < read).filter(|found| !found.2)?;
-        if evidence.shards.may_have_regained(gid_of(reader)?, shard, num, at) {
+        let (num, logged, _) = self
+            .newest_matching_configuration(reader, |entry| entry.at < read)
+            .filter(|found| !found.2)?;
+        if evidence.shards.may_have_regained_shard(gid_of(reader)?, shard, num, at) {
             return None;
         }
         findings.add(logged.at, evidence.describe_entry(logged, &format!("configuration {num}")));
@@ -739,29 +806,32 @@ impl<'e> LostWrite<'e> {
 
     /// Diagnoses a write that a group committed in `entry`, but lost while it owned the shard.
     /// `observer` is the server that later lacks the write, and the moment at which that was seen.
-    fn lost_while_owned(
+    fn diagnose_loss_at_shard_owner(
         &self,
         entry: &'e Entry<'e>,
         observer: (&'e str, Moment),
         findings: &mut Findings,
     ) -> Option<String> {
         let evidence = self.evidence;
-        let (group, shard) = (group_name(entry.server), evidence.shards.of_key(self.write.key));
-        let installs: Vec<_> =
-            self.installs(entry.server).filter(|install| install.at < observer.1).collect();
+        let (group, shard) =
+            (group_name(entry.server), evidence.shards.shard_of_key(self.write.key));
+        let installs: Vec<_> = self
+            .entries_installing_key(entry.server)
+            .filter(|install| install.at < observer.1)
+            .collect();
         let stale = installs
             .iter()
             .find(|install| install.index > entry.index && !self.has_write(&install.bytes));
         // Correct groups also log old copies of a shard, but ignore them. Such a copy is blamed
         // only if the write was not already missing before the copy was logged.
         let until = stale.map_or(observer, |stale| (observer.0, stale.at));
-        if self.first_lacking(entry, until.1).is_some() || stale.is_none() {
+        if self.first_snapshot_lacking_write(entry, until.1).is_some() || stale.is_none() {
             return self
-                .lost_in_group(entry, observer, findings)
-                .or_else(|| self.rejected_first(findings));
+                .diagnose_loss_in_snapshots(entry, observer, findings)
+                .or_else(|| self.diagnose_acknowledgement_after_rejection(findings));
         }
         let stale = stale?;
-        if let Some(cause) = self.not_restored(entry, observer, findings) {
+        if let Some(cause) = self.diagnose_loss_at_restore(entry, observer, findings) {
             return Some(cause);
         }
         findings.add(
@@ -790,7 +860,7 @@ impl<'e> LostWrite<'e> {
     }
 
     /// Checks whether the write was rejected at first, and then acknowledged without an effect.
-    fn rejected_first(&self, findings: &mut Findings) -> Option<String> {
+    fn diagnose_acknowledgement_after_rejection(&self, findings: &mut Findings) -> Option<String> {
         let (evidence, write) = (self.evidence, self.write);
         let contents = &evidence.contents;
         let reads =
@@ -820,15 +890,15 @@ impl<'e> LostWrite<'e> {
                 && attempt.replied > Some(first.at)
                 && write.is_retried(attempt)
         })?;
-        rejection.returned().map(|_| format!(
+        rejection.reply_received_at().map(|_| format!(
             "the write was committed but rejected with the reply {}. Its retry was acknowledged, but had no effect. \
              A rejected request must not be recorded in the session table.",
-            shown(rejection.reply)
+            shorten_and_quote(rejection.reply)
         ))
     }
 
     /// Returns whether a snapshot must reflect this entry.
-    fn covers(&self, snapshot: &Snapshot<'_>, entry: &Entry<'_>) -> bool {
+    fn is_entry_covered_by_snapshot(&self, snapshot: &Snapshot<'_>, entry: &Entry<'_>) -> bool {
         if let Some(index) = snapshot.index {
             return index >= entry.index;
         }
@@ -839,47 +909,55 @@ impl<'e> LostWrite<'e> {
         previous.is_some_and(|previous| {
             previous.at > entry.at
                 && (self.has_write(&previous.bytes)
-                    || self.write.answered_by() == Some(snapshot.server)
-                        && Some(previous.at) > self.write.answered_at())
+                    || self.write.answering_server() == Some(snapshot.server)
+                        && Some(previous.at) > self.write.answer_sent_at())
         })
     }
 
     /// Returns the group's first snapshot that must have the write and does not.
-    fn first_lacking(&self, entry: &Entry<'_>, until: Moment) -> Option<&'e Snapshot<'e>> {
-        let until = self.departure(entry).map_or(until, |(_, left)| left.at.min(until));
+    fn first_snapshot_lacking_write(
+        &self,
+        entry: &Entry<'_>,
+        until: Moment,
+    ) -> Option<&'e Snapshot<'e>> {
+        let until =
+            self.configuration_removing_shard(entry).map_or(until, |(_, left)| left.at.min(until));
         self.evidence.contents.snapshots.iter().find(|snapshot| {
-            group_of(snapshot.server) == group_of(entry.server)
+            group_prefix_of(snapshot.server) == group_prefix_of(entry.server)
                 && (entry.at..until).contains(&snapshot.at)
-                && self.covers(snapshot, entry)
+                && self.is_entry_covered_by_snapshot(snapshot, entry)
                 && !self.has_write(&snapshot.bytes)
         })
     }
 
     /// Diagnoses a write that is lost by the snapshots of the group that has committed `entry`.
-    fn lost_in_group(
+    fn diagnose_loss_in_snapshots(
         &self,
         entry: &Entry<'_>,
         observer: (&'e str, Moment),
         findings: &mut Findings,
     ) -> Option<String> {
-        let Some(snapshot) = self.first_lacking(entry, observer.1) else {
-            return self.not_restored(entry, observer, findings);
+        let Some(snapshot) = self.first_snapshot_lacking_write(entry, observer.1) else {
+            return self.diagnose_loss_at_restore(entry, observer, findings);
         };
         let (server, name) = (server_name(snapshot.server), snapshot_name(snapshot));
         findings.add(snapshot.at, format!("{server} has saved a {name} without the write"));
-        if let Some(cause) = self.not_restored(entry, (snapshot.server, snapshot.at), findings) {
+        if let Some(cause) =
+            self.diagnose_loss_at_restore(entry, (snapshot.server, snapshot.at), findings)
+        {
             return Some(cause);
         }
         // If the server has the write later, it has not lost the write. It only labelled the
         // snapshot with an index that its state had not reached yet.
         let is_behind = snapshot.index == Some(entry.index)
             || self.is_observed_on(snapshot.server, snapshot.at..observer.1);
-        if let Some(cause) =
-            (!is_behind).then(|| self.diverged(entry, snapshot, findings)).flatten()
+        if let Some(cause) = (!is_behind)
+            .then(|| self.diagnose_diverged_snapshots(entry, snapshot, findings))
+            .flatten()
         {
             return Some(cause);
         }
-        let restores = self.evidence.restores(observer.0);
+        let restores = self.evidence.snapshot_restores(observer.0);
         let restore =
             restores.iter().rfind(|restore| (snapshot.at..observer.1).contains(&restore.at))?;
         let is_lacking = !self.has_write(&restore.snapshot.bytes);
@@ -895,14 +973,14 @@ impl<'e> LostWrite<'e> {
             .evidence
             .calls
             .iter()
-            .filter(|call| call.is_write() && call.value.len() >= DISTINCTIVE_LENGTH);
+            .filter(|call| call.is_write() && call.value.len() >= DISTINCTIVE_TEXT_LENGTH_MIN);
         let values: Vec<&[u8]> = writes.map(|call| call.value.as_bytes()).collect();
         let mut snapshots = self
             .evidence
             .contents
             .snapshots
             .iter()
-            .filter(|other| group_of(other.server) == group_of(entry.server));
+            .filter(|other| group_prefix_of(other.server) == group_prefix_of(entry.server));
         if !values.is_empty()
             && !snapshots.any(|other| values.iter().any(|value| contains(&other.bytes, value)))
         {
@@ -920,22 +998,24 @@ impl<'e> LostWrite<'e> {
 
     /// Returns a cause if the snapshot `lacking` lacks the write, but a snapshot in the same group
     /// with the same or a higher index contains it.
-    fn diverged(
+    fn diagnose_diverged_snapshots(
         &self,
         entry: &Entry<'_>,
         lacking: &Snapshot<'_>,
         findings: &mut Findings,
     ) -> Option<String> {
         let other = self.evidence.contents.snapshots.iter().find(|other| {
-            group_of(other.server) == group_of(lacking.server)
+            group_prefix_of(other.server) == group_prefix_of(lacking.server)
                 && lacking.index.is_some_and(|index| other.index >= Some(index))
-                && self.departure(entry).is_none_or(|(_, left)| other.at < left.at)
+                && self
+                    .configuration_removing_shard(entry)
+                    .is_none_or(|(_, left)| other.at < left.at)
                 && self.has_write(&other.bytes)
         })?;
         let (name, peer) = (server_name(lacking.server), server_name(other.server));
         findings
             .add(other.at, format!("{peer} has saved a {} with the write", snapshot_name(other)));
-        let restores = self.evidence.restores(lacking.server);
+        let restores = self.evidence.snapshot_restores(lacking.server);
         let restore = restores.iter().rfind(|restore| restore.at < lacking.at);
         findings.lines.extend(restore.map(|restore| Line::at(restore.at, restore.describe())));
         let rule = if restore.is_some() {
@@ -947,13 +1027,13 @@ impl<'e> LostWrite<'e> {
     }
 
     /// Checks whether a server lost the write when it had to restore a snapshot.
-    fn not_restored(
+    fn diagnose_loss_at_restore(
         &self,
         entry: &Entry<'_>,
         (server, until): (&str, Moment),
         findings: &mut Findings,
     ) -> Option<String> {
-        let (restores, name) = (self.evidence.restores(server), server_name(server));
+        let (restores, name) = (self.evidence.snapshot_restores(server), server_name(server));
         let restore =
             restores.iter().rfind(|restore| restore.at > entry.at && restore.at < until)?;
         let snapshot = restore.snapshot;
@@ -963,7 +1043,7 @@ impl<'e> LostWrite<'e> {
         {
             // A server that ignores its snapshot would also lose all older data, and would never
             // show the write again. If the evidence contradicts that, the cause is elsewhere.
-            if (restore.is_restart && self.keeps_older_data())
+            if (restore.is_restart && self.has_older_data_in_result())
                 || self.is_observed_on(server, restore.at..until)
             {
                 return None;
@@ -984,8 +1064,8 @@ impl<'e> LostWrite<'e> {
         let previous = self.evidence.snapshots_of(server).rfind(|other| other.at < snapshot.at);
         let had_it = previous
             .is_some_and(|previous| previous.at > entry.at && self.has_write(&previous.bytes))
-            || self.write.answered_by() == Some(server)
-                && self.write.answered_at() < Some(restore.at);
+            || self.write.answering_server() == Some(server)
+                && self.write.answer_sent_at() < Some(restore.at);
         if restore.is_restart || !had_it || snapshot.index.is_none_or(|index| index >= entry.index)
         {
             return None;

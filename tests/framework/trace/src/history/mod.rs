@@ -110,12 +110,12 @@ pub struct History<'a> {
 impl<'a> History<'a> {
     /// Extracts the history from a trace.
     pub fn new(trace: &'a Trace) -> Self {
-        History { trace, calls: calls::of(trace), shards: Shards::new(trace) }
+        History { trace, calls: calls::calls_in_trace(trace), shards: Shards::new(trace) }
     }
 
     /// Returns whether the servers are divided into groups that own shards.
     pub fn has_shards(&self) -> bool {
-        self.shards.exist()
+        self.shards.has_configurations()
     }
 
     /// Returns all lines about the subject, in time order.
@@ -124,11 +124,16 @@ impl<'a> History<'a> {
             Subject::Key(key) if self.calls.iter().all(|call| call.key != key) => Vec::new(),
             Subject::Key(key) => {
                 let calls = self.calls.iter().filter(|call| call.key == key);
-                calls.flat_map(Call::lines).chain(self.of_shard(self.shards.of_key(key))).collect()
+                calls
+                    .flat_map(Call::lines)
+                    .chain(self.shard_lines(self.shards.shard_of_key(key)))
+                    .collect()
             }
-            Subject::Shard(shard) => {
-                self.answering(*shard).into_iter().chain(self.of_shard(*shard)).collect()
-            }
+            Subject::Shard(shard) => self
+                .answering_group_lines(*shard)
+                .into_iter()
+                .chain(self.shard_lines(*shard))
+                .collect(),
             Subject::Client(client) => {
                 let calls = self.calls.iter().filter(|call| call.client == client);
                 calls.flat_map(Call::lines).collect::<Vec<_>>()
@@ -141,7 +146,9 @@ impl<'a> History<'a> {
     /// Returns whether a diagnosis concerns this key, or a key of this shard.
     pub fn is_about(&self, diagnosis: &Diagnosis, subject: &Subject) -> bool {
         match (&diagnosis.subject, subject) {
-            (Some(Subject::Key(key)), Subject::Shard(shard)) => self.shards.of_key(key) == *shard,
+            (Some(Subject::Key(key)), Subject::Shard(shard)) => {
+                self.shards.shard_of_key(key) == *shard
+            }
             (own, _) => own.as_ref() == Some(subject),
         }
     }
@@ -150,7 +157,7 @@ impl<'a> History<'a> {
     pub fn heading(&self, subject: &Subject) -> String {
         match subject {
             Subject::Key(key) if self.has_shards() => {
-                format!("key '{key}' is in shard {}\n", self.shards.of_key(key))
+                format!("key '{key}' is in shard {}\n", self.shards.shard_of_key(key))
             }
             _ => String::new(),
         }
@@ -158,11 +165,16 @@ impl<'a> History<'a> {
 
     /// Returns the lines about a shard's owners and transfers, both those that the framework
     /// observed and those that the solution reported.
-    fn of_shard(&self, shard: u64) -> Vec<Line> {
+    fn shard_lines(&self, shard: u64) -> Vec<Line> {
         if !self.has_shards() {
             return Vec::new();
         }
-        let own = self.trace.events.iter().enumerate().filter(|(_, event)| is_step(event, shard));
+        let own = self
+            .trace
+            .events
+            .iter()
+            .enumerate()
+            .filter(|(_, event)| is_solution_event_about_shard(event, shard));
         let own = own.map(|(index, event)| {
             let who =
                 event.text(Name::Server).map_or(String::new(), |server| format!("{server}: "));
@@ -177,17 +189,17 @@ impl<'a> History<'a> {
     }
 
     /// Returns a line for each time that a different group starts to answer for the shard.
-    fn answering(&self, shard: u64) -> Vec<Line> {
-        let of_shard = self.calls.iter().filter(|call| self.shards.of_key(call.key) == shard);
+    fn answering_group_lines(&self, shard: u64) -> Vec<Line> {
+        let of_shard = self.calls.iter().filter(|call| self.shards.shard_of_key(call.key) == shard);
         let mut answers: Vec<_> =
             of_shard.filter_map(|call| Some((call, call.answer.as_ref()?))).collect();
         answers.sort_by_key(|(_, answer)| answer.at);
         let mut last = None;
         answers.retain(|(call, _)| {
-            let group = call.answered_by().and_then(gid_of);
+            let group = call.answering_server().and_then(gid_of);
             std::mem::replace(&mut last, group) != group
         });
-        answers.into_iter().map(|(call, answer)| call.answered(answer)).collect()
+        answers.into_iter().map(|(call, answer)| call.answer_line(answer)).collect()
     }
 }
 
@@ -219,7 +231,7 @@ pub fn cause(trace: &Trace) -> String {
 
 /// Returns whether this is a solution's event about this shard. Events for served requests are
 /// excluded, because the calls already show them.
-fn is_step(event: &Event, shard: u64) -> bool {
+fn is_solution_event_about_shard(event: &Event, shard: u64) -> bool {
     event.topic() == "SHARD"
         && event.number(Name::Shard) == Some(shard)
         && !matches!(event.kind(), EventKind::Serves { .. } | EventKind::Carries { .. })

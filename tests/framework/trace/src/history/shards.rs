@@ -28,7 +28,7 @@ struct ShardMessage<'a> {
 
 /// A reassignment of a shard from one group to another.
 #[derive(Clone, Copy)]
-pub(super) struct Move {
+pub(super) struct ShardMove {
     pub(super) num: u64,
     pub(super) from: u64,
     pub(super) to: u64,
@@ -79,18 +79,24 @@ impl<'a> Shards<'a> {
     }
 
     /// Returns the number of the newest configuration that a server of this group has received.
-    pub(super) fn newest_heard(&self, gid: u64) -> Option<u64> {
+    pub(super) fn newest_received_configuration(&self, gid: u64) -> Option<u64> {
         self.heard.range((gid, 0)..=(gid, u64::MAX)).next_back().map(|((_, num), _)| *num)
     }
 
     /// Returns whether a server of this group has received configuration `num`.
-    pub(super) fn has_heard(&self, gid: u64, num: u64) -> bool {
+    pub(super) fn has_received_configuration(&self, gid: u64, num: u64) -> bool {
         self.heard.contains_key(&(gid, num))
     }
 
     /// Returns whether, before `at`, the group received a configuration after `num` that gives it
     /// the shard. If so, configuration `num` does not prove that the group lacked the shard.
-    pub(super) fn may_have_regained(&self, gid: u64, shard: u64, num: u64, at: Moment) -> bool {
+    pub(super) fn may_have_regained_shard(
+        &self,
+        gid: u64,
+        shard: u64,
+        num: u64,
+        at: Moment,
+    ) -> bool {
         self.heard.range((gid, num + 1)..=(gid, u64::MAX)).any(
             |(&(_, later), &(micros, event, _))| {
                 Moment { event, micros } < at && self.owner(later, shard) == gid
@@ -99,7 +105,7 @@ impl<'a> Shards<'a> {
     }
 
     /// Returns the number of the configuration since which the shard has had its present owner.
-    pub(super) fn owned_since(&self, shard: u64) -> u64 {
+    pub(super) fn last_owner_change_configuration(&self, shard: u64) -> u64 {
         let owner = self.owner(u64::MAX, shard);
         let unchanged =
             self.configurations.keys().rev().take_while(|&&num| self.owner(num, shard) == owner);
@@ -107,12 +113,12 @@ impl<'a> Shards<'a> {
     }
 
     /// Returns whether the run has shards, which is the case if the trace has any configuration.
-    pub(super) fn exist(&self) -> bool {
+    pub(super) fn has_configurations(&self) -> bool {
         !self.configurations.is_empty()
     }
 
     /// Returns a key's shard, using the course's mapping.
-    pub(super) fn of_key(&self, key: &str) -> u64 {
+    pub(super) fn shard_of_key(&self, key: &str) -> u64 {
         let count = self
             .configurations
             .values()
@@ -138,7 +144,7 @@ impl<'a> Shards<'a> {
                 lines.push(Line {
                     micros,
                     event,
-                    text: assignment(num, shard, owner),
+                    text: format_assignment(num, shard, owner),
                     is_step: true,
                 });
                 let concerned =
@@ -166,15 +172,15 @@ impl<'a> Shards<'a> {
     /// Returns the shard's changes of owner, as the configurations require them. Configurations
     /// that assign the shard to no group are skipped, because its data then stays with the previous
     /// owner.
-    pub(super) fn moves(&self, shard: u64) -> Vec<Move> {
+    pub(super) fn moves(&self, shard: u64) -> Vec<ShardMove> {
         let owners = self.configurations.keys().map(|&num| (num, self.owner(num, shard)));
         let owners: Vec<(u64, u64)> = owners.filter(|(_, owner)| *owner != 0).collect();
         let steps = owners.windows(2).filter(|pair| pair[0].1 != pair[1].1);
-        steps.map(|pair| Move { num: pair[1].0, from: pair[0].1, to: pair[1].1 }).collect()
+        steps.map(|pair| ShardMove { num: pair[1].0, from: pair[0].1, to: pair[1].1 }).collect()
     }
 
     /// Returns the first event that shows that the configuration exists.
-    pub(super) fn made(&self, num: u64) -> Option<Moment> {
+    pub(super) fn configuration_first_seen_at(&self, num: u64) -> Option<Moment> {
         let config = self.configurations.get(&num)?;
         Some(Moment { event: config.event, micros: config.micros })
     }
@@ -185,17 +191,18 @@ impl<'a> Shards<'a> {
     }
 
     /// Returns the numbers of all shards.
-    pub(super) fn all(&self) -> Range<u64> {
+    pub(super) fn shard_numbers(&self) -> Range<u64> {
         0..self.configurations.values().next().map_or(0, |config| config.owners.len() as u64)
     }
 
     /// Finds the first configuration that changes the shards of group `gid`, but that the group
     /// never received although it received a later one. Returns the number of the skipped
     /// configuration, the number of the later one, and when the group received the later one.
-    pub(super) fn skipped(&self, gid: u64) -> Option<(u64, u64, Moment)> {
+    pub(super) fn first_skipped_configuration(&self, gid: u64) -> Option<(u64, u64, Moment)> {
         let owns = |num: u64, shard: u64| self.owner(num, shard) == gid;
         let changes = |num: &u64| {
-            self.all().any(|shard| owns(*num, shard) != owns(num.saturating_sub(1), shard))
+            self.shard_numbers()
+                .any(|shard| owns(*num, shard) != owns(num.saturating_sub(1), shard))
         };
         let own = self.configurations.keys().copied().filter(changes);
         let missed = own.filter(|num| !self.heard.contains_key(&(gid, *num))).min()?;
@@ -206,7 +213,7 @@ impl<'a> Shards<'a> {
 }
 
 /// Returns the history line that states which group a configuration assigns a shard to.
-fn assignment(num: u64, shard: u64, owner: u64) -> String {
+fn format_assignment(num: u64, shard: u64, owner: u64) -> String {
     match owner {
         0 => format!("configuration {num} gives shard {shard} to nobody"),
         _ => format!("configuration {num} gives shard {shard} to group {owner}"),

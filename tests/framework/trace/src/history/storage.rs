@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use super::{
     Diagnosis,
-    contents::{Entry, Snapshot, contains, group_of},
-    evidence::{Evidence, Findings, group_name, server_name, shown, snapshot_name},
-    lost::DISTINCTIVE_LENGTH,
+    contents::{Entry, Snapshot, contains, group_prefix_of},
+    evidence::{Evidence, Findings, group_name, server_name, shorten_and_quote, snapshot_name},
+    lost::DISTINCTIVE_TEXT_LENGTH_MIN,
 };
 use crate::gid_of;
 
@@ -21,7 +21,7 @@ impl Evidence<'_> {
         let backlogs = services.filter_map(|server| {
             let snapshot =
                 self.contents.snapshots.iter().rfind(|snapshot| snapshot.server == server);
-            let entries = self.contents.log(&server)?.committed();
+            let entries = self.contents.log(&server)?.committed_entries();
             let later = entries.filter(|entry| {
                 snapshot.is_none_or(|last| {
                     last.index.map_or(entry.at > last.at, |index| entry.index > index)
@@ -35,7 +35,7 @@ impl Evidence<'_> {
     }
 
     /// Diagnoses a log that is not trimmed.
-    pub(super) fn long_log(&self) -> Option<Diagnosis> {
+    pub(super) fn diagnose_untrimmed_log(&self) -> Option<Diagnosis> {
         let (server, snapshot, entries) = self.largest_backlog()?;
         let server = server.as_str();
         let (first, last) = (entries.first()?, entries.last()?);
@@ -59,8 +59,8 @@ impl Evidence<'_> {
             .iter()
             .flat_map(|call| call.attempts.iter().map(move |attempt| (call, attempt)));
         let replies = calls.filter(|(_, attempt)| {
-            group_of(attempt.to) == group_of(server)
-                && attempt.returned().is_some()
+            group_prefix_of(attempt.to) == group_prefix_of(server)
+                && attempt.reply_received_at().is_some()
                 && (Some(since)..Some(last.at)).contains(&attempt.replied)
         });
         let (rejected, served): (Vec<_>, Vec<_>) = replies.partition(|(call, attempt)| {
@@ -70,7 +70,7 @@ impl Evidence<'_> {
             .contents
             .snapshots
             .iter()
-            .filter(|other| group_of(other.server) == group_of(server));
+            .filter(|other| group_prefix_of(other.server) == group_prefix_of(server));
         let cause = match (
             rejected.iter().rfind(|(_, attempt)| attempt.to == last.server),
             snapshots.next_back(),
@@ -80,7 +80,7 @@ impl Evidence<'_> {
                     && 4 * rejected.len() >= count
                     && newest.is_none_or(|newest| newest.at < since) =>
             {
-                let (leader, reply) = (server_name(last.server), shown(attempt.reply));
+                let (leader, reply) = (server_name(last.server), shorten_and_quote(attempt.reply));
                 let text = format!(
                     "from here on, {group} rejects every request; {leader} replies {reply}"
                 );
@@ -108,7 +108,7 @@ impl Evidence<'_> {
     }
 
     /// Diagnoses a snapshot that grows although the stored values do not.
-    pub(super) fn growing_snapshot(&self) -> Option<Diagnosis> {
+    pub(super) fn diagnose_growing_snapshot(&self) -> Option<Diagnosis> {
         let last = self.contents.snapshots.iter().max_by_key(|snapshot| snapshot.bytes.len())?;
         let first = self.snapshots_of(last.server).next()?;
         let (name, mut findings) = (server_name(last.server), Findings::default());
@@ -141,7 +141,7 @@ impl Evidence<'_> {
     }
 
     /// Diagnoses snapshots that still have the values of shards that belong to other groups.
-    pub(super) fn kept_shards(&self) -> Option<Diagnosis> {
+    pub(super) fn diagnose_undeleted_shards(&self) -> Option<Diagnosis> {
         let (mut findings, mut groups, mut clean) = (Findings::default(), Vec::new(), Vec::new());
         for server in self.trace.servers() {
             let (Some(gid), Some(snapshot)) =
@@ -151,8 +151,8 @@ impl Evidence<'_> {
             };
             let foreign = self.calls.iter().filter(|call| {
                 call.op == "Put"
-                    && call.value.len() >= DISTINCTIVE_LENGTH
-                    && self.shards.owner(u64::MAX, self.shards.of_key(call.key)) != gid
+                    && call.value.len() >= DISTINCTIVE_TEXT_LENGTH_MIN
+                    && self.shards.owner(u64::MAX, self.shards.shard_of_key(call.key)) != gid
                     && contains(&snapshot.bytes, call.value.as_bytes())
             });
             let keys: Vec<&str> = foreign.map(|call| call.key).collect();

@@ -9,16 +9,16 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{Header, VERSION};
 
-fn call(t: u64, client: &str, op: &str, value: &str) -> Value {
+fn call_event(t: u64, client: &str, op: &str, value: &str) -> Value {
     json!({"t": t, "topic": "CLIENT", "event": "call", "client": client, "op": op, "key": "0", "value": value})
 }
 
-fn answer(t: u64, client: &str, op: &str, output: &str) -> Value {
+fn answer_event(t: u64, client: &str, op: &str, output: &str) -> Value {
     json!({"t": t, "topic": "CLIENT", "event": "return", "client": client, "op": op, "key": "0", "output": output})
 }
 
 /// Returns the events of a client's request to a server, with or without a reply.
-fn asks(t: u64, number: u64, client: &str, server: &str, is_replied: bool) -> [Value; 2] {
+fn request_events(t: u64, number: u64, client: &str, server: &str, is_replied: bool) -> [Value; 2] {
     let end = if is_replied {
         json!({"t": t + 5, "topic": "NET", "event": "return", "call": number, "bytes": 1})
     } else {
@@ -31,23 +31,23 @@ fn asks(t: u64, number: u64, client: &str, server: &str, is_replied: bool) -> [V
 }
 
 /// Returns a configuration that assigns shard 8, which holds key 0, to this group.
-fn configuration(t: u64, num: u64, owner: u64) -> Value {
+fn configuration_event(t: u64, num: u64, owner: u64) -> Value {
     json!({"t": t, "topic": "SHARD", "event": "configuration", "num": num, "shards": format!("{:?}", [owner; 10])})
 }
 
 /// Returns the event in which a server learns of configuration `num`.
-fn hears(t: u64, server: &str, num: u64) -> Value {
+fn configuration_received_event(t: u64, server: &str, num: u64) -> Value {
     json!({"t": t, "topic": "SHARD", "event": "hears", "server": server, "num": num})
 }
 
 /// Returns the event in which a message carries the data of shard 8 from one server to another.
-fn carried(t: u64, from: &str, to: &str) -> Value {
+fn shard_transfer_event(t: u64, from: &str, to: &str) -> Value {
     json!({"t": t, "topic": "SHARD", "event": "carried", "server": from, "to": to, "shard": 8, "keys": "0", "bytes": 99})
 }
 
 /// Builds a trace of these events. Their times are in milliseconds, so that each time is
 /// distinguishable in a message.
-fn trace(events: &[Value]) -> Trace {
+fn build_trace(events: &[Value]) -> Trace {
     let (part, test) = ("4B".into(), "TestMine".into());
     let header =
         Header { trace: VERSION, part, test, seed: 7, clock: Clock::Virtual, schedule: Vec::new() };
@@ -67,34 +67,38 @@ fn trace(events: &[Value]) -> Trace {
 
 /// Asserts that `text` contains each of `parts`.
 #[track_caller]
-fn contains(text: &str, parts: &[&str]) {
+fn assert_contains_all(text: &str, parts: &[&str]) {
     for part in parts {
         assert!(text.contains(part), "`{part}` is missing in:\n{text}");
     }
 }
 
 /// Returns the events of a Put at group 100, whose shards are then assigned to group 101.
-fn moved() -> Vec<Value> {
+fn put_then_move_events() -> Vec<Value> {
     let mut events = vec![
-        configuration(1, 1, 100),
-        hears(2, "server-100-0", 1),
-        call(10, "client 3", "Put", "a"),
+        configuration_event(1, 1, 100),
+        configuration_received_event(2, "server-100-0", 1),
+        call_event(10, "client 3", "Put", "a"),
     ];
-    events.extend(asks(11, 1, "client 3", "server-100-0", true));
+    events.extend(request_events(11, 1, "client 3", "server-100-0", true));
     events.extend([
-        answer(20, "client 3", "Put", ""),
-        configuration(30, 2, 101),
-        hears(31, "server-100-1", 2),
+        answer_event(20, "client 3", "Put", ""),
+        configuration_event(30, 2, 101),
+        configuration_received_event(31, "server-100-1", 2),
     ]);
     events
 }
 
 /// Returns the events of a final, wrong read that returns `a` instead of `ab`.
-fn read_wrong(number: u64, server: &str) -> Vec<Value> {
+fn wrong_read_events(number: u64, server: &str) -> Vec<Value> {
     let failure = json!({"t": 90, "topic": "TEST", "event": "failure", "why": "Get(0): expected:\nab\nreceived:\na\n", "file": "a.rs", "line": 1});
-    let asked = asks(82, number, "client 4", server, true);
-    [&[call(81, "client 4", "Get", "")][..], &asked, &[answer(90, "client 4", "Get", "a"), failure]]
-        .concat()
+    let asked = request_events(82, number, "client 4", server, true);
+    [
+        &[call_event(81, "client 4", "Get", "")][..],
+        &asked,
+        &[answer_event(90, "client 4", "Get", "a"), failure],
+    ]
+    .concat()
 }
 
 /// A long history is shortened to its last lines and the lines about the shard's moves. The test

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::calls::Call;
 
 /// How many of the latest Puts are tried as the beginning of the value.
-const PUTS_MAX: usize = 50;
+const CANDIDATE_PUTS_MAX: usize = 50;
 
 /// What is wrong with the value that a Get returned.
-pub(super) enum Fault<'a> {
+pub(super) enum ReadFault<'a> {
     /// The value lacks a write that had returned before the Get began.
     Lost {
         write: &'a Call<'a>,
@@ -25,7 +25,7 @@ pub(super) enum Fault<'a> {
 }
 
 /// Returns what is wrong with the result of `read`, if the calls prove it.
-pub(super) fn fault<'a>(calls: &'a [Call<'a>], read: &Call<'_>) -> Option<Fault<'a>> {
+pub(super) fn find_read_fault<'a>(calls: &'a [Call<'a>], read: &Call<'_>) -> Option<ReadFault<'a>> {
     let answer = read.answer.as_ref()?;
     let earlier = || calls.iter().filter(|call| call.is_write() && call.at.event < answer.at.event);
     let writes: Vec<&Call<'_>> = earlier().filter(|call| call.key == read.key).collect();
@@ -35,9 +35,9 @@ pub(super) fn fault<'a>(calls: &'a [Call<'a>], read: &Call<'_>) -> Option<Fault<
     let value = &*answer.output;
     let appends = writes.iter().filter(|write| write.op == "Append" && !write.value.is_empty());
     let texts: BTreeSet<&str> = appends.map(|write| &*write.value).collect();
-    let splits = splits(value, &texts);
+    let splits = piece_lengths_by_offset(value, &texts);
     let puts = writes.iter().rev().filter(|put| put.op == "Put" && value.starts_with(&*put.value));
-    let bases = puts.take(PUTS_MAX).map(|put| Some(*put)).chain([None]);
+    let bases = puts.take(CANDIDATE_PUTS_MAX).map(|put| Some(*put)).chain([None]);
     // The value may begin with the text of several Puts, so choose the Put that explains the value
     // with the fewest faults.
     let explanations = bases.filter_map(|base| {
@@ -48,7 +48,7 @@ pub(super) fn fault<'a>(calls: &'a [Call<'a>], read: &Call<'_>) -> Option<Fault<
             pieces.push(&value[at..end]);
             at = end;
         }
-        Some(faults(&writes, read, base, &pieces))
+        Some(find_faults_in_pieces(&writes, read, base, &pieces))
     });
     match explanations.min_by_key(Vec::len) {
         Some(faults) => faults.into_iter().next(),
@@ -57,7 +57,7 @@ pub(super) fn fault<'a>(calls: &'a [Call<'a>], read: &Call<'_>) -> Option<Fault<
             let mut foreign = earlier().filter(|write| write.value.len() >= 5);
             foreign
                 .rfind(|write| value.contains(&*write.value) && !is_own(&write.value))
-                .map(Fault::Foreign)
+                .map(ReadFault::Foreign)
         }
     }
 }
@@ -65,7 +65,7 @@ pub(super) fn fault<'a>(calls: &'a [Call<'a>], read: &Call<'_>) -> Option<Fault<
 /// Works out how to split `value` into the appended `texts`. For each byte offset, returns the
 /// length of the text that starts there, or `None` if the rest of `value` cannot be split into
 /// `texts`.
-fn splits(value: &str, texts: &BTreeSet<&str>) -> Vec<Option<usize>> {
+fn piece_lengths_by_offset(value: &str, texts: &BTreeSet<&str>) -> Vec<Option<usize>> {
     let lengths: BTreeSet<usize> = texts.iter().map(|text| text.len()).collect();
     let mut splits = vec![None; value.len()];
     for at in (0..value.len()).rev() {
@@ -78,22 +78,23 @@ fn splits(value: &str, texts: &BTreeSet<&str>) -> Vec<Option<usize>> {
 }
 
 /// Returns the faults of a value that consists of `base` and `pieces`, the earliest first.
-fn faults<'a>(
+fn find_faults_in_pieces<'a>(
     writes: &[&'a Call<'a>],
     read: &Call<'_>,
     base: Option<&'a Call<'a>>,
     pieces: &[&str],
-) -> Vec<Fault<'a>> {
+) -> Vec<ReadFault<'a>> {
     let is_due = |write: &Call<'_>| {
-        write.has_ended(read.at.event) && base.is_none_or(|base| base.has_ended(write.at.event))
+        write.has_returned_before(read.at.event)
+            && base.is_none_or(|base| base.has_returned_before(write.at.event))
     };
     let mut faults = Vec::new();
     let last_put = writes.iter().rfind(|write| write.op == "Put" && is_due(write));
-    faults.extend(last_put.map(|write| (0, Fault::Lost { write, base })));
+    faults.extend(last_put.map(|write| (0, ReadFault::Lost { write, base })));
     let possible = writes.iter().copied().filter(|write| {
         write.op == "Append"
             && !write.value.is_empty()
-            && base.is_none_or(|base| !write.has_ended(base.at.event))
+            && base.is_none_or(|base| !write.has_returned_before(base.at.event))
     });
     let possible: Vec<&Call<'_>> = possible.collect();
     let mut by_text: BTreeMap<&str, (usize, Vec<usize>)> = BTreeMap::new();
@@ -110,7 +111,7 @@ fn faults<'a>(
             positions.iter().copied().filter(|at| is_due(possible[*at])).collect();
         if count < due.len() {
             let at = due.iter().copied().find(|at| *at >= same).unwrap_or(due[due.len() - 1]);
-            let lost = || (at + 1, Fault::Lost { write: possible[at], base });
+            let lost = || (at + 1, ReadFault::Lost { write: possible[at], base });
             faults.extend((count..due.len()).map(|_| lost()));
         } else if count > positions.len() {
             let at =
@@ -122,7 +123,7 @@ fn faults<'a>(
             };
             let write = at.map(|at| possible[at]).or_else(older);
             faults.extend(
-                write.map(|write| (at.map_or(usize::MAX, |at| at + 1), Fault::Doubled(write))),
+                write.map(|write| (at.map_or(usize::MAX, |at| at + 1), ReadFault::Doubled(write))),
             );
         }
     }

@@ -2,42 +2,50 @@
 
 use std::collections::BTreeSet;
 
-use super::{End, Hang, STUCK_AFTER, ShardData, Wait, member};
+use super::{
+    GroupWait, HangInvestigation, InvestigationResult, STUCK_CALL_MICROS_MIN, ShardData,
+    first_server_name,
+};
 use crate::{
     EventKind, Message, gid_of,
     history::{
         contents::{Transfer, contains},
-        shards::Move,
+        shards::ShardMove,
     },
 };
 
-impl<'e> Hang<'e> {
+impl<'e> HangInvestigation<'e> {
     /// Follows the groups that wait for each other, beginning with `first`.
-    pub(super) fn follow_groups(&mut self, first: u64) -> End {
-        if !self.sees_configurations() {
-            let heard = self.evidence.shards.newest_heard(first).unwrap_or(0);
-            self.state(format!("group {first} has received configurations up to {heard}, but none is recognized in any log"));
-            return self.follow_raft(&member(first)).unwrap_or(End(None));
+    pub(super) fn follow_waiting_groups(&mut self, first: u64) -> InvestigationResult {
+        if !self.can_recognize_configurations() {
+            let heard = self.evidence.shards.newest_received_configuration(first).unwrap_or(0);
+            self.add_final_state_evidence(format!("group {first} has received configurations up to {heard}, but none is recognized in any log"));
+            return self
+                .diagnose_stalled_raft(&first_server_name(first))
+                .unwrap_or(InvestigationResult(None));
         }
-        let (mut chain, mut waits) = (vec![first], Vec::<Wait>::new());
+        let (mut chain, mut waits) = (vec![first], Vec::<GroupWait>::new());
         loop {
             let gid = chain[chain.len() - 1];
             if self.is_down(gid) {
-                self.state(format!("the test has shut down group {gid}"));
+                self.add_final_state_evidence(format!("the test has shut down group {gid}"));
                 return self.blocked_by_other_shard(&chain);
             }
             let evidence = self.evidence;
-            if let Some(cause) = evidence.skipped(gid, evidence.end, &mut self.findings) {
-                return End(Some(cause));
+            if let Some(cause) =
+                evidence.diagnose_skipped_configuration(gid, evidence.end, &mut self.findings)
+            {
+                return InvestigationResult(Some(cause));
             }
-            if let Some(end) =
-                self.follow_raft(&member(gid)).or_else(|| self.forgot_configuration(gid))
+            if let Some(end) = self
+                .diagnose_stalled_raft(&first_server_name(gid))
+                .or_else(|| self.diagnose_forgotten_configuration(gid))
             {
                 return end;
             }
-            let wait = match self.wait_of(gid) {
+            let wait = match self.find_awaited_group(gid) {
                 Ok(Some(wait)) => wait,
-                Ok(None) => return self.follow_last_group(&chain, waits.last()),
+                Ok(None) => return self.diagnose_last_group(&chain, waits.last()),
                 Err(end) => return end,
             };
             let cycle = chain.iter().position(|earlier| *earlier == wait.gid);
@@ -46,25 +54,30 @@ impl<'e> Hang<'e> {
             if let Some(start) = cycle {
                 let names: Vec<String> =
                     chain[start..].iter().map(|gid| format!("group {gid}")).collect();
-                let rule = self.rule_for_deadlock(&chain[start..], &waits[start..]);
+                let rule = self.rule_broken_by_deadlock(&chain[start..], &waits[start..]);
                 let cycle = names[1..].join(", which waits for ");
-                return End(Some(format!("deadlock: {} waits for {cycle}. {rule}", names[0])));
+                return InvestigationResult(Some(format!(
+                    "deadlock: {} waits for {cycle}. {rule}",
+                    names[0]
+                )));
             }
         }
     }
 
     /// Returns the rule that a cycle of groups breaks. Each group in `cycle` waits for the next one,
     /// in the way that the entry of `waits` at the same position describes.
-    fn rule_for_deadlock(&self, cycle: &[u64], waits: &[Wait]) -> String {
+    fn rule_broken_by_deadlock(&self, cycle: &[u64], waits: &[GroupWait]) -> String {
         if waits.iter().all(|wait| wait.is_blocked) {
             return "A server must not hold a lock, or stop applying entries, while it waits for an RPC.".into();
         }
         // A group can never catch up with one that is ahead of it and keeps refusing its request.
         let refused = cycle.iter().zip(waits).find(|(waiter, wait)| {
-            wait.reply.is_some() && self.configuration(**waiter) < self.configuration(wait.gid)
+            wait.reply.is_some()
+                && self.newest_logged_configuration(**waiter)
+                    < self.newest_logged_configuration(wait.gid)
         });
         match refused {
-            Some((waiter, Wait { gid, .. })) => format!(
+            Some((waiter, GroupWait { gid, .. })) => format!(
                 "Group {gid} is in a later configuration than group {waiter}, and keeps refusing its request. A \
                  request from an older configuration must get a reply that lets the sender finish."
             ),
@@ -94,14 +107,14 @@ impl<'e> Hang<'e> {
     }
 
     /// Returns the newest configuration in a group's log, or 0 if it has none.
-    pub(super) fn configuration(&self, gid: u64) -> u64 {
-        let logged = self.evidence.logged_configurations(&member(gid));
+    pub(super) fn newest_logged_configuration(&self, gid: u64) -> u64 {
+        let logged = self.evidence.logged_configurations(&first_server_name(gid));
         logged.iter().map(|(num, _)| *num).max().unwrap_or(0)
     }
 
     /// Returns whether the logs show which configuration each group is in. They do not if entries
     /// cannot be read, or if groups take configurations in a form that is not recognized.
-    fn sees_configurations(&self) -> bool {
+    fn can_recognize_configurations(&self) -> bool {
         let evidence = self.evidence;
         let entries = || {
             let all = evidence.contents.logs.values().flat_map(|log| &log.entries);
@@ -116,81 +129,94 @@ impl<'e> Hang<'e> {
     }
 
     /// Checks whether a group fell back to an older configuration when it restarted.
-    fn forgot_configuration(&mut self, gid: u64) -> Option<End> {
-        let (evidence, newest) = (self.evidence, self.configuration(gid));
-        let logged = evidence.logged_configurations(&member(gid));
+    fn diagnose_forgotten_configuration(&mut self, gid: u64) -> Option<InvestigationResult> {
+        let (evidence, newest) = (self.evidence, self.newest_logged_configuration(gid));
+        let logged = evidence.logged_configurations(&first_server_name(gid));
         let (num, entry) = *logged.last().filter(|(num, _)| num + 1 < newest)?;
-        let restores = evidence.restores(entry.server);
+        let restores = evidence.snapshot_restores(entry.server);
         let restore = restores.iter().rfind(|restore| restore.at < entry.at)?;
         self.findings.add(restore.at, restore.describe());
         let what = format!("configuration {num}, after {newest},");
         self.findings.add(entry.at, evidence.describe_entry(entry, &what));
-        Some(End(Some(format!(
+        Some(InvestigationResult(Some(format!(
             "group {gid} went back to an old configuration after it had to restore a snapshot. The configuration \
              and the state of each shard must be saved in the snapshot and restored from it."
         ))))
     }
 
     /// Returns the group's latest request to another group that arrived long ago and has no reply.
-    pub(super) fn unanswered(&self, gid: u64) -> Option<&'e Message<'e>> {
+    pub(super) fn latest_unanswered_request(&self, gid: u64) -> Option<&'e Message<'e>> {
         let evidence = self.evidence;
-        let mut calls = evidence.messages.list.iter().filter(|message| Self::leaves(gid, message));
+        let mut calls = evidence
+            .messages
+            .list
+            .iter()
+            .filter(|message| Self::is_sent_to_other_group(gid, message));
         let last_reply = calls.clone().filter_map(|message| message.returned).max();
         calls.rfind(|message| {
             message.replied.or(message.dropped).is_none()
                 && message.delivered.is_some_and(|at| {
-                    evidence.moment(at).micros + STUCK_AFTER <= evidence.end.micros
+                    evidence.moment_of_event(at).micros + STUCK_CALL_MICROS_MIN
+                        <= evidence.end.micros
                 })
                 && (last_reply < Some(self.recently.event) || message.sent > self.recently.event)
         })
     }
 
     /// Returns whether a message goes from group `gid` to another group that stores shards.
-    pub(super) fn leaves(gid: u64, message: &Message<'_>) -> bool {
+    pub(super) fn is_sent_to_other_group(gid: u64, message: &Message<'_>) -> bool {
         gid_of(message.from) == Some(gid) && gid_of(message.to).is_some_and(|to| to != gid)
     }
 
     /// Finds the group that group `gid` waits for. Returns `Ok(None)` if it waits for no group, and
     /// `Err` with the result if the investigation ends here.
-    fn wait_of(&mut self, gid: u64) -> Result<Option<Wait>, End> {
-        let (evidence, num) = (self.evidence, self.configuration(gid));
-        let awaited = self.awaited(gid, num);
+    fn find_awaited_group(&mut self, gid: u64) -> Result<Option<GroupWait>, InvestigationResult> {
+        let (evidence, num) = (self.evidence, self.newest_logged_configuration(gid));
+        let awaited = self.awaited_shards(gid, num);
         let shard = |from: u64| {
             awaited
                 .iter()
                 .find(|(.., source)| *source == from)
                 .map(|(shard, num, _)| (*shard, *num))
         };
-        if let Some(message) = self.unanswered(gid) {
+        if let Some(message) = self.latest_unanswered_request(gid) {
             let text = format!(
                 "{} sends {} to {}; it arrives, and gets no reply",
                 message.from,
-                self.request(message),
+                self.format_request(message),
                 message.to
             );
-            self.findings.add(evidence.moment(message.sent), text);
+            self.findings.add(evidence.moment_of_event(message.sent), text);
             self.findings.blocked.extend([message.from, message.to].map(str::to_owned));
             let to = gid_of(message.to).unwrap_or(0);
-            return Ok(Some(Wait { gid: to, is_blocked: true, shard: shard(to), reply: None }));
+            return Ok(Some(GroupWait {
+                gid: to,
+                is_blocked: true,
+                shard: shard(to),
+                reply: None,
+            }));
         }
         if let Some(&(shard, moved, from)) = awaited.first()
-            && let Some(end) = self.ignored_transfer(gid, shard, moved, from)
+            && let Some(end) = self.diagnose_ignored_transfer(gid, shard, moved, from)
         {
             return Err(end);
         }
-        let calls: Vec<&Message<'_>> =
-            self.recent().filter(|message| Self::leaves(gid, message)).collect();
+        let calls: Vec<&Message<'_>> = self
+            .recent_messages()
+            .filter(|message| Self::is_sent_to_other_group(gid, message))
+            .collect();
         let targets: BTreeSet<u64> =
             calls.iter().filter_map(|message| gid_of(message.to)).collect();
-        if let Some(to) =
-            targets.into_iter().min_by_key(|to| (shard(*to).is_none(), self.configuration(*to)))
+        if let Some(to) = targets
+            .into_iter()
+            .min_by_key(|to| (shard(*to).is_none(), self.newest_logged_configuration(*to)))
         {
-            let reply = self.repeated_request(gid, to, calls)?;
-            return Ok(Some(Wait { gid: to, is_blocked: false, shard: shard(to), reply }));
+            let reply = self.examine_repeated_request(gid, to, calls)?;
+            return Ok(Some(GroupWait { gid: to, is_blocked: false, shard: shard(to), reply }));
         }
         if let Some(&(shard, moved, from)) = awaited.first() {
-            self.state(format!("group {gid} lacks shard {shard}, which configuration {moved} moves to it from group {from}"));
-            return Ok(Some(Wait {
+            self.add_final_state_evidence(format!("group {gid} lacks shard {shard}, which configuration {moved} moves to it from group {from}"));
+            return Ok(Some(GroupWait {
                 gid: from,
                 is_blocked: false,
                 shard: Some((shard, moved)),
@@ -199,60 +225,63 @@ impl<'e> Hang<'e> {
         }
         // The transfer of an empty shard cannot be recognized in messages. But it cannot have
         // happened yet if the other group has not reached the configuration that moves the shard.
-        let moves = evidence.shards.all().flat_map(|shard| {
+        let moves = evidence.shards.shard_numbers().flat_map(|shard| {
             evidence.shards.moves(shard).into_iter().map(move |step| (shard, step))
         });
         let mut partners =
             moves.filter(|(_, step)| step.num == num && (step.from == gid || step.to == gid));
-        let partner = |step: &Move| if step.to == gid { step.from } else { step.to };
+        let partner = |step: &ShardMove| if step.to == gid { step.from } else { step.to };
         let Some((shard, step)) =
-            partners.find(|(_, step)| self.configuration(partner(step)) < num)
+            partners.find(|(_, step)| self.newest_logged_configuration(partner(step)) < num)
         else {
             return Ok(None);
         };
         let to = partner(&step);
-        self.state(format!("group {gid} is in configuration {num}, which moves shard {shard} between it and group {to}"));
-        Ok(Some(Wait { gid: to, is_blocked: false, shard: None, reply: None }))
+        self.add_final_state_evidence(format!("group {gid} is in configuration {num}, which moves shard {shard} between it and group {to}"));
+        Ok(Some(GroupWait { gid: to, is_blocked: false, shard: None, reply: None }))
     }
 
     /// Adds a line about the request that group `gid` keeps sending to group `to`, and returns the
     /// reply to it, if any. Returns `Err` with the cause of the hang if the request always goes to
     /// one server that is not that group's leader.
-    fn repeated_request(
+    fn examine_repeated_request(
         &mut self,
         gid: u64,
         to: u64,
         mut calls: Vec<&Message<'_>>,
-    ) -> Result<Option<String>, End> {
+    ) -> Result<Option<String>, InvestigationResult> {
         calls.retain(|message| gid_of(message.to) == Some(to));
-        let (num, leader) =
-            (self.configuration(gid), self.leader(&member(to)).map(|leader| leader.server));
+        let (num, leader) = (
+            self.newest_logged_configuration(gid),
+            self.latest_leader(&first_server_name(to)).map(|leader| leader.server),
+        );
         let answered =
             calls.iter().rfind(|message| Some(message.to) == leader && message.returned.is_some());
         let Some(message) = answered.or(calls.last()) else { return Ok(None) };
-        let (request, server, outcome) = (self.request(message), message.to, self.outcome(message));
-        self.state(format!(
+        let (request, server, outcome) =
+            (self.format_request(message), message.to, self.describe_outcome(message));
+        self.add_final_state_evidence(format!(
             "group {gid}, in configuration {num}, keeps sending {request} to {server}; {outcome}"
         ));
         let is_only = calls.len() > 3 && calls.iter().all(|other| other.to == server);
         match leader.filter(|leader| is_only && server != *leader) {
-            Some(leader) => Err(End(Some(format!(
+            Some(leader) => Err(InvestigationResult(Some(format!(
                 "group {gid} calls only {server}, but the leader of that group is {leader}. It must try every \
                  server of the other group."
             )))),
-            None => Ok(self.reply(message)),
+            None => Ok(self.format_reply(message)),
         }
     }
 
     /// Returns the data that should reach group `gid` with a shard in configuration `num`.
     pub(super) fn shard_data(&self, gid: u64, shard: u64, num: u64) -> ShardData<'e> {
         let evidence = self.evidence;
-        let made = evidence.shards.made(num).unwrap_or(evidence.end);
+        let made = evidence.shards.configuration_first_seen_at(num).unwrap_or(evidence.end);
         let writes = evidence.calls.iter().filter(|call| {
             call.is_write()
-                && evidence.shards.of_key(call.key) == shard
-                && (call.has_ended(made.event)
-                    || call.answered_by().is_some_and(|by| gid_of(by) != Some(gid)))
+                && evidence.shards.shard_of_key(call.key) == shard
+                && (call.has_returned_before(made.event)
+                    || call.answering_server().is_some_and(|by| gid_of(by) != Some(gid)))
         });
         let (mut data, mut started) = (ShardData::default(), BTreeSet::new());
         for write in writes {
@@ -271,15 +300,15 @@ impl<'e> Hang<'e> {
 
     /// Returns the shards whose data the group should have in configuration `num` but has never
     /// committed, each with the configuration that moves it and its previous owner.
-    fn awaited(&self, gid: u64, num: u64) -> Vec<(u64, u64, u64)> {
+    fn awaited_shards(&self, gid: u64, num: u64) -> Vec<(u64, u64, u64)> {
         let evidence = self.evidence;
-        let Some(log) = evidence.contents.log(&member(gid)) else { return Vec::new() };
-        let logged = evidence.logged_configurations(&member(gid));
-        let awaited = evidence.shards.all().filter_map(|shard| {
+        let Some(log) = evidence.contents.log(&first_server_name(gid)) else { return Vec::new() };
+        let logged = evidence.logged_configurations(&first_server_name(gid));
+        let awaited = evidence.shards.shard_numbers().filter_map(|shard| {
             let step = evidence.shards.moves(shard).into_iter().rfind(|step| step.num <= num);
             let step = step.filter(|step| step.to == gid)?;
             let data = self.shard_data(gid, shard, step.num);
-            let mut messages = self.incoming(gid, step.num);
+            let mut messages = self.incoming_messages(gid, step.num);
             let is_installed = if data.0.is_empty() {
                 // An empty shard cannot be recognized in a payload, so any message from its
                 // previous owner counts as its transfer.
@@ -288,7 +317,7 @@ impl<'e> Hang<'e> {
                 let previous = logged.iter().find(|(num, _)| *num + 1 == step.num);
                 let since = previous.map_or(0, |(_, entry)| entry.index);
                 messages.find(|message| data.is_in(&message.bytes)).is_some_and(|arrival| {
-                    log.committed().any(|entry| {
+                    log.committed_entries().any(|entry| {
                         entry.index > since && entry.at >= arrival.at && data.is_in(&entry.bytes)
                     })
                 })
@@ -296,45 +325,51 @@ impl<'e> Hang<'e> {
             (!is_installed).then_some((shard, step.num, step.from))
         });
         let mut awaited: Vec<_> = awaited.collect();
-        awaited.sort_by_key(|(shard, ..)| *shard != evidence.shards.of_key(self.call.key));
+        awaited.sort_by_key(|(shard, ..)| *shard != evidence.shards.shard_of_key(self.call.key));
         awaited
     }
 
     /// Returns the messages to the group that may belong to configuration `num`. The test can learn
     /// of a configuration later than the servers do, so this includes all messages since
     /// configuration `num - 1` was created.
-    fn incoming(
+    fn incoming_messages(
         &self,
         gid: u64,
         num: u64,
     ) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> + use<'e> {
-        let since = self.evidence.shards.made(num.saturating_sub(1));
+        let since = self.evidence.shards.configuration_first_seen_at(num.saturating_sub(1));
         let transfers = self.evidence.contents.transfers.iter();
         transfers
             .filter(move |transfer| Some(transfer.at) > since && gid_of(transfer.to) == Some(gid))
     }
 
     /// Returns the messages that brought the shard's data to the group for configuration `num`.
-    fn arrivals(
+    fn shard_data_arrivals(
         &self,
         gid: u64,
         shard: u64,
         num: u64,
     ) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> + use<'e> {
         let data = self.shard_data(gid, shard, num);
-        self.incoming(gid, num).filter(move |transfer| data.is_in(&transfer.bytes))
+        self.incoming_messages(gid, num).filter(move |transfer| data.is_in(&transfer.bytes))
     }
 
     /// Checks whether a shard's data reached the group, which never committed it.
-    fn ignored_transfer(&mut self, gid: u64, shard: u64, num: u64, source: u64) -> Option<End> {
-        let made = self.evidence.shards.made(num)?;
-        let Transfer { at, from, to, .. } = self
-            .arrivals(gid, shard, num)
-            .next_back()
-            .filter(|transfer| transfer.at > made && gid_of(transfer.from) == Some(source))?;
-        let leader = self.leader(to)?.server;
+    fn diagnose_ignored_transfer(
+        &mut self,
+        gid: u64,
+        shard: u64,
+        num: u64,
+        source: u64,
+    ) -> Option<InvestigationResult> {
+        let made = self.evidence.shards.configuration_first_seen_at(num)?;
+        let Transfer { at, from, to, .. } =
+            self.shard_data_arrivals(gid, shard, num)
+                .next_back()
+                .filter(|transfer| transfer.at > made && gid_of(transfer.from) == Some(source))?;
+        let leader = self.latest_leader(to)?.server;
         let is_misdirected = self
-            .arrivals(gid, shard, num)
+            .shard_data_arrivals(gid, shard, num)
             .all(|transfer| transfer.at < self.recently || transfer.to != leader);
         if *at > self.recently && is_misdirected {
             // The sender never reaches the leader. The diagnosis of the sender's repeated requests
@@ -345,8 +380,11 @@ impl<'e> Hang<'e> {
         // the receiver is not blamed.
         let lines = self.findings.lines.len();
         let is_stuck = self.is_down(source)
-            || self.unanswered(source).is_some()
-            || self.follow_raft(from).or_else(|| self.forgot_configuration(source)).is_some();
+            || self.latest_unanswered_request(source).is_some()
+            || self
+                .diagnose_stalled_raft(from)
+                .or_else(|| self.diagnose_forgotten_configuration(source))
+                .is_some();
         self.findings.lines.truncate(lines);
         if is_stuck && *at < self.recently {
             return None;
@@ -365,13 +403,13 @@ impl<'e> Hang<'e> {
                 entry.at,
                 self.evidence.describe_entry(entry, &format!("configuration {later}")),
             );
-            return Some(End(Some(format!(
+            return Some(InvestigationResult(Some(format!(
                 "group {gid} committed configuration {later} while it still lacked shard {shard} from configuration \
                  {num}, and then ignored the data. It must finish a configuration's transfers before it takes the \
                  next one, or still accept them afterwards."
             ))));
         }
-        Some(End(Some(if *at > self.recently {
+        Some(InvestigationResult(Some(if *at > self.recently {
             format!(
                 "the data of shard {shard} keeps reaching group {gid}, which never commits it in its log."
             )
@@ -386,16 +424,18 @@ impl<'e> Hang<'e> {
 
     /// Returns a cause if the first group in `chain` already has the call's shard, but does not
     /// serve it while it waits for other shards.
-    fn blocked_by_other_shard(&self, chain: &[u64]) -> End {
+    fn blocked_by_other_shard(&self, chain: &[u64]) -> InvestigationResult {
         let (shards, owner) = (&self.evidence.shards, chain[0]);
-        let (shard, num) = (shards.of_key(self.call.key), self.configuration(owner));
+        let (shard, num) =
+            (shards.shard_of_key(self.call.key), self.newest_logged_configuration(owner));
         let is_ready = chain.len() > 1
-            && num >= shards.owned_since(shard)
+            && num >= shards.last_owner_change_configuration(shard)
             && shards.moves(shard).last().is_none_or(|step| {
-                !self.is_down(step.from) || self.arrivals(owner, shard, step.num).next().is_some()
+                !self.is_down(step.from)
+                    || self.shard_data_arrivals(owner, shard, step.num).next().is_some()
             })
-            && self.awaited(owner, num).iter().all(|(other, ..)| *other != shard);
-        End(is_ready.then(|| format!(
+            && self.awaited_shards(owner, num).iter().all(|(other, ..)| *other != shard);
+        InvestigationResult(is_ready.then(|| format!(
             "group {owner} has shard {shard}, but does not serve it while it waits for a group that is down. It \
              must serve each shard as soon as that shard has arrived, even if other shards are missing."
         )))

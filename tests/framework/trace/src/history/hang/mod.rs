@@ -12,19 +12,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{
     Diagnosis, Moment,
     calls::{Attempt, Call},
-    contents::{Leader, contains, contains_string, group_of},
-    evidence::{Evidence, Findings, group_name, server_name, shown},
+    contents::{LeaderLogState, contains, contains_string, group_prefix_of},
+    evidence::{Evidence, Findings, group_name, server_name, shorten_and_quote},
 };
 use crate::{Message, Name, format_micros_as_seconds, gid_of};
 
 /// A call that has been pending for this many microseconds counts as stuck.
-const STUCK_AFTER: u64 = 1_000_000;
+const STUCK_CALL_MICROS_MIN: u64 = 1_000_000;
 
 /// How many stuck calls are examined.
-const CALLS_MAX: usize = 10;
+const EXAMINED_CALLS_MAX: usize = 10;
 
 /// The investigation of one stuck call.
-struct Hang<'e> {
+struct HangInvestigation<'e> {
     evidence: &'e Evidence<'e>,
     call: &'e Call<'e>,
     /// The moment halfway through the call's wait. Events after this moment are taken to show what
@@ -35,10 +35,10 @@ struct Hang<'e> {
 
 /// The result of following who waits for whom. It contains the cause of the hang, or `None` if the
 /// events do not show the cause.
-struct End(Option<String>);
+struct InvestigationResult(Option<String>);
 
 /// How one group waits for another.
-struct Wait {
+struct GroupWait {
     gid: u64,
     /// Whether a request from the waiting group has reached group `gid`, but is never answered.
     is_blocked: bool,
@@ -64,12 +64,17 @@ impl ShardData<'_> {
 impl Evidence<'_> {
     /// Diagnoses one of the calls that have been pending longest. A test may expect some of these
     /// calls to wait, so a call with a known cause is preferred.
-    pub(super) fn hang(&self) -> Option<Diagnosis> {
+    pub(super) fn diagnose_hang(&self) -> Option<Diagnosis> {
         let is_open = |call: &&Call<'_>| {
-            !call.has_ended(self.end.event) && call.at.micros + STUCK_AFTER <= self.end.micros
+            !call.has_returned_before(self.end.event)
+                && call.at.micros + STUCK_CALL_MICROS_MIN <= self.end.micros
         };
-        let mut diagnoses =
-            self.calls.iter().filter(is_open).take(CALLS_MAX).map(|call| self.hang_of(call));
+        let mut diagnoses = self
+            .calls
+            .iter()
+            .filter(is_open)
+            .take(EXAMINED_CALLS_MAX)
+            .map(|call| self.diagnose_stuck_call(call));
         let first = diagnoses.next()?;
         let explained =
             first.cause.is_none().then(|| diagnoses.find(|other| other.cause.is_some()));
@@ -77,33 +82,34 @@ impl Evidence<'_> {
     }
 
     /// Diagnoses why this call has not returned.
-    fn hang_of(&self, call: &Call<'_>) -> Diagnosis {
+    fn diagnose_stuck_call(&self, call: &Call<'_>) -> Diagnosis {
         let middle = call.at.micros.midpoint(self.end.micros);
         let event = self.trace.events.partition_point(|event| event.micros() < middle);
         let recently = Moment { event, micros: middle };
-        let mut hang = Hang { evidence: self, call, recently, findings: Findings::default() };
-        hang.findings.add(call.at, format!("{} calls {}", call.client, call.operation()));
-        let End(cause) = hang.follow_client();
-        let summary = format!("{}'s {} has not returned", call.client, call.operation());
-        Diagnosis::new(summary, hang.findings, cause).about(call)
+        let mut hang =
+            HangInvestigation { evidence: self, call, recently, findings: Findings::default() };
+        hang.findings.add(call.at, format!("{} calls {}", call.client, call.format_operation()));
+        let InvestigationResult(cause) = hang.investigate_from_client();
+        let summary = format!("{}'s {} has not returned", call.client, call.format_operation());
+        Diagnosis::new(summary, hang.findings, cause).with_subject_from_call(call)
     }
 }
 
 /// Returns the name of a group's first server. Functions that look up a group's log take the name
 /// of one of its servers.
-fn member(gid: u64) -> String {
+fn first_server_name(gid: u64) -> String {
     format!("server-{gid}-0")
 }
 
-impl<'e> Hang<'e> {
+impl<'e> HangInvestigation<'e> {
     /// Adds a line of evidence that describes the state at the end of the run.
-    fn state(&mut self, text: String) {
+    fn add_final_state_evidence(&mut self, text: String) {
         self.findings.add(self.evidence.end, text);
     }
 
     /// Returns the messages that were sent during the second half of the call's wait.
-    fn recent(&self) -> impl DoubleEndedIterator<Item = &'e Message<'e>> + use<'e> {
-        self.evidence.sent_since(self.recently.event).iter()
+    fn recent_messages(&self) -> impl DoubleEndedIterator<Item = &'e Message<'e>> + use<'e> {
+        self.evidence.messages_sent_since(self.recently.event).iter()
     }
 
     fn is_controller(&self, server: &str) -> bool {
@@ -111,48 +117,50 @@ impl<'e> Hang<'e> {
     }
 
     /// Returns the leader of the highest term in this server's group.
-    fn leader(&self, server: &str) -> Option<Leader<'e>> {
+    fn latest_leader(&self, server: &str) -> Option<LeaderLogState<'e>> {
         self.evidence.contents.log(server)?.leader
     }
 
     /// Starts the investigation at the client, by examining where its requests go and how they are
     /// answered.
-    fn follow_client(&mut self) -> End {
+    fn investigate_from_client(&mut self) -> InvestigationResult {
         let (evidence, call) = (self.evidence, self.call);
         let is_pending = |attempt: &&Attempt<'_>| {
-            let is_old = |at: Moment| at.micros + STUCK_AFTER <= evidence.end.micros;
+            let is_old = |at: Moment| at.micros + STUCK_CALL_MICROS_MIN <= evidence.end.micros;
             attempt.ended.is_none() && attempt.delivered.is_some_and(is_old)
         };
         if let Some(attempt) = call.attempts.last().filter(is_pending) {
-            return self.follow_handler(attempt);
+            return self.diagnose_stuck_handler(attempt);
         }
         let attempts: Vec<&Attempt<'_>> =
             call.attempts.iter().filter(|attempt| attempt.at > self.recently).collect();
         let mut queries = self
-            .recent()
+            .recent_messages()
             .filter(|message| message.from == call.client && self.is_controller(message.to));
         let query = queries.next_back();
-        let Some(last) = attempts.last() else { return self.follow_silent_client(query) };
+        let Some(last) = attempts.last() else { return self.diagnose_silent_client(query) };
         let group = group_name(last.to);
-        let leader = self.leader(last.to).map(|leader| leader.server);
+        let leader = self.latest_leader(last.to).map(|leader| leader.server);
         self.describe_retries(&attempts, leader);
-        let shard = evidence.shards.of_key(call.key);
+        let shard = evidence.shards.shard_of_key(call.key);
         let owner = evidence.shards.owner(u64::MAX, shard);
         if evidence.has_shards() {
-            let num = evidence.shards.owned_since(shard);
+            let num = evidence.shards.last_owner_change_configuration(shard);
             let name = if owner == 0 { "no group".to_owned() } else { format!("group {owner}") };
-            let made = evidence.shards.made(num).unwrap_or(evidence.end);
+            let made = evidence.shards.configuration_first_seen_at(num).unwrap_or(evidence.end);
             self.findings
                 .add(made, format!("configuration {num} gives the key's shard {shard} to {name}"));
             if owner == 0 {
-                return End(None);
+                return InvestigationResult(None);
             }
             let is_astray =
                 attempts.iter().all(|attempt| gid_of(attempt.to).is_some_and(|gid| gid != owner));
             if is_astray && made < self.recently {
                 return match query {
-                    Some(query) => self.follow_raft(query.to).unwrap_or(End(None)),
-                    None => End(Some(format!(
+                    Some(query) => {
+                        self.diagnose_stalled_raft(query.to).unwrap_or(InvestigationResult(None))
+                    }
+                    None => InvestigationResult(Some(format!(
                         "the clerk keeps asking {group}, which does not own shard {shard}, and does not ask the \
                          controller. It must query the newest configuration after a rejection, and when no \
                          server replies."
@@ -160,10 +168,11 @@ impl<'e> Hang<'e> {
                 };
             }
         }
-        // A silent server may be waiting for another group, which `follow_groups` finds out.
-        let is_calling = evidence.has_shards() && self.unanswered(owner).is_some();
-        if let Some(end) =
-            leader.filter(|_| !is_calling).and_then(|leader| self.silent_service(leader, &attempts))
+        // A silent server may be waiting for another group. `follow_waiting_groups` checks that.
+        let is_calling = evidence.has_shards() && self.latest_unanswered_request(owner).is_some();
+        if let Some(end) = leader
+            .filter(|_| !is_calling)
+            .and_then(|leader| self.diagnose_silent_service(leader, &attempts))
         {
             return end;
         }
@@ -171,28 +180,28 @@ impl<'e> Hang<'e> {
         if let Some(leader) = leader.filter(|leader| {
             asked.len() == 1 && attempts.len() > 3 && last.to != "nobody" && last.to != *leader
         }) {
-            return End(Some(format!(
+            return InvestigationResult(Some(format!(
                 "the clerk asks only {}, but the leader is {}. After a failure it must try the next server.",
                 server_name(last.to),
                 server_name(leader)
             )));
         }
         if evidence.has_shards() {
-            return self.follow_groups(owner);
+            return self.follow_waiting_groups(owner);
         }
-        self.follow_raft("0").unwrap_or_else(|| self.follow_commits())
+        self.diagnose_stalled_raft("0").unwrap_or_else(|| self.diagnose_repeated_commits())
     }
 
     /// Adds a line about the replies to the clerk's recent attempts. It prefers the leader's reply.
     fn describe_retries(&mut self, attempts: &[&Attempt<'_>], leader: Option<&str>) {
-        let replied = || attempts.iter().filter(|attempt| attempt.returned().is_some());
+        let replied = || attempts.iter().filter(|attempt| attempt.reply_received_at().is_some());
         let reply =
             replied().rfind(|attempt| Some(attempt.to) == leader).or_else(|| replied().next_back());
-        self.state(match reply {
+        self.add_final_state_evidence(match reply {
             Some(reply) => format!(
                 "the clerk keeps retrying; {} replies {}",
                 server_name(reply.to),
-                shown(reply.reply)
+                shorten_and_quote(reply.reply)
             ),
             None => format!(
                 "the clerk keeps retrying, and has got no reply since {}",
@@ -203,13 +212,17 @@ impl<'e> Hang<'e> {
 
     /// Checks whether the leader's Raft still works, while its service neither answers these
     /// attempts nor passes anything to Raft.
-    fn silent_service(&mut self, leader: &str, attempts: &[&Attempt<'_>]) -> Option<End> {
+    fn diagnose_silent_service(
+        &mut self,
+        leader: &str,
+        attempts: &[&Attempt<'_>],
+    ) -> Option<InvestigationResult> {
         let evidence = self.evidence;
         let mut arrived =
             attempts.iter().filter(|attempt| attempt.to == leader && attempt.delivered.is_some());
         let first = arrived.clone().next()?.delivered?;
         let last_entry = evidence.contents.log(leader)?.entries.last();
-        let is_silent = first.micros + STUCK_AFTER <= evidence.end.micros
+        let is_silent = first.micros + STUCK_CALL_MICROS_MIN <= evidence.end.micros
             && arrived.all(|attempt| attempt.replied.is_none())
             && last_entry.is_none_or(|entry| entry.at < self.recently)
             && evidence.has_round_trip(leader, first.event..evidence.end.event);
@@ -220,11 +233,11 @@ impl<'e> Hang<'e> {
         if let Some(entry) = last_entry {
             self.findings.add(entry.at, evidence.describe_entry(entry, "its last command"));
         }
-        self.state(format!(
+        self.add_final_state_evidence(format!(
             "requests keep reaching the leader, {name}, which still exchanges Raft messages"
         ));
         self.findings.blocked.push(leader.to_owned());
-        Some(End(Some(format!(
+        Some(InvestigationResult(Some(format!(
             "the service on {name} is blocked: it neither replies to requests nor adds them to the log. Its \
              handlers wait for a lock that is never released, or for a task that has stopped or waits itself."
         ))))
@@ -232,16 +245,21 @@ impl<'e> Hang<'e> {
 
     /// Diagnoses a call whose request has not been sent to a reachable server during the second
     /// half of its wait.
-    fn follow_silent_client(&mut self, query: Option<&Message<'_>>) -> End {
-        if self.recent().any(|message| message.from == self.call.client && message.to == "nobody") {
-            self.state(
+    fn diagnose_silent_client(&mut self, query: Option<&Message<'_>>) -> InvestigationResult {
+        if self
+            .recent_messages()
+            .any(|message| message.from == self.call.client && message.to == "nobody")
+        {
+            self.add_final_state_evidence(
                 "the clerk keeps sending requests to servers that are down or cut off".to_owned(),
             );
             let shards = &self.evidence.shards;
-            let shard = shards.of_key(self.call.key);
-            let (owner, made) =
-                (shards.owner(u64::MAX, shard), shards.made(shards.owned_since(shard)));
-            let Some(made) = made.filter(|_| owner != 0) else { return End(None) };
+            let shard = shards.shard_of_key(self.call.key);
+            let (owner, made) = (
+                shards.owner(u64::MAX, shard),
+                shards.configuration_first_seen_at(shards.last_owner_change_configuration(shard)),
+            );
+            let Some(made) = made.filter(|_| owner != 0) else { return InvestigationResult(None) };
             let is_down = self.is_down(owner);
             let state = if is_down { "is down" } else { "is running" };
             self.findings.add(
@@ -261,17 +279,17 @@ impl<'e> Hang<'e> {
                     .iter()
                     .filter_map(|server| gid_of(server))
                     .any(|gid| self.is_down(gid));
-            return End(is_stale.then(|| format!(
+            return InvestigationResult(is_stale.then(|| format!(
                 "the clerk reaches no server of group {owner}, which owns shard {shard}, and does not ask the \
                  controller. It must also query the newest configuration when no server of a group replies."
             )));
         }
         if let Some(query) = query {
-            self.state(format!(
+            self.add_final_state_evidence(format!(
                 "the clerk sends requests only to the controller; the last one is {}",
-                self.request(query)
+                self.format_request(query)
             ));
-            return self.follow_raft(query.to).unwrap_or(End(None));
+            return self.diagnose_stalled_raft(query.to).unwrap_or(InvestigationResult(None));
         }
         let mut sent =
             self.evidence.messages.list.iter().filter(|message| message.from == self.call.client);
@@ -279,34 +297,36 @@ impl<'e> Hang<'e> {
             let text = format!(
                 "the clerk sends its last request, to {}; {}",
                 server_name(last.to),
-                self.outcome(last)
+                self.describe_outcome(last)
             );
-            self.findings.add(self.evidence.moment(last.sent), text);
+            self.findings.add(self.evidence.moment_of_event(last.sent), text);
             self.findings.blocked.extend([self.call.client, last.to].map(str::to_owned));
         }
-        End(None)
+        InvestigationResult(None)
     }
 
     /// Formats a message's method and request for a report.
-    fn request(&self, message: &Message<'_>) -> String {
+    fn format_request(&self, message: &Message<'_>) -> String {
         let says = self.evidence.trace.events[message.sent].text(Name::Says).unwrap_or_default();
-        shown(&format!("{} {says}", message.method))
+        shorten_and_quote(&format!("{} {says}", message.method))
     }
 
     /// Formats a message's reply for a report. Returns `None` if no reply reached the sender.
-    fn reply(&self, message: &Message<'_>) -> Option<String> {
+    fn format_reply(&self, message: &Message<'_>) -> Option<String> {
         let event = message.returned.and(message.replied)?;
-        Some(shown(self.evidence.trace.events[event].text(Name::Says).unwrap_or_default()))
+        Some(shorten_and_quote(
+            self.evidence.trace.events[event].text(Name::Says).unwrap_or_default(),
+        ))
     }
 
     /// Returns a phrase that gives a message's reply, or states that there is none.
-    fn outcome(&self, message: &Message<'_>) -> String {
-        self.reply(message)
+    fn describe_outcome(&self, message: &Message<'_>) -> String {
+        self.format_reply(message)
             .map_or("it gets no reply".to_owned(), |reply| format!("the reply is {reply}"))
     }
 
     /// Diagnoses a request that has arrived at a server but is never answered.
-    fn follow_handler(&mut self, attempt: &Attempt<'_>) -> End {
+    fn diagnose_stuck_handler(&mut self, attempt: &Attempt<'_>) -> InvestigationResult {
         let (evidence, server) = (self.evidence, server_name(attempt.to));
         let delivered = attempt.delivered.unwrap_or(attempt.at);
         self.findings.add(delivered, format!("the request reaches {server}, which never replies"));
@@ -315,35 +335,41 @@ impl<'e> Hang<'e> {
         let Some(entry) =
             entries.iter().find(|entry| entry.at >= delivered && entry.server == attempt.to)
         else {
-            if evidence.sees_entries() && !self.call.key.is_empty() {
-                self.state(format!("{server} has not sent a log entry for this request"));
+            if evidence.can_recognize_writes_in_entries() && !self.call.key.is_empty() {
+                self.add_final_state_evidence(format!(
+                    "{server} has not sent a log entry for this request"
+                ));
             }
-            let is_calling = |gid: &u64| self.unanswered(*gid).is_some();
+            let is_calling = |gid: &u64| self.latest_unanswered_request(*gid).is_some();
             return match gid_of(attempt.to).filter(is_calling) {
-                Some(gid) => self.follow_groups(gid),
-                None => self.follow_raft(attempt.to).unwrap_or(End(None)),
+                Some(gid) => self.follow_waiting_groups(gid),
+                None => self.diagnose_stalled_raft(attempt.to).unwrap_or(InvestigationResult(None)),
             };
         };
         self.findings.add(entry.at, evidence.describe_entry(entry, "it"));
         let rule = "A handler must give up after a timeout or a change of term, so that the clerk can retry.";
-        let leader = self.leader(attempt.to).filter(|leader| leader.term > entry.term);
+        let leader = self.latest_leader(attempt.to).filter(|leader| leader.term > entry.term);
         if let Some(leader) = leader {
             let text =
                 format!("{} is the leader of term {}", server_name(leader.server), leader.term);
             self.findings.add(leader.since, text);
         }
         if entry.committed.is_none() {
-            let Some(_) = leader else { return self.follow_raft(attempt.to).unwrap_or(End(None)) };
-            return End(Some(format!(
+            let Some(_) = leader else {
+                return self.diagnose_stalled_raft(attempt.to).unwrap_or(InvestigationResult(None));
+            };
+            return InvestigationResult(Some(format!(
                 "the handler on {server} still waits for entry {}, which was not committed before the leader \
                  changed. {rule}",
                 entry.index
             )));
         }
-        if let Some(gid) = gid_of(attempt.to).filter(|gid| self.unanswered(*gid).is_some()) {
-            return self.follow_groups(gid);
+        if let Some(gid) =
+            gid_of(attempt.to).filter(|gid| self.latest_unanswered_request(*gid).is_some())
+        {
+            return self.follow_waiting_groups(gid);
         }
-        End(Some(format!(
+        InvestigationResult(Some(format!(
             "entry {} is committed, but the handler on {server} never replies. It must be woken when its index is \
              applied or covered by a snapshot, and the task that applies entries must never block.",
             entry.index
@@ -351,15 +377,15 @@ impl<'e> Hang<'e> {
     }
 
     /// Diagnoses a call that does not return although its request is committed repeatedly.
-    fn follow_commits(&mut self) -> End {
+    fn diagnose_repeated_commits(&mut self) -> InvestigationResult {
         let mut entries = self.evidence.entries_of(self.call);
         entries.retain(|entry| entry.committed.is_some());
         let ([first, .., last], false) = (&entries[..], self.call.key.is_empty()) else {
-            return End(None);
+            return InvestigationResult(None);
         };
         self.findings.add(first.at, self.evidence.describe_entry(first, "it"));
         self.findings.blocked.push(last.server.to_owned());
-        End((last.at > self.recently).then(|| format!(
+        InvestigationResult((last.at > self.recently).then(|| format!(
             "Raft has committed the request {} times, but {} never reports success. The task that applies entries \
              must keep running, and must notify the handler even if the entry is a duplicate.",
             entries.len(),
@@ -368,34 +394,37 @@ impl<'e> Hang<'e> {
     }
 
     /// Checks whether the Raft of this server's group has stopped committing.
-    fn follow_raft(&mut self, server: &str) -> Option<End> {
+    fn diagnose_stalled_raft(&mut self, server: &str) -> Option<InvestigationResult> {
         let (group, log) = (group_name(server), self.evidence.contents.log(server)?);
         let leader = log.leader?;
-        let (name, Leader { term, commit, last_index, last_term, .. }) =
+        let (name, LeaderLogState { term, commit, last_index, last_term, .. }) =
             (server_name(leader.server), leader);
-        let sent = self.recent().filter(|message| message.from == leader.server);
+        let sent = self.recent_messages().filter(|message| message.from == leader.server);
         let answering = sent.filter(|message| {
-            group_of(message.to) == group_of(server) && message.returned.is_some()
+            group_prefix_of(message.to) == group_prefix_of(server) && message.returned.is_some()
         });
         let answering: BTreeSet<&str> = answering.map(|message| message.to).collect();
         let servers = self.evidence.trace.servers();
-        let size = servers.iter().filter(|other| group_of(other) == group_of(server)).count();
+        let size = servers
+            .iter()
+            .filter(|other| group_prefix_of(other) == group_prefix_of(server))
+            .count();
         if 2 * (answering.len() + 1) <= size {
-            self.state(format!(
+            self.add_final_state_evidence(format!(
                 "{group} cannot commit: its last leader, {name}, gets replies from {} of {} other servers",
                 answering.len(),
                 size - 1
             ));
-            return Some(End(None));
+            return Some(InvestigationResult(None));
         }
         let is_stuck = commit < last_index
-            && log.committed().all(|entry| entry.committed < Some(self.recently));
+            && log.committed_entries().all(|entry| entry.committed < Some(self.recently));
         if !is_stuck || leader.since > self.recently {
             return None;
         }
         self.findings.add(leader.since, format!("{name} is the leader of term {term}"));
-        self.state(format!("the log of {name} ends with entry {last_index} of term {last_term}, and it has committed up to {commit}"));
-        Some(End((last_term < term).then(|| format!(
+        self.add_final_state_evidence(format!("the log of {name} ends with entry {last_index} of term {last_term}, and it has committed up to {commit}"));
+        Some(InvestigationResult((last_term < term).then(|| format!(
             "the leader of {group} has uncommitted entries from an older term, and none from its own. Raft commits \
              older entries only together with a new one (§5.4.2), so the service must append an empty entry."
         ))))

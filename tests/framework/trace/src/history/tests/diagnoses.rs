@@ -6,15 +6,15 @@ use super::*;
 use crate::{history::contents::encoded_number, payload};
 
 /// The leader of group 100.
-const A: &str = "server-100-0";
+const GROUP_100_LEADER: &str = "server-100-0";
 /// The leader of group 101.
-const B: &str = "server-101-0";
+const GROUP_101_LEADER: &str = "server-101-0";
 /// The client's ID, which is large enough to be recognized in a payload.
-const ID: u64 = 7_000_000_000;
+const CLIENT_ID: u64 = 7_000_000_000;
 
 /// Builds a trace step by step. All calls are those of one client on key `0`.
 #[derive(Default)]
-struct Script {
+struct TraceBuilder {
     events: Vec<Value>,
     millis: u64,
     messages: u64,
@@ -26,18 +26,22 @@ struct Script {
 }
 
 /// Encodes a string as its length followed by its bytes.
-fn string(text: &str) -> Vec<u8> {
+fn encode_string(text: &str) -> Vec<u8> {
     [&encoded_number(text.len() as u64), text.as_bytes()].concat()
 }
 
 /// Returns the bytes of a snapshot or a shard in which key `0` has this value. If `has_sessions` is
 /// true, they also contain the client's ID, as a session table would.
-fn state(value: &str, has_sessions: bool) -> Vec<u8> {
-    [string("0"), string(value), if has_sessions { encoded_number(ID) } else { Vec::new() }]
-        .concat()
+fn encode_state(value: &str, has_sessions: bool) -> Vec<u8> {
+    [
+        encode_string("0"),
+        encode_string(value),
+        if has_sessions { encoded_number(CLIENT_ID) } else { Vec::new() },
+    ]
+    .concat()
 }
 
-impl Script {
+impl TraceBuilder {
     fn add(&mut self, mut event: Value) -> &mut Self {
         self.millis += 1;
         event["t"] = json!(self.millis);
@@ -45,7 +49,13 @@ impl Script {
         self
     }
 
-    fn payload(&mut self, name: &str, stream: &str, bytes: &[u8], mut event: Value) -> &mut Self {
+    fn add_payload(
+        &mut self,
+        name: &str,
+        stream: &str,
+        bytes: &[u8],
+        mut event: Value,
+    ) -> &mut Self {
         for (field, text) in [
             ("topic", "DATA"),
             ("event", name),
@@ -58,9 +68,9 @@ impl Script {
         self.add(json!({"topic": "NOTE", "event": "tick"})).add(event)
     }
 
-    fn call(&mut self, op: &'static str, value: &'static str) -> &mut Self {
+    fn begin_call(&mut self, op: &'static str, value: &'static str) -> &mut Self {
         (self.call, self.sequence) = ((op, value), self.sequence + 1);
-        self.add(call(0, "client 0", op, value))
+        self.add(call_event(0, "client 0", op, value))
     }
 
     /// Sends a request and delivers it. Returns its number.
@@ -82,29 +92,40 @@ impl Script {
     }
 
     /// A round trip from `server` to server 1 of its group.
-    fn heartbeat(&mut self, server: &str) -> &mut Self {
+    fn add_heartbeat(&mut self, server: &str) -> &mut Self {
         let call = self.send(server, &format!("{}1", &server[..server.len() - 1]), "");
         self.reply(call, Some("true"))
     }
 
     /// `server` sends an entry, and commits it if `is_committed` is true. Server 1 leads term 2,
     /// and all others term 1.
-    fn entry(&mut self, server: &'static str, bytes: &[u8], is_committed: bool) -> &mut Self {
+    fn send_entry(&mut self, server: &'static str, bytes: &[u8], is_committed: bool) -> &mut Self {
         let index = *self.indexes.entry(server).and_modify(|index| *index += 1).or_insert(1);
         let term = if server == "1" { 2 } else { 1 };
-        self.payload(
+        self.add_payload(
             "entry",
             server,
             bytes,
             json!({"index": index, "term": term, "prev_term": term}),
         );
-        self.heartbeat(server).log(server, term, index - u64::from(!is_committed), (index, term))
+        self.add_heartbeat(server).add_leader_log_state(
+            server,
+            term,
+            index - u64::from(!is_committed),
+            (index, term),
+        )
     }
 
     /// Adds a payload with the state of a leader's log. `last` is the index and term of its last
     /// entry.
-    fn log(&mut self, server: &str, term: u64, commit: u64, last: (u64, u64)) -> &mut Self {
-        self.payload(
+    fn add_leader_log_state(
+        &mut self,
+        server: &str,
+        term: u64,
+        commit: u64,
+        last: (u64, u64),
+    ) -> &mut Self {
+        self.add_payload(
             "log",
             server,
             &[],
@@ -113,33 +134,37 @@ impl Script {
     }
 
     /// Sends the current call's request to `server`, and returns the number of the message.
-    fn request(&mut self, server: &str) -> u64 {
-        self.send("client 0", server, &format!("client={ID} seq={} key=\"0\"", self.sequence))
+    fn send_current_request(&mut self, server: &str) -> u64 {
+        self.send(
+            "client 0",
+            server,
+            &format!("client={CLIENT_ID} seq={} key=\"0\"", self.sequence),
+        )
     }
 
     /// Returns the bytes of the current call's log entry.
-    fn command(&self) -> Vec<u8> {
-        state(self.call.1, true)
+    fn current_entry_bytes(&self) -> Vec<u8> {
+        encode_state(self.call.1, true)
     }
 
     /// Adds an attempt of the current call whose entry `server` commits. If `reply` is `None`, the
     /// reply is lost.
-    fn attempt(&mut self, server: &'static str, reply: Option<&str>) -> &mut Self {
-        let (call, command) = (self.request(server), self.command());
-        self.entry(server, &command, true).reply(call, reply)
+    fn add_committed_attempt(&mut self, server: &'static str, reply: Option<&str>) -> &mut Self {
+        let (call, command) = (self.send_current_request(server), self.current_entry_bytes());
+        self.send_entry(server, &command, true).reply(call, reply)
     }
 
     /// Completes the current call with this output.
-    fn returns(&mut self, output: &str) -> &mut Self {
-        self.add(answer(0, "client 0", self.call.0, output))
+    fn complete_call(&mut self, output: &str) -> &mut Self {
+        self.add(answer_event(0, "client 0", self.call.0, output))
     }
 
     fn write(&mut self, server: &'static str, op: &'static str, value: &'static str) -> &mut Self {
-        self.call(op, value).attempt(server, Some("Ok")).returns("")
+        self.begin_call(op, value).add_committed_attempt(server, Some("Ok")).complete_call("")
     }
 
-    fn snapshot(&mut self, server: &str, index: u64, bytes: &[u8]) -> &mut Self {
-        self.payload("snapshot", server, bytes, json!({"index": index}))
+    fn add_snapshot(&mut self, server: &str, index: u64, bytes: &[u8]) -> &mut Self {
+        self.add_payload("snapshot", server, bytes, json!({"index": index}))
     }
 
     fn start(&mut self, server: &str) -> &mut Self {
@@ -148,59 +173,67 @@ impl Script {
 
     /// Creates a configuration that gives all shards to `owner`, and lets these groups commit it.
     fn configure(&mut self, num: u64, owner: u64, leaders: &[&'static str]) -> &mut Self {
-        self.add(configuration(0, num, owner));
+        self.add(configuration_event(0, num, owner));
         let bytes: Vec<u8> =
             [num].into_iter().chain([owner; 10]).flat_map(encoded_number).collect();
         for leader in leaders {
-            self.add(hears(0, leader, num)).entry(leader, &bytes, true);
+            self.add(configuration_received_event(0, leader, num)).send_entry(leader, &bytes, true);
         }
         self
     }
 
     /// Sends a shard with these bytes from group 100 to group 101, which commits it.
-    fn transfer(&mut self, bytes: &[u8]) -> &mut Self {
-        self.payload("message", A, bytes, json!({"to": B})).entry(B, bytes, true)
+    fn transfer_shard(&mut self, bytes: &[u8]) -> &mut Self {
+        self.add_payload("message", GROUP_100_LEADER, bytes, json!({"to": GROUP_101_LEADER}))
+            .send_entry(GROUP_101_LEADER, bytes, true)
     }
 
     /// Ends the run with this failure message, and returns the diagnosis.
-    fn fail(&mut self, why: &str) -> Diagnosis {
+    fn fail_and_diagnose(&mut self, why: &str) -> Diagnosis {
         self.events.push(json!({"t": self.millis, "topic": "TEST", "event": "failure", "why": why, "file": "tests/a.rs"}));
-        diagnose(&trace(&self.events)).expect("the failure is diagnosed")
+        diagnose(&build_trace(&self.events)).expect("the failure is diagnosed")
     }
 
     /// Ends the run with a Get that returns a wrong value.
-    fn read(&mut self, server: &'static str, output: &str) -> Diagnosis {
-        self.call("Get", "").attempt(server, Some("Ok")).returns(output).fail("Get(0): expected:")
+    fn end_with_wrong_read(&mut self, server: &'static str, output: &str) -> Diagnosis {
+        self.begin_call("Get", "")
+            .add_committed_attempt(server, Some("Ok"))
+            .complete_call(output)
+            .fail_and_diagnose("Get(0): expected:")
     }
 
     /// Ends the run after 100 s in which `server` rejects a Get and both leaders send heartbeats.
-    fn hang(&mut self, server: &str) -> Diagnosis {
-        self.call("Get", "").millis += 100_000;
-        let call = self.request(server);
+    fn end_with_hang(&mut self, server: &str) -> Diagnosis {
+        self.begin_call("Get", "").millis += 100_000;
+        let call = self.send_current_request(server);
         self.reply(call, Some("WrongGroup"))
-            .heartbeat(A)
-            .heartbeat(B)
-            .fail("test took longer than 120 seconds")
+            .add_heartbeat(GROUP_100_LEADER)
+            .add_heartbeat(GROUP_101_LEADER)
+            .fail_and_diagnose("test took longer than 120 seconds")
     }
 }
 
 /// Returns a run of Lab 3 that has written `first`.
-fn single() -> Script {
-    let mut script = Script::default();
+fn lab_3_run() -> TraceBuilder {
+    let mut script = TraceBuilder::default();
     script.write("0", "Put", "first");
     script
 }
 
 /// Returns a run of Lab 4B in which group 100 has written `first`.
-fn sharded() -> Script {
-    let mut script = Script::default();
-    script.start(A).start(B).configure(1, 100, &[A, B]).write(A, "Put", "first");
+fn lab_4b_run() -> TraceBuilder {
+    let mut script = TraceBuilder::default();
+    script
+        .start(GROUP_100_LEADER)
+        .start(GROUP_101_LEADER)
+        .configure(1, 100, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .write(GROUP_100_LEADER, "Put", "first");
     script
 }
 
 /// Asserts that the cause in the diagnosis contains the text `cause`.
 #[track_caller]
-fn names(diagnosis: &Diagnosis, cause: &str) {
+fn assert_cause_contains(diagnosis: &Diagnosis, cause: &str) {
     assert!(
         diagnosis.cause.as_ref().is_some_and(|text| text.contains(cause)),
         "{cause}:\n{diagnosis}"
@@ -209,9 +242,9 @@ fn names(diagnosis: &Diagnosis, cause: &str) {
 
 #[test]
 fn a_diagnosis_lists_the_facts_even_if_they_prove_no_cause() {
-    let diagnosis = single().write("0", "Append", "second").read("0", "first");
+    let diagnosis = lab_3_run().write("0", "Append", "second").end_with_wrong_read("0", "first");
     assert_eq!(diagnosis.cause, None);
-    contains(
+    assert_contains_all(
         &diagnosis.to_string(),
         &["append('0', 'second') was acknowledged", "log entry 2 of term 1", "cause: not known"],
     );
@@ -219,18 +252,28 @@ fn a_diagnosis_lists_the_facts_even_if_they_prove_no_cause() {
 
 #[test]
 fn a_duplicated_write_is_found_among_writes_of_the_same_text() {
-    let mut script = single();
+    let mut script = lab_3_run();
     script.write("0", "Append", "s").write("0", "Append", "t");
-    script.call("Append", "s").attempt("0", None).attempt("0", Some("Ok")).returns("");
-    names(&script.write("0", "Append", "u").read("0", "firststssu"), "entries 4 and 5");
+    script
+        .begin_call("Append", "s")
+        .add_committed_attempt("0", None)
+        .add_committed_attempt("0", Some("Ok"))
+        .complete_call("");
+    assert_cause_contains(
+        &script.write("0", "Append", "u").end_with_wrong_read("0", "firststssu"),
+        "entries 4 and 5",
+    );
 }
 
 #[test]
 fn a_clerk_that_renumbers_a_retry_is_diagnosed() {
-    let mut script = single();
-    script.call("Append", "second").attempt("0", None).sequence += 1;
-    names(
-        &script.attempt("0", Some("Ok")).returns("").read("0", "firstsecondsecond"),
+    let mut script = lab_3_run();
+    script.begin_call("Append", "second").add_committed_attempt("0", None).sequence += 1;
+    assert_cause_contains(
+        &script
+            .add_committed_attempt("0", Some("Ok"))
+            .complete_call("")
+            .end_with_wrong_read("0", "firstsecondsecond"),
         "the clerk changed",
     );
 }
@@ -240,20 +283,35 @@ fn a_session_table_is_looked_for_in_the_snapshot() {
     for (has_sessions, cause) in
         [(false, "must be part of the snapshot"), (true, "must be restored from")]
     {
-        let mut script = single();
-        script.call("Append", "second").attempt("0", None);
-        script.snapshot("0", 2, &state("firstsecond", has_sessions)).start("0");
-        names(&script.attempt("0", Some("Ok")).returns("").read("0", "firstsecondsecond"), cause);
+        let mut script = lab_3_run();
+        script.begin_call("Append", "second").add_committed_attempt("0", None);
+        script.add_snapshot("0", 2, &encode_state("firstsecond", has_sessions)).start("0");
+        assert_cause_contains(
+            &script
+                .add_committed_attempt("0", Some("Ok"))
+                .complete_call("")
+                .end_with_wrong_read("0", "firstsecondsecond"),
+            cause,
+        );
     }
 }
 
 #[test]
 fn a_session_table_is_looked_for_in_the_transfer() {
     for (has_sessions, cause) in [(false, "must move with the shard"), (true, "must merge")] {
-        let mut script = sharded();
-        script.call("Append", "second").attempt(A, None).configure(2, 101, &[A, B]);
-        script.transfer(&state("firstsecond", has_sessions)).attempt(B, Some("Ok")).returns("");
-        names(&script.read(B, "firstsecondsecond"), cause);
+        let mut script = lab_4b_run();
+        script
+            .begin_call("Append", "second")
+            .add_committed_attempt(GROUP_100_LEADER, None)
+            .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
+        script
+            .transfer_shard(&encode_state("firstsecond", has_sessions))
+            .add_committed_attempt(GROUP_101_LEADER, Some("Ok"))
+            .complete_call("");
+        assert_cause_contains(
+            &script.end_with_wrong_read(GROUP_101_LEADER, "firstsecondsecond"),
+            cause,
+        );
     }
 }
 
@@ -265,237 +323,363 @@ fn a_wrong_snapshot_is_distinguished_from_one_that_is_not_restored() {
         (1, "firstsecond", "firstsecondsecond", "already has the effect of entry 2"),
         (2, "", "", "must contain the key/value data"),
     ] {
-        let mut script = single();
-        script.write("0", "Append", "second").snapshot("0", index, &state(saved, true));
-        names(&script.start("0").read("0", read), cause);
+        let mut script = lab_3_run();
+        script.write("0", "Append", "second").add_snapshot("0", index, &encode_state(saved, true));
+        assert_cause_contains(&script.start("0").end_with_wrong_read("0", read), cause);
     }
 }
 
 #[test]
 fn a_success_reply_for_a_replaced_entry_is_diagnosed() {
-    let mut script = single();
-    let (call, command) = (script.call("Append", "second").request("0"), script.command());
-    script.entry("0", &command, false);
-    script.payload("entry", "1", b"other", json!({"index": 2, "term": 2, "prev_term": 1}));
-    script.log("1", 2, 2, (2, 2)).reply(call, Some("Ok")).returns("").indexes.insert("1", 2);
-    names(&script.read("1", "first"), "another command took that index");
+    let mut script = lab_3_run();
+    let (call, command) = (
+        script.begin_call("Append", "second").send_current_request("0"),
+        script.current_entry_bytes(),
+    );
+    script.send_entry("0", &command, false);
+    script.add_payload("entry", "1", b"other", json!({"index": 2, "term": 2, "prev_term": 1}));
+    script
+        .add_leader_log_state("1", 2, 2, (2, 2))
+        .reply(call, Some("Ok"))
+        .complete_call("")
+        .indexes
+        .insert("1", 2);
+    assert_cause_contains(
+        &script.end_with_wrong_read("1", "first"),
+        "another command took that index",
+    );
 }
 
 #[test]
 fn a_read_that_bypasses_the_log_is_diagnosed() {
-    let mut script = single();
-    let call = script.write("0", "Append", "second").call("Get", "").request("1");
-    names(
-        &script.reply(call, Some("Ok")).returns("first").fail("Get(0): expected:"),
+    let mut script = lab_3_run();
+    let call =
+        script.write("0", "Append", "second").begin_call("Get", "").send_current_request("1");
+    assert_cause_contains(
+        &script
+            .reply(call, Some("Ok"))
+            .complete_call("first")
+            .fail_and_diagnose("Get(0): expected:"),
         "from its local state",
     );
 }
 
 #[test]
 fn a_write_after_the_shard_has_left_is_diagnosed() {
-    let mut script = sharded();
-    script.configure(2, 101, &[A, B]).write(A, "Append", "second").transfer(&state("first", true));
-    names(&script.read(B, "first"), "Ownership must be checked when the entry is applied");
+    let mut script = lab_4b_run();
+    script
+        .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .write(GROUP_100_LEADER, "Append", "second")
+        .transfer_shard(&encode_state("first", true));
+    assert_cause_contains(
+        &script.end_with_wrong_read(GROUP_101_LEADER, "first"),
+        "Ownership must be checked when the entry is applied",
+    );
 }
 
 #[test]
 fn serving_a_shard_early_is_distinguished_from_installing_it_twice() {
-    names(&sharded().configure(2, 101, &[A, B]).read(B, ""), "no message had brought it");
+    assert_cause_contains(
+        &lab_4b_run()
+            .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+            .end_with_wrong_read(GROUP_101_LEADER, ""),
+        "no message had brought it",
+    );
     for (is_installed, cause) in [(false, "until it has installed"), (true, "installed only once")]
     {
-        let (mut script, shard) = (sharded(), state("first", true));
-        script.configure(2, 101, &[A, B]);
+        let (mut script, shard) = (lab_4b_run(), encode_state("first", true));
+        script.configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
         if is_installed {
-            script.transfer(&shard);
+            script.transfer_shard(&shard);
         }
-        names(&script.write(B, "Append", "second").transfer(&shard).read(B, "first"), cause);
+        assert_cause_contains(
+            &script
+                .write(GROUP_101_LEADER, "Append", "second")
+                .transfer_shard(&shard)
+                .end_with_wrong_read(GROUP_101_LEADER, "first"),
+            cause,
+        );
     }
 }
 
 #[test]
 fn a_rejected_request_in_the_session_table_is_diagnosed() {
-    let mut script = sharded();
+    let mut script = lab_4b_run();
     script
-        .call("Append", "second")
-        .attempt(A, Some("WrongGroup"))
-        .attempt(A, Some("Ok"))
-        .returns("");
-    names(&script.read(A, "first"), "A rejected request must not be recorded");
+        .begin_call("Append", "second")
+        .add_committed_attempt(GROUP_100_LEADER, Some("WrongGroup"))
+        .add_committed_attempt(GROUP_100_LEADER, Some("Ok"))
+        .complete_call("");
+    assert_cause_contains(
+        &script.end_with_wrong_read(GROUP_100_LEADER, "first"),
+        "A rejected request must not be recorded",
+    );
 }
 
 #[test]
 fn a_hang_is_followed_to_the_group_that_does_not_poll() {
-    let diagnosis = sharded().configure(2, 101, &[B]).hang(B);
-    names(&diagnosis, "group 100 has never taken configuration 2");
-    contains(&diagnosis.to_string(), &["group 101 lacks shard 8"]);
+    let diagnosis =
+        lab_4b_run().configure(2, 101, &[GROUP_101_LEADER]).end_with_hang(GROUP_101_LEADER);
+    assert_cause_contains(&diagnosis, "group 100 has never taken configuration 2");
+    assert_contains_all(&diagnosis.to_string(), &["group 101 lacks shard 8"]);
 }
 
 #[test]
 fn an_uncommitted_tail_from_an_older_term_is_diagnosed() {
-    let mut script = sharded();
-    script.configure(2, 101, &[B]).entry(A, b"tail", false).log(A, 2, 2, (3, 1));
-    names(&script.hang(B), "uncommitted entries from an older term");
+    let mut script = lab_4b_run();
+    script
+        .configure(2, 101, &[GROUP_101_LEADER])
+        .send_entry(GROUP_100_LEADER, b"tail", false)
+        .add_leader_log_state(GROUP_100_LEADER, 2, 2, (3, 1));
+    assert_cause_contains(
+        &script.end_with_hang(GROUP_101_LEADER),
+        "uncommitted entries from an older term",
+    );
 }
 
 #[test]
 fn groups_that_wait_for_each_other_are_a_deadlock() {
-    let mut script = sharded();
-    script.configure(2, 101, &[A, B]).send(A, B, "push");
-    script.send(B, A, "pull");
-    let diagnosis = script.hang(B);
-    names(&diagnosis, "deadlock: group 101 waits for group 100, which waits for group 101");
-    assert!(diagnosis.blocked.contains(&A.to_owned()), "{:?}", diagnosis.blocked);
+    let mut script = lab_4b_run();
+    script.configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]).send(
+        GROUP_100_LEADER,
+        GROUP_101_LEADER,
+        "push",
+    );
+    script.send(GROUP_101_LEADER, GROUP_100_LEADER, "pull");
+    let diagnosis = script.end_with_hang(GROUP_101_LEADER);
+    assert_cause_contains(
+        &diagnosis,
+        "deadlock: group 101 waits for group 100, which waits for group 101",
+    );
+    assert!(diagnosis.blocked.contains(&GROUP_100_LEADER.to_owned()), "{:?}", diagnosis.blocked);
 }
 
 #[test]
 fn a_shard_that_is_deleted_before_it_has_arrived_is_diagnosed() {
-    let mut script = sharded();
+    let mut script = lab_4b_run();
     script
-        .snapshot(A, 2, &state("first", true))
-        .configure(2, 101, &[A, B])
-        .snapshot(A, 3, b"empty");
-    names(&script.hang(B), "group 100 no longer stores shard 8");
+        .add_snapshot(GROUP_100_LEADER, 2, &encode_state("first", true))
+        .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .add_snapshot(GROUP_100_LEADER, 3, b"empty");
+    assert_cause_contains(
+        &script.end_with_hang(GROUP_101_LEADER),
+        "group 100 no longer stores shard 8",
+    );
 }
 
 #[test]
 fn a_log_that_grows_by_rejected_requests_is_diagnosed() {
-    let mut script = sharded();
-    script.snapshot(A, 2, &state("first", true)).call("Get", "");
+    let mut script = lab_4b_run();
+    script.add_snapshot(GROUP_100_LEADER, 2, &encode_state("first", true)).begin_call("Get", "");
     for _ in 0..8 {
-        script.attempt(A, Some("WrongGroup"));
+        script.add_committed_attempt(GROUP_100_LEADER, Some("WrongGroup"));
     }
-    names(&script.fail("logs were not trimmed"), "including a rejected one");
+    assert_cause_contains(
+        &script.fail_and_diagnose("logs were not trimmed"),
+        "including a rejected one",
+    );
 }
 
 #[test]
 fn a_write_that_a_concurrent_put_may_have_replaced_is_not_lost() {
-    let mut script = single();
-    script.add(call(0, "client 1", "Put", "other")).write("0", "Append", "second");
-    script.call("Get", "").attempt("0", Some("Ok")).returns("other");
+    let mut script = lab_3_run();
+    script.add(call_event(0, "client 1", "Put", "other")).write("0", "Append", "second");
+    script.begin_call("Get", "").add_committed_attempt("0", Some("Ok")).complete_call("other");
     script
         .events
         .push(json!({"t": script.millis, "topic": "TEST", "event": "failure", "why": "Get("}));
-    assert_eq!(diagnose(&trace(&script.events)), None);
+    assert_eq!(diagnose(&build_trace(&script.events)), None);
 }
 
 #[test]
 fn a_restart_is_not_blamed_if_older_data_has_survived_it() {
-    let mut script = single();
-    script.write("0", "Append", "second").snapshot("0", 2, &state("firstsecond", true));
-    assert_eq!(script.start("0").read("0", "first").cause, None);
+    let mut script = lab_3_run();
+    script.write("0", "Append", "second").add_snapshot("0", 2, &encode_state("firstsecond", true));
+    assert_eq!(script.start("0").end_with_wrong_read("0", "first").cause, None);
 }
 
 #[test]
 fn a_snapshot_that_grows_with_the_calls_is_diagnosed() {
-    let mut script = single();
-    script.snapshot("0", 1, &[0; 20]).write("0", "Put", "other").snapshot("0", 2, &[0; 600]);
-    names(&script.fail("snapshot too large (600 > 500)"), "grows with the number of calls");
+    let mut script = lab_3_run();
+    script
+        .add_snapshot("0", 1, &[0; 20])
+        .write("0", "Put", "other")
+        .add_snapshot("0", 2, &[0; 600]);
+    assert_cause_contains(
+        &script.fail_and_diagnose("snapshot too large (600 > 500)"),
+        "grows with the number of calls",
+    );
 }
 
 #[test]
 fn servers_that_get_different_states_from_one_log_are_diagnosed() {
-    let mut script = single();
+    let mut script = lab_3_run();
     script.write("0", "Append", "second").write("0", "Append", "third");
-    script.snapshot("2", 3, &state("firstsecondthird", true)).snapshot(
+    script.add_snapshot("2", 3, &encode_state("firstsecondthird", true)).add_snapshot(
         "0",
         3,
-        &state("firstthird", true),
+        &encode_state("firstthird", true),
     );
-    names(&script.read("0", "firstthird"), "server 0 and server 2 got different states");
+    assert_cause_contains(
+        &script.end_with_wrong_read("0", "firstthird"),
+        "server 0 and server 2 got different states",
+    );
 }
 
 /// Adds an attempt of the current call whose entry 2 on server 0 is replaced by one of server 1.
-fn replace_entry(script: &mut Script, reply: &str) {
-    let (call, command) = (script.request("0"), script.command());
-    script.entry("0", &command, false);
-    script.payload("entry", "1", b"other", json!({"index": 2, "term": 2, "prev_term": 1}));
-    script.log("1", 2, 2, (2, 2)).reply(call, Some(reply)).returns("").indexes.insert("1", 2);
+fn replace_entry(script: &mut TraceBuilder, reply: &str) {
+    let (call, command) = (script.send_current_request("0"), script.current_entry_bytes());
+    script.send_entry("0", &command, false);
+    script.add_payload("entry", "1", b"other", json!({"index": 2, "term": 2, "prev_term": 1}));
+    script
+        .add_leader_log_state("1", 2, 2, (2, 2))
+        .reply(call, Some(reply))
+        .complete_call("")
+        .indexes
+        .insert("1", 2);
 }
 
 #[test]
 fn a_clerk_that_takes_a_timeout_for_success_is_blamed_and_not_the_server() {
-    let mut script = single();
-    replace_entry(script.call("Append", "second"), "Timeout");
-    names(&script.read("1", "first"), "the clerk returned after the reply `Timeout`");
+    let mut script = lab_3_run();
+    replace_entry(script.begin_call("Append", "second"), "Timeout");
+    assert_cause_contains(
+        &script.end_with_wrong_read("1", "first"),
+        "the clerk returned after the reply `Timeout`",
+    );
 }
 
 #[test]
 fn a_put_that_was_never_committed_is_found_although_the_history_is_linearizable() {
-    let mut script = single();
-    script.add(call(0, "client 1", "Put", "other"));
-    replace_entry(script.call("Put", "second"), "Ok");
-    names(&script.read("1", "other"), "another command took that index");
+    let mut script = lab_3_run();
+    script.add(call_event(0, "client 1", "Put", "other"));
+    replace_entry(script.begin_call("Put", "second"), "Ok");
+    assert_cause_contains(
+        &script.end_with_wrong_read("1", "other"),
+        "another command took that index",
+    );
 }
 
 #[test]
 fn a_shard_that_returns_without_its_session_table_is_diagnosed() {
-    let (mut script, shard) = (sharded(), state("firstsecond", false));
-    script.call("Append", "second").attempt(A, None).configure(2, 101, &[A, B]).transfer(&shard);
-    script.configure(3, 100, &[A, B]).payload("message", B, &shard, json!({"to": A}));
-    script.entry(A, &shard, true).attempt(A, Some("Ok")).returns("");
-    names(&script.read(A, "firstsecondsecond"), "must move with the shard");
+    let (mut script, shard) = (lab_4b_run(), encode_state("firstsecond", false));
+    script
+        .begin_call("Append", "second")
+        .add_committed_attempt(GROUP_100_LEADER, None)
+        .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .transfer_shard(&shard);
+    script.configure(3, 100, &[GROUP_100_LEADER, GROUP_101_LEADER]).add_payload(
+        "message",
+        GROUP_101_LEADER,
+        &shard,
+        json!({"to": GROUP_100_LEADER}),
+    );
+    script
+        .send_entry(GROUP_100_LEADER, &shard, true)
+        .add_committed_attempt(GROUP_100_LEADER, Some("Ok"))
+        .complete_call("");
+    assert_cause_contains(
+        &script.end_with_wrong_read(GROUP_100_LEADER, "firstsecondsecond"),
+        "must move with the shard",
+    );
 }
 
 #[test]
 fn a_session_table_that_overwrites_a_newer_one_is_diagnosed() {
-    let (mut script, other_shard) = (sharded(), [vec![0; 100], encoded_number(ID)].concat());
-    script.call("Append", "second").attempt(A, None);
-    script.payload("message", B, &other_shard, json!({"to": A})).entry(A, &other_shard, true);
-    script.attempt(A, Some("Ok")).returns("");
-    names(&script.read(A, "firstsecondsecond"), "must keep the newer of the two records");
+    let (mut script, other_shard) =
+        (lab_4b_run(), [vec![0; 100], encoded_number(CLIENT_ID)].concat());
+    script.begin_call("Append", "second").add_committed_attempt(GROUP_100_LEADER, None);
+    script
+        .add_payload("message", GROUP_101_LEADER, &other_shard, json!({"to": GROUP_100_LEADER}))
+        .send_entry(GROUP_100_LEADER, &other_shard, true);
+    script.add_committed_attempt(GROUP_100_LEADER, Some("Ok")).complete_call("");
+    assert_cause_contains(
+        &script.end_with_wrong_read(GROUP_100_LEADER, "firstsecondsecond"),
+        "must keep the newer of the two records",
+    );
 }
 
 #[test]
 fn a_group_that_moves_on_without_a_shard_is_diagnosed() {
-    let mut script = sharded();
-    script.configure(2, 101, &[A, B]).configure(3, 101, &[A, B]);
-    names(&script.read(B, ""), "group 101 committed configuration 3 before it had got shard 8");
+    let mut script = lab_4b_run();
+    script.configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]).configure(
+        3,
+        101,
+        &[GROUP_100_LEADER, GROUP_101_LEADER],
+    );
+    assert_cause_contains(
+        &script.end_with_wrong_read(GROUP_101_LEADER, ""),
+        "group 101 committed configuration 3 before it had got shard 8",
+    );
 }
 
 /// The first case has a snapshot of a leader that has deleted the shard outside the log.
 #[test]
 fn a_shard_that_only_one_server_deletes_is_diagnosed() {
     for (index, cause) in [(4, "deleted by a log entry"), (5, "a group still stores")] {
-        let mut script = sharded();
-        script.start("server-100-1").configure(2, 101, &[A, B]);
-        script.snapshot(A, index, b"empty").snapshot("server-100-1", 4, &state("first", true));
-        names(&script.fail("snapshot + persisted Raft state are too big"), cause);
+        let mut script = lab_4b_run();
+        script.start("server-100-1").configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
+        script.add_snapshot(GROUP_100_LEADER, index, b"empty").add_snapshot(
+            "server-100-1",
+            4,
+            &encode_state("first", true),
+        );
+        assert_cause_contains(
+            &script.fail_and_diagnose("snapshot + persisted Raft state are too big"),
+            cause,
+        );
     }
 }
 
 #[test]
 fn a_service_that_is_silent_while_its_raft_works_is_diagnosed() {
-    let mut script = single();
-    script.call("Get", "").millis += 100_000;
-    let call = script.request("0");
-    script.reply(call, None).heartbeat("0").millis += 2_000;
-    let diagnosis = script.fail("test took longer than 120 seconds");
-    names(&diagnosis, "the service on server 0 is blocked");
+    let mut script = lab_3_run();
+    script.begin_call("Get", "").millis += 100_000;
+    let call = script.send_current_request("0");
+    script.reply(call, None).add_heartbeat("0").millis += 2_000;
+    let diagnosis = script.fail_and_diagnose("test took longer than 120 seconds");
+    assert_cause_contains(&diagnosis, "the service on server 0 is blocked");
     assert_eq!(diagnosis.blocked, ["0"]);
 }
 
 #[test]
 fn a_transfer_that_stops_at_a_restart_is_distinguished_from_one_that_never_starts() {
-    let mut script = sharded();
-    script.configure(2, 101, &[A, B]);
-    names(&script.hang(B), "A group that has left is listed only in the previous configuration");
-    let mut script = sharded();
-    script.configure(2, 101, &[A, B]).snapshot(B, 2, b"state").start(B);
-    names(&script.hang(B), "A snapshot must contain the transfers that are in progress");
+    let mut script = lab_4b_run();
+    script.configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
+    assert_cause_contains(
+        &script.end_with_hang(GROUP_101_LEADER),
+        "A group that has left is listed only in the previous configuration",
+    );
+    let mut script = lab_4b_run();
+    script
+        .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .add_snapshot(GROUP_101_LEADER, 2, b"state")
+        .start(GROUP_101_LEADER);
+    assert_cause_contains(
+        &script.end_with_hang(GROUP_101_LEADER),
+        "A snapshot must contain the transfers that are in progress",
+    );
 }
 
 #[test]
 fn a_deadlock_over_a_request_from_an_older_configuration_is_diagnosed() {
-    let mut script = sharded();
-    script.configure(2, 101, &[A, B]).transfer(&state("first", true)).configure(3, 101, &[B]);
-    script.call("Get", "").millis += 100_000;
-    for (from, to) in [(A, B), (B, A), ("client 0", B)] {
+    let mut script = lab_4b_run();
+    script
+        .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .transfer_shard(&encode_state("first", true))
+        .configure(3, 101, &[GROUP_101_LEADER]);
+    script.begin_call("Get", "").millis += 100_000;
+    for (from, to) in [
+        (GROUP_100_LEADER, GROUP_101_LEADER),
+        (GROUP_101_LEADER, GROUP_100_LEADER),
+        ("client 0", GROUP_101_LEADER),
+    ] {
         let call = script.send(from, to, "request");
         script.reply(call, Some("NotReady"));
     }
-    script.heartbeat(A).heartbeat(B);
-    names(
-        &script.fail("test took longer than 120 seconds"),
+    script.add_heartbeat(GROUP_100_LEADER).add_heartbeat(GROUP_101_LEADER);
+    assert_cause_contains(
+        &script.fail_and_diagnose("test took longer than 120 seconds"),
         "A request from an older configuration",
     );
 }
@@ -503,8 +687,13 @@ fn a_deadlock_over_a_request_from_an_older_configuration_is_diagnosed() {
 /// The group may have logged configuration 3 in a form that the diagnosis does not recognize.
 #[test]
 fn ownership_is_not_blamed_if_the_group_has_heard_that_the_shard_returns() {
-    let mut script = sharded();
-    script.configure(2, 101, &[A, B]).configure(3, 100, &[]).add(hears(0, A, 3));
-    let diagnosis = script.write(A, "Append", "second").read(A, "first");
+    let mut script = lab_4b_run();
+    script
+        .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .configure(3, 100, &[])
+        .add(configuration_received_event(0, GROUP_100_LEADER, 3));
+    let diagnosis = script
+        .write(GROUP_100_LEADER, "Append", "second")
+        .end_with_wrong_read(GROUP_100_LEADER, "first");
     assert!(!diagnosis.to_string().contains("Ownership"), "{diagnosis}");
 }
