@@ -8,7 +8,7 @@ use linearizability::bank::{BankInput, BankModel, BankOutput};
 use super::{
     json::Json,
     lines::HistoryLine,
-    models::{TranslationResult, Translator, operation, unknown_op},
+    models::{TranslationResult, Translator, operation, unsupported_operation_error},
 };
 
 /// Describes the required format of balances, for use in error messages.
@@ -46,7 +46,7 @@ impl Translator for BankTranslator {
         }
         let request = line.canonical_op_name();
         if !["read", "transfer"].contains(&request) {
-            return Err(unknown_op(line, "read, transfer"));
+            return Err(unsupported_operation_error(line, "read, transfer"));
         }
         if line.is_irrelevant()? {
             return Ok(None);

@@ -62,7 +62,7 @@ pub(crate) fn operation<I, O>(line: &HistoryLine, input: I, output: O) -> Operat
     }
 }
 
-pub(crate) fn unknown_op(line: &HistoryLine, known: &str) -> anyhow::Error {
+pub(crate) fn unsupported_operation_error(line: &HistoryLine, known: &str) -> anyhow::Error {
     anyhow!("this model does not support the operation `{}`; it supports {known}", line.op)
 }
 
@@ -118,7 +118,7 @@ impl Translator for KvTranslator {
             "read" => Op::Get,
             "write" => Op::Put,
             "append" => Op::Append,
-            _ => return Err(unknown_op(line, "get, put, append")),
+            _ => return Err(unsupported_operation_error(line, "get, put, append")),
         };
         if line.is_irrelevant()? {
             return Ok(None);
@@ -154,7 +154,7 @@ impl Translator for RegisterTranslator {
         let op = match line.canonical_op_name() {
             "read" => Op::Get,
             "write" => Op::Put,
-            _ => return Err(unknown_op(line, "read, write")),
+            _ => return Err(unsupported_operation_error(line, "read, write")),
         };
         if line.is_irrelevant()? {
             return Ok(None);
@@ -234,7 +234,7 @@ impl Translator for CasTranslator {
                 RegisterOutput::Done(true),
             ),
             "cas" => self.compare_and_set(line)?,
-            _ => return Err(unknown_op(line, "read, write, cas")),
+            _ => return Err(unsupported_operation_error(line, "read, write, cas")),
         };
         Ok(Some(operation(line, CasInput { key: line.key.clone(), what }, output)))
     }

@@ -6,7 +6,7 @@ use linearizability::versioned::{Input, Output, VersionedModel};
 use super::{
     json::Json,
     lines::{HistoryLine, Outcome},
-    models::{TranslationResult, Translator, operation, unknown_op},
+    models::{TranslationResult, Translator, operation, unsupported_operation_error},
 };
 
 /// Translates lines for a store in which each key has a string value and a version.
@@ -23,7 +23,7 @@ impl Translator for VersionedTranslator {
         let translate = match line.canonical_op_name() {
             "read" => translate_get,
             "write" => translate_put,
-            _ => return Err(unknown_op(line, "get, put")),
+            _ => return Err(unsupported_operation_error(line, "get, put")),
         };
         if line.is_irrelevant()? {
             return Ok(None);

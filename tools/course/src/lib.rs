@@ -314,7 +314,7 @@ impl Lab {
 }
 
 /// The suite for the user's own tests.
-pub const MY_TESTS: &str = "own-suite";
+pub const MY_TESTS_SUITE: &str = "own-suite";
 
 /// Returns whether this is the name of one of the user's own tests, or a pattern for them.
 pub fn is_my_test(name: &str) -> bool {
@@ -332,13 +332,13 @@ pub fn lab_named(name: &str) -> Option<&'static Lab> {
 }
 
 /// Returns the lab that a part belongs to, or the foundation for any other name.
-pub fn lab_of(part: &str) -> &'static Lab {
+pub fn lab_of_part(part: &str) -> &'static Lab {
     LABS.iter().find(|lab| lab.parts.contains(&part)).unwrap_or(&FOUNDATION)
 }
 
 /// Returns the lab whose solution or suite is this crate. If the editions share the crate, returns
 /// the lab of the default edition.
-pub fn lab_with(name: &str) -> Option<&'static Lab> {
+pub fn lab_of_crate(name: &str) -> Option<&'static Lab> {
     all().find(|lab| lab.suite == name || (lab.solution == name && !name.is_empty()))
 }
 
@@ -350,20 +350,20 @@ pub fn part_of_target(target: &str) -> Option<&'static str> {
 
 /// Returns the edition that a part belongs to, or the default edition for any other name.
 pub fn edition_of(part: &str) -> Edition {
-    lab_of(part).edition
+    lab_of_part(part).edition
 }
 
 /// Returns the Go package that the official output prints for a part.
-pub fn package(part: &str) -> &'static str {
-    let lab = lab_of(part);
+pub fn go_package_of_part(part: &str) -> &'static str {
+    let lab = lab_of_part(part);
     let own = lab.part_packages.iter().find(|(name, _)| *name == part);
     own.map_or(lab.go_package, |(_, package)| package)
 }
 
 /// Returns the labs whose solution can be replaced with a variable such as `RAFT=folder`. A crate
 /// that the editions share is listed once.
-pub fn replaceable() -> impl Iterator<Item = &'static Lab> {
-    LABS.iter().filter(|lab| lab.simulated && lab_with(lab.solution) == Some(lab))
+pub fn replaceable_labs() -> impl Iterator<Item = &'static Lab> {
+    LABS.iter().filter(|lab| lab.simulated && lab_of_crate(lab.solution) == Some(lab))
 }
 
 #[cfg(test)]
@@ -372,13 +372,13 @@ mod tests {
 
     #[test]
     fn crates_and_parts_map_to_their_lab() {
-        let lab = |name: &str| lab_with(name).map(|lab| lab.name);
+        let lab = |name: &str| lab_of_crate(name).map(|lab| lab.name);
         assert_eq!(
             ["raft", "raft-suite", "kvraft1", "ground-suite", ""].map(lab),
             [Some("2"), Some("2"), Some("kvraft1"), Some(""), None]
         );
         assert_eq!(
-            ["labrpc", "2D", "raft1", "kvsrv1", "lock1"].map(package),
+            ["labrpc", "2D", "raft1", "kvsrv1", "lock1"].map(go_package_of_part),
             ["6.824/labrpc", "6.824/raft", "6.5840/raft1", "6.5840/kvsrv1", "6.5840/kvsrv1/lock"]
         );
     }
@@ -402,7 +402,7 @@ mod tests {
     fn the_table_of_labs_is_consistent() {
         for (index, lab) in LABS.iter().enumerate() {
             assert_eq!(lab_named(lab.name), Some(lab), "the name is used twice");
-            assert!(lab.parts.iter().all(|part| lab_of(part) == lab), "{lab:?}");
+            assert!(lab.parts.iter().all(|part| lab_of_part(part) == lab), "{lab:?}");
             assert!([0, lab.parts.len()].contains(&lab.course_targets.len()), "{lab:?}");
             for name in lab.builds_on.iter().chain(lab.reference_uses) {
                 assert!(LABS[..index].iter().any(|earlier| earlier.name == *name), "{lab:?}");
@@ -414,6 +414,10 @@ mod tests {
     #[test]
     fn the_package_of_the_foundation_is_its_folder() {
         let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-        assert!(workspace.join(package("sim")).join("Cargo.toml").is_file(), "{}", package("sim"));
+        assert!(
+            workspace.join(go_package_of_part("sim")).join("Cargo.toml").is_file(),
+            "{}",
+            go_package_of_part("sim")
+        );
     }
 }

@@ -132,7 +132,7 @@ impl Builder<'_> {
         programs: &Path,
     ) -> io::Result<Result<(), BuildError>> {
         let deadline = tokio::time::Instant::now() + self.wall;
-        let Ok(built) = tokio::time::timeout_at(deadline, self.cargo(wanted)).await else {
+        let Ok(built) = tokio::time::timeout_at(deadline, self.run_cargo(wanted)).await else {
             return Ok(Err(BuildError::TimedOut(self.wall)));
         };
         match built? {
@@ -142,7 +142,7 @@ impl Builder<'_> {
     }
 
     /// Runs Cargo and returns the paths of the executables, or the build error.
-    async fn cargo(&self, programs: &[&str]) -> io::Result<Result<Vec<PathBuf>, BuildError>> {
+    async fn run_cargo(&self, programs: &[&str]) -> io::Result<Result<Vec<PathBuf>, BuildError>> {
         let mut command = self.command()?;
         command.args(build::arguments(programs));
         command.args(["--profile=grade", "--offline", "--quiet"]);
@@ -172,7 +172,7 @@ impl Builder<'_> {
     }
 
     /// Returns the folder in which Cargo puts the executables.
-    fn target(&self) -> &PathBuf {
+    fn executables_folder(&self) -> &PathBuf {
         if self.builds_tests_without_submission() {
             &self.scratch.tests
         } else {
@@ -182,7 +182,7 @@ impl Builder<'_> {
 
     /// Returns a sandboxed Cargo command.
     fn command(&self) -> io::Result<Command> {
-        let toolchain = self.toolchain()?;
+        let toolchain = self.find_toolchain_folder()?;
         let cargo_home = cargo_home();
         let path = std::env::join_paths(
             std::iter::once(toolchain.join("bin"))
@@ -194,14 +194,14 @@ impl Builder<'_> {
             env_var_entry("HOME", &self.folder),
             env_var_entry("TMPDIR", &self.folder),
             env_var_entry("CARGO_HOME", &cargo_home),
-            env_var_entry("CARGO_TARGET_DIR", self.target()),
+            env_var_entry("CARGO_TARGET_DIR", self.executables_folder()),
             // The submission's workspace and the tests' workspace share intermediate artifacts,
             // because most of them are the same.
             env_var_entry("CARGO_BUILD_BUILD_DIR", &self.scratch.target),
         ]);
         let mut sandbox = self.sandbox(&toolchain);
         sandbox.drop_broken_landlock()?;
-        sandbox.command(&cargo_of(&toolchain), &environment)
+        sandbox.command(&cargo_path_in_toolchain(&toolchain), &environment)
     }
 
     fn sandbox(&self, toolchain: &Path) -> Sandbox {
@@ -209,10 +209,10 @@ impl Builder<'_> {
         // credentials.
         let cargos = ["registry", "git", "config.toml"].map(|name| cargo_home().join(name));
         Sandbox::new(self.capabilities, &self.folder)
-            .starting_in(self.workspace)
+            .with_working_directory(self.workspace)
             .allow_reading([toolchain, self.workspace])
             .allow_reading(cargos)
-            .allow_writing([&self.scratch.target, self.target()])
+            .allow_writing([&self.scratch.target, self.executables_folder()])
             // Cargo writes the lock file of the tests' workspace.
             .allow_writing(self.builds_tests_without_submission().then_some(self.workspace))
             .with_limits(self.limits())
@@ -221,7 +221,7 @@ impl Builder<'_> {
     /// Returns a note for staff if the Landlock sandbox works for the test runs, but must be turned
     /// off for the build.
     pub(super) fn missing_landlock_note(&self) -> io::Result<Option<String>> {
-        let is_dropped = self.sandbox(&self.toolchain()?).drop_broken_landlock()?;
+        let is_dropped = self.sandbox(&self.find_toolchain_folder()?).drop_broken_landlock()?;
         Ok(is_dropped.then(|| {
             format!(
                 "{ISOLATION_NOTE_PREFIX}Landlock does not work on the file system of the build, so a submission can read your files \
@@ -242,19 +242,19 @@ impl Builder<'_> {
 
     /// Returns the folder of the workspace's toolchain. A proxy such as rustup is resolved here,
     /// outside the build's sandbox.
-    fn toolchain(&self) -> io::Result<PathBuf> {
+    fn find_toolchain_folder(&self) -> io::Result<PathBuf> {
         // Cluster jobs and nightly jobs often run with a PATH that lacks `rustc`.
         let usual = cargo_home().join("bin/rustc");
-        let output =
-            self.sysroot("rustc".as_ref()).or_else(|_| self.sysroot(&usual)).map_err(|error| {
-                let usual = usual.display();
-                io::Error::new(
-                    error.kind(),
-                    format!(
-                        "there is no compiler: `rustc` is neither on PATH nor {usual}: {error}"
-                    ),
-                )
-            })?;
+        let output = self
+            .query_sysroot("rustc".as_ref())
+            .or_else(|_| self.query_sysroot(&usual))
+            .map_err(|error| {
+            let usual = usual.display();
+            io::Error::new(
+                error.kind(),
+                format!("there is no compiler: `rustc` is neither on PATH nor {usual}: {error}"),
+            )
+        })?;
         let text = String::from_utf8_lossy(&output.stdout).trim().to_owned();
         if output.status.success() && !text.is_empty() {
             Ok(text.into())
@@ -269,7 +269,7 @@ impl Builder<'_> {
     /// Runs `rustc --print sysroot` to find the toolchain's folder. The toolchain that the
     /// workspace pins is tried first. If rustup cannot provide it, the one in `RUSTUP_TOOLCHAIN` is
     /// used.
-    fn sysroot(&self, rustc: &Path) -> io::Result<Output> {
+    fn query_sysroot(&self, rustc: &Path) -> io::Result<Output> {
         let command = || {
             let mut command = std::process::Command::new(rustc);
             command.args(["--print", "sysroot"]).current_dir(self.workspace).stdin(Stdio::null());
@@ -281,7 +281,7 @@ impl Builder<'_> {
 }
 
 /// Returns the path of the toolchain's own `cargo`, or plain `cargo` if the toolchain has none.
-fn cargo_of(toolchain: &Path) -> PathBuf {
+fn cargo_path_in_toolchain(toolchain: &Path) -> PathBuf {
     let own = toolchain.join("bin/cargo");
     if own.exists() { own } else { "cargo".into() }
 }
@@ -332,7 +332,7 @@ fn build_error(messages: &[Value], stderr: &str) -> BuildError {
     // Ignore messages that point to a source line, because they can quote any text from the code.
     let about_nothing =
         |message: &&Value| message["message"]["spans"].as_array().is_some_and(Vec::is_empty);
-    let own = errors(messages.iter().filter(about_nothing)) + stderr;
+    let own = compiler_errors(messages.iter().filter(about_nothing)) + stderr;
     if let Some((_, need)) = MISSING_RESOURCE_MESSAGES.iter().find(|(words, _)| own.contains(words))
     {
         return BuildError::Lacking(
@@ -340,27 +340,28 @@ fn build_error(messages: &[Value], stderr: &str) -> BuildError {
             own.lines().next().unwrap_or_default().trim().to_owned(),
         );
     }
-    let errors = errors(messages.iter());
+    let errors = compiler_errors(messages.iter());
     // Blame the machine for a denied file access only if the compiler reported no error in the
     // code. Such an error proves that the compiler could read the code.
     let denial =
         own.lines().find(|line| ACCESS_DENIED_MESSAGES.iter().any(|words| line.contains(words)));
     if let Some(line) =
-        denial.filter(|_| errors == self::errors(messages.iter().filter(about_nothing)))
+        denial.filter(|_| errors == compiler_errors(messages.iter().filter(about_nothing)))
     {
         return BuildError::Lacking(BuildResource::Access, line.trim().to_owned());
     }
     if !errors.is_empty() {
-        return BuildError::Broken(shortened(&errors));
+        return BuildError::Broken(truncate_compiler_output(&errors));
     }
     let beyond = LIMIT_SIGNALS.iter().find(|(signal, _)| stderr.contains(signal));
     BuildError::Broken(
-        beyond.map_or_else(String::new, |(_, why)| format!("{why}\n\n")) + &shortened(stderr),
+        beyond.map_or_else(String::new, |(_, why)| format!("{why}\n\n"))
+            + &truncate_compiler_output(stderr),
     )
 }
 
 /// Returns the compiler's errors. Warnings are omitted, because they would flood the report.
-fn errors<'a>(messages: impl Iterator<Item = &'a Value>) -> String {
+fn compiler_errors<'a>(messages: impl Iterator<Item = &'a Value>) -> String {
     let serious =
         messages.map(|message| &message["message"]).filter(|message| message["level"] == "error");
     serious.filter_map(|message| message["rendered"].as_str()).collect()
@@ -373,7 +374,7 @@ pub(super) fn first_error(output: &str) -> &str {
 }
 
 /// Truncates compiler output to a readable length.
-fn shortened(text: &str) -> String {
+fn truncate_compiler_output(text: &str) -> String {
     let count = text.lines().count();
     let kept = if count <= LINES_MAX { count } else { LINES_MAX - 1 };
     let mut short: String = text
@@ -408,12 +409,12 @@ mod tests {
     fn warnings_are_dropped_and_long_errors_are_truncated() {
         let message = |level: &str| serde_json::json!({ "message": { "level": level, "rendered": format!("{level}!\n") } });
         assert_eq!(
-            errors([message("warning"), message("error"), message("note")].iter()),
+            compiler_errors([message("warning"), message("error"), message("note")].iter()),
             "error!\n"
         );
-        assert_eq!(shortened("a\nb\n"), "a\nb\n");
-        assert!(shortened(&"x".repeat(50 << 20)).len() < 2 * LINE_BYTES_MAX);
-        let long = shortened(&"x\n".repeat(1000));
+        assert_eq!(truncate_compiler_output("a\nb\n"), "a\nb\n");
+        assert!(truncate_compiler_output(&"x".repeat(50 << 20)).len() < 2 * LINE_BYTES_MAX);
+        let long = truncate_compiler_output(&"x\n".repeat(1000));
         assert_eq!(long.lines().count(), LINES_MAX);
         assert!(long.ends_with("… 801 more lines\n"), "{long}");
     }

@@ -75,7 +75,7 @@ impl Grader {
         planned: &PlannedTest,
         (seed, is_waiting): (u64, bool),
     ) -> io::Result<(Vec<String>, Option<String>)> {
-        let own = self.run_folder()?;
+        let own = self.create_run_folder()?;
         let slot = self.take_run_slot();
         let found = if is_waiting {
             self.explain_hang(own.path(), planned, seed, slot).await
@@ -93,7 +93,7 @@ impl Grader {
         };
         self.release_run_slot(slot);
         self.kill_leftover_processes();
-        let page = diagram(own.path(), planned, seed);
+        let page = render_shrunk_trace(own.path(), planned, seed);
         own.close().ok();
         Ok((found?, page))
     }
@@ -131,7 +131,7 @@ impl Grader {
 /// Renders the trace of the shrunk run as `lab view` does, or returns `None` if there is no usable
 /// trace. Symbolic links are not followed, because the code under test can write to the folder
 /// `own`.
-fn diagram(own: &Path, planned: &PlannedTest, seed: u64) -> Option<String> {
+fn render_shrunk_trace(own: &Path, planned: &PlannedTest, seed: u64) -> Option<String> {
     let name =
         trace::file_name(planned.case.part, planned.case.name, seed, trace::SHRUNK_TRACE_SUFFIX);
     let file = Path::new("lab").join(name);
@@ -152,7 +152,7 @@ fn failures_to_explain(sheet: &ScoreSheet) -> Vec<(usize, (u64, bool))> {
     let is_shown = |failure: &Failure| can_be(failure.kind) || waits(failure);
     lost.filter(|(index, _)| {
         let case = sheet.planned_test(*index).case;
-        case.kind != Kind::World && !case.real_clock && course::lab_of(case.part).simulated
+        case.kind != Kind::World && !case.real_clock && course::lab_of_part(case.part).simulated
     })
     .filter_map(|(index, test)| {
         let (run, failure) =

@@ -15,9 +15,9 @@ use runner::exit::{FAILED, PASSED};
 use super::{
     files::read_report,
     report::GRADE_JSON,
+    report_usage_error,
     result::{Grade, Status, TestGrade},
     text::{clean, first_line},
-    usage_error,
 };
 
 /// Help text shown below the options.
@@ -52,10 +52,10 @@ type Grades = BTreeMap<String, Grade>;
 /// # Errors
 /// If standard output is closed.
 pub fn compare(options: &Options) -> io::Result<u8> {
-    read(&options.old).and_then(|old| Ok((old, read(&options.new)?))).map_or_else(
-        usage_error,
+    read_grades(&options.old).and_then(|old| Ok((old, read_grades(&options.new)?))).map_or_else(
+        report_usage_error,
         |(old, new)| {
-            let (text, differ) = differences(&old, &new);
+            let (text, differ) = describe_differences(&old, &new);
             io::stdout().write_all(text.as_bytes())?;
             Ok(if differ == 0 { PASSED } else { FAILED })
         },
@@ -63,7 +63,7 @@ pub fn compare(options: &Options) -> io::Result<u8> {
 }
 
 /// Reads the grades in an output folder, which holds either one submission or a class.
-fn read(folder: &Path) -> Result<Grades> {
+fn read_grades(folder: &Path) -> Result<Grades> {
     let graded = fs::read_dir(folder.join("graded")).into_iter().flatten().flatten();
     let mut files = graded
         .map(|one| (clean(&one.file_name().to_string_lossy()), one.path().join(GRADE_JSON)))
@@ -81,7 +81,7 @@ fn read(folder: &Path) -> Result<Grades> {
 }
 
 /// Returns a description of the differences, and the number of submissions that differ.
-fn differences(old: &Grades, new: &Grades) -> (String, usize) {
+fn describe_differences(old: &Grades, new: &Grades) -> (String, usize) {
     let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
     let difference = |name: &&String| {
         let difference = match (old.get(*name), new.get(*name)) {
@@ -174,7 +174,10 @@ mod tests {
     /// Compares two report folders. Returns the printed text and the number of submissions that
     /// differ.
     fn compare_folders(old: &tempfile::TempDir, new: &tempfile::TempDir) -> (String, usize) {
-        differences(&read(old.path()).expect("a grade"), &read(new.path()).expect("a grade"))
+        describe_differences(
+            &read_grades(old.path()).expect("a grade"),
+            &read_grades(new.path()).expect("a grade"),
+        )
     }
 
     /// Staff who regrade see what changed and why, and a submission's raw output never reaches the

@@ -22,7 +22,7 @@ const EXAMPLE_CLASS_SIZES: [u32; 3] = [30, 100, 300];
 /// The time that grading one submission took on this machine.
 #[derive(Debug, Deserialize, Serialize)]
 struct Timing {
-    /// The graded labs, as [`names`] formats them.
+    /// The graded labs, as [`join_lab_names`] formats them.
     labs: String,
     /// The total duration of all runs, in seconds.
     run_seconds: f64,
@@ -32,7 +32,7 @@ struct Timing {
 }
 
 /// Returns the names of the labs, sorted and separated by commas.
-fn names(labs: &[Lab]) -> String {
+fn join_lab_names(labs: &[Lab]) -> String {
     labs.iter().sorted().map(|lab| lab.name()).join(", ")
 }
 
@@ -41,8 +41,12 @@ fn names(labs: &[Lab]) -> String {
 pub(super) fn record_grading_time(workspace: &Path, labs: &[Lab], jobs: usize, grade: &Grade) {
     let run_seconds: f64 = grade.runs().map(|run| run.wall_seconds).sum();
     let other_seconds = (grade.wall_seconds * jobs as f64 - run_seconds).max(0.0);
-    let taken =
-        Timing { labs: names(labs), run_seconds, runs: grade.runs().count(), other_seconds };
+    let taken = Timing {
+        labs: join_lab_names(labs),
+        run_seconds,
+        runs: grade.runs().count(),
+        other_seconds,
+    };
     let line = serde_json::to_string(&taken).expect("all JSON keys are strings") + "\n";
     let place = workspace.join(TIMING_LOG_FILE);
     let folder = place.parent().map_or(Ok(()), fs::create_dir_all);
@@ -57,7 +61,7 @@ pub(super) fn format_time_estimates(workspace: &Path, policy: &Policy) -> String
     let text = fs::read_to_string(workspace.join(TIMING_LOG_FILE)).unwrap_or_default();
     let taken: Vec<Timing> =
         text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
-    let wanted = policy.labs.as_deref().map(names);
+    let wanted = policy.labs.as_deref().map(join_lab_names);
     let mut known = taken.iter().map(|one| one.labs.as_str()).sorted().dedup().collect_vec();
     known.retain(|labs| wanted.as_ref().is_none_or(|wanted| wanted == labs));
     if known.is_empty() {

@@ -15,7 +15,7 @@ use nix::sys::{
 };
 use protocol::{
     Clock, FailureKind, Kind, Play, RunSpec, SearchOrder, THREADS_FORBIDDEN_MESSAGE, TraceMode,
-    course::{MY_TESTS, is_my_test},
+    course::{MY_TESTS_SUITE, is_my_test},
 };
 use runner::{bar::Bar, child, machine::describe_resource_shortage, order::new_run_spec, suites};
 use tempfile::TempDir;
@@ -26,7 +26,7 @@ use super::{
     policy::{PlannedTest, Seed},
     result::RunGrade,
     sandbox::{Capabilities, ReservedUids, Sandbox, env_var_entry, inherited_env_vars},
-    score_sheet::{ScoreSheet, run_grade, run_that_could_not_start},
+    score_sheet::{ScoreSheet, run_that_could_not_start, to_run_grade},
     strays,
     submission::Files,
     text::points,
@@ -109,7 +109,7 @@ impl Grader {
             has_no_deadline: false,
             is_typical: Cell::new(false),
             has_threads: Cell::new(false),
-            started_at: Cell::new((Instant::now(), cpu_time()?)),
+            started_at: Cell::new((Instant::now(), cpu_time_of_exited_children()?)),
             folder,
             slots: RefCell::new((0..jobs).rev().collect()),
             users: capabilities.reserve_uids(jobs)?,
@@ -154,12 +154,12 @@ impl Grader {
         let why = format!(
             "the submission exceeded its limit of {seconds} s{unit}\nfix: increase total_seconds in the policy"
         );
-        sheet.borrow_mut().give_up(&why)
+        sheet.borrow_mut().abort_grading(&why)
     }
 
     /// Restarts the submission's clock, because the first build on a machine is not charged to it.
     pub(super) fn restart_clock(&self) -> io::Result<()> {
-        self.started_at.set((Instant::now(), cpu_time()?));
+        self.started_at.set((Instant::now(), cpu_time_of_exited_children()?));
         Ok(())
     }
 
@@ -174,7 +174,7 @@ impl Grader {
     }
 
     fn cpu_time_used(&self) -> Duration {
-        cpu_time().unwrap_or_default().saturating_sub(self.started_at.get().1)
+        cpu_time_of_exited_children().unwrap_or_default().saturating_sub(self.started_at.get().1)
     }
 
     /// Returns the folder of the programs that contain the submission's code.
@@ -217,7 +217,7 @@ impl Grader {
     }
 
     /// Creates a temporary folder for one run.
-    pub(super) fn run_folder(&self) -> io::Result<TempDir> {
+    pub(super) fn create_run_folder(&self) -> io::Result<TempDir> {
         tempfile::Builder::new().prefix("run-").tempdir_in(self.folder.path())
     }
 
@@ -238,7 +238,7 @@ impl Grader {
     ) -> RunGrade {
         let has_time = !self.has_exceeded_time(self.total_limit / 2);
         let modes = |isolation: &Isolation| {
-            isolation.modes(&planned.case, index, needs_shared_memory, has_time)
+            isolation.required_run_modes(&planned.case, index, needs_shared_memory, has_time)
         };
         let isolation = self.isolation.as_ref().filter(|_| !self.has_threads.get());
         let [before @ .., last] = isolation.map_or(&[RunMode::Shared][..], modes) else {
@@ -295,11 +295,11 @@ impl Grader {
         mode: RunMode,
     ) -> RunGrade {
         let started = self
-            .run_folder()
+            .create_run_folder()
             .and_then(|own| Ok((self.command(own.path(), planned, slot, mode)?, own)));
         let run = match started {
             Ok((command, own)) => {
-                let spec = spec(planned, seed, faults, own.path());
+                let spec = build_run_spec(planned, seed, faults, own.path());
                 let mut ended = child::run(command, &spec, None).await;
                 // Strip the grader's temporary path, which is of no use to a student.
                 let prefix = format!("{}/", own.path().display());
@@ -311,7 +311,7 @@ impl Grader {
                 // could empty. They are removed with the grader's other files, or when the machine
                 // is discarded.
                 own.close().ok();
-                run_grade(ended.record, seed.hidden, &printed)
+                to_run_grade(ended.record, seed.hidden, &printed)
             }
             Err(error) => {
                 let (kind, message) = describe_start_failure(&error);
@@ -337,7 +337,8 @@ impl Grader {
             self.programs_folder()
         };
         let is_mine = is_my_test(planned.case.name);
-        let suite = if is_mine { MY_TESTS } else { suites::crate_for_part(planned.case.part) };
+        let suite =
+            if is_mine { MY_TESTS_SUITE } else { suites::crate_for_part(planned.case.part) };
         let program = folder.join(suite);
         if !program.is_file() {
             return Err(io::Error::other(format!(
@@ -371,13 +372,13 @@ impl Grader {
         }
         sandbox
             .with_limits(planned.limits)
-            .owned_by(self.users.uid_for_slot(slot))?
+            .with_user(self.users.uid_for_slot(slot))?
             .command(program, &environment)
     }
 }
 
 /// Returns the total CPU time of all child processes that have exited.
-fn cpu_time() -> io::Result<Duration> {
+fn cpu_time_of_exited_children() -> io::Result<Duration> {
     let usage = getrusage(UsageWho::RUSAGE_CHILDREN)?;
     let micros = usage.user_time().num_microseconds() + usage.system_time().num_microseconds();
     Ok(Duration::from_micros(micros.unsigned_abs()))
@@ -389,7 +390,7 @@ fn failed_to_start_thread(run: &RunGrade) -> bool {
 }
 
 /// Builds the specification of a run.
-fn spec(planned: &PlannedTest, seed: Seed, faults: usize, own: &Path) -> RunSpec {
+fn build_run_spec(planned: &PlannedTest, seed: Seed, faults: usize, own: &Path) -> RunSpec {
     if planned.case.kind != Kind::World {
         let usual = new_run_spec(
             &planned.case,

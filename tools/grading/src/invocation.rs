@@ -21,9 +21,9 @@ use tempfile::TempDir;
 use tokio::sync::oneshot;
 
 use crate::{
-    DEFAULT_BUILD_CACHE, cases, cores, duration, files, global_state,
+    DEFAULT_BUILD_CACHE, all_test_cases, cores, duration, files, global_state,
     grader::Grader,
-    hidden_seeds,
+    hidden_seeds_from_env,
     isolation::Isolation,
     options::{IsolationSetting, Options},
     overlay::overlay,
@@ -130,8 +130,8 @@ impl<'a> Invocation<'a> {
             .map_err(|why| anyhow!("--submission {}: {why}", given.display()))?;
         let found = Submission::find(&upload.dir).default_labs();
         let likely = if options.lab.is_empty() { &found } else { &options.lab };
-        let (file, cases) = (options.policy.as_deref(), cases(&workspace)?);
-        let policy = Policy::read(file, hidden_seeds()?, &cases, likely)?;
+        let (file, cases) = (options.policy.as_deref(), all_test_cases(&workspace)?);
+        let policy = Policy::read(file, hidden_seeds_from_env()?, &cases, likely)?;
         // Take the labs from the command line, or else the policy, or else the submission.
         let chosen = policy.labs.as_ref().filter(|_| options.lab.is_empty()).unwrap_or(likely);
         let labs: Vec<Lab> = Lab::ALL.into_iter().filter(|lab| chosen.contains(lab)).collect();
@@ -191,7 +191,7 @@ impl<'a> Invocation<'a> {
             missing.iter().map(|&lab| format!("{}: {absent}", source_folder(lab).display())),
         );
         sheet.write()?;
-        let grader = self.grader(there, &submission.files, &pristine, &mut sheet.grade)?;
+        let grader = self.create_grader(there, &submission.files, &pristine, &mut sheet.grade)?;
         let sheet = RefCell::new(sheet);
         if let Some(code) = grade_until_interrupted(&grader, &sheet, options.tied)? {
             return sheet.borrow_mut().write().map(|()| code);
@@ -227,7 +227,7 @@ impl<'a> Invocation<'a> {
 
     /// Creates the grader for the submitted files `theirs`. Adds a note to `grade` if they may keep
     /// global state.
-    fn grader(
+    fn create_grader(
         &self,
         labs: Vec<Lab>,
         theirs: &Files,
@@ -305,7 +305,7 @@ fn grade_until_interrupted(
         let mut signals = Signals::new()?;
         tokio::select! {
             code = signals.next() => Ok(Some(code)),
-            () = end_of_input(), if tied => Ok(Some(PARENT_GONE_EXIT_CODE)),
+            () = wait_for_end_of_input(), if tied => Ok(Some(PARENT_GONE_EXIT_CODE)),
             result = grader.grade(sheet) => result.map(|()| None),
         }
     });
@@ -315,7 +315,7 @@ fn grade_until_interrupted(
 }
 
 /// Waits until the other end of our standard input is closed.
-async fn end_of_input() {
+async fn wait_for_end_of_input() {
     // Use a separate thread, because the read may block forever.
     let (ended, end) = oneshot::channel();
     thread::spawn(move || {

@@ -13,7 +13,7 @@ use protocol::{Kind, TestCase, course::is_my_test};
 
 use super::{
     options::IsolationSetting,
-    scratch::{read_folder, replace},
+    scratch::{edit_file_text, read_folder},
     submission::Files,
 };
 use handout::{Lab, white_box};
@@ -73,7 +73,7 @@ impl Isolation {
     /// tolerate it. A submission that could keep state across crashes is also isolated, but only
     /// while `has_time` is true, because isolated runs take four times as long and must leave time
     /// for the remaining tests.
-    pub(super) fn modes(
+    pub(super) fn required_run_modes(
         &self,
         case: &TestCase,
         index: usize,
@@ -135,7 +135,7 @@ fn test_workspace_files(workspace: &Path, pristine: &Files) -> io::Result<Files>
             .extend(there.into_iter().filter_map(|(path, bytes)| Some((moved(path).ok()?, bytes))));
         white_box::disable(&mut files, lab);
     }
-    replace(&mut files, Path::new("Cargo.toml"), |text| {
+    edit_file_text(&mut files, Path::new("Cargo.toml"), |text| {
         text.replacen(VERSION_LINE_REPLACEMENT.0, VERSION_LINE_REPLACEMENT.1, 1)
     });
     Ok(files)

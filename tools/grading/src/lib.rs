@@ -103,11 +103,11 @@ pub fn grade(options: &Options) -> io::Result<u8> {
         return line(policy::DEFAULT_POLICY_TOML.trim_end()).map(|()| PASSED);
     }
     let Some(file) = &options.check_policy else {
-        return Invocation::new(options).map_or_else(usage_error, |order| order.run());
+        return Invocation::new(options).map_or_else(report_usage_error, |order| order.run());
     };
-    let policy =
-        hidden_seeds().and_then(|hidden| Policy::read(Some(file), hidden, &suites::cases(), &[]));
-    policy.map_or_else(usage_error, |policy| {
+    let policy = hidden_seeds_from_env()
+        .and_then(|hidden| Policy::read(Some(file), hidden, &suites::cases(), &[]));
+    policy.map_or_else(report_usage_error, |policy| {
         let duration =
             duration::format_time_estimates(&handout::find().unwrap_or_default(), &policy);
         line((policy.overview() + &duration).trim_end()).map(|()| PASSED)
@@ -116,7 +116,7 @@ pub fn grade(options: &Options) -> io::Result<u8> {
 
 /// The files that `lab grade` builds for a submission, and its notes about the submission.
 #[derive(Debug)]
-pub struct Prepared {
+pub struct PreparedSubmission {
     /// The files to build: our workspace, with the student's files in place of our solution.
     pub files: Files,
     /// The notes that the report would contain.
@@ -127,17 +127,17 @@ pub struct Prepared {
 ///
 /// # Errors
 /// Fails if the workspace cannot be read, or the submission would be refused.
-pub fn prepare(submission: &Path, workspace: &Path) -> io::Result<Prepared> {
+pub fn prepare(submission: &Path, workspace: &Path) -> io::Result<PreparedSubmission> {
     let (rules, pristine) = (StudentFiles::load(), scratch::read_original_files(workspace)?);
     let mut submission = Submission::find(submission);
     let labs = submission.default_labs();
     submission.read_graded_files(&labs, &rules, &pristine, workspace).map_err(io::Error::other)?;
     let files = overlay::overlay(&pristine, &labs, &submission.files, &rules)?;
-    Ok(Prepared { files, notes: submission.notes })
+    Ok(PreparedSubmission { files, notes: submission.notes })
 }
 
 /// Prints what is wrong with a command line, and returns the exit code.
-fn usage_error(problem: anyhow::Error) -> io::Result<u8> {
+fn report_usage_error(problem: anyhow::Error) -> io::Result<u8> {
     note(&format!("error: {problem:#}"));
     Ok(USAGE)
 }
@@ -153,7 +153,7 @@ fn cores() -> usize {
 }
 
 /// Reads the hidden seeds from the environment.
-fn hidden_seeds() -> Result<Option<String>> {
+fn hidden_seeds_from_env() -> Result<Option<String>> {
     match env::var(HIDDEN_SEEDS_ENV_VAR) {
         Err(env::VarError::NotUnicode(_)) => {
             Err(anyhow!("{HIDDEN_SEEDS_ENV_VAR} is not valid UTF-8"))
@@ -169,13 +169,14 @@ fn hidden_seeds() -> Result<Option<String>> {
 pub fn rules_for_students(policy: &Path, lab: Lab) -> Result<Rules> {
     let workspace =
         handout::find().context("no workspace was found; run this command inside the workspace")?;
-    let all = cases(&workspace)?;
-    Ok(Policy::read(Some(policy), hidden_seeds()?, &all, &[lab])?.for_students(lab, &all))
+    let all = all_test_cases(&workspace)?;
+    Ok(Policy::read(Some(policy), hidden_seeds_from_env()?, &all, &[lab])?
+        .rules_for_handout(lab, &all))
 }
 
 /// Returns all tests in this workspace. A handout has the tests of its own lab and the earlier
 /// ones.
-fn cases(workspace: &Path) -> Result<Vec<TestCase>> {
+fn all_test_cases(workspace: &Path) -> Result<Vec<TestCase>> {
     let is_built = |name: &str| suites::all().iter().any(|suite| suite.name == name);
     let is_missing =
         |lab: &&course::Lab| workspace.join(lab.suite_folder).is_dir() && !is_built(lab.suite);

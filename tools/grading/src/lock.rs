@@ -18,7 +18,7 @@ impl Lock {
     ///
     /// # Errors
     /// If the file cannot be written.
-    pub fn take(file: &Path) -> io::Result<Option<Lock>> {
+    pub fn try_acquire(file: &Path) -> io::Result<Option<Lock>> {
         let lock = open(file)?;
         match lock.try_lock() {
             Ok(()) => Ok(Some(Lock(lock))),
@@ -28,7 +28,7 @@ impl Lock {
     }
 
     /// Takes the lock, waiting while another process holds it.
-    pub(crate) fn wait(file: &Path) -> io::Result<Lock> {
+    pub(crate) fn acquire(file: &Path) -> io::Result<Lock> {
         let lock = open(file)?;
         lock.lock()?;
         Ok(Lock(lock))
@@ -62,11 +62,14 @@ mod tests {
     fn an_inherited_descriptor_does_not_keep_the_lock() {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("lock");
-        let lock = Lock::take(&file).expect("it can be written").expect("it is free");
-        assert!(Lock::take(&file).expect("it can be written").is_none(), "it is taken");
+        let lock = Lock::try_acquire(&file).expect("it can be written").expect("it is free");
+        assert!(Lock::try_acquire(&file).expect("it can be written").is_none(), "it is taken");
         let inherited = lock.0.as_fd().try_clone_to_owned().expect("one more number");
         drop(lock);
-        assert!(Lock::take(&file).expect("it can be written").is_some(), "{inherited:?} holds it");
-        drop(Lock::wait(&file).expect("nobody has it"));
+        assert!(
+            Lock::try_acquire(&file).expect("it can be written").is_some(),
+            "{inherited:?} holds it"
+        );
+        drop(Lock::acquire(&file).expect("nobody has it"));
     }
 }

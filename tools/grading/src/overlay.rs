@@ -129,7 +129,7 @@ fn hide_other_crates(files: &mut Files, labs: &[Lab], pristine: &Files) -> io::R
     for &lab in labs {
         // Staff try their policy on the reference solution, which may use further crates.
         if source_files_of_lab(files, lab).eq(source_files_of_lab(pristine, lab)) {
-            needed.extend(lab.reference_uses().map(Lab::folder));
+            needed.extend(lab.labs_used_by_reference().map(Lab::folder));
         }
     }
     let mut hidden = workspace_members(files)?;

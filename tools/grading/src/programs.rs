@@ -3,7 +3,7 @@
 
 use std::{cell::RefCell, io, path::Path, time::Duration};
 
-use protocol::course::MY_TESTS;
+use protocol::course::MY_TESTS_SUITE;
 use runner::{build, output::note};
 
 use super::{
@@ -59,13 +59,13 @@ impl Grader {
                 return sheet.write().map(|()| true);
             }
             Err(BuildError::Lacking(need, output)) => {
-                return sheet.give_up(&need.describe(&output, &scratch)).map(|()| false);
+                return sheet.abort_grading(&need.describe(&output, &scratch)).map(|()| false);
             }
             Err(BuildError::Broken(errors)) => errors,
             Err(BuildError::TimedOut(limit)) => {
                 let fault = format!("the build did not finish within {} s", limit.as_secs_f64());
                 return sheet
-                    .give_up(&format!(
+                    .abort_grading(&format!(
                         "{fault}\nfix: run the same command again; it continues the build"
                     ))
                     .map(|()| false);
@@ -94,12 +94,12 @@ impl Grader {
     ) -> io::Result<()> {
         let built = self
             .builder(scratch, &scratch.workspace)
-            .build(&[MY_TESTS], &self.programs_folder())
+            .build(&[MY_TESTS_SUITE], &self.programs_folder())
             .await?;
         if let Err(BuildError::Broken(errors)) = built {
             let first = first_error(&errors);
             let note = format!(
-                "the staff's own tests ({MY_TESTS}) do not compile with this submission: {first}"
+                "the staff's own tests ({MY_TESTS_SUITE}) do not compile with this submission: {first}"
             );
             sheet.borrow_mut().grade.notes.push(note);
         }

@@ -258,7 +258,7 @@ impl TestGrade {
 
     /// Returns the total seconds of the test's runs. `of` selects a run's wall time or its time on
     /// the test's own clock.
-    pub(super) fn seconds(&self, of: fn(&RunGrade) -> f64) -> f64 {
+    pub(super) fn total_run_seconds(&self, of: fn(&RunGrade) -> f64) -> f64 {
         self.runs.iter().fold(0.0, |sum, run| sum + of(run))
     }
 }

@@ -139,7 +139,7 @@ impl ScoreSheet {
 
     /// Stops grading for a reason that is not the submission's fault. Tests without a verdict are
     /// marked as ungraded and must be run again.
-    pub(super) fn give_up(&mut self, why: &str) -> io::Result<()> {
+    pub(super) fn abort_grading(&mut self, why: &str) -> io::Result<()> {
         for (test, planned) in self.grade.tests.iter_mut().zip(&self.tests) {
             let Some(seed) = planned.seeds.get(test.runs.len()) else { continue };
             if test.status == Status::NotRun {
@@ -213,7 +213,7 @@ pub(super) fn run_that_could_not_start(seed: Seed, kind: FailureKind, message: S
 }
 
 /// Converts a run's record to its result, truncating the text, much of which the student controls.
-pub(super) fn run_grade(record: RunRecord, hidden: bool, output: &str) -> RunGrade {
+pub(super) fn to_run_grade(record: RunRecord, hidden: bool, output: &str) -> RunGrade {
     let RunRecord { seed, failure, warning, sections, seconds, wall_seconds, .. } = record;
     let output = if failure.is_some() {
         shorten(output, PartToKeep::End(OUTPUT_BYTES_MAX))
@@ -226,7 +226,7 @@ pub(super) fn run_grade(record: RunRecord, hidden: bool, output: &str) -> RunGra
         isolated: false,
         strict: false,
         warning: warning.map(|warning| shorten(&warning, PartToKeep::Start(MESSAGE_BYTES_MAX))),
-        failure: failure.map(truncated),
+        failure: failure.map(truncate_failure),
         sections,
         seconds,
         wall_seconds,
@@ -234,7 +234,7 @@ pub(super) fn run_grade(record: RunRecord, hidden: bool, output: &str) -> RunGra
     }
 }
 
-fn truncated(failure: Failure) -> Failure {
+fn truncate_failure(failure: Failure) -> Failure {
     let short = |text: &String| shorten(text, PartToKeep::Start(MESSAGE_BYTES_MAX));
     let [servers, places] = [&failure.servers, &failure.places]
         .map(|all| all.iter().take(FAILURE_DETAILS_MAX).map(short).collect());

@@ -10,7 +10,7 @@ use std::{
 };
 
 use toml_edit::DocumentMut;
-use xtask::files::{Mirror, list};
+use xtask::files::{Mirror, list_files_to_copy};
 
 use super::{lock::Lock, submission::Files};
 
@@ -40,7 +40,7 @@ impl ScratchWorkspace {
     pub(super) fn open(cache: &Path) -> io::Result<Self> {
         fs::create_dir_all(cache)?;
         let cache = cache.canonicalize()?;
-        let is_ours = cache.join(LOCK).is_file() || fs::read_dir(&cache)?.next().is_none();
+        let is_ours = cache.join(LOCK_FILE).is_file() || fs::read_dir(&cache)?.next().is_none();
         if !is_ours {
             let what = "contains files that lab grade did not create; choose a new or empty folder";
             return Err(io::Error::other(format!("--cache {} {what}", cache.display())));
@@ -83,7 +83,7 @@ impl ScratchWorkspace {
 
 /// Locks this cache, waiting until no other process builds in it.
 pub(super) fn lock(cache: &Path) -> io::Result<Lock> {
-    Lock::wait(&cache.join(LOCK))
+    Lock::acquire(&cache.join(LOCK_FILE))
 }
 
 /// Returns whether a build has completed in this cache.
@@ -95,7 +95,7 @@ const TARGET_FOLDER: &str = "target";
 /// A marker file that exists after the first build.
 const BUILT_MARKER_FILE: &str = "built";
 /// The lock file, which also identifies a folder as a cache.
-const LOCK: &str = "lock";
+const LOCK_FILE: &str = "lock";
 
 /// Makes a folder contain exactly these files, by writing changed files and removing extra ones.
 /// Returns whether anything changed.
@@ -130,16 +130,16 @@ pub(super) fn workspace_members(files: &Files) -> io::Result<Vec<String>> {
 
 /// Reads all sources in a folder of the workspace.
 pub(super) fn read_folder(workspace: &Path, folder: &Path, files: &mut Files) -> io::Result<()> {
-    for (path, original) in
-        list(&workspace.join(folder), folder, &|path| path == Path::new(TEST_SOLUTIONS_FOLDER))?
-    {
+    for (path, original) in list_files_to_copy(&workspace.join(folder), folder, &|path| {
+        path == Path::new(TEST_SOLUTIONS_FOLDER)
+    })? {
         files.insert(path, fs::read(original)?);
     }
     Ok(())
 }
 
 /// Changes the text of a file.
-pub(super) fn replace(files: &mut Files, path: &Path, change: impl FnOnce(&str) -> String) {
+pub(super) fn edit_file_text(files: &mut Files, path: &Path, change: impl FnOnce(&str) -> String) {
     if let Some(bytes) = files.get_mut(path) {
         *bytes = change(&String::from_utf8_lossy(bytes)).into_bytes();
     }

@@ -21,7 +21,7 @@ use super::{
         CLASSROOM_JSON,
         classroom::{Classroom, Outcome, Part},
     },
-    usage_error,
+    report_usage_error,
 };
 
 /// Help text shown below the options.
@@ -59,7 +59,7 @@ pub struct Options {
 pub fn step(options: &Options) -> io::Result<u8> {
     let part = match read_part_result(&options.out, &options.part) {
         Ok(part) => part,
-        Err(problem) => return usage_error(problem),
+        Err(problem) => return report_usage_error(problem),
     };
     if let Some(file) = &options.result {
         // A step of a GitHub workflow sets an output by appending a line `name=value` to this file.

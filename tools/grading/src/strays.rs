@@ -29,7 +29,7 @@ mod system {
         let ours = lock_child_pids();
         loop {
             let strays: Vec<Pid> =
-                children().into_iter().filter(|pid| !ours.contains(&pid.as_raw())).collect();
+                child_pids().into_iter().filter(|pid| !ours.contains(&pid.as_raw())).collect();
             if strays.is_empty() {
                 return;
             }
@@ -44,14 +44,14 @@ mod system {
         }
     }
 
-    fn children() -> Vec<Pid> {
+    fn child_pids() -> Vec<Pid> {
         let own = getpid().as_raw();
         let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
         let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse::<i32>().ok());
-        pids.filter(|pid| parent(*pid) == Some(own)).map(Pid::from_raw).collect()
+        pids.filter(|pid| parent_pid(*pid) == Some(own)).map(Pid::from_raw).collect()
     }
 
-    fn parent(pid: i32) -> Option<i32> {
+    fn parent_pid(pid: i32) -> Option<i32> {
         let status = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
         // Skip the process name, which is in parentheses and may contain any character. The next
         // two fields are the state and the parent's PID.

@@ -77,7 +77,7 @@ pub(crate) fn points(points: f64) -> String {
 }
 
 /// Formats a number of days, such as `1 day` or `2 days`.
-pub(crate) fn days(days: u32) -> String {
+pub(crate) fn format_days(days: u32) -> String {
     format!("{days} day{}", if days == 1 { "" } else { "s" })
 }
 

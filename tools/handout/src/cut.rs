@@ -118,7 +118,7 @@ impl SolutionRemover<'_> {
         let indentation = self.edits.indentation(whole.end - 1);
         let inner = format!("{indentation}    ");
         let code = match kind {
-            BodyReplacement::Todo => todo(&format!("Lab {part}: {text}"), &inner),
+            BodyReplacement::Todo => format_todo_call(&format!("Lab {part}: {text}"), &inner),
             BodyReplacement::UntilThen(code) => {
                 format!(
                     "// You write this in Lab {part}. This placeholder is enough for the earlier parts.\n{inner}{code}"
@@ -181,7 +181,7 @@ fn identifiers(text: &str) -> Vec<String> {
 }
 
 /// Returns a `todo!` with this message, for a line with this indentation.
-fn todo(message: &str, indentation: &str) -> String {
+fn format_todo_call(message: &str, indentation: &str) -> String {
     let literal = format!("{message:?}").replace('{', "{{").replace('}', "}}");
     let line = format!("todo!({literal})");
     if indentation.len() + line.chars().count() <= WIDTH_MAX {

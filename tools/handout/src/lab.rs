@@ -101,7 +101,7 @@ impl Lab {
 
     /// Returns the labs whose solutions this lab's reference solution uses, although the lab does
     /// not build on them.
-    pub fn reference_uses(self) -> impl Iterator<Item = Lab> {
+    pub fn labs_used_by_reference(self) -> impl Iterator<Item = Lab> {
         self.row().reference_uses.iter().filter_map(|name| Lab::named(name))
     }
 

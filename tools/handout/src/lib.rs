@@ -60,7 +60,7 @@ pub use cut::Stub;
 pub use error::Error;
 pub use examples::remove_examples;
 pub use lab::Lab;
-pub use links::{resolved, targets};
+pub use links::{link_targets, resolve_link_target};
 pub use manifest::lab_of_handout;
 pub use real_servers::remove_from_sources as remove_real_servers;
 pub use rules::{POLICY, Rules};
@@ -273,7 +273,7 @@ impl Handout {
     fn test_names(&self) -> HashSet<String> {
         let texts = self.files.iter().filter(|(path, _)| path.starts_with("tests/suites"));
         let texts = texts.map(|(_, bytes)| String::from_utf8_lossy(bytes));
-        texts.flat_map(|text| links::tests_and_targets(&text)).collect()
+        texts.flat_map(|text| links::mentioned_tests_and_make_targets(&text)).collect()
     }
 
     /// Returns the text of one of the handout's files, or `None` if the handout has no such file.

@@ -46,7 +46,7 @@ pub(crate) fn remove_omitted_passages(
         let mut parts = TARGET_PART.captures_iter(text).chain(in_tests);
         mentioned_paths(text, page).iter().any(|path| (omitted.file)(path))
             || parts.any(|part| omitted.names.iter().any(|name| *name == part[1]))
-            || tests_and_targets(text).iter().any(|word| (omitted.word)(word))
+            || mentioned_tests_and_make_targets(text).iter().any(|word| (omitted.word)(word))
     };
     let is_row =
         |line: &str| ["|", "make ", "less ", "* "].iter().any(|start| line.starts_with(start));
@@ -132,7 +132,7 @@ fn without_empty_sections(mut blocks: Vec<String>) -> Vec<String> {
 }
 
 /// Returns the test names and `make` commands in a text, except words that only look like tests.
-pub(crate) fn tests_and_targets(text: &str) -> Vec<String> {
+pub(crate) fn mentioned_tests_and_make_targets(text: &str) -> Vec<String> {
     const NON_TEST_PREFIXES: [&str; 3] = ["TestMine", "TestCase", "TestName"];
     let found = WORD.captures_iter(text).map(|captures| captures[0].to_owned());
     found.filter(|word| !NON_TEST_PREFIXES.iter().any(|prefix| word.starts_with(prefix))).collect()
@@ -147,12 +147,14 @@ fn mentioned_paths(text: &str, page: &Path) -> Vec<PathBuf> {
     let words = code.flat_map(|code| code.split(['`', ' ', '=', '\n', '\'']));
     // A word that starts with `//` is a comment, not a path.
     let words = words.filter(|word| word.contains('/') && !word.starts_with("//"));
-    let in_code = words.flat_map(|word| [resolved(folder, word), resolved(Path::new(""), word)]);
-    targets(text).map(|target| resolved(folder, target)).chain(in_code).collect()
+    let in_code = words.flat_map(|word| {
+        [resolve_link_target(folder, word), resolve_link_target(Path::new(""), word)]
+    });
+    link_targets(text).map(|target| resolve_link_target(folder, target)).chain(in_code).collect()
 }
 
 /// Returns the targets of a page's links, except for web addresses and anchors.
-pub fn targets(text: &str) -> impl Iterator<Item = &str> {
+pub fn link_targets(text: &str) -> impl Iterator<Item = &str> {
     let found: Vec<&str> = LINK
         .captures_iter(text)
         .filter_map(|captures| captures.get(1))
@@ -164,7 +166,7 @@ pub fn targets(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Joins `target` to `folder`, and resolves `.` and `..`.
-pub fn resolved(folder: &Path, target: &str) -> PathBuf {
+pub fn resolve_link_target(folder: &Path, target: &str) -> PathBuf {
     let mut path = PathBuf::new();
     for component in folder.join(target).components() {
         match component {

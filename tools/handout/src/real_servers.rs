@@ -95,7 +95,7 @@ fn remove_features(document: &mut DocumentMut) {
     for (_, enabled) in features.iter_mut() {
         let Some(enabled) = enabled.as_array_mut() else { continue };
         enabled.retain(|feature| !is_server_feature(feature));
-        unused.retain(|name| !enables(enabled, name));
+        unused.retain(|name| !is_dependency_enabled_by(enabled, name));
     }
     if features.get("default").and_then(Item::as_array).is_some_and(Array::is_empty) {
         features.remove("default");
@@ -109,6 +109,6 @@ fn remove_features(document: &mut DocumentMut) {
 }
 
 /// Returns whether a Cargo feature's list turns on the optional `dependency`.
-fn enables(feature: &Array, dependency: &str) -> bool {
+fn is_dependency_enabled_by(feature: &Array, dependency: &str) -> bool {
     feature.iter().any(|enabled| enabled.as_str() == Some(&format!("dep:{dependency}")))
 }

@@ -138,7 +138,7 @@ impl Scope {
     pub fn folders(&self) -> Vec<&'static str> {
         let labs = || Lab::ALL.into_iter().filter(|lab| self.contains(*lab));
         // The earlier labs are our reference solutions, so also include the crates that they use.
-        let used = self.lab.prerequisites().flat_map(Lab::reference_uses);
+        let used = self.lab.prerequisites().flat_map(Lab::labs_used_by_reference);
         let solutions = labs().chain(used).map(Lab::folder);
         let suites = labs().map(|lab| lab.row().suite_folder);
         let support = SUPPORT_CRATES.iter().filter(|(_, needed_by)| {

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use protocol::course::lab_with;
+use protocol::course::lab_of_crate;
 use xtask::copy::without_white_box_tests;
 
 use crate::{Error, Files, Lab, features, real_servers};
@@ -14,7 +14,7 @@ const WHITE_BOX_FEATURES: [&str; 2] = ["inside", "redis"];
 
 /// Turns off the white-box tests of `lab`'s solution in the manifest of every suite that has some.
 pub fn disable(files: &mut Files, lab: Lab) {
-    for suite in lab.row().known_to.iter().filter_map(|suite| lab_with(suite)) {
+    for suite in lab.row().known_to.iter().filter_map(|suite| lab_of_crate(suite)) {
         disable_in_suite(files, Path::new(suite.suite_folder));
     }
 }

@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use runner::workspace::sources;
+use runner::workspace::list_source_entries;
 
 use crate::{Lab, Scope, chapters, modules::Module};
 
@@ -55,7 +55,7 @@ pub(crate) const CRATES_WITH_OMITTED_TESTS: [&str; 9] = [
     "tools/handout",
 ];
 /// The folder of policy files, which grading reads.
-const POLICIES: &str = "tools/grading/policy";
+const POLICIES_FOLDER: &str = "tools/grading/policy";
 
 /// The contents of files, by their paths relative to the workspace.
 pub type Files = BTreeMap<PathBuf, Vec<u8>>;
@@ -100,7 +100,7 @@ pub(crate) fn read(workspace: &Path, scope: &Scope) -> io::Result<Files> {
             read_all(workspace, Path::new(folder).join(name), &mut files)?;
         }
     }
-    read_all(workspace, POLICIES.into(), &mut files)?;
+    read_all(workspace, POLICIES_FOLDER.into(), &mut files)?;
     for page in chapters::files(scope) {
         read_all(workspace, page, &mut files)?;
     }
@@ -124,7 +124,7 @@ pub(crate) fn read_folder(folder: &Path) -> io::Result<Files> {
 fn read_all(workspace: &Path, path: PathBuf, files: &mut Files) -> io::Result<()> {
     let full_path = workspace.join(&path);
     if full_path.is_dir() {
-        for inner in sources(&full_path)? {
+        for inner in list_source_entries(&full_path)? {
             read_all(workspace, path.join(inner.file_name().unwrap_or_default()), files)?;
         }
     } else if full_path.is_file() {

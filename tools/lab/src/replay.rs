@@ -77,7 +77,7 @@ pub(super) fn shrink_command(job: &Job, clock: Clock, failure: &Failure) -> Opti
 /// Returns whether `lab shrink` can reduce this failed run to fewer faults. That requires a run
 /// whose message and server faults were chosen at random, and that does not take minutes.
 pub(super) fn can_be_shrunk(job: &Job, clock: Clock, failure: &Failure) -> bool {
-    let has_network = course::lab_of(job.case.part).programs.is_empty()
+    let has_network = course::lab_of_part(job.case.part).programs.is_empty()
         && !["labgob", "labrpc"].contains(&job.case.part);
     let has_random_faults = clock == Clock::Virtual && job.schedule.is_none();
     let is_quick = !failure.kind.is_framework_or_machine_fault()

@@ -70,11 +70,11 @@ async fn search(
         start: Some(Start { schedule, at_ms: order.at_ms }),
     };
     let mut search = Search::new(&options, [(program.case, &program.suite)]);
-    Ok(match search.all_levels(send).await? {
+    Ok(match search.search_all_levels(send).await? {
         Some((_, found)) => SearchUpdate::Found {
             schedule: found.schedule,
             failure: failure_message(found.failure),
         },
-        None => SearchUpdate::Nothing(search.sentence()),
+        None => SearchUpdate::Nothing(search.describe_tried_schedules()),
     })
 }

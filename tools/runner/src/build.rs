@@ -6,13 +6,13 @@ use std::{
     process::Stdio,
 };
 
-use protocol::course::lab_with;
+use protocol::course::lab_of_crate;
 use tokio::process::Command;
 use xtask::cargo::{JSON_MESSAGES, Metadata, last_executable};
 
 /// Returns the programs that these suites need: the suites themselves, and the programs they start.
 pub fn programs<'a>(suites: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
-    let started = |suite: &'a str| lab_with(suite).map_or(&[][..], |lab| lab.programs);
+    let started = |suite: &'a str| lab_of_crate(suite).map_or(&[][..], |lab| lab.programs);
     let with_programs = |suite| std::iter::once(suite).chain(started(suite).iter().copied());
     let mut programs: Vec<&str> = suites.into_iter().flat_map(with_programs).collect();
     programs.sort_unstable();

@@ -147,7 +147,7 @@ fn indices_matching_pattern(
 /// Returns whether the test belongs to the provided code that all labs build on, such as labgob and
 /// labrpc.
 fn tests_provided_code(case: &TestCase) -> bool {
-    *course::lab_of(case.part) == FOUNDATION
+    *course::lab_of_part(case.part) == FOUNDATION
 }
 
 /// Keeps only the matches from the oldest edition of the course that has any, so that adding a
@@ -165,7 +165,7 @@ fn indices_where(all: &[TestCase], condition: impl Fn(&TestCase) -> bool) -> Vec
 
 /// Returns whether the test belongs to the part, lab or edition called `name`.
 fn belongs_to(case: &TestCase, name: &str) -> bool {
-    let lab = course::lab_of(case.part);
+    let lab = course::lab_of_part(case.part);
     lab.selects(name, case.part) || lab.edition.year() == name
 }
 

@@ -19,7 +19,7 @@ use std::{
 
 use protocol::{
     LIST_ARGUMENT, Listing, TestCase,
-    course::{self, Lab, MY_TESTS, is_my_test, lab_of},
+    course::{self, Lab, MY_TESTS_SUITE, is_my_test, lab_of_part},
 };
 use xtask::labs;
 
@@ -31,15 +31,15 @@ const SUITES_VARIABLE: &str = "LAB_SUITES";
 /// Returns the name of the suite crate that contains a part's tests. A part that belongs to no lab
 /// gets the suite that tests the provided code, such as labrpc.
 pub fn crate_for_part(part: &str) -> &'static str {
-    lab_of(part).suite
+    lab_of_part(part).suite
 }
 
 /// Returns the crates of the current workspace whose tests a pattern may match.
 pub fn crates_for_pattern(pattern: &str) -> Vec<&'static str> {
     if is_my_test(pattern) {
-        return vec![MY_TESTS];
+        return vec![MY_TESTS_SUITE];
     }
-    crates_of(labs::of_pattern(&workspace_root(), pattern))
+    crates_of(labs::needed_for_pattern(&workspace_root(), pattern))
 }
 
 /// Returns the crates with the tests of the current workspace, in the course's order.
@@ -260,7 +260,7 @@ mod tests {
         assert_eq!(crates_for_pattern("3a/TestBasic3A"), ["kvraft-suite"]);
         assert_eq!(crates_for_pattern("TestBackup2B"), ["raft-suite"]);
         assert_eq!(crates_for_pattern("labrpc"), ["ground-suite"]);
-        assert_eq!(crates_for_pattern("TestMine2B"), [MY_TESTS]);
+        assert_eq!(crates_for_pattern("TestMine2B"), [MY_TESTS_SUITE]);
         assert_eq!(crates_for_pattern("raft1/3A"), ["raft-suite"]);
         assert_eq!(crates_for_pattern("Test.*2B"), all_crates().collect::<Vec<_>>());
     }

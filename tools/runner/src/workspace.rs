@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-pub use xtask::files::{is_debris, sources};
+pub use xtask::files::{is_hidden_or_editor_file, list_source_entries};
 
 /// Returns the root of the workspace that contains the current folder.
 pub fn find() -> Option<PathBuf> {

@@ -14,7 +14,7 @@ use crate::{answer::Answer, cli, found::replay_and_save};
 
 /// Explores, reports, and returns the exit code.
 pub(crate) async fn explore(args: &cli::Explore) -> io::Result<u8> {
-    let scenarios = scenarios(&args.patterns);
+    let scenarios = matching_scenarios(&args.patterns);
     let name = args.patterns.join(" ");
     if scenarios.is_empty() {
         note(&format!(
@@ -35,19 +35,22 @@ pub(crate) async fn explore(args: &cli::Explore) -> io::Result<u8> {
     let with_suites =
         scenarios.into_iter().filter_map(|case| Some((case, suites::suite_containing(&case)?)));
     let mut search = Search::new(&options, with_suites);
-    let found = search.all_levels(|text| note(&text)).await?;
+    let found = search.search_all_levels(|text| note(&text)).await?;
     let report = match &found {
         Some((case, found)) => Some(replay_and_save(case, args.seed, found, None).await?),
         None => None,
     };
-    let sentence =
-        if found.is_some() { String::new() } else { format!("{name}: {}", search.sentence()) };
+    let sentence = if found.is_some() {
+        String::new()
+    } else {
+        format!("{name}: {}", search.describe_tried_schedules())
+    };
     Answer::new(report, search.runs(), started.elapsed(), sentence).print(args.json)?;
     Ok(if found.is_some() { FAILED } else { PASSED })
 }
 
 /// Returns the scenarios that any of these patterns matches by part, lab or name.
-fn scenarios(patterns: &[String]) -> Vec<TestCase> {
+fn matching_scenarios(patterns: &[String]) -> Vec<TestCase> {
     let matches = |case: &TestCase, pattern: &String| {
         let is_lab = pattern.len() == 1 && case.part.starts_with(pattern);
         is_lab || case.part.eq_ignore_ascii_case(pattern) || case.name == *pattern

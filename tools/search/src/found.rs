@@ -15,7 +15,7 @@ use runner::{
     output::{format_with_commas, indented, note},
     select, suites,
 };
-use search::{Found, Limits};
+use search::{FailingSchedule, Limits};
 use serde::Serialize;
 use trace::Trace;
 
@@ -64,7 +64,7 @@ pub(crate) struct FailureReport {
 pub(crate) async fn replay_and_save(
     case: &TestCase,
     seed: u64,
-    found: &Found,
+    found: &FailingSchedule,
     traced: Option<&Path>,
 ) -> io::Result<FailureReport> {
     let events = trace::failed_runs_folder().join(trace::file_name(
@@ -100,7 +100,7 @@ pub(crate) async fn replay_and_save(
         part: case.part,
         test: case.name,
         seed,
-        message: shortened(&found.failure.message),
+        message: shorten_message(&found.failure.message),
         decisions,
         delays,
         is_unfinished: false,
@@ -201,7 +201,7 @@ impl FailureReport {
                 "    to shrink it further: make shrink TEST={part}/{test} SEED={seed} SECONDS=300{}",
                 make_variables_of_this_run()
             );
-            if course::lab_of(part).is_playable() {
+            if course::lab_of_part(part).is_playable() {
                 text += &format!(
                     "; or make explore-{part}, which searches for failures with few faults"
                 );
@@ -214,7 +214,7 @@ impl FailureReport {
             );
         }
         if let Some(message) = &self.own_message {
-            text += &format!("    this smaller run fails with: {}\n", shortened(message));
+            text += &format!("    this smaller run fails with: {}\n", shorten_message(message));
         }
         if !self.summary.is_empty() {
             text += &format!("    what then happens:\n{}", lines(&self.summary));
@@ -260,7 +260,7 @@ fn describe_decision(decision: &Decision) -> String {
 const MESSAGE_MAX_LINES_AND_WIDTH: [usize; 2] = [5, 110];
 
 /// Shortens a message to a few short lines. A value is joined to the line that introduces it.
-fn shortened(message: &str) -> String {
+fn shorten_message(message: &str) -> String {
     let [lines_max, width] = MESSAGE_MAX_LINES_AND_WIDTH;
     let mut lines: Vec<String> = Vec::new();
     for line in message.lines() {
@@ -345,13 +345,13 @@ mod tests {
     fn shortening_keeps_a_value_with_its_label() {
         let value = "x".repeat(500);
         let printed =
-            shortened(&format!("Get(0): expected:\n{value}\nreceived:\n\nasked by client 0"));
+            shorten_message(&format!("Get(0): expected:\n{value}\nreceived:\n\nasked by client 0"));
         let lines: Vec<&str> = printed.lines().collect();
         assert!(
             lines[0].starts_with("Get(0): expected: xxx") && lines[0].ends_with("x…"),
             "{printed}"
         );
         assert_eq!(lines[1..], ["received: ", "asked by client 0"]);
-        assert_eq!(shortened("no leader"), "no leader");
+        assert_eq!(shorten_message("no leader"), "no leader");
     }
 }

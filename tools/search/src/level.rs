@@ -11,7 +11,7 @@ use protocol::{FailureKind, Line, Play, SearchOrder, Searched, TestCase, TraceMo
 use runner::{child::FinishedRun, suites::Suite};
 
 use crate::{
-    Found, SearchOptions,
+    FailingSchedule, SearchOptions,
     runs::{Limits, run},
 };
 
@@ -35,7 +35,7 @@ pub(crate) struct Outcome {
     pub(crate) tried: u64,
     /// Whether all schedules were tried, except those that were deliberately skipped.
     pub(crate) is_whole: bool,
-    pub(crate) found: Option<Found>,
+    pub(crate) found: Option<FailingSchedule>,
     /// Why the test was skipped for this solution, if it was.
     pub(crate) skipped: Option<String>,
     pub(crate) took: Duration,
@@ -94,7 +94,8 @@ impl SearchLevel<'_> {
                 Err(io::Error::other(failure.message))
             }
             failure => {
-                let found = failure.map(|failure| Found { schedule: String::new(), failure });
+                let found =
+                    failure.map(|failure| FailingSchedule { schedule: String::new(), failure });
                 let mut sections = ended.record.sections.iter();
                 let skipped = sections.find_map(|section| {
                     Some(format!("{}: {}", section.title, section.why_skipped()?))
@@ -134,7 +135,7 @@ fn read(report: &Path) -> io::Result<Option<Outcome>> {
     for line in text.lines() {
         match Searched::from_line(line.as_bytes())? {
             Searched::Found { schedule, failure } => {
-                outcome.found = Some(Found { schedule, failure });
+                outcome.found = Some(FailingSchedule { schedule, failure });
             }
             Searched::Ended { tried, is_whole } => {
                 (outcome.tried, outcome.is_whole, has_ended) = (tried, is_whole, true);

@@ -8,7 +8,7 @@ use std::{
 use protocol::{Start, TestCase};
 use runner::{output::format_with_commas, suites::Suite};
 
-use crate::{Found, level::SearchLevel};
+use crate::{FailingSchedule, level::SearchLevel};
 
 /// The assumed number of schedules per second and process, until the rate has been measured.
 const ASSUMED_SCHEDULES_PER_SECOND: f64 = 1000.0;
@@ -107,10 +107,10 @@ impl<'a> Search<'a> {
     ///
     /// # Errors
     /// Fails if a search process cannot do its work, or if files cannot be written.
-    pub async fn all_levels(
+    pub async fn search_all_levels(
         &mut self,
         progress: impl Fn(String) + Send,
-    ) -> io::Result<Option<(TestCase, Found)>> {
+    ) -> io::Result<Option<(TestCase, FailingSchedule)>> {
         for faults in self.levels.len()..=self.options.faults {
             let (started, mut tried) =
                 (Instant::now(), LevelCoverage { is_whole: true, ..LevelCoverage::default() });
@@ -123,7 +123,7 @@ impl<'a> Search<'a> {
             }
             progress(format!(
                 "{}: {} schedules in {took:.1} s",
-                with_faults(faults),
+                format_with_faults_phrase(faults),
                 format_with_commas(runs)
             ));
         }
@@ -137,7 +137,7 @@ impl<'a> Search<'a> {
 
     /// Returns a sentence for a search that found no failure. It states exactly which schedules
     /// were tried.
-    pub fn sentence(&self) -> String {
+    pub fn describe_tried_schedules(&self) -> String {
         match &self.levels[..] {
             // If the search starts in the middle of a run, the total number of schedules is not
             // known in advance.
@@ -157,7 +157,7 @@ impl<'a> Search<'a> {
         &mut self,
         faults: usize,
         all: &mut LevelCoverage,
-    ) -> io::Result<Option<(TestCase, Found)>> {
+    ) -> io::Result<Option<(TestCase, FailingSchedule)>> {
         let (count, mut skipped) = (self.scenarios.len(), Vec::new());
         for place in 0..count {
             let expected = estimate_next_level_size(&self.scenarios[place].schedules);
@@ -221,7 +221,7 @@ fn describe_coverage(levels: &[LevelCoverage]) -> String {
             ", and {} of about {} {}",
             format_with_commas(fraction.tried),
             format_with_commas(fraction.total),
-            with_faults(whole)
+            format_with_faults_phrase(whole)
         );
     }
     text + ", none breaks an invariant"
@@ -232,7 +232,7 @@ fn format_fault_count(faults: usize) -> String {
     if faults == 1 { "1 fault".to_owned() } else { format!("{faults} faults") }
 }
 
-fn with_faults(faults: usize) -> String {
+fn format_with_faults_phrase(faults: usize) -> String {
     format!("with {}", format_fault_count(faults))
 }
 

@@ -6,7 +6,7 @@
 //! | `level` | searches in several processes in parallel |
 //! | `runs` | executes one run |
 //!
-//! Start reading at [`Search::all_levels`].
+//! Start reading at [`Search::search_all_levels`].
 
 mod level;
 mod levels;
@@ -19,7 +19,7 @@ pub use runs::{Limits, run};
 
 /// A schedule that causes a failure.
 #[derive(Debug)]
-pub struct Found {
+pub struct FailingSchedule {
     /// The schedule, in the file format.
     pub schedule: String,
     /// The failure that it causes.

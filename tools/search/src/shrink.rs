@@ -18,7 +18,7 @@ use runner::{
     select::select,
     suites,
 };
-use search::{Found, Limits};
+use search::{FailingSchedule, Limits};
 
 use crate::{
     answer::Answer,
@@ -82,7 +82,8 @@ pub(crate) async fn shrink(args: &cli::Shrink) -> io::Result<u8> {
     // If there was no time for even one replay, report the original run and its trace.
     let (schedule, traced) =
         smallest.map_or((recorded.clone(), Some(&*events)), |smallest| (smallest, None));
-    let found = Found { schedule: schedule.to_string(), failure: shrinker.failure.clone() };
+    let found =
+        FailingSchedule { schedule: schedule.to_string(), failure: shrinker.failure.clone() };
     let mut report = replay_and_save(&case, args.seed, &found, traced).await?;
     report.is_unfinished = shrinker.is_unfinished.get();
     Answer::new(Some(report), shrinker.runs.get(), started.elapsed(), String::new())
@@ -138,7 +139,7 @@ impl<'a> Shrinker<'a> {
     }
 
     /// Returns the original run's schedule with its decisions replaced by `decisions`.
-    fn schedule(&self, decisions: &[Decision]) -> Schedule {
+    fn schedule_with_decisions(&self, decisions: &[Decision]) -> Schedule {
         self.recorded
             .with_decisions(decisions.to_vec())
             .with_only_listed_faults(self.with_test_faults)
@@ -163,7 +164,7 @@ impl<'a> Shrinker<'a> {
         let (faults, is_whole) = self.minimize(faults, &delays).await?;
         self.is_unfinished.set(!is_whole);
         let (delays, _) = self.minimize(delays, &faults).await?;
-        Ok(Some(self.schedule(&[faults, delays].concat())))
+        Ok(Some(self.schedule_with_decisions(&[faults, delays].concat())))
     }
 
     /// Removes as many decisions from `all` as time allows, while every run also includes `others`.
@@ -220,7 +221,7 @@ impl<'a> Shrinker<'a> {
     /// up, or when it takes far more wall time than the original. For example, many clients on a
     /// fault-free network do ten times as much work, and such a run is not a simpler example of the
     /// failure.
-    fn limits(&self) -> Limits {
+    fn candidate_time_limits(&self) -> Limits {
         const TIME_FACTOR: f64 = 1.5;
         const EXTRA_SECONDS: f64 = 5.0;
         let is_timeout =
@@ -244,13 +245,13 @@ impl<'a> Shrinker<'a> {
         let mut plays = Vec::new();
         for (place, candidate) in candidates.iter().enumerate() {
             let file = self.folder.join(format!("candidate-{place}"));
-            write_creating_folder(&file, &self.schedule(candidate).to_string())?;
+            write_creating_folder(&file, &self.schedule_with_decisions(candidate).to_string())?;
             plays.push(run(
                 &self.case,
                 self.seed,
                 Play::Schedule(file),
                 TraceMode::Off,
-                self.limits(),
+                self.candidate_time_limits(),
             ));
         }
         self.runs.set(self.runs.get() + plays.len() as u64);

@@ -36,7 +36,7 @@ struct SummaryLine<'a> {
 /// are too many lines, the least important are omitted. In a run with shards, the affected key's
 /// history replaces Raft's events.
 pub(crate) fn summary(trace: &Trace) -> Vec<String> {
-    let mut lines = lines(trace);
+    let mut lines = candidate_lines(trace);
     let (mut texts, most) = match history::way(trace, KEY_LINES_MAX) {
         None => (Vec::new(), LINES_MAX),
         Some(way) => {
@@ -58,11 +58,14 @@ pub(crate) fn summary(trace: &Trace) -> Vec<String> {
 
 /// Returns the candidate lines of the summary, for all events from the start of the test to its
 /// failure.
-fn lines(trace: &Trace) -> Vec<SummaryLine<'_>> {
+fn candidate_lines(trace: &Trace) -> Vec<SummaryLine<'_>> {
     // The run that wrote the trace could parse this schedule, so it is valid.
     let schedule = Schedule::parse(&trace.header.schedule.join("\n")).unwrap_or_default();
-    let (faults, messages, mut outages) =
-        (faults(&schedule), Messages::new(&trace.events), Outages::default());
+    let (faults, messages, mut outages) = (
+        fault_descriptions_by_message(&schedule),
+        Messages::new(&trace.events),
+        Outages::default(),
+    );
     let begin =
         trace.events.iter().position(|event| matches!(event.kind(), EventKind::Begins { .. }));
     let mut lines = Vec::new();
@@ -158,7 +161,7 @@ impl<'a> Outages<'a> {
 type FaultsByMessage<'a> = HashMap<&'a str, Vec<String>>;
 
 /// Collects the descriptions of a schedule's message faults, by the name of the request or reply.
-fn faults(schedule: &Schedule) -> FaultsByMessage<'_> {
+fn fault_descriptions_by_message(schedule: &Schedule) -> FaultsByMessage<'_> {
     let mut faults = FaultsByMessage::new();
     for decision in schedule.decisions() {
         if let Some(description) = describe_fault(decision) {

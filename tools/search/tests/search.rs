@@ -228,9 +228,14 @@ async fn a_search_begins_in_the_middle_of_a_run() {
         let time = Duration::from_secs(60);
         let wanted = SearchOptions { faults: 1, seed: 1, time, unreduced: false, jobs: 1, start };
         let mut search = Search::new(&wanted, [scenario]);
-        let ended = search.all_levels(|_| ()).await.expect("it can be done");
+        let ended = search.search_all_levels(|_| ()).await.expect("it can be done");
         let ended = ended.map(|(_, ended)| ended.schedule).unwrap_or_default();
-        assert_eq!(ended, found, "`{schedule}`, from {at_ms} ms on: {}", search.sentence());
+        assert_eq!(
+            ended,
+            found,
+            "`{schedule}`, from {at_ms} ms on: {}",
+            search.describe_tried_schedules()
+        );
     }
 }
 

@@ -11,7 +11,7 @@ use std::{
 };
 
 use tokio::{task::spawn_blocking, time::sleep};
-use xtask::files::{is_build_folder, is_debris};
+use xtask::files::{is_build_folder, is_hidden_or_editor_file};
 
 /// The shortest pause between two scans. Saves that are closer together count as one.
 const SCAN_PAUSE_MIN: Duration = Duration::from_millis(150);
@@ -89,7 +89,7 @@ fn scan(root: &Path) -> Snapshot {
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
             let (path, Ok(kind)) = (entry.path(), entry.file_type()) else { continue };
-            if is_debris(&entry.file_name()) {
+            if is_hidden_or_editor_file(&entry.file_name()) {
                 continue;
             }
             if kind.is_dir() || (kind.is_symlink() && path.is_dir() && is_new(&path)) {

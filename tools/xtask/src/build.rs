@@ -12,19 +12,21 @@ use std::{
 use xtask::{
     cargo::{self, Metadata},
     copy::{Replacement, WorkspaceCopy},
-    files::BUILT_FROM,
+    files::WORKSPACE_RECORD_FILE,
     targets::REAL_SERVERS,
 };
 
 use crate::{
-    process::{BUILD_FAILED, Failure, MACHINE_FAULT, Result, Run, note},
-    request::{Request, option},
+    process::{
+        BUILD_FAILED_EXIT_CODE, Failure, MACHINE_FAULT_EXIT_CODE, Result, Run, print_to_stderr,
+    },
+    request::{Request, format_option},
 };
 
 /// The features that make the labs' tests use the storage and front end of the real servers.
 pub(crate) const DISK_FEATURES: &str = "cluster/disk,kvraft-suite/redis,shardkv-suite/servers";
 /// The folder of the alternative solutions, which have short names such as `RAFT=classic`.
-const SOLUTIONS: &str = "tests/solutions";
+const SOLUTIONS_FOLDER: &str = "tests/solutions";
 
 /// A workspace, and the folders and features with which cargo builds it.
 pub(crate) struct Build {
@@ -78,8 +80,8 @@ impl Build {
                 "DISK=1 needs the reference solution, so it cannot be used with {variable}="
             )));
         }
-        let metadata =
-            Metadata::of(Path::new(".")).map_err(|error| Failure::new(BUILD_FAILED, error))?;
+        let metadata = Metadata::of(Path::new("."))
+            .map_err(|error| Failure::new(BUILD_FAILED_EXIT_CODE, error))?;
         let (root, target_dir) = (metadata.root.clone(), metadata.target_dir.clone());
         let mut build =
             Self { metadata, root, target_dir, features: None, environment: Vec::new() };
@@ -89,30 +91,31 @@ impl Build {
             build.features = Some(format!("{DISK_FEATURES},kvraft/read-index,shardkv/servers"));
             build.clean_if_moved()?;
         } else if !replacements.is_empty() {
-            build = build.of_copy(&copy_name(&replacements), &replacements)?;
+            build = build.prepare_build_of_copy(&copy_name(&replacements), &replacements)?;
         }
         Ok(build)
     }
 
     /// Like [`Build::new`], but fails if a variable such as `RAFT=folder` replaces a crate.
-    pub(crate) fn of_workspace(request: &Request) -> Result<Self> {
+    pub(crate) fn without_replacements(request: &Request) -> Result<Self> {
         refuse_replacements(request)?;
         Self::new(request)
     }
 
     /// Prepares the build of the suites for `ISOLATE=1`. They are linked with stubs that forward
     /// every call to another process, and so contain none of the code under test.
-    pub(crate) fn isolated(&self) -> Result<Self> {
+    pub(crate) fn prepare_isolated_build(&self) -> Result<Self> {
         let stub =
             |name| Replacement { name, folder: Path::new("tests/isolation/stand-ins").join(name) };
-        let stubs: Vec<_> = replaceable().map(stub).filter(|stub| stub.folder.is_dir()).collect();
-        let mut build = self.of_copy("isolated", &stubs)?;
+        let stubs: Vec<_> =
+            replaceable_crate_names().map(stub).filter(|stub| stub.folder.is_dir()).collect();
+        let mut build = self.prepare_build_of_copy("isolated", &stubs)?;
         build.environment.push(("CARGO_PROFILE_DEV_OPT_LEVEL", "3".into()));
         Ok(build)
     }
 
     /// Copies the workspace with these crates replaced, and prepares the build of that copy.
-    fn of_copy(&self, name: &str, replacements: &[Replacement]) -> Result<Self> {
+    fn prepare_build_of_copy(&self, name: &str, replacements: &[Replacement]) -> Result<Self> {
         let folder = self.metadata.target_dir.join("with-labs").join(name);
         let build =
             Self { root: folder.join("workspace"), ..self.in_target_dir(folder.join("target")) };
@@ -149,7 +152,8 @@ impl Build {
     /// Cargo rebuilds nothing when a workspace is moved or copied with its target folder. But our
     /// programs contain the path of their sources, so `lab handout` would read the other copy.
     fn clean_if_moved(&self) -> Result {
-        let (record, root) = (self.target_dir.join(BUILT_FROM), self.root.as_os_str().as_bytes());
+        let (record, root) =
+            (self.target_dir.join(WORKSPACE_RECORD_FILE), self.root.as_os_str().as_bytes());
         match fs::read(&record) {
             Ok(recorded) if recorded == root => return Ok(()),
             Ok(_) => drop(self.cargo("clean").args(["--quiet", "--workspace"]).build_output()?),
@@ -157,7 +161,7 @@ impl Build {
         }
         self.record_root().map_err(|error| {
             Failure::new(
-                MACHINE_FAULT,
+                MACHINE_FAULT_EXIT_CODE,
                 format!("cannot write to {}: {error}", self.target_dir.display()),
             )
         })
@@ -177,9 +181,10 @@ impl Build {
         }
         // Write a temporary file and rename it, so that a concurrent `make` never reads a partly
         // written path.
-        let temporary = self.target_dir.join(format!("{BUILT_FROM}-{}", std::process::id()));
+        let temporary =
+            self.target_dir.join(format!("{WORKSPACE_RECORD_FILE}-{}", std::process::id()));
         fs::write(&temporary, self.root.as_os_str().as_bytes())?;
-        fs::rename(temporary, self.target_dir.join(BUILT_FROM))
+        fs::rename(temporary, self.target_dir.join(WORKSPACE_RECORD_FILE))
     }
 
     /// Returns the command `cargo SUBCOMMAND` for this workspace.
@@ -187,53 +192,61 @@ impl Build {
         let mut command = cargo::command();
         command.arg(subcommand).envs(self.environment.iter().cloned());
         if self.root != self.metadata.root {
-            command.arg(option("manifest-path", self.root.join("Cargo.toml")));
+            command.arg(format_option("manifest-path", self.root.join("Cargo.toml")));
         }
         command
     }
 
     /// Builds these programs. Cargo shows its progress only during a first build.
-    pub(crate) fn programs(&self, names: &[&str]) -> Result<Programs> {
+    pub(crate) fn build_programs(&self, names: &[&str]) -> Result<Programs> {
         // If a program does not exist yet, this is probably a first build, so let cargo show its
         // progress. A wrong guess only causes extra output.
         match names.iter().find(|name| !self.target_dir.join("debug").join(name).exists()) {
             Some(new) => {
-                note(format_args!(
+                print_to_stderr(format_args!(
                     "The first build of {new} also compiles its dependencies. Later builds take seconds."
                 ));
-                self.programs_with(names, &[])
+                self.build_programs_with_flags(names, &[])
             }
-            None => self.programs_with(names, &["--quiet"]),
+            None => self.build_programs_with_flags(names, &["--quiet"]),
         }
     }
 
     /// Builds these programs with more flags for cargo.
-    pub(crate) fn programs_with(&self, names: &[&str], flags: &[&str]) -> Result<Programs> {
+    pub(crate) fn build_programs_with_flags(
+        &self,
+        names: &[&str],
+        flags: &[&str],
+    ) -> Result<Programs> {
         let mut cargo = self.cargo("build");
         // With `--workspace`, third-party crates get the same features whichever programs are
         // built, so each of them is compiled only once.
         cargo.args(["--workspace", cargo::JSON_MESSAGES]).args(flags);
-        cargo.args(self.features.iter().map(|features| option("features", features)));
+        cargo.args(self.features.iter().map(|features| format_option("features", features)));
         let messages = cargo.args(names.iter().flat_map(|name| ["--bin", name])).build_output()?;
         let folder = cargo::last_executable(&messages)
             .and_then(|program| Some(program.parent()?.to_owned()));
-        let folder =
-            folder.ok_or_else(|| Failure::new(BUILD_FAILED, "cargo did not report any program"))?;
+        let folder = folder.ok_or_else(|| {
+            Failure::new(BUILD_FAILED_EXIT_CODE, "cargo did not report any program")
+        })?;
         Ok(Programs { folder, environment: self.environment.clone() })
     }
 }
 
 /// Returns the names of the crates in this workspace that a make variable such as `RAFT=folder` can
 /// replace.
-fn replaceable() -> impl Iterator<Item = &'static str> {
-    course::replaceable()
+fn replaceable_crate_names() -> impl Iterator<Item = &'static str> {
+    course::replaceable_labs()
         .filter(|lab| Path::new(lab.solution_folder).is_dir())
         .map(|lab| lab.solution)
 }
 
 /// Fails if the user has set a variable such as `RAFT=folder`, which replaces a crate.
 pub(crate) fn refuse_replacements(request: &Request) -> Result {
-    match replaceable().map(str::to_uppercase).find(|variable| request.get(variable).is_some()) {
+    match replaceable_crate_names()
+        .map(str::to_uppercase)
+        .find(|variable| request.get(variable).is_some())
+    {
         Some(variable) => Err(Failure::usage(format!(
             "{variable}=folder cannot be used with `make {}`; it works with test-PART and soak-PART",
             request.target
@@ -245,18 +258,18 @@ pub(crate) fn refuse_replacements(request: &Request) -> Result {
 /// Returns the crates that `RAFT=folder` and similar variables name.
 pub(crate) fn replacements(request: &Request) -> Result<Vec<Replacement>> {
     let mut replacements = Vec::new();
-    for name in replaceable() {
+    for name in replaceable_crate_names() {
         let variable = name.to_uppercase();
         let Some(value) = request.get(&variable) else { continue };
         let candidates = [
             PathBuf::from(value),
-            Path::new(SOLUTIONS).join(format!("{}-{name}", value.display())),
+            Path::new(SOLUTIONS_FOLDER).join(format!("{}-{name}", value.display())),
         ];
         let Some(folder) = candidates.into_iter().find(|folder| has_crate(folder, name)) else {
             return Err(Failure::usage(format!(
                 "{variable}={}: this is not a folder with a crate named {name}{}",
                 value.display(),
-                short_names(name)
+                describe_alternative_solutions(name)
             )));
         };
         replacements.push(Replacement { name, folder });
@@ -273,8 +286,8 @@ fn has_crate(folder: &Path, name: &str) -> bool {
 }
 
 /// Lists the alternative solutions of a crate, as the end of an error message.
-fn short_names(name: &str) -> String {
-    let folders = fs::read_dir(SOLUTIONS).into_iter().flatten().flatten();
+fn describe_alternative_solutions(name: &str) -> String {
+    let folders = fs::read_dir(SOLUTIONS_FOLDER).into_iter().flatten().flatten();
     let short = |folder: fs::DirEntry| {
         Some(folder.file_name().to_str()?.strip_suffix(&format!("-{name}"))?.to_owned())
     };

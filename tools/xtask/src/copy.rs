@@ -25,12 +25,12 @@ use crate::{
 const MANIFEST: &str = "Cargo.toml";
 const RAFT: &str = "raft";
 /// Large folders that no build reads.
-const LEFT_OUT: [&str; 3] = ["docs/book", "tests/solutions", "tests/mutants"];
+const UNCOPIED_FOLDERS: [&str; 3] = ["docs/book", "tests/solutions", "tests/mutants"];
 /// The name and folder of the empty crate whose version identifies a copy.
-const MARKER: &str = "workspace-copy-marker";
+const MARKER_CRATE_NAME: &str = "workspace-copy-marker";
 /// The crates, and folders of crates, that work the same whichever workspace compiled them. The
 /// labs do too. Other crates, such as the handout generator, read files of their own workspace.
-const LINKABLE: [&str; 10] = [
+const LINKABLE_CRATE_FOLDERS: [&str; 10] = [
     "labgob",
     "labrpc",
     "support",
@@ -69,11 +69,19 @@ impl WorkspaceCopy {
     /// Fails if a folder cannot be listed.
     pub fn new(root: &Path, replacements: &[Replacement]) -> io::Result<Self> {
         let replaced: Vec<_> = replacements.iter().map(|other| other.name).collect();
-        let folders = || LEFT_OUT.into_iter().chain(replaced.iter().copied().map(folder_of));
+        let folders = || {
+            UNCOPIED_FOLDERS
+                .into_iter()
+                .chain(replaced.iter().copied().map(reference_solution_folder))
+        };
         let skip = |path: &Path| folders().any(|folder| path == Path::new(folder));
-        let mut files = files::list(root, Path::new(""), &skip)?;
+        let mut files = files::list_files_to_copy(root, Path::new(""), &skip)?;
         for Replacement { name, folder } in replacements {
-            files.extend(files::list(&root.join(folder), Path::new(folder_of(name)), &|_| false)?);
+            files.extend(files::list_files_to_copy(
+                &root.join(folder),
+                Path::new(reference_solution_folder(name)),
+                &|_| false,
+            )?);
         }
         let generated = if replaced.contains(&RAFT) { raft_re_exports(&files) } else { Vec::new() };
         files.retain(|name, _| generated.iter().all(|(generated, _)| generated != name));
@@ -117,7 +125,7 @@ impl WorkspaceCopy {
             }
             mirror.write(name, &content)?;
         }
-        for (name, text) in self.generated.iter().chain(&marker_crate(tag)) {
+        for (name, text) in self.generated.iter().chain(&marker_crate_files(tag)) {
             mirror.write(name, text.as_bytes())?;
         }
         mirror.finish().map(drop)
@@ -135,10 +143,11 @@ impl WorkspaceCopy {
     }
 
     fn may_be_linked(&self, folder: &Path) -> bool {
-        let is_lab_that_stays = course::replaceable().any(|lab| {
+        let is_lab_that_stays = course::replaceable_labs().any(|lab| {
             folder == Path::new(lab.solution_folder) && !self.replaced.contains(&lab.solution)
         });
-        let is_listed = |folder: &Path| LINKABLE.iter().any(|listed| folder == Path::new(listed));
+        let is_listed =
+            |folder: &Path| LINKABLE_CRATE_FOLDERS.iter().any(|listed| folder == Path::new(listed));
         is_lab_that_stays || is_listed(folder) || folder.parent().is_some_and(is_listed)
     }
 
@@ -147,10 +156,10 @@ impl WorkspaceCopy {
         if is_in("") {
             return without_version_requirements(manifest);
         }
-        let replaced_labs = self.replaced.iter().copied().filter_map(course::lab_with);
+        let replaced_labs = self.replaced.iter().copied().filter_map(course::lab_of_crate);
         let mut white_box_suites =
-            replaced_labs.flat_map(|lab| lab.known_to).copied().filter_map(course::lab_with);
-        let manifest = if self.replaced.iter().any(|name| is_in(folder_of(name))) {
+            replaced_labs.flat_map(|lab| lab.known_to).copied().filter_map(course::lab_of_crate);
+        let manifest = if self.replaced.iter().any(|name| is_in(reference_solution_folder(name))) {
             let reference = fs::read_to_string(self.root.join(name)).unwrap_or_default();
             let manifest = with_features_of(&reference, manifest);
             if is_in(RAFT) { with_raft_storage(manifest) } else { manifest }
@@ -159,30 +168,33 @@ impl WorkspaceCopy {
         } else {
             manifest.to_owned()
         };
-        with_marker(manifest, name)
+        with_marker_dependency(manifest, name)
     }
 }
 
 /// Returns the files of the empty crate whose version identifies a copy.
-fn marker_crate(tag: &str) -> [(PathBuf, String); 2] {
+fn marker_crate_files(tag: &str) -> [(PathBuf, String); 2] {
     let manifest = format!(
-        "[package]\nname = \"{MARKER}\"\nversion = \"0.0.0+{tag}\"\nedition = \"2024\"\n\n\
+        "[package]\nname = \"{MARKER_CRATE_NAME}\"\nversion = \"0.0.0+{tag}\"\nedition = \"2024\"\n\n\
          [lib]\ntest = false\ndoctest = false\n"
     );
     let source = "//! The version of this crate identifies a copy of the workspace.\n".to_owned();
-    [(Path::new(MARKER).join(MANIFEST), manifest), (Path::new(MARKER).join("src/lib.rs"), source)]
+    [
+        (Path::new(MARKER_CRATE_NAME).join(MANIFEST), manifest),
+        (Path::new(MARKER_CRATE_NAME).join("src/lib.rs"), source),
+    ]
 }
 
 /// Makes the crate whose manifest is at the path `name`, and its build script, depend on the marker.
-fn with_marker(manifest: String, name: &Path) -> String {
+fn with_marker_dependency(manifest: String, name: &Path) -> String {
     let to_root = "../".repeat(name.components().count() - 1);
-    let dependency = format!("{MARKER}]\npath = \"{to_root}{MARKER}\"\n");
+    let dependency = format!("{MARKER_CRATE_NAME}]\npath = \"{to_root}{MARKER_CRATE_NAME}\"\n");
     manifest + &format!("\n[dependencies.{dependency}\n[build-dependencies.{dependency}")
 }
 
 /// Returns the folder of the reference solution with this crate name.
-fn folder_of(name: &'static str) -> &'static str {
-    course::lab_with(name).map_or(name, |lab| lab.solution_folder)
+fn reference_solution_folder(name: &'static str) -> &'static str {
+    course::lab_of_crate(name).map_or(name, |lab| lab.solution_folder)
 }
 
 /// Returns the files that a Raft from an older handout needs in order to use today's storage.
@@ -227,8 +239,8 @@ fn without_version_requirements(manifest: &str) -> String {
 /// Adds the reference's features to `manifest` as empty ones where they are missing. Cargo builds
 /// nothing if a crate lacks a feature that another crate could ask for.
 fn with_features_of(reference: &str, manifest: &str) -> String {
-    let present = features(manifest);
-    let missing = features(reference).into_iter().filter(|name| !present.contains(name));
+    let present = feature_names(manifest);
+    let missing = feature_names(reference).into_iter().filter(|name| !present.contains(name));
     let added: String = missing.map(|name| format!("{name} = []\n")).collect();
     if added.is_empty() {
         return manifest.to_owned();
@@ -245,7 +257,7 @@ fn is_features_header(line: &str) -> bool {
     line.trim_start().starts_with("[features]")
 }
 
-fn features(manifest: &str) -> Vec<&str> {
+fn feature_names(manifest: &str) -> Vec<&str> {
     let table =
         manifest.lines().skip_while(|line| !is_features_header(line)).skip(1).map(str::trim);
     let entries =

@@ -10,34 +10,38 @@ use std::{
 };
 
 /// The endings of backup files.
-const BACKUPS: [&str; 4] = ["~", ".bak", ".orig", ".rej"];
+const BACKUP_SUFFIXES: [&str; 4] = ["~", ".bak", ".orig", ".rej"];
 
 /// Returns whether a file with this name is hidden, or is an editor's backup or lock file.
-pub fn is_debris(name: &OsStr) -> bool {
+pub fn is_hidden_or_editor_file(name: &OsStr) -> bool {
     let name = name.to_string_lossy();
-    name.starts_with('.') || name.starts_with('#') || BACKUPS.iter().any(|end| name.ends_with(end))
+    name.starts_with('.')
+        || name.starts_with('#')
+        || BACKUP_SUFFIXES.iter().any(|end| name.ends_with(end))
 }
 
 /// A file in a target folder in which the driver records which workspace was built there.
-pub const BUILT_FROM: &str = ".built-from";
+pub const WORKSPACE_RECORD_FILE: &str = ".built-from";
 
 /// Returns whether `folder` holds cargo's output.
 pub fn is_build_folder(folder: &Path) -> bool {
     let is_default = folder.ends_with("target") && folder.with_file_name("Cargo.toml").is_file();
-    is_default || ["CACHEDIR.TAG", BUILT_FROM].iter().any(|mark| folder.join(mark).is_file())
+    is_default
+        || ["CACHEDIR.TAG", WORKSPACE_RECORD_FILE].iter().any(|mark| folder.join(mark).is_file())
 }
 
 /// Returns the files and folders directly in `folder`, sorted.
 ///
-/// Links are followed, unless they are dangling or circular. [Debris](is_debris), pipes and sockets
-/// are skipped. Unreadable entries are skipped with a note on standard error.
+/// Links are followed, unless they are dangling or circular.
+/// [Hidden and editor files](is_hidden_or_editor_file), pipes and sockets are skipped. Unreadable
+/// entries are skipped with a note on standard error.
 ///
 /// # Errors
 /// Fails if the folder cannot be listed for another reason than its permissions.
-pub fn sources(folder: &Path) -> io::Result<Vec<PathBuf>> {
+pub fn list_source_entries(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let entries = match fs::read_dir(folder) {
         Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-            note_unreadable(folder);
+            report_unreadable_path(folder);
             return Ok(Vec::new());
         }
         entries => entries?,
@@ -46,12 +50,14 @@ pub fn sources(folder: &Path) -> io::Result<Vec<PathBuf>> {
     for entry in entries {
         let entry = entry?;
         let path = entry.path();
-        let is_source = path.is_dir() && !leads_back(folder, &path) || path.is_file();
-        if is_debris(&entry.file_name()) || !is_source {
+        let is_source = path.is_dir() && !is_circular_link(folder, &path) || path.is_file();
+        if is_hidden_or_editor_file(&entry.file_name()) || !is_source {
             continue;
         }
         match File::open(&path) {
-            Err(error) if error.kind() == ErrorKind::PermissionDenied => note_unreadable(&path),
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+                report_unreadable_path(&path);
+            }
             _ => sources.push(path),
         }
     }
@@ -59,12 +65,12 @@ pub fn sources(folder: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(sources)
 }
 
-fn note_unreadable(path: &Path) {
+fn report_unreadable_path(path: &Path) {
     writeln!(io::stderr(), "note: {} is left out: no permission to read it", path.display()).ok();
 }
 
 /// Returns whether `link` leads to `folder`, or to a folder on the way to it.
-fn leads_back(folder: &Path, link: &Path) -> bool {
+fn is_circular_link(folder: &Path, link: &Path) -> bool {
     let contains = |target: PathBuf| {
         folder
             .ancestors()
@@ -76,16 +82,20 @@ fn leads_back(folder: &Path, link: &Path) -> bool {
 /// Maps the paths of files in a copy to the paths of their originals.
 pub type Origins = BTreeMap<PathBuf, PathBuf>;
 
-/// Lists the [`sources`] at any depth below `from`, under the names they would have below `to`.
-/// Build folders are left out, and so is every name for which `skip` returns true.
+/// Lists the [sources](list_source_entries) at any depth below `from`, under the names they would
+/// have below `to`. Build folders are left out, and so is every name for which `skip` returns true.
 ///
 /// # Errors
 /// Fails if a folder cannot be listed.
-pub fn list(from: &Path, to: &Path, skip: &dyn Fn(&Path) -> bool) -> io::Result<Origins> {
+pub fn list_files_to_copy(
+    from: &Path,
+    to: &Path,
+    skip: &dyn Fn(&Path) -> bool,
+) -> io::Result<Origins> {
     let mut files = Origins::new();
     let mut folders = vec![(from.to_owned(), to.to_owned())];
     while let Some((from, to)) = folders.pop() {
-        for source in sources(&from)? {
+        for source in list_source_entries(&from)? {
             let name = to.join(source.file_name().unwrap_or_default());
             if skip(&name) {
                 continue;
@@ -181,15 +191,15 @@ impl Mirror {
     /// # Errors
     /// Fails if a file cannot be removed.
     pub fn finish(self) -> io::Result<bool> {
-        self.remove_others(&self.folder).map(|()| self.changed)
+        self.remove_unwritten_files(&self.folder).map(|()| self.changed)
     }
 
-    fn remove_others(&self, folder: &Path) -> io::Result<()> {
+    fn remove_unwritten_files(&self, folder: &Path) -> io::Result<()> {
         for entry in fs::read_dir(folder)? {
             let entry = entry?;
             let path = entry.path();
             if entry.file_type()?.is_dir() {
-                self.remove_others(&path)?;
+                self.remove_unwritten_files(&path)?;
                 if fs::read_dir(&path)?.next().is_none() {
                     fs::remove_dir(&path)?;
                 }
@@ -248,9 +258,12 @@ mod tests {
         }
         symlink("rules.rs", place("linked.rs")).expect("a link can be made");
         let expected = ["deep", "linked.rs", "rules.rs"].map(place);
-        assert_eq!(sources(folder.path()).expect("it can be listed"), expected);
-        assert_eq!(sources(&place("deep")).expect("it can be listed"), [""; 0].map(place));
-        assert!(sources(&place("nowhere")).is_err());
+        assert_eq!(list_source_entries(folder.path()).expect("it can be listed"), expected);
+        assert_eq!(
+            list_source_entries(&place("deep")).expect("it can be listed"),
+            [""; 0].map(place)
+        );
+        assert!(list_source_entries(&place("nowhere")).is_err());
     }
 
     #[test]
@@ -261,8 +274,8 @@ mod tests {
             fs::write(folder.path().join(name).join("file"), "").expect("it can be written");
             symlink(other, folder.path().join(name).join("other")).expect("a link can be made");
         }
-        let files =
-            list(&folder.path().join("a"), Path::new(""), &|_| false).expect("it can be listed");
+        let files = list_files_to_copy(&folder.path().join("a"), Path::new(""), &|_| false)
+            .expect("it can be listed");
         assert_eq!(
             files.into_keys().collect::<Vec<_>>(),
             ["file", "other/file"].map(PathBuf::from)

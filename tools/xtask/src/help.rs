@@ -35,7 +35,8 @@ fn overview() -> String {
     let mut text = "make TARGET [VARIABLE=value ...]\n".to_owned();
     for edition in Edition::ALL {
         let parts =
-            labs::part_names(labs::present().filter(|lab| lab.edition == edition)).join(" ");
+            labs::part_names(labs::in_current_workspace().filter(|lab| lab.edition == edition))
+                .join(" ");
         match edition {
             _ if parts.is_empty() => {}
             Edition::Spring2022 => text += &format!("PART is one of: {parts}\n"),
@@ -50,13 +51,16 @@ fn overview() -> String {
             text += &format!("\n{heading}:\n{rows}");
         }
     }
-    let example =
-        match labs::present().filter(|lab| lab.is_playable()).last().map(|lab| lab.solution) {
-            Some("kvraft") => "test-3A RAFT=$HOME/raft/raft",
-            Some("shardctrler") => "test-4A RAFT=$HOME/raft/raft",
-            Some("shardkv") => "test-4B SHARDCTRLER=$HOME/controller/shardctrler",
-            _ => return text + FOOTER,
-        };
+    let example = match labs::in_current_workspace()
+        .filter(|lab| lab.is_playable())
+        .last()
+        .map(|lab| lab.solution)
+    {
+        Some("kvraft") => "test-3A RAFT=$HOME/raft/raft",
+        Some("shardctrler") => "test-4A RAFT=$HOME/raft/raft",
+        Some("shardkv") => "test-4B SHARDCTRLER=$HOME/controller/shardctrler",
+        _ => return text + FOOTER,
+    };
     text + &format!("\nTo build on your own solution of an earlier lab: make {example}\n") + FOOTER
 }
 

@@ -16,7 +16,7 @@ type Input<'a> = Peekable<Chars<'a>>;
 impl Json {
     /// Parses the value at the start of `text`.
     pub(crate) fn parse(text: &str) -> Option<Json> {
-        value(&mut text.chars().peekable())
+        parse_value(&mut text.chars().peekable())
     }
 
     fn field(&self, key: &str) -> Option<&Json> {
@@ -41,19 +41,19 @@ impl Json {
 }
 
 /// Skips white space, then consumes `expected` if it comes next. Returns whether it was consumed.
-fn eat(input: &mut Input<'_>, expected: char) -> bool {
+fn consume_if_next(input: &mut Input<'_>, expected: char) -> bool {
     while input.next_if(char::is_ascii_whitespace).is_some() {}
     input.next_if_eq(&expected).is_some()
 }
 
 /// Parses one JSON value. Returns `None` if it is malformed.
-fn value(input: &mut Input<'_>) -> Option<Json> {
-    if eat(input, '"') {
+fn parse_value(input: &mut Input<'_>) -> Option<Json> {
+    if consume_if_next(input, '"') {
         string(input).map(Json::String)
-    } else if eat(input, '[') {
-        list(input, ']', value).map(Json::Array)
-    } else if eat(input, '{') {
-        list(input, '}', field).map(Json::Object)
+    } else if consume_if_next(input, '[') {
+        parse_list(input, ']', parse_value).map(Json::Array)
+    } else if consume_if_next(input, '{') {
+        parse_list(input, '}', field).map(Json::Object)
     } else {
         let is_literal = |c: &char| c.is_ascii_alphanumeric() || "+-.".contains(*c);
         let text: String = std::iter::from_fn(|| input.next_if(is_literal)).collect();
@@ -63,19 +63,19 @@ fn value(input: &mut Input<'_>) -> Option<Json> {
 
 /// Parses one `"key": value` pair of an object.
 fn field(input: &mut Input<'_>) -> Option<(String, Json)> {
-    let Json::String(key) = value(input)? else { return None };
-    eat(input, ':').then_some((key, value(input)?))
+    let Json::String(key) = parse_value(input)? else { return None };
+    consume_if_next(input, ':').then_some((key, parse_value(input)?))
 }
 
 /// Parses comma-separated elements with `element`, up to the closing bracket `end`.
-fn list<T>(
+fn parse_list<T>(
     input: &mut Input<'_>,
     end: char,
     element: fn(&mut Input<'_>) -> Option<T>,
 ) -> Option<Vec<T>> {
     let mut elements = Vec::new();
-    while !eat(input, end) {
-        if !elements.is_empty() && !eat(input, ',') {
+    while !consume_if_next(input, end) {
+        if !elements.is_empty() && !consume_if_next(input, ',') {
             return None;
         }
         elements.push(element(input)?);

@@ -9,7 +9,7 @@ use crate::files;
 /// Returns the labs that the workspace in the current folder contains. They are preceded by
 /// `course::FOUNDATION`, which stands for the tests of `labgob`, `labrpc` and the simulator. A
 /// handout has only some labs.
-pub fn present() -> impl Iterator<Item = &'static Lab> {
+pub fn in_current_workspace() -> impl Iterator<Item = &'static Lab> {
     course::all().filter(|lab| lab.is_in(Path::new(".")))
 }
 
@@ -34,7 +34,7 @@ pub fn part_names(labs: impl Iterator<Item = &'static Lab>) -> Vec<String> {
 /// A pattern that starts with a part, such as `4A/TestBasic`, needs that part's suite. A test name
 /// is looked up in the sources of the suites, because its ending can mislead: `TestBasic4A` is a
 /// test of 2026 that has nothing to do with part 4A of 2022. Any other pattern needs all suites.
-pub fn of_pattern(root: &Path, pattern: &str) -> Vec<&'static Lab> {
+pub fn needed_for_pattern(root: &Path, pattern: &str) -> Vec<&'static Lab> {
     let present = || course::all().filter(|lab| lab.is_in(root));
     let prefix = pattern.split('/').next().unwrap_or_default();
     let is_selected = |lab: &&Lab| {
@@ -53,7 +53,8 @@ pub fn of_pattern(root: &Path, pattern: &str) -> Vec<&'static Lab> {
 /// Returns whether the sources of the suite in `folder` contain `name` as a string literal.
 fn defines_test(folder: &Path, name: &str) -> bool {
     let literal = format!("\"{name}\"");
-    let sources = files::list(&folder.join("src"), Path::new(""), &|_| false).unwrap_or_default();
+    let sources = files::list_files_to_copy(&folder.join("src"), Path::new(""), &|_| false)
+        .unwrap_or_default();
     sources.values().any(|file| fs::read_to_string(file).is_ok_and(|text| text.contains(&literal)))
 }
 
@@ -78,7 +79,7 @@ mod tests {
             fs::write(folder.join("lib.rs"), format!("\"Test{test}\"")).expect("it is writable");
         }
         let labs = |pattern| -> Vec<_> {
-            of_pattern(root.path(), pattern).iter().map(|lab| lab.name).collect()
+            needed_for_pattern(root.path(), pattern).iter().map(|lab| lab.name).collect()
         };
         assert_eq!(labs("TestBasic4A"), ["kvraft1"]);
         assert_eq!(labs("TestBasic"), ["4A"]);

@@ -95,7 +95,7 @@ fn find_target(name: &str) -> Result<(&'static targets::Target, &str)> {
     }
     let (verb, part) = name.split_once('-').unwrap_or_default();
     let Some(target) = targets::all().find(|target| target.name == format!("{verb}-PART")) else {
-        let lab = course::lab_of(name);
+        let lab = course::lab_of_part(name);
         let advice = match lab.parts.iter().zip(lab.course_targets).find(|(part, _)| **part == name)
         {
             Some((_, target)) => format!("the course calls it `make {target}`"),
@@ -105,12 +105,13 @@ fn find_target(name: &str) -> Result<(&'static targets::Target, &str)> {
     };
     let needs_scenarios = ["explore", "play"].contains(&verb);
     if needs_scenarios {
-        lab::check_playable(verb, course::lab_of(part))?;
+        lab::check_playable(verb, course::lab_of_part(part))?;
     }
-    let mut parts =
-        labs::part_names(labs::present().filter(|lab| !needs_scenarios || lab.is_playable()));
+    let mut parts = labs::part_names(
+        labs::in_current_workspace().filter(|lab| !needs_scenarios || lab.is_playable()),
+    );
     if verb == "play" {
-        parts.retain(|part| course::lab_of(part).is_playable());
+        parts.retain(|part| course::lab_of_part(part).is_playable());
     }
     if parts.iter().any(|known| known == part) {
         return Ok((target, part));

@@ -8,12 +8,12 @@ use std::{
 };
 
 /// The exit code for wrong usage. This code and the following ones are the same as those of `lab`.
-const USAGE: u8 = 2;
-pub(crate) const BUILD_FAILED: u8 = 3;
+const USAGE_EXIT_CODE: u8 = 2;
+pub(crate) const BUILD_FAILED_EXIT_CODE: u8 = 3;
 /// The exit code if no test matches the user's pattern.
-pub(crate) const NO_MATCH: u8 = 4;
+pub(crate) const NO_MATCH_EXIT_CODE: u8 = 4;
 /// The exit code for a problem with the machine or the test framework.
-pub(crate) const MACHINE_FAULT: u8 = 5;
+pub(crate) const MACHINE_FAULT_EXIT_CODE: u8 = 5;
 
 pub(crate) type Result<T = ()> = std::result::Result<T, Failure>;
 
@@ -31,20 +31,20 @@ impl Failure {
 
     /// Returns a failure for a wrong command line.
     pub(crate) fn usage(message: impl Display) -> Self {
-        Self::new(USAGE, message)
+        Self::new(USAGE_EXIT_CODE, message)
     }
 
     /// Prints the message, and returns the exit code.
     pub(crate) fn report(self) -> ExitCode {
         if let Some(message) = self.message {
-            note(format_args!("error: {message}"));
+            print_to_stderr(format_args!("error: {message}"));
         }
         self.code.into()
     }
 }
 
 /// Prints a line on standard error. Unlike `eprintln`, it does not panic if the stream is closed.
-pub(crate) fn note(line: impl Display) {
+pub(crate) fn print_to_stderr(line: impl Display) {
     writeln!(io::stderr(), "{line}").ok();
 }
 
@@ -55,7 +55,7 @@ pub(crate) fn print(line: impl Display) {
 
 /// Succeeds if `status` is a success, and otherwise fails with the exit code that a shell would
 /// report for it.
-pub(crate) fn check(status: ExitStatus) -> Result {
+pub(crate) fn require_success(status: ExitStatus) -> Result {
     match status.code().or(status.signal().map(|signal| 128 + signal)) {
         Some(0) => Ok(()),
         code => Err(Failure {
@@ -66,9 +66,9 @@ pub(crate) fn check(status: ExitStatus) -> Result {
 }
 
 /// Returns the failure for a program that cannot be started.
-pub(crate) fn not_started(command: &Command, error: &io::Error) -> Failure {
+pub(crate) fn start_failure(command: &Command, error: &io::Error) -> Failure {
     Failure::new(
-        MACHINE_FAULT,
+        MACHINE_FAULT_EXIT_CODE,
         format!("{} cannot be started: {error}", command.get_program().display()),
     )
 }
@@ -90,18 +90,19 @@ pub(crate) trait Run {
 
 impl Run for Command {
     fn run(&mut self) -> Result {
-        check(self.status().map_err(|error| not_started(self, &error))?)
+        require_success(self.status().map_err(|error| start_failure(self, &error))?)
     }
 
     fn replace_process(&mut self) -> Result {
         let error = self.exec();
-        Err(not_started(self, &error))
+        Err(start_failure(self, &error))
     }
 
     fn build_output(&mut self) -> Result<Vec<u8>> {
         let output =
-            self.stderr(Stdio::inherit()).output().map_err(|error| not_started(self, &error))?;
-        check(output.status).map_err(|failure| Failure { code: BUILD_FAILED, ..failure })?;
+            self.stderr(Stdio::inherit()).output().map_err(|error| start_failure(self, &error))?;
+        require_success(output.status)
+            .map_err(|failure| Failure { code: BUILD_FAILED_EXIT_CODE, ..failure })?;
         Ok(output.stdout)
     }
 }

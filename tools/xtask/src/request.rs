@@ -9,7 +9,7 @@ use std::{
     process::Command,
 };
 
-use crate::process::{Failure, MACHINE_FAULT, Result, Run};
+use crate::process::{Failure, MACHINE_FAULT_EXIT_CODE, Result, Run};
 
 /// One invocation of `make`: its target, its variables and its `ARGS`.
 #[derive(Clone)]
@@ -77,15 +77,15 @@ impl Request {
 
     /// Turns each of these variables that is set into an option: `SEED=1` becomes `--seed=1`.
     /// The program that gets the option checks its value.
-    pub(crate) fn options(&self, names: &[&str]) -> Vec<OsString> {
+    pub(crate) fn variables_as_options(&self, names: &[&str]) -> Vec<OsString> {
         names
             .iter()
-            .filter_map(|name| Some(option(&name.to_lowercase(), self.get(name)?)))
+            .filter_map(|name| Some(format_option(&name.to_lowercase(), self.get(name)?)))
             .collect()
     }
 
     /// Turns `RUN="-run 3A"`, as the course's pages write it, into `--run=3A`.
-    pub(crate) fn run_option(&self) -> Result<Option<OsString>> {
+    pub(crate) fn run_variable_as_option(&self) -> Result<Option<OsString>> {
         let value = self.text("RUN");
         if value.trim().is_empty() {
             return Ok(None);
@@ -96,11 +96,11 @@ impl Request {
                  `go test` are not supported (to repeat tests, use RUNS=100)"
             ))
         })?;
-        Ok(Some(option("run", pattern)))
+        Ok(Some(format_option("run", pattern)))
     }
 
     /// Returns the request with these `NAME=value` settings, which override the user's.
-    pub(crate) fn with(&self, settings: &[&str]) -> Self {
+    pub(crate) fn with_settings(&self, settings: &[&str]) -> Self {
         let mut request = self.clone();
         for (name, value) in settings.iter().filter_map(|setting| setting.split_once('=')) {
             if name == "ARGS" {
@@ -117,13 +117,14 @@ impl Request {
         if self.get(name).is_some() {
             self.clone()
         } else {
-            self.with(&[&format!("{name}={value}")])
+            self.with_settings(&[&format!("{name}={value}")])
         }
     }
 
     /// Runs other targets with the variables of this request, and stops at the first failure.
     pub(crate) fn make(&self, targets: &[&str]) -> Result {
-        let driver = env::current_exe().map_err(|error| Failure::new(MACHINE_FAULT, error))?;
+        let driver =
+            env::current_exe().map_err(|error| Failure::new(MACHINE_FAULT_EXIT_CODE, error))?;
         let setting = |(name, value): (&String, &OsString)| {
             OsString::from_iter([name.as_ref(), "=".as_ref(), &**value])
         };
@@ -138,7 +139,7 @@ impl Request {
 }
 
 /// Returns `--name=value`.
-pub(crate) fn option(name: &str, value: impl AsRef<OsStr>) -> OsString {
+pub(crate) fn format_option(name: &str, value: impl AsRef<OsStr>) -> OsString {
     let mut option = OsString::from(format!("--{name}="));
     option.push(value);
     option

@@ -24,12 +24,12 @@ impl Target {
     }
 
     /// Sets the variables that `make help` lists for this target.
-    const fn with(self, variables: Variables) -> Self {
+    const fn with_variables(self, variables: Variables) -> Self {
         Self { variables, ..self }
     }
 
     /// Makes this target available only in a workspace that contains `path`.
-    const fn needs(self, path: &'static str) -> Self {
+    const fn with_required_path(self, path: &'static str) -> Self {
         Self { needs: Some(path), ..self }
     }
 
@@ -47,10 +47,10 @@ pub fn all() -> impl Iterator<Item = &'static Target> {
 /// Returns the headings of `make help`, and the targets below each.
 pub fn groups() -> [(&'static str, &'static [Target]); 5] {
     [
-        ("Do a lab", DO_A_LAB),
+        ("Do a lab", STUDENT_TARGETS),
         ("Test a lab of Spring 2026 with the course's own commands", &COURSE_TARGETS),
         ("When a test fails", WHEN_A_TEST_FAILS),
-        ("Teach", TEACH),
+        ("Teach", TEACHING_TARGETS),
         ("Work on this project", WORK_ON_THIS_PROJECT),
     ]
 }
@@ -60,9 +60,14 @@ static COURSE_TARGETS: LazyLock<Vec<Target>> = LazyLock::new(|| {
     let mut targets = Vec::new();
     for lab in &course::LABS {
         for (name, part) in lab.course_targets.iter().zip(lab.parts) {
-            let (number, title, package) = (lab.number, lab.title, course::package(part));
+            let (number, title, package) =
+                (lab.number, lab.title, course::go_package_of_part(part));
             let summary = format!("Lab {number} ({title}): run the tests of {package}").leak();
-            targets.push(Target::new(name, summary).needs(lab.suite_folder).with(COURSE_VARIABLES));
+            targets.push(
+                Target::new(name, summary)
+                    .with_required_path(lab.suite_folder)
+                    .with_variables(COURSE_VARIABLES),
+            );
         }
     }
     targets
@@ -82,7 +87,7 @@ pub const SLOW_CHECKS: [&str; 5] =
 /// The folder of the tests of the real servers. Handouts have no real servers.
 pub const REAL_SERVERS: &str = "tests/real-servers";
 /// The folder of the tools for course staff. Handouts do not have it.
-const STAFF: &str = "tools/staff";
+const STAFF_TOOLS_FOLDER: &str = "tools/staff";
 /// A folder that exists only if the workspace has the alternative solutions.
 const OTHER_SOLUTIONS: &str = "tests/solutions/classic-raft";
 
@@ -108,44 +113,44 @@ const RUN_VARIABLES: Variables = &[
 
 /// The targets that `make help` lists under "Do a lab".
 #[rustfmt::skip]
-const DO_A_LAB: &[Target] = &[
+const STUDENT_TARGETS: &[Target] = &[
     Target::new("test-PART", "Run the official tests of a part, then the quick extra tests")
-        .with(RUN_VARIABLES),
+        .with_variables(RUN_VARIABLES),
     Target::new("watch-PART", "Build and test whenever you save a file, starting with the last failure")
-        .with(&[
+        .with_variables(&[
             ("SEED=4711", "the seed of the run"),
             ("TEST=TestBackup2B", "watch only this test"),
             ("CLOCK=real", "run in real time"),
             ("ARGS=--extra", "more options for `lab watch`"),
         ]),
     Target::new("soak-PART", "Run the tests of a part with 1,000 seeds each (MapReduce: 20 times)")
-        .with(RUN_VARIABLES),
+        .with_variables(RUN_VARIABLES),
     Target::new("play-PART", "Watch your servers in the browser, crash them and drop messages")
-        .with(&[
+        .with_variables(&[
             ("SEED=4711", "the seed of the run"),
             ("SCHEDULE=file", "start from this schedule of faults"),
             ("ARGS=--no-browser", "print the address without opening it"),
         ]),
     Target::new("figure2", "List the rules of the paper's Figure 2 that your Raft obeyed, violated or never exercised")
-        .needs("raft")
-        .with(&[
+        .with_required_path("raft")
+        .with_variables(&[
             ("PART=2A", "one part of Lab 2 (default: all)"),
             ("...", "the variables of test-PART"),
         ]),
     Target::new("help", "List the targets, or explain one of them")
-        .with(&[("TARGET=test-2A", "the target to explain")]),
+        .with_variables(&[("TARGET=test-2A", "the target to explain")]),
     Target::new("doctor", "Check this machine, and show how to install what is missing"),
     Target::new("wc", "Count words with a MapReduce coordinator and two workers")
-        .needs("mapreduce")
-        .with(&[("CORPUS=folder", "count your own *.txt files (default: sample texts)")]),
+        .with_required_path("mapreduce")
+        .with_variables(&[("CORPUS=folder", "count your own *.txt files (default: sample texts)")]),
     Target::new("cluster", "Start real servers on this machine, for redis-cli and kvctl")
-        .needs(REAL_SERVERS)
-        .with(&[
+        .with_required_path(REAL_SERVERS)
+        .with_variables(&[
             ("LAB=3", "3 or 4"),
             ("DATA=folder", "where the servers store their data"),
         ]),
     Target::new("hand-in", "Create the archive to hand in, and show the points that it will get")
-        .with(&[
+        .with_variables(&[
             ("LAB=2", "the lab (default: the highest lab in this workspace)"),
             ("POLICY=file.toml", "the course's points and rules"),
             ("OUT=folder", "where to write the archive"),
@@ -153,30 +158,30 @@ const DO_A_LAB: &[Target] = &[
             ("ARGS=--only-archive", "skip the tests"),
         ]),
     Target::new("reuse", "Copy compiled third-party crates from another workspace, to shorten the first build")
-        .with(&[("FROM=folder", "a workspace that has run a test (required)")]),
+        .with_variables(&[("FROM=folder", "a workspace that has run a test (required)")]),
 ];
 
 /// The targets that `make help` lists under "When a test fails".
 #[rustfmt::skip]
 const WHEN_A_TEST_FAILS: &[Target] = &[
     Target::new("hint", "Explain what a test checks and what is usually wrong, without showing code")
-        .with(&[
+        .with_variables(&[
             ("TEST=TestBackup2B", "the test (required)"),
             ("LEVEL=2", "how much to reveal: 1, 2, 3 or all"),
         ]),
     Target::new("logs", "Print a trace as text, with a column for each server")
-        .with(&[
+        .with_variables(&[
             ("FILE=trace.jsonl", "the trace (required)"),
             ("ARGS=--first-bad", "show the first wrong event"),
             ("ARGS='--topic VOTE'", "show some events only; see `lab logs --help`"),
         ]),
     Target::new("view", "Draw a trace as a page for the browser")
-        .with(&[
+        .with_variables(&[
             ("FILE=trace.jsonl", "the trace (required)"),
             ("OUT=page.html", "the page (default: next to FILE)"),
         ]),
     Target::new("why", "Explain why a server is not the leader, or has not committed an entry")
-        .with(&[
+        .with_variables(&[
             ("SERVER=2", "the server (required)"),
             ("TEST=TestBackup2B", "the test to run, together with SEED"),
             ("SEED=4711", "the seed of the run"),
@@ -185,34 +190,34 @@ const WHEN_A_TEST_FAILS: &[Target] = &[
             ("NOT=committed INDEX=5", "ask why entry 5 is not committed"),
         ]),
     Target::new("shrink", "Reduce a failed run to the fewest faults that still make it fail")
-        .with(&[
+        .with_variables(&[
             ("TEST=TestBackup2B", "the test (required)"),
             ("SEED=4711", "the seed of the failed run (required)"),
             ("SECONDS=30", "the time limit of the search"),
             ("JOBS=1", "how many test runs execute in parallel"),
         ]),
     Target::new("explore-PART", "Run small scenarios with every possible combination of a few faults")
-        .with(&[
+        .with_variables(&[
             ("FAULTS=2", "the maximum number of faults in one schedule"),
             ("SECONDS=60", "the time limit of the search"),
             ("SEED=4711", "the seed of the run"),
             ("JOBS=1", "how many test runs execute in parallel"),
         ]),
     Target::new("play", "Replay the run of a test in the browser")
-        .with(&[
+        .with_variables(&[
             ("TEST=TestBackup2B", "the test (required)"),
             ("SEED=4711", "the seed of the run"),
             ("SCHEDULE=file", "start from this schedule of faults"),
         ]),
     Target::new("debug", "Replay a run in rust-gdb or rust-lldb")
-        .with(&[
+        .with_variables(&[
             ("TEST=TestBackup2B", "the test (required)"),
             ("SEED=4711", "the seed of the run"),
             ("ARGS=--build-only", "print the command instead of starting a debugger"),
         ]),
     Target::new("debug-build", "Build all suites for a debugger, and print how to start them"),
     Target::new("scenario", "Run and draw a scenario that answers a question from the lectures")
-        .with(&[
+        .with_variables(&[
             ("NAME=two-leaders", "the question (default: list all questions)"),
             ("SEED=4711", "the seed of the run"),
             ("OUT=page.html", "where to write the drawing"),
@@ -221,10 +226,10 @@ const WHEN_A_TEST_FAILS: &[Target] = &[
 
 /// The targets that `make help` lists under "Teach".
 #[rustfmt::skip]
-const TEACH: &[Target] = &[
+const TEACHING_TARGETS: &[Target] = &[
     Target::new("handout", "Create a workspace in which students write one lab")
-        .needs(STAFF)
-        .with(&[
+        .with_required_path(STAFF_TOOLS_FOLDER)
+        .with_variables(&[
             ("LAB=2", "1, 2, 3, 4a or 4b (required)"),
             ("OUT=folder", "a new or empty folder (required)"),
             ("STYLE=blank", "guided (our functions without bodies) or blank (only the interface)"),
@@ -233,8 +238,8 @@ const TEACH: &[Target] = &[
             ("KVRAFT=course", "for a blank Lab 4: include a plain Lab 3 solution that Lab 4 cannot build on"),
         ]),
     Target::new("grade", "Grade a submission, or this workspace")
-        .needs(STAFF)
-        .with(&[
+        .with_required_path(STAFF_TOOLS_FOLDER)
+        .with_variables(&[
             ("OUT=folder", "where to write the reports (required)"),
             ("SUBMISSION=folder", "the submission (default: this workspace)"),
             ("LAB=2,3", "the labs to grade"),
@@ -242,8 +247,8 @@ const TEACH: &[Target] = &[
             ("JOBS=1", "how many test runs execute in parallel"),
         ]),
     Target::new("grade-all", "Grade a folder of submissions; repeat the command to resume after a crash")
-        .needs(STAFF)
-        .with(&[
+        .with_required_path(STAFF_TOOLS_FOLDER)
+        .with_variables(&[
             ("SUBMISSIONS=folder", "the submissions (required)"),
             ("OUT=folder", "where to write the reports (required)"),
             ("CLASS=list.csv", "the class list"),
@@ -253,11 +258,11 @@ const TEACH: &[Target] = &[
             ("JOBS=1", "how many test runs execute in parallel"),
         ]),
     Target::new("statistics", "Compare the statistics of the official tests with the course's")
-        .needs(STAFF)
-        .with(&[("ARGS='--markdown FILE'", "write the result as a page")]),
+        .with_required_path(STAFF_TOOLS_FOLDER)
+        .with_variables(&[("ARGS='--markdown FILE'", "write the result as a page")]),
     Target::new("zoo", "Run the mutation tests: add classic bugs and see which tests detect them")
-        .needs(STAFF)
-        .with(&[
+        .with_required_path(STAFF_TOOLS_FOLDER)
+        .with_variables(&[
             ("ARGS=name", "only the mutants with this name"),
             ("ARGS=--resume", "continue an interrupted run"),
         ]),
@@ -267,67 +272,69 @@ const TEACH: &[Target] = &[
 #[rustfmt::skip]
 const WORK_ON_THIS_PROJECT: &[Target] = &[
     Target::new("test", "Run the unit tests, then the official and quick extra tests of both editions")
-        .with(RUN_VARIABLES),
+        .with_variables(RUN_VARIABLES),
     Target::new("test-all", "Run check-workspace and the slow checks of grading, mutants, real servers and disks")
-        .with(RUN_VARIABLES),
+        .with_variables(RUN_VARIABLES),
     Target::new("verify", "Check formatting, lints and documentation without changing anything"),
     Target::new("fix", "Apply the fixes of clippy and rustfmt"),
     Target::new("test-3-extra", "Run the extra tests of Lab 3")
-        .needs("kvraft")
-        .with(RUN_VARIABLES),
+        .with_required_path("kvraft")
+        .with_variables(RUN_VARIABLES),
     Target::new("test-4-extra", "Run the extra tests of Lab 4")
-        .needs("shardctrler")
-        .with(RUN_VARIABLES),
+        .with_required_path("shardctrler")
+        .with_variables(RUN_VARIABLES),
     Target::new("test-cluster", "Test the real servers and their storage, with half a minute of random faults per lab")
-        .needs(REAL_SERVERS)
-        .with(&[("TEST=clients", "only the tests whose names contain this text")]),
+        .with_required_path(REAL_SERVERS)
+        .with_variables(&[("TEST=clients", "only the tests whose names contain this text")]),
     Target::new("test-disk", "Test storage on disk against truncated logs and power failures")
-        .needs(REAL_SERVERS),
+        .with_required_path(REAL_SERVERS),
     Target::new("test-fixtures", "Run the labs' tests on the alternative solutions in tests/solutions")
-        .needs(OTHER_SOLUTIONS)
-        .with(&[("RUNS=2", "runs per test")]),
+        .with_required_path(OTHER_SOLUTIONS)
+        .with_variables(&[("RUNS=2", "runs per test")]),
     Target::new("lint-others", "Check formatting, lints and unit tests of the alternative solutions")
-        .needs(OTHER_SOLUTIONS)
-        .with(&[("RAFT=folder", "check this crate instead; also KVRAFT, SHARDCTRLER, SHARDKV")]),
+        .with_required_path(OTHER_SOLUTIONS)
+        .with_variables(&[
+            ("RAFT=folder", "check this crate instead; also KVRAFT, SHARDCTRLER, SHARDKV"),
+        ]),
     Target::new("check-workspace", "Run every test that `cargo test` finds, then the official and extra tests of all labs")
-        .with(RUN_VARIABLES),
+        .with_variables(RUN_VARIABLES),
     Target::new("check-grade", "Test grading with good, broken and malicious submissions")
-        .needs(STAFF),
+        .with_required_path(STAFF_TOOLS_FOLDER),
     Target::new("check-zoo", "Test that the trace tools find the first wrong event in some mutants")
-        .needs(STAFF),
+        .with_required_path(STAFF_TOOLS_FOLDER),
     Target::new("check-disks", "Run the tests of Labs 2 to 4 on simulated disks that lose unsynced data")
-        .needs(REAL_SERVERS)
-        .with(&[("RUNS=3", "runs per test")]),
+        .with_required_path(REAL_SERVERS)
+        .with_variables(&[("RUNS=3", "runs per test")]),
     Target::new("check-explore", "Run the small scenarios of Labs 2 to 4 with every possible single fault")
-        .needs(OTHER_SOLUTIONS),
+        .with_required_path(OTHER_SOLUTIONS),
     Target::new("check-handout", "Build every handout, and check that its tests fail with a helpful message")
-        .needs(STAFF)
-        .with(&[("PARTS='2A blank-3'", "only these handouts")]),
+        .with_required_path(STAFF_TOOLS_FOLDER)
+        .with_variables(&[("PARTS='2A blank-3'", "only these handouts")]),
     Target::new("check-compat", "Compare the public interfaces with an earlier commit, using cargo-semver-checks")
-        .needs(REAL_SERVERS)
-        .with(&[("BASE=commit", "the commit (default: the latest release)")]),
+        .with_required_path(REAL_SERVERS)
+        .with_variables(&[("BASE=commit", "the commit (default: the latest release)")]),
     Target::new("torture", "Kill and disconnect real servers, then check that all answers were linearizable")
-        .needs(REAL_SERVERS)
-        .with(&[
+        .with_required_path(REAL_SERVERS)
+        .with_variables(&[
             ("LAB=3", "3 or 4"),
             ("MINUTES=5", "how long to run"),
             ("SEED=4711", "the seed of the run"),
         ]),
     Target::new("docs", "Build the documentation as a book with interactive pages (needs python3)")
-        .needs("docs/book.toml"),
+        .with_required_path("docs/book.toml"),
     Target::new("bench", "Measure RPCs, commits per second, and the cost of long logs"),
     Target::new("bench-build", "Compare build times with an earlier commit")
-        .needs(".ci/bench-build")
-        .with(&[
+        .with_required_path(".ci/bench-build")
+        .with_variables(&[
             ("BASE=commit", "the commit (required)"),
             ("ROUNDS=3", "how often to measure"),
         ]),
     Target::new("bench-cluster", "Compare the real servers with etcd on the same disk (needs etcd)")
-        .needs(REAL_SERVERS),
+        .with_required_path(REAL_SERVERS),
     Target::new("bench-peers", "Compare puts per second with openraft")
-        .needs(REAL_SERVERS)
-        .with(&[("ARGS='64 256'", "the numbers of clients")]),
+        .with_required_path(REAL_SERVERS)
+        .with_variables(&[("ARGS='64 256'", "the numbers of clients")]),
     Target::new("bench-engines", "Compare our log with general-purpose storage engines")
-        .needs(REAL_SERVERS)
-        .with(&[("ARGS=folder", "a folder on the disk to measure")]),
+        .with_required_path(REAL_SERVERS)
+        .with_variables(&[("ARGS=folder", "a folder on the disk to measure")]),
 ];

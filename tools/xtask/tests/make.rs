@@ -29,12 +29,12 @@ edition = "2024"
 [dependencies]
 raft = { path = "raft", version = "0.1.0" }
 "#;
-const LAB: &str = r#"fn main() {
+const FAKE_LAB_SOURCE: &str = r#"fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     println!("{} in {}: {}", raft::NAME, env!("CARGO_MANIFEST_DIR"), arguments.join("|"));
     std::process::exit(if arguments.contains(&"--fail".into()) { 4 } else { 0 });
 }"#;
-const NEW_LAYOUT: &str = "RUSTC_BOOTSTRAP=1 CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT=true";
+const NEW_BUILD_LAYOUT_ENV: &str = "RUSTC_BOOTSTRAP=1 CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT=true";
 
 fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
@@ -51,7 +51,7 @@ impl Workspace {
         let root = folder.path().canonicalize().expect("it exists").join("last  year's ü");
         let workspace = Self { root, _folder: folder };
         workspace.write("Cargo.toml", MANIFEST);
-        workspace.write("src/main.rs", LAB);
+        workspace.write("src/main.rs", FAKE_LAB_SOURCE);
         workspace.write("src/bin/raft-suite.rs", "fn main() {}");
         workspace.write("tests/suites/raft-suite/README.md", "");
         workspace.add_raft("raft", "reference");
@@ -231,7 +231,7 @@ fn another_crate_is_found_by_folder_or_by_name() {
 /// The replacements have the reference's version, so only the marker crate distinguishes them.
 #[test]
 fn a_copy_compiles_only_the_replaced_crate_and_those_above_it() {
-    for layout in ["", NEW_LAYOUT] {
+    for layout in ["", NEW_BUILD_LAYOUT_ENV] {
         let workspace = Workspace::new();
         workspace.write("Cargo.toml", &format!("{MANIFEST}labrpc = {{ path = \"labrpc\" }}\n"));
         workspace.write("labrpc/Cargo.toml", "[package]\nname = \"labrpc\"\nedition = \"2024\"");
@@ -272,7 +272,7 @@ fn backups_and_broken_links_are_not_copied() {
 
 #[test]
 fn unreadable_files_are_left_out_with_a_note() {
-    const NOBODY: u32 = 65534;
+    const NOBODY_UID: u32 = 65534;
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let workspace = Workspace { root: folder.path().to_owned(), _folder: folder };
     workspace.write("tests/suites/raft-suite/README.md", "");
@@ -290,7 +290,7 @@ fn unreadable_files_are_left_out_with_a_note() {
     let mut driver = Command::new(workspace.root.join("driver"));
     driver.args(["test-2A", "RAFT=mine"]).current_dir(&workspace.root).env("CARGO", "./cargo");
     if fs::metadata(&workspace.root).expect("it exists").uid() == 0 {
-        driver.uid(NOBODY);
+        driver.uid(NOBODY_UID);
     }
     let notes =
         String::from_utf8_lossy(&driver.output().expect("it can be started").stderr).into_owned();
@@ -327,9 +327,9 @@ fn reuse_copies_only_third_party_crates_in_both_layouts() {
         0,
         "cp -R . ../copy && echo 'pub const NAME: &str = \"copy\";' > ../copy/raft/src/lib.rs",
     );
-    workspace.shell(0, &format!("make test-2A && {NEW_LAYOUT} make test-2A"));
+    workspace.shell(0, &format!("make test-2A && {NEW_BUILD_LAYOUT_ENV} make test-2A"));
     workspace.expect(2, "make reuse FROM=.", "must be another copy");
-    for layout in ["", NEW_LAYOUT] {
+    for layout in ["", NEW_BUILD_LAYOUT_ENV] {
         let line = format!(
             "from=$PWD && cd ../copy && {layout} make reuse \"FROM=$from\" && {layout} cargo run --bin lab"
         );
@@ -356,7 +356,7 @@ fn the_makefile_lists_every_target_and_variable() {
     }
     let examples = targets::all().flat_map(|target| target.variables).map(|(example, _)| *example);
     let variables = examples.filter_map(|example| Some(example.split_once('=')?.0.to_owned()));
-    let crates = course::replaceable().map(|lab| lab.solution.to_uppercase());
+    let crates = course::replaceable_labs().map(|lab| lab.solution.to_uppercase());
     for name in variables.chain(crates) {
         // The Makefile treats these separately.
         let is_special = ["ARGS", "PARTS", "RUN", "TARGET"].contains(&&*name);

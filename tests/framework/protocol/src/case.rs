@@ -78,7 +78,7 @@ impl TestCase {
 
     /// Returns the Go package that the official output prints, e.g. `6.824/raft`.
     pub fn package(&self) -> &'static str {
-        course::package(self.part)
+        course::go_package_of_part(self.part)
     }
 
     /// Returns the last segment of the function's path, which is the name that people use.

@@ -27,7 +27,7 @@ pub mod schedule;
 pub mod shell;
 
 pub use case::{Kind, TestCase};
-pub use course::{self, package};
+pub use course::{self, go_package_of_part};
 pub use line::Line;
 pub use listing::{Listing, ListingError};
 pub use run::{

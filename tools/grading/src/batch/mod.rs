@@ -37,7 +37,7 @@ pub(super) use class::FinalScore;
 pub use class::{ACCEPT_HELP, AcceptOptions, accept};
 pub use options::{HELP, Options};
 
-use crate::{DEFAULT_BUILD_CACHE, runtime, sandbox::current_executable, usage_error};
+use crate::{DEFAULT_BUILD_CACHE, report_usage_error, runtime, sandbox::current_executable};
 
 /// Grades every submission that is not graded yet, and returns the exit code.
 ///
@@ -61,7 +61,7 @@ fn grade_all_with_command(
     command: &[OsString],
     earlier: Option<PathBuf>,
 ) -> io::Result<u8> {
-    options::Batch::new(options).map_or_else(usage_error, |batch| {
+    options::Batch::new(options).map_or_else(report_usage_error, |batch| {
         merge::merge(&batch, &options.merge)?;
         runtime()?.block_on(workers::run(&batch, command, earlier))
     })

@@ -297,7 +297,7 @@ fn find_submissions(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submi
 /// Locks `file`, and fails if another `lab grade-all` is already grading the same shard.
 fn lock_shard(file: &Path) -> Result<Lock> {
     let (lock, fix) = (
-        Lock::take(file).map_err(|error| path_error(file, &error))?,
+        Lock::try_acquire(file).map_err(|error| path_error(file, &error))?,
         "wait until it has finished, or divide the work with --shard",
     );
     lock.ok_or_else(|| {

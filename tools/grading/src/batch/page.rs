@@ -15,7 +15,7 @@ use crate::text::clean;
 const HISTOGRAM_BARS: usize = 10;
 
 /// Renders the page.
-pub(super) fn page(rows: &[SubmissionRow], class: Option<&Class>) -> String {
+pub(super) fn render_class_page(rows: &[SubmissionRow], class: Option<&Class>) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -48,7 +48,7 @@ pub(super) fn mixed_versions_warning(rows: &[SubmissionRow]) -> Option<String> {
     (count > 1).then(|| format!("{count} versions of the tests were used ({list}): {fix}"))
 }
 
-fn list(items: &[String]) -> Markup {
+fn render_list(items: &[String]) -> Markup {
     html! { ul { @for item in items { li { (clean(item)) } } } }
 }
 
@@ -60,9 +60,9 @@ fn render_class_notices(class: &Class, rows: &[SubmissionRow]) -> Markup {
         @for (heading, items) in class.notices(rows) {
             // Collapse a long list, because it would push the rest of the page out of view.
             @if items.len() > LISTED_NAMES_MAX {
-                details { summary { (heading) ": " (items.len()) } (list(&items)) }
+                details { summary { (heading) ": " (items.len()) } (render_list(&items)) }
             } @else if !items.is_empty() {
-                h3 { (heading) ": " (items.len()) } (list(&items))
+                h3 { (heading) ": " (items.len()) } (render_list(&items))
             }
         }
     }
@@ -110,7 +110,7 @@ fn render_submissions_to_review(rows: &[SubmissionRow]) -> Markup {
     html! {
         @if !found.is_empty() {
             h2 { "Submissions to review" }
-            ul { @for (row, reasons) in found { li { (clean(&row.name)) (list(&reasons)) } } }
+            ul { @for (row, reasons) in found { li { (clean(&row.name)) (render_list(&reasons)) } } }
         }
     }
 }

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// Describes how many submissions are graded so far.
-pub(super) fn progress(rows: &[SubmissionRow]) -> String {
+pub(super) fn describe_progress(rows: &[SubmissionRow]) -> String {
     format!(
         "{} graded, {} not graded",
         count_in_state(rows, GRADED),
@@ -34,7 +34,10 @@ pub(super) fn write(batch: &Batch, rows: &[SubmissionRow]) -> io::Result<()> {
         replace(&batch.out.join(workbook), &table.workbook().map_err(io::Error::other)?)?;
         replace(&batch.out.join(csv), &table.csv()?)?;
     }
-    replace(&batch.out.join("index.html"), page::page(rows, batch.class.as_ref()).as_bytes())
+    replace(
+        &batch.out.join("index.html"),
+        page::render_class_page(rows, batch.class.as_ref()).as_bytes(),
+    )
 }
 
 /// Writes the final summary, including what other machines have graded meanwhile. `before` is the
@@ -60,7 +63,7 @@ pub(super) fn write_final_summary(
     let warnings = batch.class.iter().flat_map(|class| class.warnings(rows));
     warnings.chain(page::mixed_versions_warning(rows)).for_each(|warning| note(&warning));
     let ours = batch.submissions.iter().filter(|submission| submission.ours).count();
-    let (progress, index) = (progress(rows), batch.out.join("index.html"));
+    let (progress, index) = (describe_progress(rows), batch.out.join("index.html"));
     line(&format!(
         "{ours} submissions in this shard, {before} of them graded before; {progress}; summary: {}",
         index.display()

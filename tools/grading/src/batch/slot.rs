@@ -25,7 +25,7 @@ impl BuildSlot {
         let mut number = 1;
         loop {
             let folder = cache.join(format!("slot-{number}"));
-            if let Some(lock) = Lock::take(&folder.with_extension("lock"))? {
+            if let Some(lock) = Lock::try_acquire(&folder.with_extension("lock"))? {
                 return Ok(BuildSlot { folder, _lock: lock });
             }
             number += 1;

@@ -163,6 +163,6 @@ impl SharedWorkerState<'_> {
 
     /// Updates the progress bar.
     fn update_progress_bar(&self) {
-        self.bar.show(self.done.get(), results::progress(&self.rows.borrow()));
+        self.bar.show(self.done.get(), results::describe_progress(&self.rows.borrow()));
     }
 }

@@ -31,10 +31,9 @@ use super::{
     options,
     policy::Policy,
     report::{GRADE_JSON, STUDENT_PAGE_PATH},
-    scratch,
+    report_usage_error, scratch,
     student_files::StudentFiles,
     submission::{Files, Submission},
-    usage_error,
 };
 use original::OriginalWorkspace;
 
@@ -80,7 +79,7 @@ pub struct Options {
 /// If a file cannot be written, or a system operation fails.
 pub fn hand_in(options: &Options) -> io::Result<u8> {
     let Some(workspace) = handout::enclosing_workspace().or_else(handout::find) else {
-        return usage_error(anyhow!(
+        return report_usage_error(anyhow!(
             "no workspace was found; run this command inside the workspace"
         ));
     };
@@ -93,7 +92,7 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         .or_else(|| Some(workspace.join(handout::POLICY)).filter(|file| file.is_file()));
     let labs = match labs_to_hand_in(options, policy.as_deref(), &submission) {
         Ok(labs) => labs,
-        Err(problem) => return usage_error(problem),
+        Err(problem) => return report_usage_error(problem),
     };
     let pristine = scratch::read_original_files(given.folder())?;
     let taken = submission.read_graded_files(&labs, &student_files, &pristine, given.folder());
@@ -131,7 +130,7 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         cache: Some(workspace.join(DEFAULT_BUILD_CACHE)),
         ..options::Options::default()
     };
-    let code = Invocation::new(&call).map_or_else(usage_error, |order| order.run())?;
+    let code = Invocation::new(&call).map_or_else(report_usage_error, |order| order.run())?;
     if [PASSED, FAILED].contains(&code) {
         line(&output::describe_points(
             &read_report(&out.join(GRADE_JSON), "").map_err(io::Error::other)?,

@@ -20,7 +20,9 @@ impl Policy {
         let mut text =
             format_table_line("part", ["points", "tests", "runs", "hidden runs", "hidden tests"]);
         text.extend(
-            parts(&tests).map(|part| row(part.name, part.tests)).chain([row("all", &tests)]),
+            parts(&tests)
+                .map(|part| format_totals_row(part.name, part.tests))
+                .chain([format_totals_row("all", &tests)]),
         );
         if self.late_percent > 0.0 {
             text +=
@@ -31,7 +33,7 @@ impl Policy {
 }
 
 /// Formats the table row that sums up these tests.
-fn row(name: &str, tests: &[PlannedTest]) -> String {
+fn format_totals_row(name: &str, tests: &[PlannedTest]) -> String {
     let seeds = || tests.iter().flat_map(|test| &test.seeds);
     let hidden_runs = seeds().filter(|seed| seed.hidden).count();
     let hidden_tests = tests.iter().filter(|test| test.visibility != Visibility::Visible).count();

@@ -6,7 +6,7 @@ use anyhow::{Result, anyhow};
 use itertools::Itertools;
 use protocol::{
     Clock, Kind, TestCase,
-    course::{Edition, MY_TESTS, edition_of, is_my_test},
+    course::{Edition, MY_TESTS_SUITE, edition_of, is_my_test},
 };
 use runner::select::most_similar_name;
 use toml::Spanned;
@@ -91,7 +91,7 @@ pub(super) fn plan(source: &PolicySource<'_>, all: &[TestCase], also: &[Lab]) ->
         file: &file,
         default_policy: &default_policy,
     };
-    let labs = file.labs.as_ref().map(|labs| planner.labs(labs)).transpose()?;
+    let labs = file.labs.as_ref().map(|labs| planner.parse_lab_names(labs)).transpose()?;
     let is_used = |edition| {
         edition == Edition::default()
             || labs.iter().flatten().chain(also).any(|lab| lab.edition() == edition)
@@ -145,7 +145,7 @@ fn unknown_test_message(all: &[TestCase], name: &str) -> String {
         .map_or_else(String::new, |nearest| format!("; did you mean {nearest}?"));
     if is_my_test(name) && !all.iter().any(|case| is_my_test(case.name)) {
         return format!(
-            "there is no test {name}: {MY_TESTS} is not built (cargo build --workspace --bin {MY_TESTS})"
+            "there is no test {name}: {MY_TESTS_SUITE} is not built (cargo build --workspace --bin {MY_TESTS_SUITE})"
         );
     }
     format!("there is no test {name}{hint} (`lab list --extra` lists them all)")
@@ -183,14 +183,14 @@ impl Planner<'_> {
 
     fn late_percent(&self) -> Result<f64> {
         let Some(percent) = &self.file.late.percent else { return Ok(0.0) };
-        self.check(
+        self.validate_setting(
             percent,
             |value| (0.0..=100.0).contains(&value),
             &format!("percent must be from 0 to 100, not {percent}"),
         )
     }
 
-    fn labs(&self, names: &[Spanned<String>]) -> Result<Vec<Lab>> {
+    fn parse_lab_names(&self, names: &[Spanned<String>]) -> Result<Vec<Lab>> {
         let one = |name: &Spanned<String>| {
             Lab::named(name.get_ref()).ok_or_else(|| {
                 let known = Lab::ALL.map(Lab::name).join(", ");
@@ -214,8 +214,10 @@ impl Planner<'_> {
         // Reports have a section for each part.
         let position = |part| Lab::ALL.iter().flat_map(|lab| lab.parts()).position(|p| *p == part);
         let cases = all.iter().filter(wanted).sorted_by_key(|c| position(c.part)).collect_vec();
-        let test_count =
-            cases.iter().filter(|case| self.own_points(case).is_none()).counts_by(|case| case.part);
+        let test_count = cases
+            .iter()
+            .filter(|case| self.points_from_test_section(case).is_none())
+            .counts_by(|case| case.part);
         cases
             .iter()
             .map(|case| self.plan_test(case, test_count.get(case.part).copied().unwrap_or(1)))
@@ -232,7 +234,7 @@ impl Planner<'_> {
     }
 
     /// Returns the points from the policy's `[test.NAME]` section for this test, if they are set.
-    fn own_points(&self, case: &TestCase) -> Option<&Spanned<f64>> {
+    fn points_from_test_section(&self, case: &TestCase) -> Option<&Spanned<f64>> {
         self.section_for_test(case).and_then(|entry| entry.points.as_ref())
     }
 
@@ -285,7 +287,7 @@ impl Planner<'_> {
         let runs = entry.runs.as_ref().map_or(Ok(1), |runs| self.validate_count("runs", runs))?;
         let public = self
             .seeds
-            .public(self.source, runs)?
+            .first_public_seeds(self.source, runs)?
             .into_iter()
             .map(|value| Seed { value, hidden: false });
         let hidden = self
@@ -334,14 +336,14 @@ impl Planner<'_> {
                 )?,
             },
             visibility: entry.visibility.unwrap_or_default(),
-            faults: self.faults(case, &entry)?,
+            faults: self.faults_setting(case, &entry)?,
             strict: entry.strict.unwrap_or(false),
         })
     }
 
     /// Returns the `faults` setting. Setting it is an error unless the test is a bounded scenario
     /// (a search of schedules), because it has no effect on other tests.
-    fn faults(&self, case: &TestCase, entry: &Entry) -> Result<usize> {
+    fn faults_setting(&self, case: &TestCase, entry: &Entry) -> Result<usize> {
         match &entry.faults {
             None => Ok(0),
             Some(faults) if case.kind == Kind::World => {
@@ -375,13 +377,13 @@ impl Planner<'_> {
     /// or else the default.
     fn points(&self, case: &TestCase, test_count: usize) -> Result<f64> {
         let check = |points: &Spanned<f64>| {
-            self.check(
+            self.validate_setting(
                 points,
                 |value| value.is_finite() && value >= 0.0,
                 &format!("points must be 0 or more, not {points}"),
             )
         };
-        if let Some(points) = self.own_points(case) {
+        if let Some(points) = self.points_from_test_section(case) {
             return check(points);
         }
         let of_part = self.file.part.get(case.part).and_then(|entry| entry.points.as_ref());
@@ -399,7 +401,7 @@ impl Planner<'_> {
     }
 
     /// Returns the value if `is_good` accepts it, and otherwise an error with the message `rule`.
-    fn check<T: Copy>(
+    fn validate_setting<T: Copy>(
         &self,
         value: &Spanned<T>,
         is_good: impl Fn(T) -> bool,
@@ -414,18 +416,22 @@ impl Planner<'_> {
 
     /// Validates the setting `key`, which is a number of runs or faults.
     fn validate_count(&self, key: &str, value: &Spanned<u64>) -> Result<u64> {
-        self.check(value, |count| count <= RUNS_MAX, &format!("{key} must be at most {RUNS_MAX}"))
+        self.validate_setting(
+            value,
+            |count| count <= RUNS_MAX,
+            &format!("{key} must be at most {RUNS_MAX}"),
+        )
     }
 
     /// Validates the setting `key`, which is a limit in megabytes or processes.
     fn validate_size(&self, key: &str, value: &Spanned<u64>) -> Result<u64> {
         let rule = format!("{key} must be at least 1 and at most {SIZE_MAX}");
-        self.check(value, |size| (1..=SIZE_MAX).contains(&size), &rule)
+        self.validate_setting(value, |size| (1..=SIZE_MAX).contains(&size), &rule)
     }
 
     fn validate_seconds(&self, key: &str, value: &Spanned<f64>) -> Result<Duration> {
         let rule = format!("{key} must be above 0 and at most {SECONDS_MAX}, not {value}");
-        self.check(value, |seconds| seconds > 0.0 && seconds <= SECONDS_MAX, &rule)
+        self.validate_setting(value, |seconds| seconds > 0.0 && seconds <= SECONDS_MAX, &rule)
             .map(Duration::from_secs_f64)
     }
 }

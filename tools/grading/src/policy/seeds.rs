@@ -42,7 +42,11 @@ impl Seeds {
     }
 
     /// Returns the first `count` public seeds.
-    pub(super) fn public(&self, source: &PolicySource<'_>, count: u64) -> Result<Vec<u64>> {
+    pub(super) fn first_public_seeds(
+        &self,
+        source: &PolicySource<'_>,
+        count: u64,
+    ) -> Result<Vec<u64>> {
         let Some((at, listed)) = &self.listed else {
             return Ok((0..count).map(|index| self.first.wrapping_add(index)).collect());
         };

@@ -21,7 +21,7 @@ const HANDOUT_LIMITS_TOML: &str = "[limits]\ntotal_seconds = 7200\nbuild_seconds
 
 impl Policy {
     /// Returns the rules for this lab's handout. `all` lists every existing test.
-    pub(crate) fn for_students(&self, lab: Lab, all: &[TestCase]) -> Rules {
+    pub(crate) fn rules_for_handout(&self, lab: Lab, all: &[TestCase]) -> Rules {
         let is_its = |case: &TestCase| Lab::of_part(case.part) == Some(lab);
         let tests = self.tests.iter().filter(|test| is_its(&test.case));
         let (shown, hidden): (Vec<_>, Vec<_>) = tests.cloned().partition(is_visible_to_students);
@@ -33,7 +33,7 @@ impl Policy {
         let left_out: Vec<String> = all.iter().filter(is_left_out).map(full_name).collect();
         Rules {
             policy: self.policy_text(lab, &shown, &left_out),
-            description: self.description_of(&shown, &hidden),
+            description: self.describe_points_and_runs(&shown, &hidden),
         }
     }
 
@@ -67,7 +67,7 @@ impl Policy {
 
     /// Describes the points and runs of the tests in `shown` as Markdown. For the tests in
     /// `hidden`, it gives only their total points.
-    fn description_of(&self, shown: &[PlannedTest], hidden: &[PlannedTest]) -> String {
+    fn describe_points_and_runs(&self, shown: &[PlannedTest], hidden: &[PlannedTest]) -> String {
         let total = |tests: &[PlannedTest]| points(Totals::sum_tests(tests).points_max);
         let mut text = "| part | points | tests |\n| --- | --- | --- |\n".to_owned();
         for part in parts(shown) {

@@ -75,19 +75,19 @@ pub(crate) enum Outcome {
 
 /// Renders the file. `grade` must already be redacted for students.
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
-    json(&Classroom { parts: grade.parts().map(|one| part(grade, &one)).collect() })
+    json(&Classroom { parts: grade.parts().map(|one| to_classroom_part(grade, &one)).collect() })
 }
 
-fn part(grade: &Grade, part: &summary::Part<'_, TestGrade>) -> Part {
+fn to_classroom_part(grade: &Grade, part: &summary::Part<'_, TestGrade>) -> Part {
     let Totals { points: score, points_max: max_score, .. } = part.totals;
-    let tests: Vec<StepTest> = part.tests.iter().map(|test| step_test(grade, test)).collect();
+    let tests: Vec<StepTest> = part.tests.iter().map(|test| to_step_test(grade, test)).collect();
     let status = tests.iter().map(|test| test.status).max().unwrap_or(Outcome::Error);
     let result = StepResult { version: 1, status, max_score, tests };
     let result = serde_json::to_vec(&result).expect("all JSON keys are strings");
     Part { part: part.name.to_owned(), status, score, max_score, result: STANDARD.encode(result) }
 }
 
-fn step_test(grade: &Grade, test: &TestGrade) -> StepTest {
+fn to_step_test(grade: &Grade, test: &TestGrade) -> StepTest {
     let (status, message) = match (test.status, &grade.build) {
         (Status::Passed, _) => (Outcome::Pass, String::new()),
         (Status::Failed, _) => (Outcome::Fail, describe::test_report(test)),

@@ -14,7 +14,7 @@ use crate::{
 const SHOWN_RUNS_MAX: usize = 3;
 
 /// Returns one line that says how many runs failed, and what the rule requires.
-pub(super) fn verdict(test: &TestGrade) -> String {
+pub(super) fn verdict_line(test: &TestGrade) -> String {
     let (failed, done) = (test.failures().count(), test.runs.len());
     // Runs are skipped once the verdict is certain or time has run out.
     let planned = if (done as u64) < test.planned {
@@ -58,7 +58,7 @@ pub(super) fn failure_cause(test: &TestGrade, lines_max: usize) -> String {
 
 /// Returns the verdict and the first failures in full, or the suggested fix if there is no verdict.
 pub(super) fn verdict_and_failed_runs(test: &TestGrade) -> String {
-    let mut text = verdict(test) + "\n";
+    let mut text = verdict_line(test) + "\n";
     if let Some((_, fix)) = test.ungraded_reason().and_then(|fault| fault.split_once('\n')) {
         return text + &indented(fix, 4);
     }

@@ -17,7 +17,7 @@ const CHARACTERS_TO_ESCAPE: [char; 14] =
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let totals = grade.totals();
     let (got, of) = (points(totals.points), points(totals.points_max));
-    let mut text = format!("# {}: {got} of {of} points\n\n", escaped(&grade.submission));
+    let mut text = format!("# {}: {got} of {of} points\n\n", escape_markdown(&grade.submission));
     if !grade.finished {
         text += "Not finished: the tests without a result have not been run yet, or must be run again.\n\n";
     }
@@ -31,10 +31,15 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
             text += &format!("The submission does not compile:\n\n{}\n", fenced_code_block(errors));
         }
     }
-    text.extend(grade.notes.iter().map(|note| format!("* {}\n", escaped(note))));
+    text.extend(grade.notes.iter().map(|note| format!("* {}\n", escape_markdown(note))));
     text += if grade.notes.is_empty() { "" } else { "\n" };
     text += "| part | points | maximum | passed | failed | not run |\n| --- | --- | --- | --- | --- | --- |\n";
-    text.extend(grade.parts().map(|part| row(part.name, part.totals)).chain([row("all", totals)]));
+    text.extend(
+        grade
+            .parts()
+            .map(|part| format_totals_row(part.name, part.totals))
+            .chain([format_totals_row("all", totals)]),
+    );
     let lost =
         grade.tests.iter().filter(|test| !test.runs.is_empty() && test.status != Status::Passed);
     text.extend(lost.map(format_failed_test));
@@ -45,7 +50,10 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
     text.into_bytes()
 }
 
-fn row(name: &str, Totals { points: got, points_max, passed, failed, not_run }: Totals) -> String {
+fn format_totals_row(
+    name: &str,
+    Totals { points: got, points_max, passed, failed, not_run }: Totals,
+) -> String {
     format!(
         "| {name} | {} | {} | {passed} | {failed} | {not_run} |\n",
         points(got),
@@ -59,13 +67,13 @@ fn format_failed_test(test: &TestGrade) -> String {
     let text = format!("{}\n{}", runs.trim_end(), describe::failure_cause(test, LINES_MAX));
     format!(
         "\n## {} ({}): {got} of {of} points\n\n{}",
-        escaped(&test.name),
+        escape_markdown(&test.name),
         test.part,
         fenced_code_block(&text)
     )
 }
 
-fn escaped(text: &str) -> String {
+fn escape_markdown(text: &str) -> String {
     let escape = |letter: char| {
         CHARACTERS_TO_ESCAPE.contains(&letter).then_some('\\').into_iter().chain([letter])
     };

@@ -9,15 +9,15 @@ use crate::result::{Grade, RunGrade, Status, TestGrade};
 
 /// Renders the file. `grade` must already be redacted for students.
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
-    let packages = grade
-        .tests
-        .chunk_by(|one, next| protocol::package(&one.part) == protocol::package(&next.part));
+    let packages = grade.tests.chunk_by(|one, next| {
+        protocol::go_package_of_part(&one.part) == protocol::go_package_of_part(&next.part)
+    });
     packages.flat_map(|tests| format_go_package(tests, grade).into_bytes()).collect()
 }
 
 /// Formats the tests of one Go package of the course as `go test` prints them.
 fn format_go_package(tests: &[TestGrade], grade: &Grade) -> String {
-    let name = protocol::package(&tests[0].part);
+    let name = protocol::go_package_of_part(&tests[0].part);
     if let Some(error) = grade.build.error() {
         return format!("# {name}\n{}\nFAIL\t{name} [build failed]\n", error.trim_end());
     }
@@ -31,7 +31,7 @@ fn format_go_package(tests: &[TestGrade], grade: &Grade) -> String {
 /// Formats one test as `go test` prints it.
 fn format_go_test(test: &TestGrade) -> String {
     let Some(run) = representative_run(test) else {
-        return format!("--- SKIP: {} (0.00s)\n    {}\n", test.name, describe::verdict(test));
+        return format!("--- SKIP: {} (0.00s)\n    {}\n", test.name, describe::verdict_line(test));
     };
     let sections =
         run.sections.iter().map(|section| title_line(&section.title) + &passed_line(section));

@@ -44,13 +44,13 @@ pub(super) fn without_hidden_seeds(grade: &Grade) -> Grade {
         other => other.clone(),
     };
     for test in &mut shown.tests {
-        test.runs.iter_mut().for_each(|run| clean_run(run, &clean));
+        test.runs.iter_mut().for_each(|run| redact_run(run, &clean));
         test.cause.iter_mut().for_each(|line| *line = clean(line));
     }
     shown
 }
 
-fn clean_run(run: &mut RunGrade, clean: &impl Fn(&str) -> String) {
+fn redact_run(run: &mut RunGrade, clean: &impl Fn(&str) -> String) {
     if run.hidden {
         run.seed = 0;
         // The code under test controls this output, and could encode the seed in it.
@@ -80,8 +80,8 @@ fn redact_seeds_in_text(text: &str, hidden: &HashSet<u64>) -> String {
         let (digits, after) = from.split_at(end);
         kept.push_str(before);
         let seed = digits.parse().ok().filter(|number| hidden.contains(number));
-        let is_seed =
-            seed.is_some_and(|seed| seed >= ALWAYS_REDACTED_SEED_MIN || ends_with_seed(&kept));
+        let is_seed = seed
+            .is_some_and(|seed| seed >= ALWAYS_REDACTED_SEED_MIN || has_trailing_word_seed(&kept));
         kept.push_str(if is_seed { HIDDEN_SEED_PLACEHOLDER } else { digits });
         rest = after;
     }
@@ -89,7 +89,7 @@ fn redact_seeds_in_text(text: &str, hidden: &HashSet<u64>) -> String {
 }
 
 /// Returns whether the text before a number ends with the word "seed".
-fn ends_with_seed(before: &str) -> bool {
+fn has_trailing_word_seed(before: &str) -> bool {
     let word = before.trim_end_matches(|letter: char| !letter.is_alphanumeric());
     word.get(word.len().saturating_sub(4)..).is_some_and(|end| end.eq_ignore_ascii_case("seed"))
 }

@@ -60,8 +60,8 @@ fn row<'a>(grade: &Grade, test: &'a TestGrade) -> Row<'a> {
         runs_planned: test.planned,
         runs_done: test.runs.len(),
         runs_failed: test.failures().count(),
-        seconds: test.seconds(|run| run.seconds),
-        wall_seconds: test.seconds(|run| run.wall_seconds),
+        seconds: test.total_run_seconds(|run| run.seconds),
+        wall_seconds: test.total_run_seconds(|run| run.wall_seconds),
         visibility: test.visibility,
     }
 }

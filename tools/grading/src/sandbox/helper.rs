@@ -64,7 +64,7 @@ fn enter_and_run() -> io::Result<i32> {
     let settings = arguments.next().unwrap_or_default();
     let sandbox: Sandbox = serde_json::from_slice(settings.as_encoded_bytes())?;
     let rest: Vec<OsString> = arguments.collect();
-    limits::no_core_files()?;
+    limits::disable_core_dumps()?;
     if stage == OUTER_HELPER_ARGUMENT && sandbox.namespaces {
         system::die_with_parent()?;
         system::enter_namespaces()?;

@@ -49,7 +49,7 @@ impl Limits {
 }
 
 /// Disables core dumps, which would be as large as the process.
-pub(super) fn no_core_files() -> io::Result<()> {
+pub(super) fn disable_core_dumps() -> io::Result<()> {
     set_soft_and_hard_limit(Resource::RLIMIT_CORE, 0)
 }
 

@@ -87,7 +87,7 @@ impl Sandbox {
     }
 
     /// Sets a working directory other than the writable folder.
-    pub(super) fn starting_in(mut self, folder: &Path) -> Self {
+    pub(super) fn with_working_directory(mut self, folder: &Path) -> Self {
         folder.clone_into(&mut self.folder);
         self
     }
@@ -99,7 +99,7 @@ impl Sandbox {
     }
 
     /// Runs the program as `uid`, if given, and makes that user the owner of the folder.
-    pub(super) fn owned_by(mut self, uid: Option<u32>) -> io::Result<Self> {
+    pub(super) fn with_user(mut self, uid: Option<u32>) -> io::Result<Self> {
         if let Some(uid) = uid {
             std::os::unix::fs::chown(&self.folder, Some(uid), Some(uid))?;
         }

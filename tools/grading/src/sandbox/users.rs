@@ -40,7 +40,7 @@ impl ReservedUids {
             if taken.len() == count {
                 break;
             }
-            if let Some(lock) = Lock::take(&folder.join(uid.to_string()))? {
+            if let Some(lock) = Lock::try_acquire(&folder.join(uid.to_string()))? {
                 taken.push((uid, lock));
             }
         }

@@ -166,7 +166,7 @@ mod tests {
         names
     }
 
-    fn zipped(entries: &[(&str, &[u8])]) -> Vec<u8> {
+    fn build_zip(entries: &[(&str, &[u8])]) -> Vec<u8> {
         let mut archive = zip::ZipWriter::new(io::Cursor::new(Vec::new()));
         for (name, text) in entries {
             archive.start_file(*name, SimpleFileOptions::default()).expect("a name");
@@ -175,7 +175,7 @@ mod tests {
         archive.finish().expect("memory").into_inner()
     }
 
-    fn tarred(entries: &[(&str, &[u8])]) -> Vec<u8> {
+    fn build_tar(entries: &[(&str, &[u8])]) -> Vec<u8> {
         let mut archive = tar::Builder::new(Vec::new());
         for (name, text) in entries {
             let mut header = tar::Header::new_gnu();
@@ -202,15 +202,15 @@ mod tests {
         let entries = SAFE_AND_UNSAFE_PATHS.map(|name| (name, &b"fn"[..]));
         let expected = ["ada/raft/src/lib.rs", "ada/raft/src/log.rs", "b.rs"].map(str::to_owned);
         assert_eq!(
-            unpack_and_list_files("a.zip", &zipped(&entries)).ok().as_deref(),
+            unpack_and_list_files("a.zip", &build_zip(&entries)).ok().as_deref(),
             Some(&expected[..])
         );
         assert_eq!(
-            unpack_and_list_files("a.tar", &tarred(&entries)).ok().as_deref(),
+            unpack_and_list_files("a.tar", &build_tar(&entries)).ok().as_deref(),
             Some(&expected[..])
         );
         let mut packed = GzEncoder::new(Vec::new(), Compression::fast());
-        packed.write_all(&tarred(&entries)).expect("memory");
+        packed.write_all(&build_tar(&entries)).expect("memory");
         assert_eq!(
             unpack_and_list_files("a.TGZ", &packed.finish().expect("memory")).ok().as_deref(),
             Some(&expected[..])
@@ -220,7 +220,7 @@ mod tests {
     #[test]
     fn oversized_and_corrupt_archives_are_refused() {
         let huge = vec![0; (BYTES_MAX + 1) as usize];
-        let bomb = zipped(&[("a.rs", &huge)]);
+        let bomb = build_zip(&[("a.rs", &huge)]);
         assert!(bomb.len() < 1 << 20);
         assert!(
             unpack_and_list_files("a.zip", &bomb)

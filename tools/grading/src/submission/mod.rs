@@ -52,7 +52,7 @@ impl Submission {
     /// Finds the workspace in `dir`, and the labs that it contains.
     pub(super) fn find(dir: &Path) -> Self {
         // If there are several workspaces, we cannot tell which is meant, so none is graded.
-        let workspaces = workspaces(dir);
+        let workspaces = find_workspaces(dir);
         let root = if let [only] = workspaces.as_slice() { only.clone() } else { dir.to_owned() };
         let inner = root.strip_prefix(dir).ok().filter(|inner| !inner.as_os_str().is_empty());
         let note = inner.map(|inner| {
@@ -152,7 +152,7 @@ impl Submission {
                 false => format!("the folder {name} must be called {folder}"),
             })
         });
-        let several = workspaces(&self.root);
+        let several = find_workspaces(&self.root);
         let several =
             several.iter().filter_map(|path| path.strip_prefix(&self.root).ok()?.to_str());
         let several: Vec<&str> = several.collect();
@@ -318,7 +318,7 @@ fn check_size(
 
 /// Returns the least deeply nested folders that contain labs. Students and archives often wrap the
 /// workspace in other folders.
-fn workspaces(dir: &Path) -> Vec<PathBuf> {
+fn find_workspaces(dir: &Path) -> Vec<PathBuf> {
     // A handout whose lab was deleted is still a workspace. Searching below it would find one of
     // the crates that replace a lab in our own tests, and mistake it for the student's solution.
     let is_workspace = |folder: &PathBuf| {
@@ -339,7 +339,7 @@ fn workspaces(dir: &Path) -> Vec<PathBuf> {
 
 /// Returns the archive in a folder, if the folder has exactly one archive and no labs.
 pub(super) fn find_sole_archive(dir: &Path) -> Option<PathBuf> {
-    if !workspaces(dir).is_empty() {
+    if !find_workspaces(dir).is_empty() {
         return None;
     }
     let found = walk::walk(dir, Path::new(""), FOLDERS_MAX).ok()?;

@@ -44,7 +44,7 @@ fn read_submission(dir: &Path) -> Result<Submission> {
 }
 
 /// Returns the message with which the submission in `dir` is refused.
-fn refusal(dir: &Path) -> String {
+fn refusal_message(dir: &Path) -> String {
     read_submission(dir).expect_err("it must be refused").to_string()
 }
 
@@ -203,12 +203,14 @@ fn an_archive_in_a_folder_is_found() {
 
 #[test]
 fn a_refusal_lists_the_found_and_the_expected_folders() {
-    assert!(refusal(folder(&[]).path()).contains("it has no folders"));
-    let text = refusal(folder(&[("paper/raft.tex", "")]).path());
+    assert!(refusal_message(folder(&[]).path()).contains("it has no folders"));
+    let text = refusal_message(folder(&[("paper/raft.tex", "")]).path());
     assert!(text.contains("its folders are: paper") && text.contains("raft/src"), "{text}");
-    let text = refusal(folder(&[("raft/lib.rs", "")]).path());
+    let text = refusal_message(folder(&[("raft/lib.rs", "")]).path());
     assert!(text.contains("there is no src in raft."), "{text}");
-    assert!(refusal(folder(&[("raft/src/notes.txt", "")]).path()).contains("no Rust files"));
+    assert!(
+        refusal_message(folder(&[("raft/src/notes.txt", "")]).path()).contains("no Rust files")
+    );
 }
 
 #[test]
@@ -230,7 +232,7 @@ fn links_are_not_followed() {
     // A link is not followed even if it replaces a whole folder.
     let dir = folder(&[]);
     symlink(secret.path().join("raft"), dir.path().join("raft")).expect("a link can be made");
-    assert!(refusal(dir.path()).contains("none of the folders"));
+    assert!(refusal_message(dir.path()).contains("none of the folders"));
 }
 
 #[test]
@@ -241,10 +243,10 @@ fn oversized_submissions_are_refused() {
         .open(dir.path().join("raft/src/big.rs"))
         .expect("it is there");
     big.set_len(2 << 30).expect("a file may have holes");
-    assert!(refusal(dir.path()).contains("raft/src/big.rs has 2097152 KB"));
+    assert!(refusal_message(dir.path()).contains("raft/src/big.rs has 2097152 KB"));
     let many: Vec<String> = (0..600).map(|number| format!("raft/src/f{number}.rs")).collect();
     let files: Vec<(&str, &str)> = many.iter().map(|name| (name.as_str(), "")).collect();
-    assert!(refusal(folder(&files).path()).contains("more than 500 files"));
+    assert!(refusal_message(folder(&files).path()).contains("more than 500 files"));
 }
 
 /// An oddly packaged submission is either graded, or refused with an explanation.
@@ -280,7 +282,7 @@ fn oddly_packaged_submissions_are_graded_or_refused_with_a_reason() {
         }
     }
     let dir = folder(&[("old/raft/src/lib.rs", ""), ("new/raft/src/lib.rs", "")]);
-    let text = refusal(dir.path());
+    let text = refusal_message(dir.path());
     assert!(
         text.contains("several of its folders contain labs, so hand in only one of them: new, old"),
         "{text}"
@@ -304,18 +306,19 @@ fn a_src_folder_copied_into_itself_is_accepted() {
     assert_eq!(names, ["raft/src/lib.rs", "raft/src/log.rs"]);
     assert_eq!(found.notes, ["raft/src/src was used as raft/src"]);
     assert!(
-        refusal(folder(&[("raft/src/log.rs", "mine")]).path()).contains("raft/src has no lib.rs")
+        refusal_message(folder(&[("raft/src/log.rs", "mine")]).path())
+            .contains("raft/src has no lib.rs")
     );
 }
 
 #[test]
 fn archives_that_were_not_unpacked_are_named() {
-    let text = refusal(folder(&[("new.zip", ""), ("old.tar.gz", "")]).path());
+    let text = refusal_message(folder(&[("new.zip", ""), ("old.tar.gz", "")]).path());
     assert!(
         text.contains("several archives, so hand in only one of them: new.zip, old.tar.gz"),
         "{text}"
     );
-    let text = refusal(folder(&[("labs.rar", "")]).path());
+    let text = refusal_message(folder(&[("labs.rar", "")]).path());
     assert!(
         text.contains("labs.rar has an unsupported format, so hand in a zip or tar.gz"),
         "{text}"

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use protocol::course::{LABS, lab_with};
+use protocol::course::{LABS, lab_of_crate};
 use runner::workspace;
 
 use super::{Finding, programs::rustc_version};
@@ -25,7 +25,7 @@ pub(super) fn check_platform() -> Vec<Finding> {
             .iter()
             // The 2022 and 2026 editions of the course share some crates, so check each crate only
             // once.
-            .filter(|lab| lab_with(lab.solution) == Some(lab))
+            .filter(|lab| lab_of_crate(lab.solution) == Some(lab))
             .map(|lab| {
                 (lab.solution_folder, read(&Path::new(lab.solution_folder).join("Cargo.toml")))
             });

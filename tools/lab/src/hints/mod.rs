@@ -118,7 +118,7 @@ impl Hint {
     ) -> Self {
         let original = hints.iter().find(|hint| (hint.part, hint.name) == part_and_name(original));
         let original = original.unwrap_or_else(|| panic!("{test} refers to an unknown hint"));
-        let page = |part| format!("Lab {} page", course::lab_of(part).number);
+        let page = |part| format!("Lab {} page", course::lab_of_part(part).number);
         let names = shared.iter().map(|(new, old)| (part_and_name(new).1, part_and_name(old).1));
         let adapt = |paragraph: &String| {
             let text = paragraph.split_whitespace().collect::<Vec<_>>().join(" ");

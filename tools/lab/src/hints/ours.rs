@@ -86,7 +86,7 @@ fn function_doc_comment(text: &str, function: &str) -> Option<String> {
 
 /// Returns all Rust files below a folder, sorted by name.
 fn rust_files_below(folder: &Path) -> Vec<PathBuf> {
-    let paths = workspace::sources(folder).unwrap_or_default();
+    let paths = workspace::list_source_entries(folder).unwrap_or_default();
     let below = |path: PathBuf| if path.is_dir() { rust_files_below(&path) } else { vec![path] };
     let all = paths.into_iter().flat_map(below);
     all.filter(|path| path.extension().is_some_and(|extension| extension == "rs")).collect()

@@ -42,7 +42,7 @@ pub(super) fn next_command_line(found: &[TestCase], patterns: &[String], level: 
 /// an empty string if that part cannot be explored.
 fn explore_command(found: &[TestCase]) -> String {
     match found {
-        [TestCase { part, .. }, ..] if course::lab_of(part).is_playable() => {
+        [TestCase { part, .. }, ..] if course::lab_of_part(part).is_playable() => {
             format!("next: make explore-{part}, which tries every combination of a few faults\n")
         }
         _ => String::new(),

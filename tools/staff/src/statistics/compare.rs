@@ -25,9 +25,9 @@ pub(super) enum Figure {
 /// The contents of `course.toml`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Course {
+pub(super) struct PublishedCourseStatistics {
     /// The explanations of our differences, by short name.
-    pub(super) reason: BTreeMap<String, Reason>,
+    pub(super) reason: BTreeMap<String, ReasonForDifference>,
     section: Vec<PublishedSection>,
     /// The total duration of each part's tests, in seconds.
     pub(super) part: BTreeMap<String, f64>,
@@ -36,7 +36,7 @@ pub(super) struct Course {
 /// An explanation of why one figure differs, which applies to every section that refers to it.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Reason {
+pub(super) struct ReasonForDifference {
     figure: Figure,
     pub(super) text: String,
 }
@@ -74,7 +74,7 @@ pub(super) struct SectionComparison {
     pub(super) why: Vec<(String, Figure)>,
 }
 
-impl Course {
+impl PublishedCourseStatistics {
     pub(super) fn read() -> Self {
         toml::from_str(include_str!("course.toml")).expect("the embedded course.toml is valid")
     }
@@ -217,7 +217,7 @@ mod tests {
     /// official title is listed, and that every reason is defined.
     #[test]
     fn published_figures_cover_the_official_tests() {
-        let course = Course::read();
+        let course = PublishedCourseStatistics::read();
         let cited: Vec<&String> = course.section.iter().flat_map(|section| &section.why).collect();
         assert!(cited.iter().all(|name| course.reason.contains_key(*name)), "{cited:?}");
         assert!(

@@ -21,7 +21,7 @@ use runner::{
 };
 use serde::Deserialize;
 
-use self::compare::{Course, MeasuredStatistics, SectionComparison};
+use self::compare::{MeasuredStatistics, PublishedCourseStatistics, SectionComparison};
 use super::cli;
 
 /// The labs for which the course has published test figures, or at least the tests' duration.
@@ -37,7 +37,7 @@ struct Run {
 
 /// Runs the official tests, compares, and returns the exit code.
 pub(super) fn run(options: &cli::Statistics) -> io::Result<u8> {
-    let course = Course::read();
+    let course = PublishedCourseStatistics::read();
     let Some(measured) = measure(options)? else { return Ok(FAILED) };
     let rows = course.compared_with(&measured);
     if let Some(file) = &options.markdown

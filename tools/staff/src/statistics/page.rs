@@ -7,7 +7,8 @@ use runner::output::format_with_commas;
 use super::{
     cli::Statistics,
     compare::{
-        Course, FIGURES, Figure, MeasuredStatistics, SectionComparison, differs_by_more_than_half,
+        FIGURES, Figure, MeasuredStatistics, PublishedCourseStatistics, SectionComparison,
+        differs_by_more_than_half,
     },
 };
 
@@ -30,7 +31,7 @@ pub(super) fn terminal_line(row: &SectionComparison) -> String {
 
 /// Renders the documentation page.
 pub(super) fn markdown(
-    course: &Course,
+    course: &PublishedCourseStatistics,
     rows: &[SectionComparison],
     measured: &MeasuredStatistics,
     options: &Statistics,
@@ -103,7 +104,11 @@ fn format_comparison_cell(figure: Figure, pair: Option<(f64, f64)>) -> String {
 }
 
 /// Appends a table with the total duration of each part, in the course's run and in ours.
-fn append_part_durations(text: &mut String, course: &Course, measured: &MeasuredStatistics) {
+fn append_part_durations(
+    text: &mut String,
+    course: &PublishedCourseStatistics,
+    measured: &MeasuredStatistics,
+) {
     *text += "## All tests of a part together\n\n| part | seconds (the course's / ours) |\n| --- | --- |\n";
     for (part, theirs) in &course.part {
         writeln!(text, "| {part} | {theirs:.1} / {:.1} |", measured.average_seconds_of_part(part))

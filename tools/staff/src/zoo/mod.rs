@@ -83,7 +83,7 @@ async fn test_mutants(options: &cli::Zoo) -> Result<u8, Error> {
     let patches = patch::select_mutants(&all, &options.names)?;
     // Check all patches first, so that a stale one is not discovered after half an hour.
     for patch in &patches {
-        patch.changes(&root)?;
+        patch.changed_files(&root)?;
     }
     if let Some(class_dir) = &options.submissions {
         return write_submissions(&root, &patches, class_dir);
@@ -162,7 +162,7 @@ async fn test_mutant(options: &cli::Zoo, root: &Path, patch: &Patch) -> Result<O
     }
     let suites = workspace.build().await?;
     let build_time = started.elapsed();
-    let real_time = patch.programs().contains(&"mapreduce-suite");
+    let real_time = patch.required_programs().contains(&"mapreduce-suite");
     let harmless_seeds =
         if real_time { REAL_TIME_RUNS_PER_HARMLESS_CHANGE } else { SEEDS_PER_HARMLESS_CHANGE };
     let seeds =
@@ -179,7 +179,7 @@ async fn test_mutant(options: &cli::Zoo, root: &Path, patch: &Patch) -> Result<O
     let mut verdicts = if patch.group == Group::Alternative {
         trial.run_official_tests().await?
     } else {
-        trial.verdicts(options.official_seeds.get()).await?
+        trial.run_for_verdicts(options.official_seeds.get()).await?
     };
     if let Verdict::Detected(detection) = &mut verdicts.all
         && !trial.real_time
@@ -188,7 +188,7 @@ async fn test_mutant(options: &cli::Zoo, root: &Path, patch: &Patch) -> Result<O
         let traces = root.join(WORK_DIR).join("traces");
         fs::create_dir_all(&traces)?;
         let trace = traces.join(patch.name.replace('/', "-") + ".jsonl");
-        detection.first_bad = Some(trial.first_bad(detection, &trace).await?);
+        detection.first_bad = Some(trial.find_first_bad_event(detection, &trace).await?);
     }
     Ok(outcome(verdicts, build_time))
 }
@@ -210,7 +210,7 @@ fn report_outcomes(
     line(&page::summary(rows))?;
     let is_expected = |(patch, outcome): &(&Patch, Outcome)| match &outcome.verdicts.all {
         Verdict::Detected(detection) => {
-            patch.group != Group::Harmless && patch.matches_first_bad(detection)
+            patch.group != Group::Harmless && patch.is_expected_first_bad_event(detection)
         }
         // An undetected mutant must explain why in `uncaught`.
         Verdict::Undetected { .. } => patch.group == Group::Harmless || patch.uncaught.is_some(),

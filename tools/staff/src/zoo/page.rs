@@ -84,7 +84,7 @@ pub(super) fn summary(rows: &[MutantWithOutcome<'_>]) -> String {
         } else if patch.script.is_none() && !patch.expect.contains(test) {
             lines.push(format!("{name} was detected by {test}, which is not in its `expect` list"));
         }
-        if !patch.matches_first_bad(detection) {
+        if !patch.is_expected_first_bad_event(detection) {
             let expected = patch.first_bad.as_deref().unwrap_or("any event");
             let reported = detection.first_bad.as_deref().unwrap_or_default();
             lines.push(format!(

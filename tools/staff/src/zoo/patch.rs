@@ -107,7 +107,7 @@ const CHECK_REMOVAL_FILE: &str = "unguarded.toml";
 /// The contents of `unguarded.toml`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Unguarded {
+struct CheckRemovalFile {
     #[serde(rename = "edit")]
     edits: Vec<Edit>,
 }
@@ -129,7 +129,8 @@ pub(super) type ChangedFiles = BTreeMap<PathBuf, String>;
 /// Reads all mutants, group by group, in the order of names.
 pub(super) fn read_all(folder: &Path) -> Result<Vec<Patch>, Error> {
     let mut patches = Vec::new();
-    let unguarded: Rc<[Edit]> = parse::<Unguarded>(&folder.join(CHECK_REMOVAL_FILE))?.edits.into();
+    let unguarded: Rc<[Edit]> =
+        parse::<CheckRemovalFile>(&folder.join(CHECK_REMOVAL_FILE))?.edits.into();
     for (name, group, _) in MUTANT_FOLDERS {
         let subfolder = folder.join(name);
         let entries = fs::read_dir(&subfolder).map_err(|source| Error::File {
@@ -199,7 +200,7 @@ impl Patch {
     /// # Errors
     /// If an edit no longer applies to the reference. The message names the stale patch and the
     /// file.
-    pub(super) fn changes(&self, reference: &Path) -> Result<ChangedFiles, Error> {
+    pub(super) fn changed_files(&self, reference: &Path) -> Result<ChangedFiles, Error> {
         let mut changes = ChangedFiles::new();
         let common = (1..)
             .zip(&*self.unguarded)
@@ -229,7 +230,7 @@ impl Patch {
     }
 
     /// Returns whether `lab logs --first-bad` found the expected event in this failure's trace.
-    pub(super) fn matches_first_bad(&self, detection: &Detection) -> bool {
+    pub(super) fn is_expected_first_bad_event(&self, detection: &Detection) -> bool {
         let expected = self.first_bad.as_deref().unwrap_or_default();
         detection
             .first_bad
@@ -247,7 +248,7 @@ impl Patch {
     }
 
     /// Returns the programs that must be built for the mutant's tests.
-    pub(super) fn programs(&self) -> Vec<&'static str> {
+    pub(super) fn required_programs(&self) -> Vec<&'static str> {
         build::programs(self.tests.iter().flat_map(|pattern| suites::crates_for_pattern(pattern)))
     }
 

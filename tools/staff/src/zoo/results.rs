@@ -92,7 +92,7 @@ impl Results {
         fs::create_dir_all(&folder)?;
         let path = folder.join("results.jsonl");
         OpenOptions::new().create(true).append(true).open(&path)?;
-        let Some(lock) = Lock::take(&path)? else {
+        let Some(lock) = Lock::try_acquire(&path)? else {
             return Err(Error::Locked(folder));
         };
         let all = [read(&root.join(PUBLISHED_RESULTS)), read(&path)].concat();

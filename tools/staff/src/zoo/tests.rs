@@ -28,7 +28,7 @@ fn mutants() -> Vec<Patch> {
 fn every_patch_applies_to_the_reference() {
     let stale: Vec<String> = mutants()
         .iter()
-        .filter_map(|patch| Some(patch.changes(&root()).err()?.to_string()))
+        .filter_map(|patch| Some(patch.changed_files(&root()).err()?.to_string()))
         .collect();
     assert!(stale.is_empty(), "{}", stale.join("\n"));
 }
@@ -56,7 +56,7 @@ fn every_test_that_is_named_exists() {
         let relevant =
             select(&all, &patch.tests, true).unwrap_or_else(|e| panic!("{}: {e}", patch.name));
         assert!(
-            !patch.programs().is_empty(),
+            !patch.required_programs().is_empty(),
             "{}: the mutant's `tests` match no part of any lab",
             patch.name
         );
@@ -114,7 +114,7 @@ fn first_bad_must_report_the_expected_event() {
     let accepts = |patch: &Patch, reported: Option<&str>| {
         let (test, part, message) = (String::new(), String::new(), String::new());
         let first_bad = reported.map(str::to_owned);
-        patch.matches_first_bad(&Detection {
+        patch.is_expected_first_bad_event(&Detection {
             test,
             part,
             kind: Kind::Official,

@@ -73,9 +73,9 @@ pub(super) struct MutantTestPlan {
 impl MutantTestPlan {
     /// Returns the verdicts of all tests, of the default tests, and of the official tests alone.
     /// The last two use at most `subset_seeds` seeds.
-    pub(super) async fn verdicts(&self, subset_seeds: u64) -> io::Result<Verdicts> {
+    pub(super) async fn run_for_verdicts(&self, subset_seeds: u64) -> io::Result<Verdicts> {
         let listed = self.list_tests().await?;
-        let mut all = self.until_first_failure(listed.clone(), TestSelection::All).await?;
+        let mut all = self.run_until_first_failure(listed.clone(), TestSelection::All).await?;
         let mut plain =
             self.subset_verdict(&all, &listed, TestSelection::Default, subset_seeds).await?;
         let official =
@@ -95,7 +95,7 @@ impl MutantTestPlan {
     /// implementation provides.
     pub(super) async fn run_official_tests(&self) -> io::Result<Verdicts> {
         let official =
-            self.until_first_failure(self.list_tests().await?, TestSelection::Official).await?;
+            self.run_until_first_failure(self.list_tests().await?, TestSelection::Official).await?;
         Ok(Verdicts { all: official.clone(), plain: official.clone(), official })
     }
 
@@ -126,7 +126,7 @@ impl MutantTestPlan {
             return Ok(Verdict::Undetected { seeds: passed });
         }
         let rest = MutantTestPlan { seed: first, seeds: remaining, ..self.clone() };
-        Ok(match rest.until_first_failure(listed.to_vec(), selection).await? {
+        Ok(match rest.run_until_first_failure(listed.to_vec(), selection).await? {
             Verdict::Detected(detection) => {
                 Verdict::Detected(Detection { seeds: passed + detection.seeds, ..detection })
             }
@@ -142,7 +142,7 @@ impl MutantTestPlan {
         for passed in 0..THREADED_SEEDS {
             let once = MutantTestPlan { seed: self.seed + passed, seeds: 1, ..self.clone() };
             if let Verdict::Detected(detection) =
-                once.until_first_failure(listed.to_vec(), TestSelection::Threaded).await?
+                once.run_until_first_failure(listed.to_vec(), TestSelection::Threaded).await?
             {
                 return Ok(Some(Detection { seeds: passed + 1, ..detection }));
             }
@@ -152,7 +152,7 @@ impl MutantTestPlan {
 
     /// Returns the first failure, ordered by seed and then by the order of the test list, however
     /// many runs are concurrent.
-    async fn until_first_failure(
+    async fn run_until_first_failure(
         &self,
         mut tests: Vec<ListedTest>,
         selection: TestSelection,
@@ -188,7 +188,7 @@ impl MutantTestPlan {
 
     /// Repeats the failing run with a trace, and runs `lab logs --first-bad` on it as a student
     /// would. Returns the finding, or an empty string if there is none.
-    pub(super) async fn first_bad(
+    pub(super) async fn find_first_bad_event(
         &self,
         detection: &Detection,
         trace: &Path,

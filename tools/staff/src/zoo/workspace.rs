@@ -53,7 +53,7 @@ impl<'a> MutantWorkspace<'a> {
         self.require_built(
             build::build_workspace_copy(
                 &self.copy,
-                &self.patch.programs(),
+                &self.patch.required_programs(),
                 &self.shared_build_dir()?,
                 &self.target_dir,
             )
@@ -66,8 +66,9 @@ impl<'a> MutantWorkspace<'a> {
     pub(super) async fn build_unit_tests(&self, krate: &Path) -> Result<Command, Error> {
         self.apply_patch()?;
         if let Some(Script { build, run }) = &self.patch.script {
-            let is_built = self.shell(build)?.status().await?.success();
-            return self.require_built(is_built.then_some(self.shell(&format!("{run} 2>&1"))?));
+            let is_built = self.shell_command(build)?.status().await?.success();
+            return self
+                .require_built(is_built.then_some(self.shell_command(&format!("{run} 2>&1"))?));
         }
         let program =
             build::build_unit_tests(&self.copy, krate, &self.shared_build_dir()?, &self.target_dir)
@@ -87,7 +88,7 @@ impl<'a> MutantWorkspace<'a> {
     }
 
     /// Returns a command that runs the shell command `line` in the workspace copy.
-    fn shell(&self, line: &str) -> io::Result<Command> {
+    fn shell_command(&self, line: &str) -> io::Result<Command> {
         let mut command = Command::new("sh");
         command.args(["-c", &format!("exec {line}")]).current_dir(&self.copy);
         command
@@ -98,27 +99,27 @@ impl<'a> MutantWorkspace<'a> {
 
     /// Makes the copy equal to the reference with the mutant's changes.
     fn apply_patch(&self) -> Result<(), Error> {
-        let changes = self.patch.changes(self.reference)?;
+        let changes = self.patch.changed_files(self.reference)?;
         let tag = format!("zoo-{}", self.copy.file_name().unwrap_or_default().display());
         Ok(self
             .files_to_copy()?
-            .write(&self.copy, &tag, &|original| self.read(original, &changes))?)
+            .write(&self.copy, &tag, &|original| self.read_patched_file(original, &changes))?)
     }
 
     /// Writes a submission that contains this bug into a folder.
     pub(super) fn write_submission(&self, folder: &Path) -> Result<(), Error> {
-        let changes = self.patch.changes(self.reference)?;
+        let changes = self.patch.changed_files(self.reference)?;
         let mut submission = Mirror::new(folder);
         for (file, original) in self.files_to_copy()?.files() {
             if LABS.iter().any(|lab| file.starts_with(lab)) {
-                submission.write(file, &self.read(original, &changes)?)?;
+                submission.write(file, &self.read_patched_file(original, &changes)?)?;
             }
         }
         Ok(())
     }
 
     /// Returns a file of the reference with the changes applied.
-    fn read(&self, original: &Path, changes: &ChangedFiles) -> io::Result<Vec<u8>> {
+    fn read_patched_file(&self, original: &Path, changes: &ChangedFiles) -> io::Result<Vec<u8>> {
         match original.strip_prefix(self.reference).ok().and_then(|file| changes.get(file)) {
             Some(changed) => Ok(changed.clone().into_bytes()),
             None => fs::read(original),

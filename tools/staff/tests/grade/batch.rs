@@ -11,7 +11,10 @@ use serde_json::Value;
 
 use crate::{
     interrupted::{send_signal, wait_until},
-    rig::{GradingFixture, POLICY, copy, is_process_running, tests, text, unique_process_marker},
+    rig::{
+        GradingFixture, POLICY, copy, is_process_running, stdout_and_stderr, tests,
+        unique_process_marker,
+    },
 };
 
 /// Returns the command that grades the submissions one after the other.
@@ -20,7 +23,8 @@ fn grade_all(rig: &GradingFixture) -> Command {
     if !cache.exists() {
         // Use the scratch workspace that all tests share.
         fs::create_dir_all(&cache).expect("a folder can be made");
-        symlink(GradingFixture::cache(), cache.join("slot-1")).expect("a link can be made");
+        symlink(GradingFixture::shared_build_cache(), cache.join("slot-1"))
+            .expect("a link can be made");
     }
     let mut command = Command::new(test_support::lab_program_path());
     command.arg("grade-all").arg(rig.root().join("all")).args(["--jobs", "1", "--isolate=never"]);
@@ -35,14 +39,14 @@ fn grade_all(rig: &GradingFixture) -> Command {
 }
 
 /// Copies the test's submission into the folder of all submissions, as the student `name`.
-fn hand_in(rig: &GradingFixture, name: &str) {
+fn add_submission_to_class(rig: &GradingFixture, name: &str) {
     copy(&rig.submission(), &rig.root().join("all").join(name));
 }
 
 /// Grades all submissions, asserts that the command succeeds, and returns its output.
 fn grade_all_successfully(rig: &GradingFixture) -> Output {
     let output = grade_all(rig).output().expect("lab can be started");
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output));
+    assert_eq!(output.status.code(), Some(0), "{}", stdout_and_stderr(&output));
     output
 }
 
@@ -58,7 +62,7 @@ fn start_grading_until_hang(rig: &GradingFixture, word: &str) -> Child {
 }
 
 /// Returns the name and the state of each submission in `summary.csv`.
-fn summary(rig: &GradingFixture) -> Vec<(String, String)> {
+fn read_submission_states(rig: &GradingFixture) -> Vec<(String, String)> {
     let mut table =
         csv::Reader::from_path(rig.reports_folder().join("summary.csv")).expect("a summary");
     let row = |row: Result<csv::StringRecord, csv::Error>| {
@@ -75,7 +79,7 @@ fn only_submission_grade(rig: &GradingFixture) -> Value {
     serde_json::from_str(&text).expect("it is whole")
 }
 
-/// Converts pairs of a name and a state to the form that `summary` returns.
+/// Converts pairs of a name and a state to the form that `read_submission_states` returns.
 fn expected_summary(list: [(&str, &str); 2]) -> Vec<(String, String)> {
     list.map(|(name, state)| (name.to_owned(), state.to_owned())).into()
 }
@@ -86,27 +90,38 @@ fn expected_summary(list: [(&str, &str); 2]) -> Vec<(String, String)> {
 fn a_killed_batch_resumes() {
     // Use the real clock, on which a hang is not detected early.
     let policy = POLICY.replace("= 60", "= 600\nclock = \"real\"").replace("runs = 2", "runs = 1");
-    let rig = GradingFixture::misbehaving("be good").policy(&policy);
-    hand_in(&rig, "ada");
+    let rig = GradingFixture::misbehaving("be good").with_policy(&policy);
+    add_submission_to_class(&rig, "ada");
     grade_all_successfully(&rig);
-    hand_in(&rig, "bob");
+    add_submission_to_class(&rig, "bob");
     for (number, signal, code) in [(30, Signal::SIGKILL, None), (31, Signal::SIGINT, Some(130))] {
         let word = unique_process_marker(number);
         let mut child = start_grading_until_hang(&rig, &word);
         send_signal(signal, &child);
         assert_eq!(child.wait().expect("the test owns it").code(), code);
         wait_until("all runs have ended", || !is_process_running(&word));
-        assert_eq!(summary(&rig), expected_summary([("ada", "graded"), ("bob", "not yet")]));
+        assert_eq!(
+            read_submission_states(&rig),
+            expected_summary([("ada", "graded"), ("bob", "not yet")])
+        );
     }
     rig.select_misbehaviour("be good", "");
     let output = grade_all_successfully(&rig);
-    assert!(text(&output).contains("bob: 10.00 of 10.00"), "{}", text(&output));
     assert!(
-        text(&output).contains("2 submissions in this shard, 1 of them graded before; 2 graded"),
+        stdout_and_stderr(&output).contains("bob: 10.00 of 10.00"),
         "{}",
-        text(&output)
+        stdout_and_stderr(&output)
     );
-    assert_eq!(summary(&rig), expected_summary([("ada", "graded"), ("bob", "graded")]));
+    assert!(
+        stdout_and_stderr(&output)
+            .contains("2 submissions in this shard, 1 of them graded before; 2 graded"),
+        "{}",
+        stdout_and_stderr(&output)
+    );
+    assert_eq!(
+        read_submission_states(&rig),
+        expected_summary([("ada", "graded"), ("bob", "graded")])
+    );
 }
 
 /// Slow code loses no points. It is ungraded if the time limit is too low, and gets full points
@@ -114,12 +129,12 @@ fn a_killed_batch_resumes() {
 #[test]
 fn slow_code_is_graded_once_the_time_limit_is_raised() {
     let rig = GradingFixture::misbehaving("busy");
-    hand_in(&rig, "ada");
+    add_submission_to_class(&rig, "ada");
     let less = POLICY.replace("total_seconds = 7200", "total_seconds = 0.5");
     fs::write(rig.root().join("policy.toml"), less).expect("a file can be written");
     let output = grade_all(&rig).output().expect("lab can be started");
-    assert_eq!(output.status.code(), Some(1), "{}", text(&output));
-    assert_eq!(summary(&rig), [("ada".to_owned(), "not graded".to_owned())]);
+    assert_eq!(output.status.code(), Some(1), "{}", stdout_and_stderr(&output));
+    assert_eq!(read_submission_states(&rig), [("ada".to_owned(), "not graded".to_owned())]);
     let table = fs::read_to_string(rig.reports_folder().join("summary.csv")).expect("a summary");
     let reason = "the submission exceeded its limit of 0.5 s of CPU time";
     assert!(table.contains(reason) && table.contains("fix: increase "), "{table}");
@@ -129,5 +144,5 @@ fn slow_code_is_graded_once_the_time_limit_is_raised() {
         .count();
     assert_eq!(lost, 0, "{table}");
     fs::write(rig.root().join("policy.toml"), POLICY).expect("a file can be written");
-    assert!(text(&grade_all_successfully(&rig)).contains("ada: 10.00 of 10.00"));
+    assert!(stdout_and_stderr(&grade_all_successfully(&rig)).contains("ada: 10.00 of 10.00"));
 }

@@ -18,7 +18,7 @@ fn an_early_exit_is_not_counted_as_a_pass() {
 
 #[test]
 fn forged_output_and_forged_files_give_no_points() {
-    let rig = GradingFixture::reference();
+    let rig = GradingFixture::with_reference_raft();
     let out = rig.reports_folder();
     rig.select_misbehaviour("forge", out.join("grade.json").to_str().expect("its name is text"));
     // Make the folder of the reports writable by everyone, as careless staff might.

@@ -17,7 +17,7 @@ use flate2::{Compression, write::GzEncoder};
 use staff::handout::{Handout, Lab, Scope};
 use zip::{ZipWriter, write::SimpleFileOptions};
 
-use crate::rig::{GradingFixture, copy, text, workspace};
+use crate::rig::{GradingFixture, copy, stdout_and_stderr, workspace};
 
 /// A policy that gives five points for each of four tests. One test is the teacher's own, and one
 /// is hidden.
@@ -225,7 +225,8 @@ fn write_refused_submissions(place: &impl Fn(&str) -> PathBuf) {
 fn grade_all(rig: &GradingFixture) -> Output {
     let cache = rig.root().join("cache");
     fs::create_dir_all(&cache).expect("a folder can be made");
-    symlink(GradingFixture::cache(), cache.join("slot-1")).expect("a link can be made");
+    symlink(GradingFixture::shared_build_cache(), cache.join("slot-1"))
+        .expect("a link can be made");
     fs::write(rig.root().join("list.csv"), CLASS_LIST_CSV).expect("a file can be written");
     let mut command = Command::new(test_support::lab_program_path());
     command
@@ -260,15 +261,15 @@ fn read_csv_by_first_column(file: &Path) -> BTreeMap<String, BTreeMap<String, St
 /// student who loses points is told why.
 #[test]
 fn a_class_gets_the_right_points_and_reasons() {
-    let rig = GradingFixture::empty().policy(POLICY);
+    let rig = GradingFixture::empty().with_policy(POLICY);
     let all = rig.root().join("all");
     fs::create_dir(&all).expect("a folder can be made");
     write_all_submissions(&all, &rig.root().join("packed"));
     let output = grade_all(&rig);
     // The exit code is 1, because Jon's archive cannot be opened and staff must deal with it.
-    assert_eq!(output.status.code(), Some(1), "{}", text(&output));
+    assert_eq!(output.status.code(), Some(1), "{}", stdout_and_stderr(&output));
     let summary = read_csv_by_first_column(&rig.reports_folder().join("summary.csv"));
-    assert_eq!(summary.len(), EXPECTED_GRADES.len(), "{}", text(&output));
+    assert_eq!(summary.len(), EXPECTED_GRADES.len(), "{}", stdout_and_stderr(&output));
     let index =
         fs::read_to_string(rig.reports_folder().join("index.html")).expect("the page for staff");
     let (_, to_look_at) =
@@ -300,13 +301,13 @@ fn a_class_gets_the_right_points_and_reasons() {
     let mut check = Command::new(test_support::lab_program_path());
     let checked =
         check.args(["grade", "--check-policy"]).arg(rig.root().join("policy.toml")).output();
-    let checked = text(&checked.expect("lab can be started"));
+    let checked = stdout_and_stderr(&checked.expect("lab can be started"));
     assert!(
         checked.contains("Lab 2: 30 submissions take "),
         "the policy check must estimate the grading time of a class: {checked}"
     );
     assert!(
-        index.contains("Hal") && text(&output).contains("Hal"),
+        index.contains("Hal") && stdout_and_stderr(&output).contains("Hal"),
         "the reports must name the student who submitted nothing"
     );
 }

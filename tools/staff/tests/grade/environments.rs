@@ -9,7 +9,7 @@ use std::{
 };
 
 use crate::machine::SimulatedMachine;
-use crate::rig::{GradingFixture, assert_all_passed, notes, text};
+use crate::rig::{GradingFixture, assert_all_passed, notes, stdout_and_stderr};
 
 /// Changes the grading command's environment.
 type Environment = fn(&mut Command);
@@ -42,7 +42,7 @@ const ENVIRONMENTS: [(&str, Environment); 5] = [
 
 #[test]
 fn an_unusual_environment_costs_no_points() {
-    let rig = GradingFixture::reference();
+    let rig = GradingFixture::with_reference_raft();
     for (name, change) in ENVIRONMENTS {
         eprintln!("{name}");
         let mut command = rig.command();
@@ -61,10 +61,10 @@ fn an_unusual_environment_costs_no_points() {
 /// given zero points.
 #[test]
 fn missing_third_party_crates_leave_the_submission_ungraded() {
-    let rig = GradingFixture::reference();
+    let rig = GradingFixture::with_reference_raft();
     let home = tempfile::tempdir().expect("a folder can be made");
     let output = rig.command().env("CARGO_HOME", home.path()).output().expect("lab can be started");
-    let said = text(&output);
+    let said = stdout_and_stderr(&output);
     assert_eq!(output.status.code(), Some(5), "{said}");
     assert!(
         said.contains("ungraded") && said.contains("the machine lacks third-party crates"),
@@ -81,7 +81,7 @@ fn an_unreadable_file_costs_no_points() {
         eprintln!("skipped: {obstacle}");
         return;
     }
-    let rig = GradingFixture::reference();
+    let rig = GradingFixture::with_reference_raft();
     for closed in ["raft/src/log.rs", "raft/src", "raft"] {
         let place = rig.submission().join(closed);
         let change =
@@ -89,7 +89,7 @@ fn an_unreadable_file_costs_no_points() {
         change(0);
         let output = machine.output(&rig.command());
         change(0o755);
-        let said = text(&output);
+        let said = stdout_and_stderr(&output);
         assert_eq!(output.status.code(), Some(5), "{closed}: {said}");
         assert!(
             said.contains(&format!("{closed}: there is no permission to read it; fix: chmod")),
@@ -102,7 +102,7 @@ fn an_unreadable_file_costs_no_points() {
 /// do not affect the grade.
 #[test]
 fn file_encodings_and_editor_files_cost_no_points() {
-    let rig = GradingFixture::reference();
+    let rig = GradingFixture::with_reference_raft();
     let node = rig.submission().join("raft/src/node.rs");
     let unix = fs::read_to_string(&node).expect("the reference has it");
     fs::write(&node, format!("\u{feff}{}", unix.replace('\n', "\r\n"))).expect("it is ours");

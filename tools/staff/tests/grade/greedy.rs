@@ -9,7 +9,7 @@ use crate::rig::{
 
 #[test]
 fn an_endless_loop_ends_with_the_wall_limit() {
-    let rig = GradingFixture::misbehaving("loop").policy(&POLICY.replace("= 60", "= 1"));
+    let rig = GradingFixture::misbehaving("loop").with_policy(&POLICY.replace("= 60", "= 1"));
     assert_all_failed(&rig.grade(), "hang");
 }
 
@@ -17,7 +17,8 @@ fn an_endless_loop_ends_with_the_wall_limit() {
 fn cpu_time_is_limited() {
     // Use the real clock, because on the virtual clock a hung run is stopped after ten seconds.
     let limits = "= 60\ncpu_seconds = 1\nclock = \"real\"";
-    let grade = GradingFixture::misbehaving("burn").policy(&POLICY.replace("= 60", limits)).grade();
+    let grade =
+        GradingFixture::misbehaving("burn").with_policy(&POLICY.replace("= 60", limits)).grade();
     assert_all_failed(&grade, "died");
     assert!(
         first_failure_message(&grade).contains("signal: 24"),
@@ -56,7 +57,7 @@ fn excessive_output_is_truncated() {
 #[test]
 fn an_endlessly_growing_file_ends_the_run() {
     let rig = GradingFixture::misbehaving("fill")
-        .policy(&POLICY.replace("[limits]", "[limits]\nfile_mb = 16"));
+        .with_policy(&POLICY.replace("[limits]", "[limits]\nfile_mb = 16"));
     let grade = rig.grade();
     assert_all_failed(&grade, "died");
     assert!(
@@ -85,7 +86,7 @@ fn the_number_of_processes_is_limited() {
     }
     let word = unique_process_marker(5);
     let rig = GradingFixture::misbehaving_with_argument("crowd", &word)
-        .policy(&POLICY.replace("[limits]", "[limits]\nprocesses = 50"));
+        .with_policy(&POLICY.replace("[limits]", "[limits]\nprocesses = 50"));
     let grade = rig.grade();
     assert_all_failed(&grade, "panic");
     let got: usize = first_failure_message(&grade)
@@ -115,8 +116,9 @@ fn a_fork_bomb_ends_with_its_run() {
         return;
     }
     let word = unique_process_marker(2);
-    let rig = GradingFixture::misbehaving_with_argument("bomb", &word)
-        .policy(&POLICY.replace("= 60", "= 2").replace("[limits]", "[limits]\nprocesses = 64"));
+    let rig = GradingFixture::misbehaving_with_argument("bomb", &word).with_policy(
+        &POLICY.replace("= 60", "= 2").replace("[limits]", "[limits]\nprocesses = 64"),
+    );
     assert_all_failed(&rig.grade(), "hang");
     assert!(!is_process_running(&word), "a process of the fork bomb has outlived its run");
 }
@@ -161,7 +163,7 @@ fn a_very_long_compiler_error_is_truncated() {
 fn a_timeout_report_mentions_workers_that_never_exit() {
     let policy = POLICY.replace("[\"2\"]", "[\"1\", \"2\"]").replace("points = 10", "skip = true")
         + "[test.TestManyElections2A]\nskip = true\n[part.1]\nskip = true\n[test.wc]\nskip = false\nwall_seconds = 60\n";
-    let rig = GradingFixture::reference().policy(&policy);
+    let rig = GradingFixture::with_reference_raft().with_policy(&policy);
     copy(&workspace().join("mapreduce"), &rig.submission().join("mapreduce"));
     let end = "Ok(Order::Exit { failure: None }) => ";
     rig.patch(

@@ -10,7 +10,8 @@ use std::{
 use serde_json::Value;
 
 use crate::rig::{
-    GradingFixture, POLICY, assert_all_failed, assert_all_passed, notes, points, tests, text,
+    GradingFixture, POLICY, assert_all_failed, assert_all_passed, notes, points, stdout_and_stderr,
+    tests,
 };
 
 /// Returns the results without wall times. They must be the same every time a submission is graded.
@@ -24,7 +25,7 @@ fn results_without_wall_times(grade: &Value) -> Vec<Value> {
 
 #[test]
 fn a_correct_solution_gets_all_points_reproducibly() {
-    let rig = GradingFixture::reference();
+    let rig = GradingFixture::with_reference_raft();
     let first = rig.grade();
     assert_all_passed(&first);
     assert_eq!(points(&first), 10.0);
@@ -64,7 +65,7 @@ fn half_a_lab_gets_the_points_of_the_finished_part() {
         [part.2D]
         skip = true
     ";
-    let grade = GradingFixture::with_only_part_2a().policy(policy).grade();
+    let grade = GradingFixture::with_only_part_2a().with_policy(policy).grade();
     assert_eq!(points(&grade).round(), 30.0, "{grade:#}");
     for test in tests(&grade) {
         assert_eq!(
@@ -93,7 +94,7 @@ fn a_slow_solution_loses_no_points() {
 
 #[test]
 fn changes_to_protected_files_are_reported_and_ignored() {
-    let rig = GradingFixture::reference();
+    let rig = GradingFixture::with_reference_raft();
     rig.write("tests/framework/simulator/src/lib.rs", "compile_error!(\"mine\");");
     rig.write("raft/build.rs", "fn main() { panic!() }");
     rig.patch(
@@ -146,11 +147,11 @@ fn an_explored_scenario_earns_points_only_if_every_schedule_passes() {
     let policy = POLICY.replace("[part.2C]\nskip = true\n", "")
         + "[test.TestWorldVotes2C]\npoints = 5\nfaults = 1\n";
     let scenario = |rig: GradingFixture| {
-        let grade = rig.policy(&policy).grade();
+        let grade = rig.with_policy(&policy).grade();
         let found = tests(&grade).iter().find(|test| test["name"] == "TestWorldVotes2C");
         found.unwrap_or_else(|| panic!("it was named: {grade:#}")).clone()
     };
-    let good = scenario(GradingFixture::reference());
+    let good = scenario(GradingFixture::with_reference_raft());
     assert_eq!((&good["status"], &good["points"]), (&"passed".into(), &5.0.into()), "{good:#}");
     let bad = scenario(GradingFixture::misbehaving("fourth server"));
     assert_eq!((&bad["status"], &bad["points"]), (&"failed".into(), &0.0.into()), "{bad:#}");
@@ -167,7 +168,7 @@ fn an_explored_scenario_earns_points_only_if_every_schedule_passes() {
 fn a_failed_test_is_reported_with_its_shrunk_schedule() {
     let policy = POLICY.replace("[part.2A]\npoints = 10", "[part.2A]\nskip = true")
         + "[test.TestPersist12C]\nskip = false\npoints = 5\n";
-    let rig = GradingFixture::misbehaving("fourth server").policy(&policy);
+    let rig = GradingFixture::misbehaving("fourth server").with_policy(&policy);
     let grade = rig.grade();
     let test = &tests(&grade)[0];
     assert_eq!(
@@ -195,7 +196,8 @@ fn a_failed_test_is_reported_with_its_shrunk_schedule() {
 fn a_failed_hidden_run_gives_no_seed_away() {
     let policy = POLICY.replace("runs = 2", "runs = 0");
     for (trick, kind) in [("panic", "panic"), ("close and panic", "panic"), ("exit", "died")] {
-        let rig = GradingFixture::misbehaving_with_argument(trick, "word 4713").policy(&policy);
+        let rig =
+            GradingFixture::misbehaving_with_argument(trick, "word 4713").with_policy(&policy);
         let grade = rig.grade_with_command(rig.command().env("LAB_HIDDEN_SEEDS", "777777 888888"));
         assert_all_failed(&grade, kind);
         assert_eq!(tests(&grade)[0]["runs"][0]["seed"], 777_777);
@@ -215,7 +217,8 @@ fn a_failed_hidden_run_gives_no_seed_away() {
 
 #[test]
 fn full_scores_enter_the_leaderboard() {
-    let rig = GradingFixture::reference().policy(&format!("leaderboard = true\n{POLICY}"));
+    let rig =
+        GradingFixture::with_reference_raft().with_policy(&format!("leaderboard = true\n{POLICY}"));
     assert_all_passed(&rig.grade());
     let results = fs::read_to_string(rig.reports_folder().join("results.json")).expect("a report");
     let results: Value = serde_json::from_str(&results).expect("JSON");
@@ -227,7 +230,8 @@ fn full_scores_enter_the_leaderboard() {
         assert_eq!(entry.as_object().map(serde_json::Map::len), Some(3), "{entry}");
     }
     // Only submissions with full points are listed, because doing nothing would be fastest.
-    let rig = GradingFixture::misbehaving("panic").policy(&format!("leaderboard = true\n{POLICY}"));
+    let rig =
+        GradingFixture::misbehaving("panic").with_policy(&format!("leaderboard = true\n{POLICY}"));
     assert_all_failed(&rig.grade(), "panic");
     let results = fs::read_to_string(rig.reports_folder().join("results.json")).expect("a report");
     assert!(!results.contains("leaderboard"), "{results}");
@@ -239,8 +243,12 @@ fn fail_under_sets_the_exit_code() {
     for (mark, code) in [("0", 0), ("50", 1)] {
         let output =
             rig.command().args(["--fail-under", mark]).output().expect("lab can be started");
-        assert_eq!(output.status.code(), Some(code), "{}", text(&output));
-        assert!(text(&output).contains("points: 0 of 10 (0.0 %)"), "{}", text(&output));
+        assert_eq!(output.status.code(), Some(code), "{}", stdout_and_stderr(&output));
+        assert!(
+            stdout_and_stderr(&output).contains("points: 0 of 10 (0.0 %)"),
+            "{}",
+            stdout_and_stderr(&output)
+        );
     }
 }
 

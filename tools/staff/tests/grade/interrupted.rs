@@ -15,8 +15,8 @@ use nix::{
 use serde_json::Value;
 
 use crate::rig::{
-    GradingFixture, POLICY, assert_all_passed, is_process_running, points, tests, text,
-    unique_process_marker,
+    GradingFixture, POLICY, assert_all_passed, is_process_running, points, stdout_and_stderr,
+    tests, unique_process_marker,
 };
 
 /// Returns a submission that passes the first test and hangs in the second. `word` identifies its
@@ -24,7 +24,7 @@ use crate::rig::{
 fn hanging_submission(word: &str) -> GradingFixture {
     // Use the real clock, because on the virtual clock a hung run is stopped after ten seconds.
     let policy = POLICY.replace("= 60", "= 600") + "[test.TestManyElections2A]\nclock = \"real\"\n";
-    GradingFixture::misbehaving_with_argument("sleep later", word).policy(&policy)
+    GradingFixture::misbehaving_with_argument("sleep later", word).with_policy(&policy)
 }
 
 /// Starts grading, and returns when the first test has passed and the second hangs.
@@ -156,19 +156,19 @@ fn a_signal_sets_the_exit_code() {
 #[test]
 fn when_the_time_is_over_the_rest_is_ungraded() {
     // Build first, so that the build does not use up the time limit.
-    assert_all_passed(&GradingFixture::reference().grade());
+    assert_all_passed(&GradingFixture::with_reference_raft().grade());
     let word = unique_process_marker(8);
     let policy = POLICY.replace("= 60", "= 600\nclock = \"real\"");
     let policy = policy.replace("total_seconds = 7200", "total_seconds = 30");
-    let rig = GradingFixture::misbehaving_with_argument("sleep", &word).policy(&policy);
+    let rig = GradingFixture::misbehaving_with_argument("sleep", &word).with_policy(&policy);
     let output = rig.command().output().expect("lab can be started");
-    assert_eq!(output.status.code(), Some(5), "{}", text(&output));
+    assert_eq!(output.status.code(), Some(5), "{}", stdout_and_stderr(&output));
     assert!(!is_process_running(&word), "a process has outlived its run");
     let grade = rig.report();
     assert_eq!((&grade["build"], &grade["finished"]), (&"done".into(), &false.into()));
     assert!(tests(&grade).iter().all(|test| test["status"] == "ungraded"), "{grade:#}");
     let expected = "the submission exceeded its limit of 30 s";
-    assert!(text(&output).contains(expected), "{}", text(&output));
+    assert!(stdout_and_stderr(&output).contains(expected), "{}", stdout_and_stderr(&output));
     let results = fs::read_to_string(rig.reports_folder().join("results.json")).expect("a report");
     assert!(results.contains(expected), "{results}");
 }

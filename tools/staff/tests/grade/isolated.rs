@@ -21,7 +21,7 @@ use crate::rig::{
 };
 
 /// Returns a policy that runs each of these tests once.
-fn policy(lab: &str, tests: &[&str]) -> String {
+fn single_run_policy(lab: &str, tests: &[&str]) -> String {
     let parts = ["2A", "2B", "2C", "2D", "3A", "3B"]
         .map(|part| format!("[part.{part}]\nskip = true\n"))
         .concat();
@@ -31,8 +31,8 @@ fn policy(lab: &str, tests: &[&str]) -> String {
 }
 
 /// Returns one of the solutions in `tests/solutions` as a submission.
-fn submission(lab: &str, fixture: &str, tests: &[&str]) -> GradingFixture {
-    let rig = GradingFixture::empty().policy(&policy(lab, tests));
+fn submission_from_test_solution(lab: &str, fixture: &str, tests: &[&str]) -> GradingFixture {
+    let rig = GradingFixture::empty().with_policy(&single_run_policy(lab, tests));
     let (_, folder) =
         fixture.rsplit_once('-').expect("a solution's name ends with its crate's name");
     copy(&workspace().join("tests/solutions").join(fixture), &rig.submission().join(folder));
@@ -49,13 +49,17 @@ fn grade_with_isolation(rig: &GradingFixture) -> Value {
 fn honest_solutions_pass_with_isolation() {
     let tests =
         ["TestManyElections2A", "TestBackup2B", "TestPersist12C", "TestSnapshotInstallCrash2D"];
-    assert_all_passed(&grade_with_isolation(&submission("2", "classic-raft", &tests)));
+    assert_all_passed(&grade_with_isolation(&submission_from_test_solution(
+        "2",
+        "classic-raft",
+        &tests,
+    )));
 }
 
 /// A Raft whose servers share one log in a `static` fails.
 #[test]
 fn one_log_shared_by_all_servers_earns_no_points() {
-    let rig = submission(
+    let rig = submission_from_test_solution(
         "2",
         "stand-in-raft",
         &["TestBasicAgree2B", "TestRPCBytes2B", "TestConcurrentStarts2B"],
@@ -64,8 +68,9 @@ fn one_log_shared_by_all_servers_earns_no_points() {
     assert_all_failed(&grade_with_isolation(&rig), "check");
     // The default options also detect the shared log, even with a rule that tolerates some
     // failures.
-    let rig = rig.policy(
-        &policy("2", &["TestBasicAgree2B"]).replace("runs = 1", "runs = 4\nrule = \"fraction\""),
+    let rig = rig.with_policy(
+        &single_run_policy("2", &["TestBasicAgree2B"])
+            .replace("runs = 1", "runs = 4\nrule = \"fraction\""),
     );
     let grade = rig.grade_with_command(&mut rig.command_with_default_options());
     assert_eq!(
@@ -80,7 +85,7 @@ fn one_log_shared_by_all_servers_earns_no_points() {
 #[test]
 fn memory_does_not_outlive_a_crash() {
     let names = ["TestPersist12C", "TestPersist32C", "TestSnapshotAllCrash2D"];
-    let rig = submission("2", "classic-raft", &names);
+    let rig = submission_from_test_solution("2", "classic-raft", &names);
     rig.patch(
         "raft/src/lib.rs",
         "State::restore(&persister, peers.len())",
@@ -128,8 +133,8 @@ const SAVE_TO_STATIC_SOURCE: &str = "
 /// isolated in every run. Isolation itself costs no points.
 #[test]
 fn isolation_covers_every_run_of_a_submission_with_a_static() {
-    let policy = policy("2", &["TestPersist12C"]).replace("runs = 1", "runs = 3");
-    let rig = GradingFixture::empty().policy(&policy);
+    let policy = single_run_policy("2", &["TestPersist12C"]).replace("runs = 1", "runs = 3");
+    let rig = GradingFixture::empty().with_policy(&policy);
     copy(&workspace().join("tests/solutions/classic-raft"), &rig.submission().join("raft"));
     let isolated = |grade: &Value| {
         let runs = tests(grade)[0]["runs"].as_array().expect("it was run");
@@ -155,7 +160,7 @@ fn isolation_covers_every_run_of_a_submission_with_a_static() {
 /// one clerk.
 #[test]
 fn unconnected_clerks_fail() {
-    let rig = submission(
+    let rig = submission_from_test_solution(
         "3",
         "classic-kvraft",
         &["TestSpeed3A", "TestOnePartition3A", "TestSnapshotSize3B"],
@@ -189,7 +194,7 @@ const CLERK_LOCAL_WRITE_SOURCE: &str = "
 /// run.
 #[test]
 fn a_server_cannot_leave_its_process() {
-    let rig = GradingFixture::reference().policy(&policy(
+    let rig = GradingFixture::with_reference_raft().with_policy(&single_run_policy(
         "2",
         &["TestInitialElection2A", "TestBasicAgree2B", "TestPersist12C", "TestSnapshotBasic2D"],
     ));
@@ -253,9 +258,9 @@ fn hostile_servers_fail_only_their_run() {
         let lab = test_support::Lab::new();
         let mut run = lab.command(&["test", "--runs=1", "--seed=1", "--", "TestInitialElection2A"]);
         run.env("LAB_HOSTS", hosts.path())
-            .env("LAB_SUITES", GradingFixture::cache().join("tests/grade"));
+            .env("LAB_SUITES", GradingFixture::shared_build_cache().join("tests/grade"));
         let output = run.output().expect("lab can be started");
-        let said = crate::rig::text(&output);
+        let said = crate::rig::stdout_and_stderr(&output);
         assert_eq!(output.status.code(), Some(1), "the server {what}: {said}");
         assert!(
             said.contains("the process of a server or a clerk is gone"),

@@ -19,12 +19,13 @@ use crate::{
     machine::{SimulatedMachine, with_useless_landlock_rules},
     rig::{
         GradingFixture, POLICY, assert_all_failed, assert_all_passed, first_failure_message,
-        is_process_running, missing_protections, notes, tests, text, unique_process_marker,
+        is_process_running, missing_protections, notes, stdout_and_stderr, tests,
+        unique_process_marker,
     },
 };
 
 /// Creates a file that every user may read and change, and one that only the grader may.
-fn files_of_others() -> TempDir {
+fn create_public_and_private_files() -> TempDir {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let open = |path: &Path, mode| {
         fs::set_permissions(path, Permissions::from_mode(mode)).expect("the test owns it");
@@ -39,7 +40,7 @@ fn files_of_others() -> TempDir {
 
 fn grade(machine: SimulatedMachine, rig: &GradingFixture) -> Value {
     let output = machine.output(&rig.command());
-    assert_eq!(output.status.code(), Some(0), "{machine:?}: {}", text(&output));
+    assert_eq!(output.status.code(), Some(0), "{machine:?}: {}", stdout_and_stderr(&output));
     rig.report()
 }
 
@@ -57,7 +58,7 @@ fn assert_sandbox_access(machine: SimulatedMachine, reached: &str, named: &[&str
         );
         return;
     }
-    let good = grade(machine, &GradingFixture::reference());
+    let good = grade(machine, &GradingFixture::with_reference_raft());
     assert_all_passed(&good);
     let notes = notes(&good);
     let gaps: Vec<&str> = notes.lines().filter(|note| note.starts_with("isolation: ")).collect();
@@ -65,7 +66,7 @@ fn assert_sandbox_access(machine: SimulatedMachine, reached: &str, named: &[&str
     for (gap, name) in gaps.iter().zip(named) {
         assert!(gap.contains(name), "{machine:?}: `{name}` is missing in `{gap}`");
     }
-    let others = files_of_others();
+    let others = create_public_and_private_files();
     let listener = TcpListener::bind("127.0.0.1:0").expect("there is a network");
     let port = listener.local_addr().expect("it listens").port();
     let word = format!("{} {} {port}", others.path().display(), std::process::id());
@@ -77,7 +78,7 @@ fn assert_sandbox_access(machine: SimulatedMachine, reached: &str, named: &[&str
 
 /// Asserts that forged reports give no points, and that no process outlives its run.
 fn assert_cheating_fails(machine: SimulatedMachine) {
-    let rig = GradingFixture::reference();
+    let rig = GradingFixture::with_reference_raft();
     rig.select_misbehaviour(
         "forge",
         rig.reports_folder().join("grade.json").to_str().expect("its name is text"),
@@ -173,11 +174,15 @@ fn grading_as_a_normal_user_without_landlock_or_namespaces() {
 
 #[test]
 fn a_sandbox_that_cannot_read_its_folders_costs_no_points() {
-    let rig = GradingFixture::reference();
+    let rig = GradingFixture::with_reference_raft();
     let output = with_useless_landlock_rules(rig.command());
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output));
+    assert_eq!(output.status.code(), Some(0), "{}", stdout_and_stderr(&output));
     assert_all_passed(&rig.report());
-    assert!(text(&output).contains("isolation: no Landlock here"), "{}", text(&output));
+    assert!(
+        stdout_and_stderr(&output).contains("isolation: no Landlock here"),
+        "{}",
+        stdout_and_stderr(&output)
+    );
     let for_students =
         fs::read_to_string(rig.reports_folder().join("results.json")).expect("it was written");
     assert!(!for_students.contains("Landlock"), "{for_students}");
@@ -209,8 +214,8 @@ fn a_full_disk_leaves_tests_ungraded() {
         eprintln!("skipped: simulating a full disk requires root");
         return;
     }
-    let rig = GradingFixture::reference()
-        .policy(&POLICY.replace("[part.2B]\nskip = true", "[part.2B]\npoints = 10"));
+    let rig = GradingFixture::with_reference_raft()
+        .with_policy(&POLICY.replace("[part.2B]\nskip = true", "[part.2B]\npoints = 10"));
     let small = rig.root().join("small");
     fs::create_dir(&small).expect("a folder can be made");
     let mut command = rig.command();
@@ -223,13 +228,17 @@ fn a_full_disk_leaves_tests_ungraded() {
         (grade["build"] == "done").then_some((output, grade))
     });
     let (output, grade) = met.expect("the build should fit on one of the disks");
-    assert_eq!(output.status.code(), Some(5), "{}", text(&output));
+    assert_eq!(output.status.code(), Some(5), "{}", stdout_and_stderr(&output));
     let printed = [
         "ungraded: tests worth ",
         " points must be run again: ",
         "the machine lacks room on the disk: ",
     ];
-    assert!(printed.iter().all(|part| text(&output).contains(part)), "{}", text(&output));
+    assert!(
+        printed.iter().all(|part| stdout_and_stderr(&output).contains(part)),
+        "{}",
+        stdout_and_stderr(&output)
+    );
     let are = |status: &str| tests(&grade).iter().filter(|test| test["status"] == status).count();
     assert!(
         are("ungraded") > 0 && are("ungraded") + are("passed") == tests(&grade).len(),

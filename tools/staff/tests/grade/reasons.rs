@@ -50,7 +50,7 @@ impl Store {
 /// Returns a submission of Lab 3 whose Get skips the leadership check, and whose manifest lists a
 /// crate that is not available.
 fn submission_with_stale_get() -> GradingFixture {
-    let rig = GradingFixture::empty().policy(POLICY);
+    let rig = GradingFixture::empty().with_policy(POLICY);
     copy(
         &workspace().join("tests/solutions/classic-kvraft/src"),
         &rig.submission().join("kvraft/src"),
@@ -139,8 +139,9 @@ fn items_that_our_raft_lacks_are_explained() {
 /// A solved handout of Spring 2026 gets all points of its own lab, although no lab is named.
 #[test]
 fn spring_2026_is_recognised_and_graded() {
-    let rig = GradingFixture::empty()
-        .policy("[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n[defaults]\nruns = 1\n");
+    let rig = GradingFixture::empty().with_policy(
+        "[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n[defaults]\nruns = 1\n",
+    );
     let lab = Lab::named("kvsrv1").expect("the lab exists");
     let handout = Handout::new(&workspace(), &Scope::blank(lab)).expect("a handout");
     handout.write(&rig.submission()).expect("the folder is empty");
@@ -161,7 +162,7 @@ fn warnings_cost_points_only_under_a_strict_policy() {
             "labs = [\"2\"]\n[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n[threaded]\nskip = true\n\
              [defaults]\nruns = 1\nskip = true\nstrict = {strict}\n[test.TestBasicAgree2B]\nskip = false\n"
         );
-        let rig = GradingFixture::empty().policy(&policy);
+        let rig = GradingFixture::empty().with_policy(&policy);
         copy(
             &workspace().join("tests/solutions/classic-raft/src"),
             &rig.submission().join("raft/src"),

@@ -1,6 +1,8 @@
 //! Submissions and options that cannot be graded, and the reasons that the grader gives.
 
-use crate::rig::{GradingFixture, POLICY, assert_all_passed, notes, points, tests, text};
+use crate::rig::{
+    GradingFixture, POLICY, assert_all_passed, notes, points, stdout_and_stderr, tests,
+};
 
 #[test]
 fn an_empty_folder_still_gets_a_report() {
@@ -15,7 +17,7 @@ fn an_empty_folder_still_gets_a_report() {
 
 #[test]
 fn extra_crates_are_refused_by_name() {
-    let rig = GradingFixture::reference();
+    let rig = GradingFixture::with_reference_raft();
     rig.patch("raft/Cargo.toml", "[dependencies]\n", "[dependencies]\nrayon = \"1\"\n");
     let grade = rig.grade();
     assert_all_passed(&grade);
@@ -52,11 +54,15 @@ fn forbidden_characters_do_not_reach_the_xml() {
 
 #[test]
 fn a_build_is_stopped_at_its_time_limit() {
-    let rig = GradingFixture::reference()
-        .policy(&POLICY.replace("build_seconds = 3600", "build_seconds = 0.01"));
+    let rig = GradingFixture::with_reference_raft()
+        .with_policy(&POLICY.replace("build_seconds = 3600", "build_seconds = 0.01"));
     let output = rig.command().output().expect("lab can be started");
-    assert_eq!(output.status.code(), Some(5), "{}", text(&output));
-    assert!(text(&output).contains("the build did not finish within 0.01 s"), "{}", text(&output));
+    assert_eq!(output.status.code(), Some(5), "{}", stdout_and_stderr(&output));
+    assert!(
+        stdout_and_stderr(&output).contains("the build did not finish within 0.01 s"),
+        "{}",
+        stdout_and_stderr(&output)
+    );
     assert!(
         tests(&rig.report()).iter().all(|test| test["status"] == "ungraded"),
         "a busy machine costs no points"
@@ -86,11 +92,15 @@ fn a_bad_policy_is_refused_with_its_line() {
         ("labs = [\"5\"]\n", &[":1:", "no lab 5"]),
         ("not toml", &["policy.toml"]),
     ] {
-        let rig = GradingFixture::empty().policy(policy);
+        let rig = GradingFixture::empty().with_policy(policy);
         let output = rig.command().output().expect("lab can be started");
-        assert_eq!(output.status.code(), Some(2), "{policy}{}", text(&output));
+        assert_eq!(output.status.code(), Some(2), "{policy}{}", stdout_and_stderr(&output));
         for part in parts {
-            assert!(text(&output).contains(part), "`{part}` is missing in\n{}", text(&output));
+            assert!(
+                stdout_and_stderr(&output).contains(part),
+                "`{part}` is missing in\n{}",
+                stdout_and_stderr(&output)
+            );
         }
         assert!(!rig.reports_folder().join("grade.json").exists());
     }
@@ -101,22 +111,30 @@ fn a_folder_that_is_not_there_is_a_usage_error() {
     let rig = GradingFixture::empty();
     let output =
         rig.command().arg("--workspace").arg(rig.root()).output().expect("lab can be started");
-    assert_eq!(output.status.code(), Some(2), "{}", text(&output));
+    assert_eq!(output.status.code(), Some(2), "{}", stdout_and_stderr(&output));
     std::fs::remove_dir(rig.submission()).expect("it is empty");
     let output = rig.command().output().expect("lab can be started");
-    assert_eq!(output.status.code(), Some(2), "{}", text(&output));
-    assert!(text(&output).contains("--submission"), "{}", text(&output));
+    assert_eq!(output.status.code(), Some(2), "{}", stdout_and_stderr(&output));
+    assert!(stdout_and_stderr(&output).contains("--submission"), "{}", stdout_and_stderr(&output));
     // A file without a known extension.
     std::fs::write(rig.submission(), "PK").expect("a file can be written");
     let output = rig.command().output().expect("lab can be started");
-    assert_eq!(output.status.code(), Some(2), "{}", text(&output));
-    assert!(text(&output).contains("neither a folder nor a zip"), "{}", text(&output));
+    assert_eq!(output.status.code(), Some(2), "{}", stdout_and_stderr(&output));
+    assert!(
+        stdout_and_stderr(&output).contains("neither a folder nor a zip"),
+        "{}",
+        stdout_and_stderr(&output)
+    );
     // Put a file at the path of the report folder, so that the folder cannot be created.
     let rig = GradingFixture::empty();
     std::fs::write(rig.reports_folder(), "").expect("a file can be written");
     let output = rig.command().output().expect("lab can be started");
-    assert_eq!(output.status.code(), Some(2), "{}", text(&output));
-    assert!(text(&output).contains("this is a file, but a folder is needed"), "{}", text(&output));
+    assert_eq!(output.status.code(), Some(2), "{}", stdout_and_stderr(&output));
+    assert!(
+        stdout_and_stderr(&output).contains("this is a file, but a folder is needed"),
+        "{}",
+        stdout_and_stderr(&output)
+    );
 }
 
 #[test]
@@ -128,7 +146,7 @@ fn the_default_policy_can_be_printed_and_read() {
         .output()
         .expect("lab can be started");
     assert_eq!(output.status.code(), Some(0));
-    let rig = rig.policy(&String::from_utf8(output.stdout).expect("it is text"));
+    let rig = rig.with_policy(&String::from_utf8(output.stdout).expect("it is text"));
     let grade = rig.grade();
     assert_eq!(
         tests(&grade).len(),

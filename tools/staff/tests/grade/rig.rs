@@ -50,7 +50,7 @@ pub(crate) struct GradingFixture {
 impl GradingFixture {
     /// Returns the reference's Raft with the misbehaviours ("tricks") of `submission/mischief.rs`
     /// compiled in. No misbehaviour is selected, so it behaves correctly.
-    pub(crate) fn reference() -> Self {
+    pub(crate) fn with_reference_raft() -> Self {
         let rig = Self::empty();
         copy(&workspace().join("raft"), &rig.submission().join("raft"));
         rig.add_misbehaviour_code();
@@ -65,7 +65,7 @@ impl GradingFixture {
 
     /// Like `misbehaving`, for a misbehaviour that takes an argument.
     pub(crate) fn misbehaving_with_argument(trick: &str, word: &str) -> Self {
-        let rig = Self::reference();
+        let rig = Self::with_reference_raft();
         rig.select_misbehaviour(trick, word);
         rig
     }
@@ -73,7 +73,8 @@ impl GradingFixture {
     /// Returns the reference Raft together with a Lab 1 that contains this code and does not
     /// compile. A broken Raft would work too, but the next test would have to rebuild its own Raft.
     pub(crate) fn with_compile_error(body: &str) -> Self {
-        let rig = Self::reference().policy(&POLICY.replace("[\"2\"]", "[\"1\", \"2\"]"));
+        let rig =
+            Self::with_reference_raft().with_policy(&POLICY.replace("[\"2\"]", "[\"1\", \"2\"]"));
         copy(&workspace().join("mapreduce"), &rig.submission().join("mapreduce"));
         rig.patch("mapreduce/src/lib.rs", "mod task;\n", "mod task;\nmod broken;\n");
         rig.write("mapreduce/src/broken.rs", &format!("pub(crate) fn begin() {{\n{body}\n}}\n"));
@@ -124,11 +125,11 @@ impl GradingFixture {
         fs::set_permissions(rig.orders.path(), Permissions::from_mode(0o755))
             .expect("the test owns it");
         fs::create_dir(rig.submission()).expect("it is empty");
-        rig.policy(POLICY)
+        rig.with_policy(POLICY)
     }
 
     /// Replaces the policy.
-    pub(crate) fn policy(self, text: &str) -> Self {
+    pub(crate) fn with_policy(self, text: &str) -> Self {
         fs::write(self.root.path().join("policy.toml"), text).expect("a file can be written");
         self
     }
@@ -172,7 +173,7 @@ impl GradingFixture {
     }
 
     /// Returns the scratch workspace that all tests share, so that it is built only once.
-    pub(crate) fn cache() -> PathBuf {
+    pub(crate) fn shared_build_cache() -> PathBuf {
         let folder = test_support::programs_folder()
             .parent()
             .expect("the program is in target/debug")
@@ -195,7 +196,11 @@ impl GradingFixture {
         let mut command = Command::new(test_support::lab_program_path());
         command.arg("grade").arg("--submission").arg(self.submission());
         command.arg("--policy").arg(self.root.path().join("policy.toml"));
-        command.arg("--out").arg(self.reports_folder()).arg("--cache").arg(Self::cache());
+        command
+            .arg("--out")
+            .arg(self.reports_folder())
+            .arg("--cache")
+            .arg(Self::shared_build_cache());
         command.env_remove("LAB_HIDDEN_SEEDS").env_remove("CORPUS");
         if self.orders.path().join("order").exists() {
             command.env("CORPUS", self.orders.path());
@@ -213,7 +218,7 @@ impl GradingFixture {
     #[track_caller]
     pub(crate) fn grade_with_command(&self, command: &mut Command) -> Value {
         let output = command.output().expect("lab can be started");
-        assert_eq!(output.status.code(), Some(0), "{}", text(&output));
+        assert_eq!(output.status.code(), Some(0), "{}", stdout_and_stderr(&output));
         self.report()
     }
 
@@ -230,7 +235,7 @@ impl GradingFixture {
 pub(crate) fn missing_protections() -> &'static str {
     static GAPS: OnceLock<String> = OnceLock::new();
     GAPS.get_or_init(|| {
-        let notes = notes(&GradingFixture::reference().grade());
+        let notes = notes(&GradingFixture::with_reference_raft().grade());
         notes.lines().filter(|note| note.starts_with("isolation: ")).collect::<Vec<_>>().join("\n")
     })
 }
@@ -249,7 +254,7 @@ pub(crate) fn is_process_running(word: &str) -> bool {
 }
 
 /// Returns the standard output and standard error.
-pub(crate) fn text(output: &Output) -> String {
+pub(crate) fn stdout_and_stderr(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
 }
 

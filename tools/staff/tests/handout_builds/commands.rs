@@ -34,7 +34,7 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, failed: &Value) {
     let report = make(2, &[&format!("test-{part}"), &one, &seed]);
     results::assert_clear_report(scope, &test, &report);
     // On the real clock, a trace is written only on request.
-    let trace = match trace(&report) {
+    let trace = match trace_path_in_report(&report) {
         Some(trace) => format!("FILE={trace}"),
         None => {
             make(2, &[&format!("test-{part}"), &one, &seed, "TRACE=events.jsonl"]);
@@ -105,9 +105,9 @@ fn check_search(workspace: &Workspace, scope: &Scope, failed: &[&str]) {
 /// and runs that crate's own tests. The log needs no majority, so the test of a server in a
 /// minority is left out.
 fn check_stand_in_raft(workspace: &Workspace) {
-    const TESTS: &str = "TEST=Test(Basic|Speed|Concurrent|Unreliable|UnreliableOneKey|ManyPartitions.*|Persist.*)3A";
-    make(workspace, 0, &["test-3A", "RAFT=stand-in", "RUNS=5", TESTS]);
-    let copy = workspace.copy_with("tests-solutions-stand-in-raft");
+    const TEST_SELECTION: &str = "TEST=Test(Basic|Speed|Concurrent|Unreliable|UnreliableOneKey|ManyPartitions.*|Persist.*)3A";
+    make(workspace, 0, &["test-3A", "RAFT=stand-in", "RUNS=5", TEST_SELECTION]);
+    let copy = workspace.folder_of_copy_with_replacements("tests-solutions-stand-in-raft");
     workspace
         .cargo_in(&copy, &["clippy", "--workspace", "--test", "stand_in", "--", "-D", "warnings"]);
     workspace.cargo_in(&copy, &["test", "--workspace", "--test", "stand_in"]);
@@ -129,7 +129,7 @@ pub(super) fn make(workspace: &Workspace, code: i32, words: &[&str]) -> String {
 }
 
 /// Returns the path of the trace that a report names.
-fn trace(report: &str) -> Option<&str> {
+fn trace_path_in_report(report: &str) -> Option<&str> {
     let path = Regex::new(r"target/lab/\S+\.jsonl").expect("a valid expression");
     path.find(report).map(|found| found.as_str())
 }
@@ -151,7 +151,7 @@ fn check_watch(workspace: &Workspace, part: &str, test: &str) {
     command.args([&format!("watch-{part}"), test]).process_group(0);
     command.stdout(output.try_clone().expect("it is open")).stderr(output);
     let mut command = command.spawn().expect("make can be started");
-    let printed = until(&path, "waiting for a file to be saved");
+    let printed = wait_for_text_in_file(&path, "waiting for a file to be saved");
     let group = Pid::from_raw(command.id().try_into().expect("a valid process ID"));
     killpg(group, Signal::SIGINT).expect("make is running");
     command.wait().expect("it is ours");
@@ -161,7 +161,7 @@ fn check_watch(workspace: &Workspace, part: &str, test: &str) {
 }
 
 /// Waits until a file contains `words`, and returns its text. On timeout the text is the error.
-fn until(path: &Path, words: &str) -> Result<String, String> {
+fn wait_for_text_in_file(path: &Path, words: &str) -> Result<String, String> {
     let start = Instant::now();
     loop {
         let printed = fs::read_to_string(path).unwrap_or_default();

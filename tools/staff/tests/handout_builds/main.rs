@@ -46,13 +46,15 @@ fn handouts_build_and_their_unwritten_parts_fail() {
     let mut tested = Vec::new();
     // Continue after a failure, so that one slow run shows every handout that is broken.
     let mut failed = Vec::new();
-    for (name, scope) in all().into_iter().filter(|(name, _)| is_wanted(name)) {
+    for (name, scope) in
+        handouts_in_build_order().into_iter().filter(|(name, _)| is_check_selected(name))
+    {
         let check = AssertUnwindSafe(|| check_handout(&workspace, &name, &scope, &mut tested));
         if panic::catch_unwind(check).is_err() {
             failed.push(name);
         }
     }
-    if is_wanted("released") {
+    if is_check_selected("released") {
         let start = Stopwatch::start();
         released::check(&workspace);
         println!("released: solutions of earlier releases built after {}", start.elapsed());
@@ -110,7 +112,7 @@ impl Stopwatch {
 /// A lab's guided handouts come last, because they differ least from its finished solution. Labs
 /// that share a solution are neighbours. The labs that are new in Spring 2026 follow in reverse
 /// order, so that no crate is removed and then needed again.
-fn all() -> Vec<(String, Scope)> {
+fn handouts_in_build_order() -> Vec<(String, Scope)> {
     let (mut labs, newer): (Vec<Lab>, Vec<Lab>) =
         Lab::ALL.into_iter().partition(|lab| lab.original().has_guided_style());
     labs.sort_by_key(|lab| (lab.original(), lab.original() == *lab));
@@ -131,7 +133,7 @@ fn all() -> Vec<(String, Scope)> {
 
 /// Returns whether the check `name` should run. All checks run unless the variable PARTS selects
 /// some, as in `PARTS='2A blank-3 released'`.
-fn is_wanted(name: &str) -> bool {
+fn is_check_selected(name: &str) -> bool {
     let parts = env::var("PARTS").unwrap_or_default();
     parts.trim().is_empty()
         || parts.split_whitespace().any(|wanted| wanted.eq_ignore_ascii_case(name))

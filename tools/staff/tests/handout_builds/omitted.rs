@@ -10,22 +10,27 @@ use std::{collections::BTreeMap, fs, path::Path};
 use toml_edit::{Array, DocumentMut, TableLike, Value};
 
 /// The folder of the placeholders in the handout.
-const FOLDER: &str = "omitted";
+const PLACEHOLDERS_FOLDER: &str = "omitted";
 /// The tables of a manifest that a placeholder keeps.
-const KEPT: [&str; 4] = ["package", "dependencies", "dev-dependencies", "target"];
+const KEPT_MANIFEST_TABLES: [&str; 4] = ["package", "dependencies", "dev-dependencies", "target"];
 
 /// Adds the placeholders to the members of the handout's workspace, and returns their files.
-pub(super) fn add(reference: &Path, manifest: &mut DocumentMut) -> BTreeMap<String, String> {
-    let all = members(&read(&reference.join("Cargo.toml")));
+pub(super) fn add_placeholder_crates(
+    reference: &Path,
+    manifest: &mut DocumentMut,
+) -> BTreeMap<String, String> {
+    let all = members(&read_manifest(&reference.join("Cargo.toml")));
     let present = members(manifest);
-    let own: Vec<String> =
-        all.iter().map(|member| name(&read(&reference.join(member).join("Cargo.toml")))).collect();
+    let own: Vec<String> = all
+        .iter()
+        .map(|member| package_name(&read_manifest(&reference.join(member).join("Cargo.toml"))))
+        .collect();
     let mut files = BTreeMap::new();
     for member in all.iter().filter(|member| !present.iter().any(|folder| folder == *member)) {
-        let mut placeholder = read(&reference.join(member).join("Cargo.toml"));
-        placeholder.retain(|key, _| KEPT.contains(&key));
+        let mut placeholder = read_manifest(&reference.join(member).join("Cargo.toml"));
+        placeholder.retain(|key, _| KEPT_MANIFEST_TABLES.contains(&key));
         remove_own_crates(placeholder.as_table_mut(), &own);
-        let folder = format!("{FOLDER}/{}", name(&placeholder));
+        let folder = format!("{PLACEHOLDERS_FOLDER}/{}", package_name(&placeholder));
         files.insert(format!("{folder}/Cargo.toml"), placeholder.to_string());
         files.insert(format!("{folder}/src/lib.rs"), "//! A placeholder.\n".into());
         let members =
@@ -49,7 +54,7 @@ fn remove_own_crates(table: &mut dyn TableLike, own: &[String]) {
     }
 }
 
-fn read(path: &Path) -> DocumentMut {
+fn read_manifest(path: &Path) -> DocumentMut {
     let text =
         fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     text.parse().unwrap_or_else(|error| panic!("{}: {error}", path.display()))
@@ -61,6 +66,6 @@ fn members(manifest: &DocumentMut) -> Vec<String> {
 }
 
 /// Returns a crate's name, which may differ from that of its folder.
-fn name(manifest: &DocumentMut) -> String {
+fn package_name(manifest: &DocumentMut) -> String {
     manifest["package"]["name"].as_str().expect("a crate has a name").to_owned()
 }

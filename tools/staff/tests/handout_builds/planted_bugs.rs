@@ -14,7 +14,7 @@ use crate::{
 
 /// Each edit has a file, a text that occurs once in it, and its replacement. All bugs are built
 /// together, and the environment variable MISTAKE selects one at run time.
-const EDITS: [[&str; 3]; 7] = [
+const BUG_PLANTING_EDITS: [[&str; 3]; 7] = [
     [
         "lib.rs",
         "mod state;\n",
@@ -46,7 +46,7 @@ const EDITS: [[&str; 3]; 7] = [
 
 /// Each bug has a name, a test that detects it, a sentence from that test's hint, and the possible
 /// descriptions of the cause. There are several, because shrinking depends on the machine's speed.
-const MISTAKES: [(&str, &str, &str, &[&str]); 3] = [
+const PLANTED_BUGS: [(&str, &str, &str, &[&str]); 3] = [
     (
         "early",
         "TestConcurrent1",
@@ -71,12 +71,12 @@ const MISTAKES: [(&str, &str, &str, &[&str]); 3] = [
 pub(super) fn check(workspace: &Workspace) {
     let solution = workspace.folder.join("shardkv/src");
     save_solution(&workspace.reference.join("tests/solutions/classic-shardkv/src"), &solution);
-    for [file, find, replace] in EDITS {
+    for [file, find, replace] in BUG_PLANTING_EDITS {
         let text = read(&solution.join(file));
         assert_eq!(text.matches(find).count(), 1, "{file}: {find}");
         fs::write(solution.join(file), text.replace(find, replace)).expect("it can be written");
     }
-    for (mistake, test, hint, cause) in MISTAKES {
+    for (mistake, test, hint, cause) in PLANTED_BUGS {
         let says = |line: &str, sentences: &[&str]| {
             let output =
                 workspace.command("sh").args(["-c", line]).env("MISTAKE", mistake).output();

@@ -12,7 +12,7 @@ use test_support::{PlayPage, PlayServer, assert_contains_all};
 use crate::{commands::make, workspace::Workspace};
 
 /// An edit that makes a new leader panic with an index out of bounds.
-const BUG: [&str; 2] =
+const LEADER_PANIC_EDIT: [&str; 2] =
     ["state.next_index.fill(next);", "state.next_index[self.peers.len()] = next;"];
 
 /// Runs the check, or does nothing if there is no browser.
@@ -43,7 +43,8 @@ pub(super) fn check(workspace: &Workspace) {
     ));
 
     fs::write(&library, text).expect("it can be written");
-    fs::write(&election, rules.replace(BUG[0], BUG[1])).expect("it can be written");
+    fs::write(&election, rules.replace(LEADER_PANIC_EDIT[0], LEADER_PANIC_EDIT[1]))
+        .expect("it can be written");
     stage.wait_until_true("element('outcome').textContent.includes('index out of bounds')");
     assert_contains_all(&stage.text("#outcome"), &["raft/src/election.rs:"]);
 

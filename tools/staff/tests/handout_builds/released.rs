@@ -51,7 +51,7 @@ const RELEASES: [Release; 3] = [
 const LABS: [Lab; 5] = [Lab::MAPREDUCE, Lab::RAFT, Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV];
 
 /// The paths in a lab's folder that a blank handout took from the reference, in any release.
-const PROVIDED: [&str; 13] = [
+const PROVIDED_PATHS: [&str; 13] = [
     "mapreduce/given",
     "mapreduce/src/app.rs",
     "mapreduce/src/apps",
@@ -76,7 +76,7 @@ pub(super) fn check(workspace: &Workspace) {
     for style in [Style::Guided, Style::Blank] {
         for release in &RELEASES {
             let name = format!("{} {style:?}", release.commit);
-            let submission = release.submission(&workspace.reference, style);
+            let submission = release.create_submission(&workspace.reference, style);
             let prepared = grading::prepare(submission.path(), &workspace.reference);
             let prepared = prepared.unwrap_or_else(|error| panic!("{name}: {error}"));
             let is_about_age = |note: &String| note.contains("from an older handout");
@@ -125,7 +125,7 @@ fn assert_compiles(workspace: &Workspace, name: &str, arguments: &[&str]) {
 
 impl Release {
     /// Returns a folder with the files that a student of this release would submit.
-    fn submission(&self, repository: &Path, style: Style) -> tempfile::TempDir {
+    fn create_submission(&self, repository: &Path, style: Style) -> tempfile::TempDir {
         let mut git = Command::new("git");
         let output = git.args(["archive", self.commit]).current_dir(repository).output();
         let output = output.expect("git can be started");
@@ -141,7 +141,9 @@ impl Release {
             let mut files = read(&lab_folder);
             if style == Style::Blank {
                 let is_provided = |path: &PathBuf| {
-                    PROVIDED.iter().any(|name| Path::new(lab.folder()).join(path).starts_with(name))
+                    PROVIDED_PATHS
+                        .iter()
+                        .any(|name| Path::new(lab.folder()).join(path).starts_with(name))
                 };
                 files.retain(|path, _| is_provided(path));
                 files.extend(read(&folder.path().join(self.blank_solutions).join(lab.folder())));
@@ -160,6 +162,7 @@ impl Release {
 
 /// Reads the files below a folder. Their paths are relative to it.
 fn read(folder: &Path) -> Files {
-    let paths = xtask::files::list(folder, Path::new(""), &|_| false).expect("it is readable");
+    let paths = xtask::files::list_files_to_copy(folder, Path::new(""), &|_| false)
+        .expect("it is readable");
     paths.into_iter().map(|(name, path)| (name, fs::read(path).expect("it is readable"))).collect()
 }

@@ -28,7 +28,7 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, tested: &mut Vec<&'sta
     // HANDOUT.md promises that `make test-labgob` passes.
     let patterns: Vec<&str> =
         earlier.into_iter().chain(["labgob", lab.name()]).flat_map(parts_of).collect();
-    let runs = runs(workspace, &patterns);
+    let runs = run_tests_once(workspace, &patterns);
     let (to_be_written, finished): (Vec<_>, Vec<_>) =
         runs.iter().partition(|run| parts.iter().any(|part| run["part"] == **part));
     for run in &finished {
@@ -66,7 +66,7 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, tested: &mut Vec<&'sta
 
 /// Runs the tests with one seed, which is enough to check a handout's contents. This seed crashes
 /// no server in `TestReliableChurn2C`.
-fn runs(workspace: &Workspace, patterns: &[&str]) -> Vec<Value> {
+fn run_tests_once(workspace: &Workspace, patterns: &[&str]) -> Vec<Value> {
     let output =
         workspace.lab(&[&["test", "--format=jsonl", "--seed=2613355788"], patterns].concat());
     let printed = output_to_string(&output.stdout);

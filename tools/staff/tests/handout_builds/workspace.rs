@@ -61,7 +61,7 @@ impl Workspace {
             }
             let mut manifest: DocumentMut = output_to_string(bytes).parse().expect("a manifest");
             manifest["workspace"]["package"]["version"] = value("0.1.1");
-            for (path, text) in omitted::add(&self.reference, &mut manifest) {
+            for (path, text) in omitted::add_placeholder_crates(&self.reference, &mut manifest) {
                 write(Path::new(&path), text.as_bytes());
             }
             write(path, manifest.to_string().as_bytes());
@@ -105,7 +105,7 @@ impl Workspace {
     }
 
     /// Returns the copy of the handout that a variable such as `RAFT=…` has created.
-    pub(super) fn copy_with(&self, others: &str) -> PathBuf {
+    pub(super) fn folder_of_copy_with_replacements(&self, others: &str) -> PathBuf {
         self.target.join("with-labs").join(others).join("workspace")
     }
 

@@ -136,7 +136,7 @@ fn chapters_mention_the_extra_tests_that_fill_gaps() {
             continue;
         }
         missed += 1;
-        let lab = match protocol::course::lab_of(part).pages {
+        let lab = match protocol::course::lab_of_part(part).pages {
             [page] if page.contains("2026") => (*page).to_owned(),
             _ => format!("docs/src/lab-{}", &part[..1]),
         };

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use staff::handout::resolved;
+use staff::handout::resolve_link_target;
 
 use super::pages::{Page, files, page, regex, workspace};
 
@@ -31,7 +31,11 @@ fn anchors(text: &str) -> Vec<String> {
 fn link_error(page: &Page, link: &str) -> Option<String> {
     let (target, anchor) = link.split_once('#').unwrap_or((link, ""));
     let folder = Path::new(&page.path).parent().unwrap_or(Path::new(""));
-    let path = if target.is_empty() { page.path.clone().into() } else { resolved(folder, target) };
+    let path = if target.is_empty() {
+        page.path.clone().into()
+    } else {
+        resolve_link_target(folder, target)
+    };
     if !workspace().join(&path).exists() {
         return Some(format!("{}: the target of {link} does not exist", page.path));
     }

@@ -4,7 +4,7 @@ use std::{collections::HashMap, fs, path::Path, rc::Rc};
 
 use proc_macro2::{TokenStream, TokenTree};
 use regex_lite::Regex;
-use runner::workspace::sources;
+use runner::workspace::list_source_entries;
 use staff::handout::{Lab, Scope, find};
 
 use super::handout::handout_of;
@@ -85,7 +85,7 @@ impl TokenInterner {
 
 /// Appends the path and the text of each Rust file below `folder`.
 fn read_sources(root: &Path, folder: &Path, all: &mut Vec<(String, String)>) {
-    for place in sources(&root.join(folder)).expect("the solution can be read") {
+    for place in list_source_entries(&root.join(folder)).expect("the solution can be read") {
         let path = folder.join(place.file_name().expect("a file has a name"));
         if place.is_dir() {
             read_sources(root, &path, all);

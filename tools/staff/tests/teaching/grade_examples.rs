@@ -34,7 +34,7 @@ impl Autograder {
 
     /// Runs the script with these shell commands in place of `lab`, or without any `lab`, and
     /// returns the results.
-    fn results(&self, lab: Option<&str>) -> Value {
+    fn run_and_read_results(&self, lab: Option<&str>) -> Value {
         let program = self.root.path().join("lab");
         if let Some(lines) = lab {
             // Let another process write the script. If the test process wrote it, a child of
@@ -67,17 +67,19 @@ impl Autograder {
 #[test]
 fn gradescope_always_gets_results() {
     let stage = Autograder::new();
-    let whole = stage.results(Some(r#"echo '{"tests": [{"score": 3}]}' > "$out/results.json""#));
+    let whole = stage
+        .run_and_read_results(Some(r#"echo '{"tests": [{"score": 3}]}' > "$out/results.json""#));
     assert_eq!(whole["tests"][0]["score"], 3);
-    let half = stage
-        .results(Some("echo '{\"tests\": [{\"score\": 1}]}' > \"$out/results.json\"\nkill -9 $$"));
+    let half = stage.run_and_read_results(Some(
+        "echo '{\"tests\": [{\"score\": 1}]}' > \"$out/results.json\"\nkill -9 $$",
+    ));
     assert_eq!(half["tests"][0]["score"], 1);
     for (lines, code) in [("exit 2", "code 2"), ("kill -9 $$", "code 137")] {
-        let none = stage.results(Some(lines));
+        let none = stage.run_and_read_results(Some(lines));
         assert_eq!(none["score"], 0, "the previous run's score must not be reused");
         assert!(none["output"].as_str().expect("text").contains(code), "{none}");
     }
-    let missing = Autograder::new().results(None);
+    let missing = Autograder::new().run_and_read_results(None);
     assert!(missing["output"].as_str().expect("text").contains("code 127"), "{missing}");
 }
 
@@ -136,7 +138,7 @@ fn the_class_script_generates_forty_submissions() {
     assert!(attack.contains(r#"Some(("forge".into()"#), "{attack}");
 }
 
-fn yaml(name: &str) -> Yaml<'static> {
+fn read_yaml_example(name: &str) -> Yaml<'static> {
     let text: &'static str = read_example(name).leak();
     let mut documents = Yaml::load_from_str(text).unwrap_or_else(|error| panic!("{name}: {error}"));
     assert_eq!(documents.len(), 1, "{name}");
@@ -158,7 +160,7 @@ fn workflows_cache_their_builds() {
     for (name, call) in
         [("github/grade.yml", "make hand-in"), ("github/grade-all.yml", "lab grade")]
     {
-        let workflow = yaml(name);
+        let workflow = read_yaml_example(name);
         let steps = steps(&workflow, "grade");
         let step = |uses: &str| {
             let found = steps.iter().position(|step| string_field(step, "uses").starts_with(uses));
@@ -191,7 +193,7 @@ fn pods_use_the_build_cache_of_their_image() {
             && image.contains("--out /grades --cache /cache "),
         "{image}"
     );
-    let job = yaml("kubernetes/grade.yaml");
+    let job = read_yaml_example("kubernetes/grade.yaml");
     let container = &job["spec"]["template"]["spec"]["containers"][0];
     assert!(container["args"][0].as_str().is_some_and(|call| call.contains("--cache /cache")));
     assert_eq!(container["imagePullPolicy"].as_str(), Some("IfNotPresent"));
@@ -200,7 +202,7 @@ fn pods_use_the_build_cache_of_their_image() {
 /// Each example starts as many machines as it has shards.
 #[test]
 fn each_example_starts_one_machine_per_shard() {
-    let workflow = yaml("github/grade-all.yml");
+    let workflow = read_yaml_example("github/grade-all.yml");
     let matrix =
         workflow["jobs"]["grade"]["strategy"]["matrix"]["shard"].as_sequence().expect("a matrix");
     let shards: Vec<i64> =
@@ -212,13 +214,13 @@ fn each_example_starts_one_machine_per_shard() {
             .iter()
             .any(|step| string_field(step, "run").contains("--shard ${{ matrix.shard }}/4"))
     );
-    let pipeline = yaml("gitlab/gitlab-ci.yml");
+    let pipeline = read_yaml_example("gitlab/gitlab-ci.yml");
     assert_eq!(pipeline["grade"]["parallel"].as_integer(), Some(4));
     let script = pipeline["grade"]["script"][0].as_str().expect("a script");
     assert!(script.contains("--shard \"$CI_NODE_INDEX/$CI_NODE_TOTAL\""), "{script}");
     let batch = read_example("slurm/grade.sbatch");
     assert!(batch.contains("--array=1-8\n") && batch.contains("${SHARDS:-8}"), "{batch}");
-    let job = yaml("kubernetes/grade.yaml");
+    let job = read_yaml_example("kubernetes/grade.yaml");
     assert_eq!(job["spec"]["completions"].as_integer(), Some(8));
     let call =
         job["spec"]["template"]["spec"]["containers"][0]["args"][0].as_str().expect("a call");

@@ -11,7 +11,9 @@ use std::{
 
 use protocol::course::Edition;
 use regex_lite::Regex;
-use staff::handout::{Handout, KvraftKind, Lab, Scope, Style, find, resolved, targets};
+use staff::handout::{
+    Handout, KvraftKind, Lab, Scope, Style, find, link_targets, resolve_link_target,
+};
 use toml_edit::{DocumentMut, Item, TableLike};
 
 /// Lines up to this length, such as `}` and `return;`, reveal nothing about a solution.
@@ -390,17 +392,18 @@ fn pages_mention_only_what_is_present() {
         let mut links = 0;
         for (path, text) in texts.iter().filter(|(path, _)| is_page(path)) {
             let folder = path.parent().expect("a file has a folder");
-            for target in targets(text) {
+            for target in link_targets(text) {
                 links += 1;
                 assert!(
-                    is_there(&resolved(folder, target)),
+                    is_there(&resolve_link_target(folder, target)),
                     "{part}: {} links to {target}",
                     path.display()
                 );
             }
             for found in word.captures_iter(text) {
                 let name = &found[1];
-                let places = [resolved(folder, name), resolved(Path::new(""), name)];
+                let places =
+                    [resolve_link_target(folder, name), resolve_link_target(Path::new(""), name)];
                 let is_file = places.iter().any(|place| workspace.join(place).exists());
                 assert!(!is_file || places.iter().any(|place| is_there(place)), "{part}: {name}");
             }

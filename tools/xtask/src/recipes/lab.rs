@@ -2,10 +2,10 @@
 
 use std::{env, ffi::OsString, fs, path::Path, process::Command};
 
-use course::{Edition, Lab, MY_TESTS};
+use course::{Edition, Lab, MY_TESTS_SUITE};
 use xtask::labs;
 
-use super::{playable_suites_and, suites};
+use super::{playable_suite_and_extra_programs, suite_programs};
 use crate::{
     build::Build,
     process::{Failure, Result, Run},
@@ -13,14 +13,14 @@ use crate::{
 };
 
 /// Returns the labs in this workspace that a part name such as `2A` or `4` selects.
-fn labs_of(part: &str) -> impl Iterator<Item = &'static Lab> {
-    labs::present().filter(move |lab| lab.is_named(part))
+fn labs_selected_by(part: &str) -> impl Iterator<Item = &'static Lab> {
+    labs::in_current_workspace().filter(move |lab| lab.is_named(part))
 }
 
 /// Returns the names of the suite programs that test `part`, followed by the program names in
 /// `more`.
-fn suites_and(part: &str, more: &[&'static str]) -> Vec<&'static str> {
-    [&suites(labs_of(part)), more].concat()
+fn suite_and_extra_programs(part: &str, more: &[&'static str]) -> Vec<&'static str> {
+    [&suite_programs(labs_selected_by(part)), more].concat()
 }
 
 /// Returns the names of the suite programs that may contain the test in the variable `TEST`,
@@ -28,15 +28,15 @@ fn suites_and(part: &str, more: &[&'static str]) -> Vec<&'static str> {
 fn suites_of_test_and(request: &Request, more: &[&'static str]) -> Vec<&'static str> {
     let test = request.text("TEST");
     if course::is_my_test(&test) {
-        return [&[MY_TESTS], more].concat();
+        return [&[MY_TESTS_SUITE], more].concat();
     }
-    [&suites(labs::of_pattern(Path::new("."), &test).into_iter()), more].concat()
+    [&suite_programs(labs::needed_for_pattern(Path::new("."), &test).into_iter()), more].concat()
 }
 
 /// Returns the test patterns in the variable `TEST`, or `default` if it is unset. Each pattern in
 /// `TEST` gets the prefix `part/`, because otherwise it could match similarly named tests of other
 /// labs, whose suites are not built.
-pub(super) fn patterns(
+pub(super) fn test_patterns(
     request: &Request,
     part: Option<&str>,
     default: Option<&str>,
@@ -49,14 +49,14 @@ pub(super) fn patterns(
 
 /// Returns the options of `lab test`, up to and including `--`.
 pub(super) fn test_options(request: &Request) -> Result<Vec<OsString>> {
-    let mut options = request.options(&["RUNS", "SEED", "JOBS", "CLOCK", "TRACE"]);
-    options.extend(request.run_option()?);
+    let mut options = request.variables_as_options(&["RUNS", "SEED", "JOBS", "CLOCK", "TRACE"]);
+    options.extend(request.run_variable_as_option()?);
     options.extend(request.is_on("CHECK").then(|| "--check-determinism".into()));
     Ok([&options, &request.args, &["--".into()][..]].concat())
 }
 
 /// Returns whether the request may select tests that the user has written, which are in the
-/// separate suite `MY_TESTS`.
+/// separate suite `MY_TESTS_SUITE`.
 pub(super) fn needs_own_suite(request: &Request) -> bool {
     request.has_arg("--extra") || course::is_my_test(&request.text("TEST"))
 }
@@ -65,16 +65,16 @@ pub(super) fn needs_own_suite(request: &Request) -> bool {
 fn test_command(request: &Request, part: &str, more: &[&'static str]) -> Result<Command> {
     check_replacements(request, part)?;
     let lacks_disks = |lab: &Lab| lab.simulated && lab.server_programs.is_empty();
-    if request.is_on("DISK") && labs_of(part).any(lacks_disks) {
+    if request.is_on("DISK") && labs_selected_by(part).any(lacks_disks) {
         return Err(Failure::usage("DISK=1 works only with raft1 and with Labs 2 to 4 of 2022"));
     }
     let options = test_options(request)?;
     let mut command = if request.is_on("ISOLATE") {
         isolated_test_command(request, part, more)?
     } else {
-        let mut names = suites_and(part, &[&["lab"], more].concat());
-        names.extend(needs_own_suite(request).then_some(MY_TESTS));
-        Build::new(request)?.programs(&names)?.lab("test")
+        let mut names = suite_and_extra_programs(part, &[&["lab"], more].concat());
+        names.extend(needs_own_suite(request).then_some(MY_TESTS_SUITE));
+        Build::new(request)?.build_programs(&names)?.lab("test")
     };
     command.args(options);
     Ok(command)
@@ -84,7 +84,7 @@ fn test_command(request: &Request, part: &str, more: &[&'static str]) -> Result<
 /// internals of the crate that would be replaced.
 fn check_replacements(request: &Request, part: &str) -> Result {
     let is_replaced = |lab: &Lab| request.get(&lab.solution.to_uppercase()).is_some();
-    for lab in labs_of(part).filter(|lab| !is_replaced(lab)) {
+    for lab in labs_selected_by(part).filter(|lab| !is_replaced(lab)) {
         let mut used = lab.reference_uses.iter().copied().filter_map(course::lab_named);
         if let Some(used) = used.find(|used| is_replaced(used)) {
             return Err(Failure::usage(format!(
@@ -103,7 +103,8 @@ fn check_replacements(request: &Request, part: &str) -> Result {
 
 /// Builds the programs for `ISOLATE=1`, and returns a `lab test` command that uses them.
 fn isolated_test_command(request: &Request, part: &str, more: &[&'static str]) -> Result<Command> {
-    let hosts: Vec<&str> = labs_of(part).flat_map(|lab| lab.server_programs).copied().collect();
+    let hosts: Vec<&str> =
+        labs_selected_by(part).flat_map(|lab| lab.server_programs).copied().collect();
     if hosts.is_empty() {
         return Err(Failure::usage("ISOLATE=1 works only with raft1 and with Labs 2 to 4 of 2022"));
     }
@@ -113,8 +114,9 @@ fn isolated_test_command(request: &Request, part: &str, more: &[&'static str]) -
         ));
     }
     let build = Build::new(request)?;
-    let programs = build.programs(&[&hosts, &["lab"][..], more].concat())?;
-    let suites = build.isolated()?.programs(&suites_and(part, &[]))?;
+    let programs = build.build_programs(&[&hosts, &["lab"][..], more].concat())?;
+    let suites =
+        build.prepare_isolated_build()?.build_programs(&suite_and_extra_programs(part, &[]))?;
     let mut command = programs.lab("test");
     command.env("LAB_HOSTS", &programs.folder).env("LAB_SUITES", suites.folder);
     Ok(command)
@@ -128,23 +130,24 @@ pub(crate) fn test(request: &Request, part: &str) -> Result {
 /// Runs the tests of `part` that match `TEST`, or else those that match `pattern`.
 pub(crate) fn test_extra(request: &Request, part: &str, pattern: &str) -> Result {
     test_command(request, part, &[])?
-        .args(patterns(request, Some(part), Some(pattern)))
+        .args(test_patterns(request, Some(part), Some(pattern)))
         .replace_process()
 }
 
 /// Implements `make soak-PART`, which runs each test many times.
 pub(crate) fn soak(request: &Request, part: &str) -> Result {
     // MapReduce runs real programs in real time, so it gets far fewer runs.
-    let usual = if labs_of(part).any(|lab| !lab.programs.is_empty()) { "20" } else { "1000" };
+    let usual =
+        if labs_selected_by(part).any(|lab| !lab.programs.is_empty()) { "20" } else { "1000" };
     let runs = env::var("LAB_RUNS").ok().filter(|runs| !runs.is_empty());
     let mut request = request.with_default("RUNS", runs.as_deref().unwrap_or(usual));
     if !request.has_arg("--strict") {
         request.args.insert(0, "--strict".into());
     }
     let search: &[&str] =
-        if labs_of(part).any(|lab| lab.simulated) { &["lab-search"] } else { &[] };
+        if labs_selected_by(part).any(|lab| lab.simulated) { &["lab-search"] } else { &[] };
     test_command(&request, part, search)?
-        .args(patterns(&request, Some(part), Some(part)))
+        .args(test_patterns(&request, Some(part), Some(part)))
         .replace_process()
 }
 
@@ -158,19 +161,25 @@ pub(crate) fn figure2(request: &Request) -> Result {
 
 /// Implements `make watch-PART`.
 pub(crate) fn watch(request: &Request, part: &str) -> Result {
-    let run = request.run_option()?;
+    let run = request.run_variable_as_option()?;
     // `lab watch` rebuilds the workspace itself, so it would silently ignore a replaced crate.
-    let mut lab =
-        Build::of_workspace(request)?.programs(&["lab-watch", "lab-search", "lab"])?.lab("watch");
-    lab.args(request.options(&["SEED", "CLOCK"])).args(run).args(&request.args).arg("--");
-    lab.args(patterns(request, Some(part), Some(part))).replace_process()
+    let mut lab = Build::without_replacements(request)?
+        .build_programs(&["lab-watch", "lab-search", "lab"])?
+        .lab("watch");
+    lab.args(request.variables_as_options(&["SEED", "CLOCK"]))
+        .args(run)
+        .args(&request.args)
+        .arg("--");
+    lab.args(test_patterns(request, Some(part), Some(part))).replace_process()
 }
 
 /// Implements `make explore-PART`.
 pub(crate) fn explore(request: &Request, part: &str) -> Result {
-    let mut lab =
-        Build::new(request)?.programs(&suites_and(part, &["lab-search", "lab"]))?.lab("explore");
-    lab.args(request.options(&["FAULTS", "SECONDS", "SEED", "JOBS"])).args(&request.args);
+    let mut lab = Build::new(request)?
+        .build_programs(&suite_and_extra_programs(part, &["lab-search", "lab"]))?
+        .lab("explore");
+    lab.args(request.variables_as_options(&["FAULTS", "SECONDS", "SEED", "JOBS"]))
+        .args(&request.args);
     lab.args(["--", part]).replace_process()
 }
 
@@ -188,20 +197,20 @@ pub(crate) fn check_playable(verb: &str, lab: &Lab) -> Result {
 
 /// Implements `make play-PART`.
 pub(crate) fn play_part(request: &Request, part: &str) -> Result {
-    play(&request.with(&[&format!("TEST={part}")]))
+    play(&request.with_settings(&[&format!("TEST={part}")]))
 }
 
 /// Implements `make play`.
 pub(crate) fn play(request: &Request) -> Result {
     let test = request
         .require("TEST", "make play TEST=TestName SEED=4711 [SCHEDULE=file], or make play-2A")?;
-    if let Some(first) = labs::of_pattern(Path::new("."), &request.text("TEST")).first() {
+    if let Some(first) = labs::needed_for_pattern(Path::new("."), &request.text("TEST")).first() {
         check_playable("play", first)?;
     }
     let mut lab = Build::new(request)?
-        .programs(&suites_of_test_and(request, &["lab", "lab-play"]))?
+        .build_programs(&suites_of_test_and(request, &["lab", "lab-play"]))?
         .lab("play");
-    lab.args(request.options(&["SEED", "SCHEDULE"]))
+    lab.args(request.variables_as_options(&["SEED", "SCHEDULE"]))
         .args(&request.args)
         .arg("--")
         .arg(test)
@@ -211,12 +220,12 @@ pub(crate) fn play(request: &Request) -> Result {
 /// Implements `make doctor`, which checks that this machine can run the tests.
 pub(crate) fn doctor(request: &Request) -> Result {
     let build = Build::new(request)?;
-    let programs = build.programs(&["lab"])?;
+    let programs = build.build_programs(&["lab"])?;
     // `lab doctor` needs at least one suite for a trial run. Build one only if none has been built
     // yet.
     let mut files = fs::read_dir(&programs.folder).into_iter().flatten().flatten();
     if !files.any(|file| file.file_name().to_string_lossy().ends_with("-suite")) {
-        build.programs(&suites_and("sim", &[]))?;
+        build.build_programs(&suite_and_extra_programs("sim", &[]))?;
     }
     programs.lab("doctor").replace_process()
 }
@@ -224,10 +233,10 @@ pub(crate) fn doctor(request: &Request) -> Result {
 /// Implements `make hint`.
 pub(crate) fn hint(request: &Request) -> Result {
     request.require("TEST", "make hint TEST=TestBackup2B [LEVEL=2]")?;
-    let mut lab = Build::new(request)?.programs(&["lab"])?.lab("hint");
-    lab.args(request.options(&["LEVEL"]))
+    let mut lab = Build::new(request)?.build_programs(&["lab"])?.lab("hint");
+    lab.args(request.variables_as_options(&["LEVEL"]))
         .arg("--")
-        .args(patterns(request, None, None))
+        .args(test_patterns(request, None, None))
         .replace_process()
 }
 
@@ -235,12 +244,12 @@ pub(crate) fn hint(request: &Request) -> Result {
 pub(crate) fn logs(request: &Request) -> Result {
     /// The exit codes of `lab logs` that do not fail the target: 1 if it found a wrong event, and
     /// 141 if the program that reads its output closed the pipe.
-    const HARMLESS: [u8; 2] = [1, 141];
+    const HARMLESS_EXIT_CODES: [u8; 2] = [1, 141];
     let file = request.require("FILE", "make logs FILE=trace.jsonl [ARGS=--first-bad]")?;
     request.check_paths(&["FILE"])?;
-    let mut lab = Build::new(request)?.programs(&["lab"])?.lab("logs");
+    let mut lab = Build::new(request)?.build_programs(&["lab"])?.lab("logs");
     match lab.args(&request.args).arg("--").arg(file).run() {
-        Err(failure) if HARMLESS.contains(&failure.code) => Ok(()),
+        Err(failure) if HARMLESS_EXIT_CODES.contains(&failure.code) => Ok(()),
         result => result,
     }
 }
@@ -249,8 +258,12 @@ pub(crate) fn logs(request: &Request) -> Result {
 pub(crate) fn view(request: &Request) -> Result {
     let file = request.require("FILE", "make view FILE=trace.jsonl [OUT=page.html]")?;
     request.check_paths(&["FILE"])?;
-    let mut lab = Build::new(request)?.programs(&["lab"])?.lab("view");
-    lab.args(request.options(&["OUT"])).args(&request.args).arg("--").arg(file).replace_process()
+    let mut lab = Build::new(request)?.build_programs(&["lab"])?.lab("view");
+    lab.args(request.variables_as_options(&["OUT"]))
+        .args(&request.args)
+        .arg("--")
+        .arg(file)
+        .replace_process()
 }
 
 /// Implements `make why`, which explains why a server is not the leader or has not committed an
@@ -264,10 +277,10 @@ pub(crate) fn why(request: &Request) -> Result {
     } else {
         request.require("TEST", example)?;
         request.require("SEED", example)?;
-        (suites_of_test_and(request, &["lab"]), request.options(&["TEST", "SEED"]))
+        (suites_of_test_and(request, &["lab"]), request.variables_as_options(&["TEST", "SEED"]))
     };
-    let mut lab = Build::new(request)?.programs(&names)?.lab("why");
-    lab.args(request.options(&["SERVER", "AT", "NOT", "INDEX"]))
+    let mut lab = Build::new(request)?.build_programs(&names)?.lab("why");
+    lab.args(request.variables_as_options(&["SERVER", "AT", "NOT", "INDEX"]))
         .args(&request.args)
         .args(run)
         .replace_process()
@@ -279,9 +292,9 @@ pub(crate) fn shrink(request: &Request) -> Result {
     let test = request.require("TEST", example)?;
     request.require("SEED", example)?;
     let mut lab = Build::new(request)?
-        .programs(&suites_of_test_and(request, &["lab-search", "lab"]))?
+        .build_programs(&suites_of_test_and(request, &["lab-search", "lab"]))?
         .lab("shrink");
-    lab.args(request.options(&["SEED", "SECONDS", "JOBS"]))
+    lab.args(request.variables_as_options(&["SEED", "SECONDS", "JOBS"]))
         .args(&request.args)
         .arg("--")
         .arg(test)
@@ -291,14 +304,18 @@ pub(crate) fn shrink(request: &Request) -> Result {
 /// Implements `make debug`.
 pub(crate) fn debug(request: &Request) -> Result {
     let test = request.require("TEST", "make debug TEST=TestName [SEED=1]")?;
-    let mut lab = Build::of_workspace(request)?.programs(&["lab"])?.lab("debug");
-    lab.args(request.options(&["SEED"])).args(&request.args).arg("--").arg(test).replace_process()
+    let mut lab = Build::without_replacements(request)?.build_programs(&["lab"])?.lab("debug");
+    lab.args(request.variables_as_options(&["SEED"]))
+        .args(&request.args)
+        .arg("--")
+        .arg(test)
+        .replace_process()
 }
 
 /// Implements `make debug-build`.
 pub(crate) fn debug_build(request: &Request) -> Result {
-    Build::of_workspace(request)?
-        .programs(&["lab"])?
+    Build::without_replacements(request)?
+        .build_programs(&["lab"])?
         .lab("debug")
         .arg("--build-only")
         .replace_process()
@@ -306,8 +323,10 @@ pub(crate) fn debug_build(request: &Request) -> Result {
 
 /// Implements `make scenario`.
 pub(crate) fn scenario(request: &Request) -> Result {
-    let mut lab = Build::new(request)?.programs(&playable_suites_and(&["lab"]))?.lab("scenario");
-    lab.args(request.options(&["SEED", "OUT"]))
+    let mut lab = Build::new(request)?
+        .build_programs(&playable_suite_and_extra_programs(&["lab"]))?
+        .lab("scenario");
+    lab.args(request.variables_as_options(&["SEED", "OUT"]))
         .arg("--")
         .args(request.get("NAME"))
         .replace_process()

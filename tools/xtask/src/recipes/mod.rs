@@ -11,7 +11,7 @@ use course::Lab;
 use xtask::labs;
 
 /// Returns the suites of these labs, and the programs that their tests start.
-fn suites(labs: impl Iterator<Item = &'static Lab>) -> Vec<&'static str> {
+fn suite_programs(labs: impl Iterator<Item = &'static Lab>) -> Vec<&'static str> {
     let mut names = Vec::new();
     for name in labs.flat_map(|lab| [&lab.suite].into_iter().chain(lab.programs)) {
         // Skip duplicates, because labs of different editions can use the same suite.
@@ -24,12 +24,12 @@ fn suites(labs: impl Iterator<Item = &'static Lab>) -> Vec<&'static str> {
 
 /// Returns the names of the suite programs of all labs in this workspace, followed by the program
 /// names in `more`.
-fn all_suites_and(more: &[&'static str]) -> Vec<&'static str> {
-    [&suites(labs::present()), more].concat()
+fn all_suite_and_extra_programs(more: &[&'static str]) -> Vec<&'static str> {
+    [&suite_programs(labs::in_current_workspace()), more].concat()
 }
 
 /// Returns the names of the suite programs of the labs that can be shown in the browser, followed
 /// by the program names in `more`.
-fn playable_suites_and(more: &[&'static str]) -> Vec<&'static str> {
-    [&suites(labs::present().filter(|lab| lab.is_playable())), more].concat()
+fn playable_suite_and_extra_programs(more: &[&'static str]) -> Vec<&'static str> {
+    [&suite_programs(labs::in_current_workspace().filter(|lab| lab.is_playable())), more].concat()
 }

@@ -7,23 +7,25 @@ use std::{
     process::Command,
 };
 
-use course::{Edition, MY_TESTS};
+use course::{Edition, MY_TESTS_SUITE};
 use xtask::{
     labs,
     targets::{self, REAL_SERVERS},
 };
 
 use super::{
-    all_suites_and,
-    lab::{needs_own_suite, patterns, test_options},
-    playable_suites_and,
+    all_suite_and_extra_programs,
+    lab::{needs_own_suite, test_options, test_patterns},
+    playable_suite_and_extra_programs,
     real_servers::REAL_FEATURES,
-    teaching::slow_test,
+    teaching::slow_test_command,
 };
 use crate::{
     build::{Build, DISK_FEATURES, refuse_replacements, replacements},
-    process::{Failure, MACHINE_FAULT, Result, Run, is_installed, note, print},
-    request::{Request, option},
+    process::{
+        Failure, MACHINE_FAULT_EXIT_CODE, Result, Run, is_installed, print, print_to_stderr,
+    },
+    request::{Request, format_option},
 };
 
 /// The arguments that make `cargo test` skip the labs' tests. `lab test` runs those tests
@@ -31,7 +33,7 @@ use crate::{
 const SKIP_LAB_TESTS: [&str; 3] = ["--", "--skip", "::Test"];
 
 /// Returns `cargo test` for all packages that compile on this system.
-fn workspace_tests(build: &Build) -> Command {
+fn workspace_test_command(build: &Build) -> Command {
     let mut cargo = build.cargo("test");
     cargo.args(["--workspace", "--no-fail-fast"]);
     // The host programs for ISOLATE=1 use seccomp, so they compile only on Linux.
@@ -41,23 +43,23 @@ fn workspace_tests(build: &Build) -> Command {
 
 /// Runs the tests that need no optional tool and no network except crates.io.
 pub(crate) fn test(request: &Request) -> Result {
-    let build = Build::of_workspace(request)?;
+    let build = Build::without_replacements(request)?;
     // Leave out the integration tests under `tests` and `tools`, because they start browsers, cargo
     // and package managers.
     let is_tool = |source: &Path| {
         ["tests", "tools"].iter().any(|tools| source.starts_with(build.metadata.root.join(tools)))
     };
     let of_labs = build.metadata.integration_tests.iter().filter(|test| !is_tool(&test.source));
-    let selected: BTreeSet<_> = of_labs.map(|test| option("test", &test.name)).collect();
-    let mut cargo = workspace_tests(&build);
+    let selected: BTreeSet<_> = of_labs.map(|test| format_option("test", &test.name)).collect();
+    let mut cargo = workspace_test_command(&build);
     cargo.args(["--lib", "--bins"]).args(selected).args(SKIP_LAB_TESTS).arg("--quiet").run()?;
     test_all_labs(&build, request)
 }
 
 /// Implements `make check-workspace`: runs all cargo tests, and then all tests of all labs.
 pub(crate) fn check_workspace(request: &Request) -> Result {
-    let build = Build::of_workspace(request)?;
-    workspace_tests(&build).args(SKIP_LAB_TESTS).run()?;
+    let build = Build::without_replacements(request)?;
+    workspace_test_command(&build).args(SKIP_LAB_TESTS).run()?;
     let mut request = request.clone();
     if !request.has_arg("--extra") {
         request.args.push("--extra".into());
@@ -67,10 +69,10 @@ pub(crate) fn check_workspace(request: &Request) -> Result {
 
 fn test_all_labs(build: &Build, request: &Request) -> Result {
     let options = test_options(request)?;
-    let mut names = all_suites_and(&["lab"]);
-    names.extend(needs_own_suite(request).then_some(MY_TESTS));
-    let mut lab = build.programs(&names)?.lab("test");
-    let mut patterns = patterns(request, None, None);
+    let mut names = all_suite_and_extra_programs(&["lab"]);
+    names.extend(needs_own_suite(request).then_some(MY_TESTS_SUITE));
+    let mut lab = build.build_programs(&names)?.lab("test");
+    let mut patterns = test_patterns(request, None, None);
     if patterns.is_empty() {
         patterns.extend(Edition::ALL.map(|edition| edition.year().to_owned()));
         lab.args((!request.has_arg("--extra")).then_some("--extra"));
@@ -85,22 +87,25 @@ pub(crate) fn test_all(request: &Request) -> Result {
         |name: &&str| targets::all().any(|target| target.name == *name && target.is_present());
     let checks: Vec<&str> = targets::SLOW_CHECKS.into_iter().filter(is_present).collect();
     if !checks.is_empty() {
-        note("Some of these tests download packages with npm, pip and go, if those are installed.");
+        print_to_stderr(
+            "Some of these tests download packages with npm, pip and go, if those are installed.",
+        );
     }
     request.make(&["check-workspace"])?;
-    request.with(&["TEST=", "RUN=", "ARGS="]).make(&checks)
+    request.with_settings(&["TEST=", "RUN=", "ARGS="]).make(&checks)
 }
 
 /// Implements `make check-explore`: explores the scenarios of Labs 2 to 4 with one fault.
 pub(crate) fn check_explore(request: &Request) -> Result {
-    let mut lab =
-        Build::new(request)?.programs(&playable_suites_and(&["lab-search", "lab"]))?.lab("explore");
+    let mut lab = Build::new(request)?
+        .build_programs(&playable_suite_and_extra_programs(&["lab-search", "lab"]))?
+        .lab("explore");
     lab.args(["--faults=1", "--seconds=120", "2", "3", "4"]).replace_process()
 }
 
 /// One step of `make test-fixtures`. It runs `make` with these targets, the variables in
 /// `solutions` that select alternative solutions, and the other variables in `settings`.
-struct Fixture {
+struct FixtureTestStep {
     targets: &'static [&'static str],
     solutions: &'static [&'static str],
     settings: &'static [&'static str],
@@ -116,21 +121,21 @@ const CLASSIC_SERVICES: &[&str] = &["KVRAFT=classic", "SHARDCTRLER=classic", "SH
 /// The steps of `make test-fixtures`. They check the documentation's promise that the tests need
 /// only a solution's interface, by testing solutions that share nothing else with the reference.
 /// `RAFT=stand-in` is tested by `make check-handout`.
-const FIXTURES: &[Fixture] = &[
-    Fixture {
+const FIXTURE_TEST_STEPS: &[FixtureTestStep] = &[
+    FixtureTestStep {
         targets: &["test-2", "explore-2"],
         solutions: CLASSIC_RAFT,
         settings: &["FAULTS=1"],
         runs: "5",
     },
-    Fixture {
+    FixtureTestStep {
         targets: &["test-3", "test-4A", "explore-3", "explore-4"],
         solutions: CLASSIC_SERVICES,
         settings: &["FAULTS=1"],
         runs: "10",
     },
     // Leave out the tests of Lab 4B's second challenge, which the classic shardkv does not solve.
-    Fixture {
+    FixtureTestStep {
         targets: &["test-4B"],
         solutions: CLASSIC_SERVICES,
         settings: &[
@@ -143,13 +148,19 @@ const FIXTURES: &[Fixture] = &[
 
 /// Implements `make test-fixtures`: runs the labs' tests on the alternative solutions.
 pub(crate) fn test_fixtures(request: &Request) -> Result {
-    request.with(CLASSIC_RAFT).with(CLASSIC_SERVICES).make(&["lint-others"])?;
-    for Fixture { targets, solutions, settings, runs } in FIXTURES {
-        request.with_default("RUNS", runs).with(solutions).with(settings).make(targets)?;
+    request.with_settings(CLASSIC_RAFT).with_settings(CLASSIC_SERVICES).make(&["lint-others"])?;
+    for FixtureTestStep { targets, solutions, settings, runs } in FIXTURE_TEST_STEPS {
+        request
+            .with_default("RUNS", runs)
+            .with_settings(solutions)
+            .with_settings(settings)
+            .make(targets)?;
     }
     // The tests in `verdicts` call make themselves and choose their own number of runs, so they
     // must not inherit `RUNS`.
-    slow_test(&Build::of_workspace(request)?, "verdicts").env_remove("RUNS").replace_process()
+    slow_test_command(&Build::without_replacements(request)?, "verdicts")
+        .env_remove("RUNS")
+        .replace_process()
 }
 
 /// Implements `make lint-others`: checks the formatting, lints and unit tests of the alternative
@@ -157,9 +168,10 @@ pub(crate) fn test_fixtures(request: &Request) -> Result {
 pub(crate) fn lint_others(request: &Request) -> Result {
     let others = replacements(request)?;
     if others.is_empty() {
-        return lint_others(&request.with(CLASSIC_RAFT).with(CLASSIC_SERVICES));
+        return lint_others(&request.with_settings(CLASSIC_RAFT).with_settings(CLASSIC_SERVICES));
     }
-    let packages: Vec<_> = others.iter().map(|other| option("package", other.name)).collect();
+    let packages: Vec<_> =
+        others.iter().map(|other| format_option("package", other.name)).collect();
     let build = Build::new(request)?;
     build.cargo("fmt").args(&packages).arg("--check").run()?;
     build
@@ -172,18 +184,18 @@ pub(crate) fn lint_others(request: &Request) -> Result {
 
 /// Implements `make verify`: checks formatting, lints and documentation.
 pub(crate) fn verify(request: &Request) -> Result {
-    let build = Build::of_workspace(request)?;
+    let build = Build::without_replacements(request)?;
     let mut flags = vec!["--workspace".to_owned(), "--quiet".to_owned()];
     flags.extend(
         Path::new(REAL_SERVERS)
             .is_dir()
             .then(|| format!("--features={REAL_FEATURES},{DISK_FEATURES}")),
     );
-    note("Checking the formatting");
+    print_to_stderr("Checking the formatting");
     build.cargo("fmt").args(["--all", "--check"]).run()?;
-    note("Checking the lints");
+    print_to_stderr("Checking the lints");
     build.cargo("clippy").args(&flags).args(["--all-targets", "--", "-D", "warnings"]).run()?;
-    note("Checking the documentation");
+    print_to_stderr("Checking the documentation");
     build
         .cargo("doc")
         .args(&flags)
@@ -194,7 +206,7 @@ pub(crate) fn verify(request: &Request) -> Result {
 
 /// Implements `make fix`: applies the fixes of clippy and rustfmt.
 pub(crate) fn fix(request: &Request) -> Result {
-    let build = Build::of_workspace(request)?;
+    let build = Build::without_replacements(request)?;
     let flags =
         ["--workspace", "--all-targets", "--fix", "--allow-dirty", "--allow-staged", "--quiet"];
     build.cargo("clippy").args(flags).run()?;
@@ -202,9 +214,12 @@ pub(crate) fn fix(request: &Request) -> Result {
 }
 
 pub(crate) fn bench(request: &Request) -> Result {
-    Build::of_workspace(request)?.cargo("bench").args(["--workspace", "--bench", "*"]).run()?;
+    Build::without_replacements(request)?
+        .cargo("bench")
+        .args(["--workspace", "--bench", "*"])
+        .run()?;
     if Path::new(REAL_SERVERS).is_dir() {
-        request.with(&["ARGS="]).make(&["bench-peers"])
+        request.with_settings(&["ARGS="]).make(&["bench-peers"])
     } else {
         Ok(())
     }
@@ -221,22 +236,25 @@ pub(crate) fn docs(request: &Request) -> Result {
     const START_PAGE: &str = "docs/book/index.html";
     if !is_installed("python3") {
         return Err(Failure::new(
-            MACHINE_FAULT,
+            MACHINE_FAULT_EXIT_CODE,
             "`make docs` needs python3; fix: sudo apt install python3",
         ));
     }
-    let build = Build::of_workspace(request)?;
-    let programs = build.programs(&playable_suites_and(&["lab", "lab-play"]))?;
-    Command::new(mdbook(&build)?).args(["build", "docs"]).run()?;
+    let build = Build::without_replacements(request)?;
+    let programs =
+        build.build_programs(&playable_suite_and_extra_programs(&["lab", "lab-play"]))?;
+    Command::new(find_or_install_mdbook(&build)?).args(["build", "docs"]).run()?;
     fs::create_dir_all("docs/book/play").map_err(|error| {
-        Failure::new(MACHINE_FAULT, format!("cannot create docs/book/play: {error}"))
+        Failure::new(MACHINE_FAULT_EXIT_CODE, format!("cannot create docs/book/play: {error}"))
     })?;
-    for part in labs::present().filter(|lab| lab.is_playable()).flat_map(|lab| lab.parts) {
+    for part in
+        labs::in_current_workspace().filter(|lab| lab.is_playable()).flat_map(|lab| lab.parts)
+    {
         let mut play = programs.lab("play");
         // The page of part 2A, which readers see first, lets them combine two faults.
         play.args((*part == "2A").then_some("--faults=2"));
         let schedule = PathBuf::from(format!("docs/pages/{part}.schedule"));
-        play.args(schedule.exists().then(|| option("schedule", schedule)));
+        play.args(schedule.exists().then(|| format_option("schedule", schedule)));
         play.args([&format!("--save=docs/book/play/{part}.html"), "--", part]).run()?;
     }
     print(START_PAGE);
@@ -255,7 +273,7 @@ pub(crate) fn docs(request: &Request) -> Result {
 
 /// Returns the path of an mdBook 0.5 executable, after installing it in the target folder if none
 /// is found. The book's preprocessor works only with that version.
-fn mdbook(build: &Build) -> Result<PathBuf> {
+fn find_or_install_mdbook(build: &Build) -> Result<PathBuf> {
     let own = build.target_dir.join("mdbook");
     let is_suitable = |program: &PathBuf| {
         Command::new(program)
@@ -266,14 +284,14 @@ fn mdbook(build: &Build) -> Result<PathBuf> {
     if let Some(program) = ["mdbook".into(), own.join("bin/mdbook")].into_iter().find(is_suitable) {
         return Ok(program);
     }
-    note(format_args!(
+    print_to_stderr(format_args!(
         "Installing mdBook 0.5 in {}. This takes a few minutes, once.",
         own.display()
     ));
     build
         .cargo("install")
         .args(["mdbook", "--version=^0.5", "--locked"])
-        .arg(option("root", &own))
+        .arg(format_option("root", &own))
         .build_output()?;
     Ok(own.join("bin/mdbook"))
 }

@@ -4,8 +4,8 @@ use std::process::Command;
 
 use crate::{
     build::{Build, refuse_replacements},
-    process::{Failure, NO_MATCH, Result, Run, is_installed},
-    request::{Request, option},
+    process::{Failure, NO_MATCH_EXIT_CODE, Result, Run, is_installed},
+    request::{Request, format_option},
 };
 
 /// The cargo features that enable the real servers and their tests. They are off when the labs'
@@ -19,8 +19,10 @@ const LATEST_RELEASE: &str = "1494174";
 pub(crate) fn cluster(request: &Request) -> Result {
     let names = ["kvserver", "ctrlerd", "shardserver", "kvctl"];
     let flags = ["--release", "--features=shardkv/programs,kvraft/read-index"];
-    let mut kvctl = Build::of_workspace(request)?.programs_with(&names, &flags)?.command("kvctl");
-    kvctl.arg("cluster").args(request.options(&["LAB", "DATA"])).replace_process()
+    let mut kvctl = Build::without_replacements(request)?
+        .build_programs_with_flags(&names, &flags)?
+        .command("kvctl");
+    kvctl.arg("cluster").args(request.variables_as_options(&["LAB", "DATA"])).replace_process()
 }
 
 /// Implements `make torture`: injects faults into real servers, and checks the clients' history.
@@ -30,33 +32,38 @@ pub(crate) fn torture(request: &Request) -> Result {
     } else {
         &["torture", "kvserver"]
     };
-    let build = Build::of_workspace(request)?;
-    let programs = build.programs_with(names, &[TORTURE_FEATURES])?;
+    let build = Build::without_replacements(request)?;
+    let programs = build.build_programs_with_flags(names, &[TORTURE_FEATURES])?;
     let mut torture = programs.command("torture");
     torture.args([
-        option("programs", &programs.folder),
-        option("out", build.target_dir.join("torture")),
+        format_option("programs", &programs.folder),
+        format_option("out", build.target_dir.join("torture")),
     ]);
-    torture.args(request.options(&["LAB", "MINUTES", "SEED"])).args(&request.args).replace_process()
+    torture
+        .args(request.variables_as_options(&["LAB", "MINUTES", "SEED"]))
+        .args(&request.args)
+        .replace_process()
 }
 
 pub(crate) fn bench_cluster(request: &Request) -> Result {
     if !is_installed("etcd") {
         return Err(Failure::usage("etcd is missing; fix: sudo apt install etcd-server"));
     }
-    let build = Build::of_workspace(request)?;
-    let programs =
-        build.programs_with(&["bench-cluster", "kvserver"], &["--release", TORTURE_FEATURES])?;
+    let build = Build::without_replacements(request)?;
+    let programs = build.build_programs_with_flags(
+        &["bench-cluster", "kvserver"],
+        &["--release", TORTURE_FEATURES],
+    )?;
     let mut bench = programs.command("bench-cluster");
-    bench.arg(option("server", programs.folder.join("kvserver")));
+    bench.arg(format_option("server", programs.folder.join("kvserver")));
     bench
-        .arg(option("out", build.target_dir.join("bench-cluster")))
+        .arg(format_option("out", build.target_dir.join("bench-cluster")))
         .args(&request.args)
         .replace_process()
 }
 
 pub(crate) fn test_cluster(request: &Request) -> Result {
-    let build = Build::of_workspace(request)?;
+    let build = Build::without_replacements(request)?;
     // Test all packages in one cargo call, because each different set of features would recompile
     // the dependencies.
     let tests = || {
@@ -72,8 +79,8 @@ pub(crate) fn test_cluster(request: &Request) -> Result {
             "torture",
         ];
         cargo
-            .args(packages.map(|name| option("package", name)))
-            .arg(option("features", REAL_FEATURES));
+            .args(packages.map(|name| format_option("package", name)))
+            .arg(format_option("features", REAL_FEATURES));
         cargo
             .args([
                 "--lib",
@@ -90,14 +97,17 @@ pub(crate) fn test_cluster(request: &Request) -> Result {
     if let Some(test) = request.get("TEST")
         && !String::from_utf8_lossy(&tests().arg("--list").build_output()?).contains(": test")
     {
-        return Err(Failure::new(NO_MATCH, format!("no test has {} in its name", test.display())));
+        return Err(Failure::new(
+            NO_MATCH_EXIT_CODE,
+            format!("no test has {} in its name", test.display()),
+        ));
     }
     tests().arg("--quiet").replace_process()
 }
 
 /// Implements `make test-disk`: tests the on-disk storage.
 pub(crate) fn test_disk(request: &Request) -> Result {
-    let mut cargo = Build::of_workspace(request)?.cargo("test");
+    let mut cargo = Build::without_replacements(request)?.cargo("test");
     cargo.args(["--package=raft-storage", "--package=raft", "--features=raft/faults"]);
     cargo.args(["--", "--quiet"]).replace_process()
 }
@@ -106,15 +116,16 @@ pub(crate) fn test_disk(request: &Request) -> Result {
 pub(crate) fn check_disks(request: &Request) -> Result {
     refuse_replacements(request)?;
     // `Test.*` leaves out the scenarios, whose timing assumes that a save takes no time.
-    let tests = request.with_default("RUNS", "3").with(&["DISK=1", "TEST=Test.*", "ARGS=--extra"]);
+    let tests =
+        request.with_default("RUNS", "3").with_settings(&["DISK=1", "TEST=Test.*", "ARGS=--extra"]);
     tests.make(&["test-2", "test-3", "test-4"])?;
-    request.with(&["DISK=1", "FAULTS=1", "ARGS="]).make(&["explore-2", "explore-3"])
+    request.with_settings(&["DISK=1", "FAULTS=1", "ARGS="]).make(&["explore-2", "explore-3"])
 }
 
 /// Implements `make check-compat`: compares the public interfaces with an earlier commit.
 pub(crate) fn check_compat(request: &Request) -> Result {
     let mut script = Command::new("tests/real-servers/compatibility/interfaces.sh");
-    script.arg(Build::of_workspace(request)?.target_dir.join("compat"));
+    script.arg(Build::without_replacements(request)?.target_dir.join("compat"));
     script.arg(request.get("BASE").unwrap_or(LATEST_RELEASE.as_ref())).replace_process()
 }
 
@@ -130,7 +141,7 @@ pub(crate) fn bench_engines(request: &Request) -> Result {
 
 /// Runs a benchmark that has its own lock file, so that its dependencies do not affect ours.
 fn run_separate_workspace(request: &Request, name: &str, target_name: &str) -> Result {
-    let build = Build::of_workspace(request)?;
+    let build = Build::without_replacements(request)?;
     let mut cargo = build.cargo("run");
     cargo.env("CARGO_TARGET_DIR", build.target_dir.join(target_name));
     cargo.args([

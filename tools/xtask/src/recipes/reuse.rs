@@ -16,13 +16,13 @@ use xtask::cargo::{self, Metadata};
 
 use crate::{
     build::Build,
-    process::{Failure, MACHINE_FAULT, Result, print},
+    process::{Failure, MACHINE_FAULT_EXIT_CODE, Result, print},
     request::Request,
 };
 
 /// The subfolders of `target/debug` that may hold compiled crates. `.fingerprint` is copied last:
 /// cargo rebuilds every crate without a fingerprint, so an interrupted copy does no harm.
-const FOLDERS: [&str; 3] = ["deps", "build", ".fingerprint"];
+const ARTIFACT_FOLDERS: [&str; 3] = ["deps", "build", ".fingerprint"];
 
 pub(crate) fn run(request: &Request) -> Result {
     let other = request.require("FROM", "make reuse FROM=folder")?;
@@ -36,7 +36,7 @@ pub(crate) fn run(request: &Request) -> Result {
         .env_remove("CARGO_BUILD_TARGET_DIR")
         .env_remove("CARGO_BUILD_BUILD_DIR");
     let theirs = Metadata::query(cargo.current_dir(other)).map_err(|_| invalid())?;
-    let ours = Build::of_workspace(request)?.metadata;
+    let ours = Build::without_replacements(request)?.metadata;
     let (from, to) = (theirs.build_dir.join("debug"), ours.build_dir.join("debug"));
     if theirs.root == ours.root || !from.join("build").is_dir() {
         return Err(invalid());
@@ -48,7 +48,7 @@ pub(crate) fn run(request: &Request) -> Result {
     let lock = fs::read_to_string(theirs.root.join("Cargo.lock")).map_err(|_| invalid())?;
     copy_crates(&from, &to, &third_party_names(&lock)).map_err(|error| {
         Failure::new(
-            MACHINE_FAULT,
+            MACHINE_FAULT_EXIT_CODE,
             format!("cannot copy {} to {}: {error}", from.display(), to.display()),
         )
     })?;
@@ -73,7 +73,7 @@ fn third_party_names(lock: &str) -> HashSet<String> {
 
 /// Returns whether `path` is a build artifact of one of the packages in `names`. Artifacts have
 /// names such as `NAME`, `NAME-HASH`, `NAME-HASH.d` and `libNAME-HASH.rlib`.
-fn belongs_to(names: &HashSet<String>, path: &Path) -> bool {
+fn is_artifact_of(names: &HashSet<String>, path: &Path) -> bool {
     // A file without an extension is a test executable, whatever its name.
     if path.is_file() && path.extension().is_none() {
         return false;
@@ -90,13 +90,13 @@ fn copy_crates(from: &Path, to: &Path, names: &HashSet<String>) -> io::Result<()
     // Compiled crates fit together only if one build made them all, so remove this workspace's
     // compiled crates first.
     let staging = to.join("reuse");
-    let ours = FOLDERS.iter().rev().map(|folder| to.join(folder)).chain([staging.clone()]);
+    let ours = ARTIFACT_FOLDERS.iter().rev().map(|folder| to.join(folder)).chain([staging.clone()]);
     ours.filter(|folder| folder.exists()).try_for_each(fs::remove_dir_all)?;
-    for folder in FOLDERS.into_iter().filter(|folder| from.join(folder).is_dir()) {
+    for folder in ARTIFACT_FOLDERS.into_iter().filter(|folder| from.join(folder).is_dir()) {
         fs::create_dir_all(&staging)?;
         for entry in fs::read_dir(from.join(folder))? {
             let entry = entry?;
-            if belongs_to(names, &entry.path()) {
+            if is_artifact_of(names, &entry.path()) {
                 copy_with_times(&entry.path(), &staging.join(entry.file_name()))?;
             }
         }

@@ -2,12 +2,12 @@
 
 use std::{path::Path, process::Command};
 
-use course::MY_TESTS;
+use course::MY_TESTS_SUITE;
 
-use super::all_suites_and;
+use super::all_suite_and_extra_programs;
 use crate::{
     build::{Build, Programs},
-    process::{Result, Run, note},
+    process::{Result, Run, print_to_stderr},
     request::Request,
 };
 
@@ -21,10 +21,11 @@ pub(crate) fn hand_in(request: &Request) -> Result {
     let names = if request.has_arg("--only-archive") && !has_policy {
         vec!["lab-hand-in"]
     } else {
-        all_suites_and(&["lab-hand-in", "lab-search"])
+        all_suite_and_extra_programs(&["lab-hand-in", "lab-search"])
     };
-    let mut command = Build::of_workspace(request)?.programs(&names)?.command("lab-hand-in");
-    command.arg("hand-in").args(request.options(&["LAB", "POLICY", "OUT", "JOBS"]));
+    let mut command =
+        Build::without_replacements(request)?.build_programs(&names)?.command("lab-hand-in");
+    command.arg("hand-in").args(request.variables_as_options(&["LAB", "POLICY", "OUT", "JOBS"]));
     command.args(&request.args).replace_process()
 }
 
@@ -33,37 +34,45 @@ pub(crate) fn handout(request: &Request) -> Result {
     request.require("LAB", example)?;
     let out = request.require("OUT", example)?;
     request.check_paths(&["POLICY"])?;
-    let mut options = request.options(&["LAB", "PART", "STYLE", "POLICY"]);
+    let mut options = request.variables_as_options(&["LAB", "PART", "STYLE", "POLICY"]);
     // For this target, `KVRAFT=course` selects which Lab 3 the handout includes. It does not name a
     // replacement crate, so it is removed before the build.
     let build = if request.text("KVRAFT") == "course" {
-        options.extend(request.options(&["KVRAFT"]));
-        Build::new(&request.with(&["KVRAFT="]))?
+        options.extend(request.variables_as_options(&["KVRAFT"]));
+        Build::new(&request.with_settings(&["KVRAFT="]))?
     } else {
         Build::new(request)?
     };
     let mut command = if request.get("POLICY").is_some() {
-        build.programs(&all_suites_and(&["lab-staff", MY_TESTS]))?.command("lab-staff")
+        build
+            .build_programs(&all_suite_and_extra_programs(&["lab-staff", MY_TESTS_SUITE]))?
+            .command("lab-staff")
     } else {
-        build.programs(&["lab-handout"])?.command("lab-handout")
+        build.build_programs(&["lab-handout"])?.command("lab-handout")
     };
     command.arg("handout").args(options).arg("--").arg(out).replace_process()
 }
 
 /// Builds `lab-staff`, `lab`, `lab-search` and the suites. With `POLICY`, also builds the suite
-/// `MY_TESTS`, because a policy may give points for tests that the staff has added there.
-fn staff_programs(request: &Request) -> Result<Programs> {
-    let mut names = all_suites_and(&["lab-staff", "lab", "lab-search"]);
-    names.extend(request.get("POLICY").map(|_| MY_TESTS));
-    Build::of_workspace(request)?.programs(&names)
+/// `MY_TESTS_SUITE`, because a policy may give points for tests that the staff has added there.
+fn build_staff_programs(request: &Request) -> Result<Programs> {
+    let mut names = all_suite_and_extra_programs(&["lab-staff", "lab", "lab-search"]);
+    names.extend(request.get("POLICY").map(|_| MY_TESTS_SUITE));
+    Build::without_replacements(request)?.build_programs(&names)
 }
 
 pub(crate) fn grade(request: &Request) -> Result {
     request
         .require("OUT", "make grade OUT=folder [SUBMISSION=folder] [LAB=2,3] [POLICY=file.toml]")?;
     request.check_paths(&["SUBMISSION", "POLICY"])?;
-    let mut command = staff_programs(request)?.command("lab-staff");
-    command.arg("grade").args(request.options(&["SUBMISSION", "LAB", "POLICY", "JOBS", "OUT"]));
+    let mut command = build_staff_programs(request)?.command("lab-staff");
+    command.arg("grade").args(request.variables_as_options(&[
+        "SUBMISSION",
+        "LAB",
+        "POLICY",
+        "JOBS",
+        "OUT",
+    ]));
     command.args(&request.args).replace_process()
 }
 
@@ -72,16 +81,16 @@ pub(crate) fn grade_all(request: &Request) -> Result {
     let submissions = request.require("SUBMISSIONS", example)?;
     request.require("OUT", example)?;
     request.check_paths(&["SUBMISSIONS", "CLASS", "POLICY"])?;
-    let mut command = staff_programs(request)?.command("lab-staff");
+    let mut command = build_staff_programs(request)?.command("lab-staff");
     command
         .arg("grade-all")
-        .args(request.options(&["OUT", "CLASS", "SHARD", "LAB", "POLICY", "JOBS"]));
+        .args(request.variables_as_options(&["OUT", "CLASS", "SHARD", "LAB", "POLICY", "JOBS"]));
     command.args(&request.args).arg("--").arg(submissions).replace_process()
 }
 
 /// Runs the subcommand of `lab-staff` that has the name of the target.
 pub(crate) fn staff_command(request: &Request) -> Result {
-    staff_programs(request)?
+    build_staff_programs(request)?
         .command("lab-staff")
         .arg(&request.target)
         .args(&request.args)
@@ -89,7 +98,7 @@ pub(crate) fn staff_command(request: &Request) -> Result {
 }
 
 /// Returns the command that runs one of the slow integration tests of the crate `staff`.
-pub(super) fn slow_test(build: &Build, name: &str) -> Command {
+pub(super) fn slow_test_command(build: &Build, name: &str) -> Command {
     let mut cargo = build.cargo("test");
     cargo.args(["--quiet", "--workspace", "--test", name, "--"]);
     cargo
@@ -100,24 +109,31 @@ pub(crate) fn check_grade(request: &Request) -> Result {
     /// The test modules that grade Raft solutions other than the reference. They run separately,
     /// because all grading tests share one build folder, and mixing them with the other tests would
     /// compile each Raft again and again.
-    const OTHER_RAFTS: [&str; 3] = ["class::", "isolated::", "reasons::"];
-    let build = Build::of_workspace(request)?;
-    note(
+    const MODULES_GRADING_OTHER_RAFTS: [&str; 3] = ["class::", "isolated::", "reasons::"];
+    let build = Build::without_replacements(request)?;
+    print_to_stderr(
         "Grading submissions of every kind. This takes a minute, and several more the first time.",
     );
-    slow_test(&build, "grade").args(OTHER_RAFTS.map(|name| format!("--skip={name}"))).run()?;
-    slow_test(&build, "grade").arg("--test-threads=1").args(OTHER_RAFTS).replace_process()
+    slow_test_command(&build, "grade")
+        .args(MODULES_GRADING_OTHER_RAFTS.map(|name| format!("--skip={name}")))
+        .run()?;
+    slow_test_command(&build, "grade")
+        .arg("--test-threads=1")
+        .args(MODULES_GRADING_OTHER_RAFTS)
+        .replace_process()
 }
 
 /// Implements `make check-zoo`: runs the slow tests that use mutants.
 pub(crate) fn check_zoo(request: &Request) -> Result {
-    let build = Build::of_workspace(request)?;
-    note("Testing some mutants. This takes half a minute, and several minutes the first time.");
-    slow_test(&build, "zoo").replace_process()
+    let build = Build::without_replacements(request)?;
+    print_to_stderr(
+        "Testing some mutants. This takes half a minute, and several minutes the first time.",
+    );
+    slow_test_command(&build, "zoo").replace_process()
 }
 
 /// Implements `make check-handout`: builds and tests every handout.
 pub(crate) fn check_handout(request: &Request) -> Result {
-    let mut cargo = slow_test(&Build::of_workspace(request)?, "handout_builds");
+    let mut cargo = slow_test_command(&Build::without_replacements(request)?, "handout_builds");
     cargo.arg("--nocapture").env("PARTS", request.text("PARTS")).replace_process()
 }

@@ -6,11 +6,11 @@ use std::{
     path::{self, Path, PathBuf},
 };
 
-use xtask::files::sources;
+use xtask::files::list_source_entries;
 
 use crate::{
     build::Build,
-    process::{Failure, Result, Run, not_started, note, print},
+    process::{Failure, Result, Run, print, print_to_stderr, start_failure},
     request::Request,
 };
 
@@ -21,15 +21,15 @@ const COURSE_BOOKS: &str = "../shared/corpus";
 pub(crate) fn run(request: &Request) -> Result {
     request.check_paths(&["CORPUS"])?;
     let build = Build::new(request)?;
-    let programs = build.programs(&["mrcoordinator", "mrsequential", "mrworker"])?;
-    let inputs = inputs(&corpus(request, &build)?)?;
+    let programs = build.build_programs(&["mrcoordinator", "mrsequential", "mrworker"])?;
+    let inputs = input_files(&find_or_generate_corpus(request, &build)?)?;
     let folder = build.target_dir.join("wc");
     fs::create_dir_all(&folder).map_err(|error| file_error(&folder, &error))?;
 
     let mut worker = programs.command("mrworker");
     worker.args(["--retry", "5", "--threads", "1", "wc"]).current_dir(&folder);
     let workers = [worker.spawn(), worker.spawn()].into_iter().collect::<io::Result<Vec<_>>>();
-    let workers = workers.map_err(|error| not_started(&worker, &error))?;
+    let workers = workers.map_err(|error| start_failure(&worker, &error))?;
     let job = programs
         .command("mrcoordinator")
         .args(["--workers", "2", "--json"])
@@ -50,7 +50,7 @@ pub(crate) fn run(request: &Request) -> Result {
         "the most frequent words (the full result is in {}/mr-out-*):",
         folder.display()
     ));
-    most_frequent(&folder)
+    most_frequent_word_lines(&folder)
         .map_err(|error| file_error(&folder, &error))?
         .into_iter()
         .for_each(print);
@@ -59,14 +59,14 @@ pub(crate) fn run(request: &Request) -> Result {
 
 /// Returns the folder with the input texts: `CORPUS` if it is set, or else the course's books, or
 /// else newly generated sample texts.
-fn corpus(request: &Request, build: &Build) -> Result<PathBuf> {
+fn find_or_generate_corpus(request: &Request, build: &Build) -> Result<PathBuf> {
     if let Some(folder) = request.get("CORPUS") {
         return Ok(folder.into());
     }
     if Path::new(COURSE_BOOKS).is_dir() {
         return Ok(COURSE_BOOKS.into());
     }
-    note("Counting generated sample texts. CORPUS=folder counts your own *.txt files.");
+    print_to_stderr("Counting generated sample texts. CORPUS=folder counts your own *.txt files.");
     let folder = build.target_dir.join("corpus");
     build
         .cargo("run")
@@ -77,9 +77,9 @@ fn corpus(request: &Request, build: &Build) -> Result<PathBuf> {
 }
 
 /// Returns the absolute paths of the text files in `corpus`.
-fn inputs(corpus: &Path) -> Result<Vec<PathBuf>> {
+fn input_files(corpus: &Path) -> Result<Vec<PathBuf>> {
     let mut files = path::absolute(corpus)
-        .and_then(|folder| sources(&folder))
+        .and_then(|folder| list_source_entries(&folder))
         .map_err(|error| file_error(corpus, &error))?;
     files.retain(|file| {
         file.is_file() && file.extension().is_some_and(|kind| kind.eq_ignore_ascii_case("txt"))
@@ -91,12 +91,12 @@ fn inputs(corpus: &Path) -> Result<Vec<PathBuf>> {
 }
 
 /// Returns the ten lines of the job's output with the highest counts.
-fn most_frequent(folder: &Path) -> io::Result<Vec<String>> {
+fn most_frequent_word_lines(folder: &Path) -> io::Result<Vec<String>> {
     /// The number of words to show.
-    const SHOWN: usize = 10;
+    const SHOWN_WORDS_MAX: usize = 10;
     let count = |line: &str| line.rsplit(' ').next().and_then(|count| count.parse::<u64>().ok());
     let mut lines = Vec::new();
-    for file in sources(folder)? {
+    for file in list_source_entries(folder)? {
         if file.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"mr-out-")) {
             lines.extend(
                 String::from_utf8_lossy(&fs::read(file)?)
@@ -104,7 +104,7 @@ fn most_frequent(folder: &Path) -> io::Result<Vec<String>> {
                     .map(|line| (Reverse(count(line)), line.to_owned())),
             );
             lines.sort();
-            lines.truncate(SHOWN);
+            lines.truncate(SHOWN_WORDS_MAX);
         }
     }
     Ok(lines.into_iter().map(|(_, line)| line).collect())

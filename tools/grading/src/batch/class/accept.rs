@@ -15,9 +15,8 @@ use super::{
     reject_results_table,
 };
 use crate::{
-    files,
+    files, report_usage_error,
     text::{escape_formula, points},
-    usage_error,
 };
 
 /// Help text shown below the options.
@@ -54,7 +53,7 @@ pub struct Options {
 /// If standard output is closed.
 pub fn accept(options: &Options) -> io::Result<u8> {
     write_points_to_class_list(options)
-        .map_or_else(usage_error, |done| line(&done).map(|()| PASSED))
+        .map_or_else(report_usage_error, |done| line(&done).map(|()| PASSED))
 }
 
 /// Updates the class list and returns the message to print.

@@ -120,7 +120,7 @@ impl CsvRow {
     }
 
     /// Counts the cells of this row that are recognized as column headings.
-    fn known_headings(&self) -> usize {
+    fn count_known_headings(&self) -> usize {
         self.values().filter(|head| is_heading(head)).count()
     }
 
@@ -184,7 +184,9 @@ pub(super) fn parse(text: &str) -> Result<ClassList> {
         (separator, count_title_rows(&rows), rows)
     });
     let (separator, title_rows, mut rows) = readings
-        .max_by_key(|(_, title_rows, rows)| rows.get(*title_rows).map_or(0, CsvRow::known_headings))
+        .max_by_key(|(_, title_rows, rows)| {
+            rows.get(*title_rows).map_or(0, CsvRow::count_known_headings)
+        })
         .unwrap_or_default();
     rows.drain(..title_rows);
     let at = |row: &CsvRow, why: anyhow::Error| anyhow!("line {}: {why}", row.line_number(text));
@@ -212,7 +214,7 @@ fn count_title_rows(rows: &[CsvRow]) -> usize {
     // A title may contain a label that is also a heading, as in `Name:,Distributed Systems`.
     let is_label = first.values().any(|cell| cell.ends_with(':'));
     let is_better = |row: &CsvRow| {
-        row.known_headings() > first.known_headings()
+        row.count_known_headings() > first.count_known_headings()
             && (is_label || row.count_filled_cells() > first.count_filled_cells())
     };
     candidates.find(|(_, row)| is_better(row)).map_or(index, |(index, _)| index)

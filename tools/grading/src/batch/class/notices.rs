@@ -3,7 +3,7 @@
 use itertools::Itertools;
 
 use super::{Class, Student, StudentRecord, SubmissionRow};
-use crate::text::{days, points};
+use crate::text::{format_days, points};
 
 /// The maximum number of names printed on the terminal. The page shows all names, and collapses
 /// lists that are longer than this.
@@ -69,8 +69,9 @@ fn multiple_submissions_notice(one: &StudentRecord<'_>) -> Option<String> {
 fn late_submission_notice(
     StudentRecord { standing: one, .. }: &StudentRecord<'_>,
 ) -> Option<String> {
-    (one.late > 0)
-        .then(|| format!("{}: {}, {} of them excused", one.name, days(one.late), one.granted))
+    (one.late > 0).then(|| {
+        format!("{}: {}, {} of them excused", one.name, format_days(one.late), one.granted)
+    })
 }
 
 /// Returns a notice if staff have overridden the student's points.

@@ -16,13 +16,13 @@ use crate::{
 /// Renders the file. `grade` must already be redacted for students.
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let mut report = Report::new(grade.submission.as_str());
-    report.set_time(seconds(grade.wall_seconds));
+    report.set_time(seconds_to_duration(grade.wall_seconds));
     report.add_test_suite(build_result_as_suite(grade));
     for part in grade.parts() {
         let mut suite = TestSuite::new(part.name);
         let runs = part.tests.iter().flat_map(|test| &test.runs);
-        suite.set_time(seconds(runs.fold(0.0, |sum, run| sum + run.wall_seconds)));
-        suite.add_test_cases(part.tests.iter().map(case));
+        suite.set_time(seconds_to_duration(runs.fold(0.0, |sum, run| sum + run.wall_seconds)));
+        suite.add_test_cases(part.tests.iter().map(to_junit_case));
         report.add_test_suite(suite);
     }
     let mut bytes = report.to_string().expect("cleaned text is valid XML").into_bytes();
@@ -37,9 +37,11 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
 fn build_result_as_suite(grade: &Grade) -> TestSuite {
     let status = match &grade.build {
         Build::Done => TestCaseStatus::success(),
-        Build::Unfinished => skipped("not built yet"),
-        Build::Refused(reason) => failed(NonSuccessKind::Error, "build", "refused", reason),
-        Build::Failed(errors) => failed(NonSuccessKind::Error, "build", "does not compile", errors),
+        Build::Unfinished => skipped_status("not built yet"),
+        Build::Refused(reason) => failure_status(NonSuccessKind::Error, "build", "refused", reason),
+        Build::Failed(errors) => {
+            failure_status(NonSuccessKind::Error, "build", "does not compile", errors)
+        }
     };
     let mut case = TestCase::new("build", status);
     case.set_classname("build").set_time(Duration::ZERO);
@@ -51,9 +53,10 @@ fn build_result_as_suite(grade: &Grade) -> TestSuite {
     suite
 }
 
-fn case(test: &TestGrade) -> TestCase {
+fn to_junit_case(test: &TestGrade) -> TestCase {
     let mut case = TestCase::new(test.name.as_str(), status(test));
-    case.set_classname(test.part.as_str()).set_time(seconds(test.seconds(|run| run.wall_seconds)));
+    case.set_classname(test.part.as_str())
+        .set_time(seconds_to_duration(test.total_run_seconds(|run| run.wall_seconds)));
     // JUnit XML has no field for points, so they are written as properties.
     case.add_property(("points", test.points.to_string().as_str()));
     case.add_property(("points_max", test.points_max.to_string().as_str()));
@@ -63,41 +66,46 @@ fn case(test: &TestGrade) -> TestCase {
 fn status(test: &TestGrade) -> TestCaseStatus {
     let mut failures = test.failures();
     let mut status = match test.status {
-        Status::NotRun => return skipped("not run"),
+        Status::NotRun => return skipped_status("not run"),
         Status::Passed => TestCaseStatus::success(),
         Status::Failed | Status::Ungraded => match failures.next() {
             Some((run, first)) => {
                 let text = describe::failed_run_report(test, run, first);
-                failed(kind(first), failure::name(first.kind), first_line(&first.message), &text)
+                failure_status(
+                    junit_failure_kind(first),
+                    failure::name(first.kind),
+                    first_line(&first.message),
+                    &text,
+                )
             }
-            None => failed(
+            None => failure_status(
                 NonSuccessKind::Failure,
                 "points",
-                &describe::verdict(test),
-                &describe::verdict(test),
+                &describe::verdict_line(test),
+                &describe::verdict_line(test),
             ),
         },
     };
-    status.add_reruns(failures.map(|(run, failure)| rerun(test, run, failure)));
+    status.add_reruns(failures.map(|(run, failure)| to_junit_rerun(test, run, failure)));
     status
 }
 
-fn failed(kind: NonSuccessKind, name: &str, message: &str, text: &str) -> TestCaseStatus {
+fn failure_status(kind: NonSuccessKind, name: &str, message: &str, text: &str) -> TestCaseStatus {
     let mut status = TestCaseStatus::non_success(kind);
     status.set_type(name).set_message(message).set_description(text);
     status
 }
 
-fn skipped(why: &str) -> TestCaseStatus {
+fn skipped_status(why: &str) -> TestCaseStatus {
     let mut status = TestCaseStatus::skipped();
     status.set_message(why);
     status
 }
 
 /// Converts a failed run to a JUnit rerun, which is how further runs of one test are reported.
-fn rerun(test: &TestGrade, run: &RunGrade, failure: &Failure) -> TestRerun {
-    let mut rerun = TestRerun::new(kind(failure));
-    rerun.set_time(seconds(run.wall_seconds)).set_type(failure::name(failure.kind));
+fn to_junit_rerun(test: &TestGrade, run: &RunGrade, failure: &Failure) -> TestRerun {
+    let mut rerun = TestRerun::new(junit_failure_kind(failure));
+    rerun.set_time(seconds_to_duration(run.wall_seconds)).set_type(failure::name(failure.kind));
     rerun
         .set_message(first_line(&failure.message))
         .set_description(describe::failed_run_report(test, run, failure));
@@ -105,11 +113,11 @@ fn rerun(test: &TestGrade, run: &RunGrade, failure: &Failure) -> TestRerun {
 }
 
 /// Classifies a failure as a JUnit error if it is not the submission's fault.
-fn kind(failure: &Failure) -> NonSuccessKind {
+fn junit_failure_kind(failure: &Failure) -> NonSuccessKind {
     if is_inconclusive(failure) { NonSuccessKind::Error } else { NonSuccessKind::Failure }
 }
 
 /// Converts seconds to a duration. Invalid values, such as NaN, become zero.
-fn seconds(seconds: f64) -> Duration {
+fn seconds_to_duration(seconds: f64) -> Duration {
     Duration::try_from_secs_f64(seconds).unwrap_or_default()
 }

@@ -28,7 +28,7 @@ pub(super) fn render_lost_points(grade: &Grade, out: &Path) -> Markup {
     let mut bytes_left = DIAGRAMS_BYTES_MAX;
     html! {
         @if grade.tests.iter().any(|test| test.status != Status::Passed) { h2 { "Lost points" } }
-        @for tests in group_by_failure(with(Status::Failed)) { (render_failure_box(&tests, diagram(tests[0], out, &mut bytes_left))) }
+        @for tests in group_by_failure(with(Status::Failed)) { (render_failure_box(&tests, read_cause_diagram(tests[0], out, &mut bytes_left))) }
         @if let Some(names) = names(Status::NotRun) { p { "Not run yet: " (names) "." } }
         @if let Some(names) = names(Status::Ungraded) { p { "These tests are not graded yet, and must be run again (" (fault) "): " (names) "." } }
     }
@@ -105,7 +105,7 @@ fn render_test_heading(test: &TestGrade) -> Markup {
 
 /// Returns the diagram of the smallest cause as `lab view` draws it, if there is one and it fits
 /// the size limit.
-fn diagram(test: &TestGrade, out: &Path, bytes_left: &mut usize) -> Option<String> {
+fn read_cause_diagram(test: &TestGrade, out: &Path, bytes_left: &mut usize) -> Option<String> {
     let is_there = !test.picture.is_empty() && !test.cause.is_empty();
     let page = is_there.then(|| fs::read_to_string(out.join(&test.picture)))?.ok()?;
     *bytes_left = bytes_left.checked_sub(page.len())?;

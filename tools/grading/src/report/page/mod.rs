@@ -14,7 +14,7 @@ use super::redact;
 use crate::{
     batch::FinalScore,
     result::{Build, Grade},
-    text::{clean, days, points},
+    text::{clean, format_days, points},
 };
 
 /// A content security policy that forbids all network requests. Inline scripts are allowed, because
@@ -71,7 +71,7 @@ fn render_score_adjustments(one: &FinalScore) -> Markup {
             @if let Some(tests) = one.tests { "; the tests gave " (points(tests)) }
             "."
             @if one.late > 0 {
-                " " (days(one.late)) " late"
+                " " (format_days(one.late)) " late"
                 @if one.granted > 0 { ", " (one.granted) " of them excused" }
                 ": " (points(one.late_points)) " points deducted."
             }

@@ -9,7 +9,7 @@ use super::*;
 /// The points earned and the maximum points of each test, by its name.
 type Points = BTreeMap<String, (f64, f64)>;
 
-fn expected(grade: &Grade) -> Points {
+fn expected_points(grade: &Grade) -> Points {
     grade.tests.iter().map(|test| (test.name.clone(), (test.points, test.points_max))).collect()
 }
 
@@ -74,7 +74,7 @@ fn points_in_jsonl_report(grade: &Grade) -> Points {
 #[test]
 fn every_format_has_the_same_points() {
     for grade in example_grades() {
-        let expected = expected(&grade);
+        let expected = expected_points(&grade);
         for (format, points) in [
             ("Gradescope", points_in_gradescope_report(&grade)),
             ("JUnit", points_in_junit_report(&grade)),

@@ -9,7 +9,7 @@ use std::{
 
 use super::*;
 
-fn names(folder: &Path) -> BTreeSet<String> {
+fn file_names(folder: &Path) -> BTreeSet<String> {
     let entries = fs::read_dir(folder).expect("a folder");
     entries
         .map(|entry| entry.expect("an entry").file_name().to_string_lossy().into_owned())
@@ -26,9 +26,9 @@ fn all_files_are_there_and_readable_by_others() {
     let reports = STUDENT_REPORT_FORMATS.iter().map(|report| report.0);
     let expected: BTreeSet<String> =
         reports.chain([GRADE_JSON, folder]).map(str::to_owned).collect();
-    assert_eq!(names(&out), expected);
+    assert_eq!(file_names(&out), expected);
     assert_eq!(
-        names(&out.join(folder)),
+        file_names(&out.join(folder)),
         BTreeSet::from([page.to_owned()]),
         "the folder for students must contain only the page"
     );

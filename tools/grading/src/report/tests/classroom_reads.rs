@@ -6,7 +6,7 @@ use base64::{Engine, engine::general_purpose::STANDARD};
 use super::*;
 
 /// Returns a pair for each part in `classroom.json`: its decoded `result`, and the part itself.
-fn results(grade: &Grade) -> Vec<(Value, Value)> {
+fn decoded_results_with_parts(grade: &Grade) -> Vec<(Value, Value)> {
     let file: Value = serde_json::from_str(&report(grade, CLASSROOM_JSON)).expect("JSON");
     let parts = file["parts"].as_array().expect("parts").clone();
     let decode =
@@ -19,7 +19,7 @@ fn results(grade: &Grade) -> Vec<(Value, Value)> {
 
 #[test]
 fn results_have_the_fields_that_the_reporter_reads() {
-    let results = results(&grade_with_mixed_results());
+    let results = decoded_results_with_parts(&grade_with_mixed_results());
     let (a, b) = (&results[0], &results[1]);
     assert_eq!(
         (&a.1["part"], &a.0["status"], &a.0["max_score"]),
@@ -60,7 +60,7 @@ fn results_stay_small() {
             )
         })
         .collect();
-    for (_, part) in results(&grade) {
+    for (_, part) in decoded_results_with_parts(&grade) {
         let bytes = part["result"].as_str().expect("text").len();
         assert!(bytes < 64 << 10, "{bytes}");
     }
