@@ -163,11 +163,8 @@ impl FailureReport {
             1 => "1 decision".to_owned(),
             more => format!("{more} decisions"),
         };
-        let runs = if runs == 1 {
-            "1 run".to_owned()
-        } else {
-            format!("{} runs", format_with_commas(runs))
-        };
+        let noun = if runs == 1 { "run" } else { "runs" };
+        let runs = format!("{} {noun}", format_with_commas(runs));
         let mut text = format!("--- FAIL: {} ({decisions}, {runs})\n", self.test);
         text += &indented(&self.message, 4);
         if !self.decisions.is_empty() {
