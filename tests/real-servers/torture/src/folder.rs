@@ -12,7 +12,7 @@ const CARGO_TARGET_MARKER_FILE: &str = "CACHEDIR.TAG";
 ///
 /// # Errors
 /// Returns an error if the folder cannot be created, or contains other files. Those files are left
-/// untouched.
+/// untouched. Only a folder in cargo's target folder is emptied whatever it contains.
 pub fn create_or_clear(folder: &Path) -> io::Result<()> {
     if folder.exists() {
         let is_empty = folder.read_dir()?.next().is_none();
