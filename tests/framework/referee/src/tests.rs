@@ -290,7 +290,7 @@ fn a_request_may_arrive_after_its_reply() {
 fn a_reply_to_an_evicted_request_may_have_arrived() {
     let mut run = RefereedGroup::new();
     let flood = |run: &mut RefereedGroup| {
-        (0..REMEMBERED_CALLS_MAX).for_each(|_| _ = run.deliver_request(1, 2, &"something else"))
+        (0..REMEMBERED_CALLS_MAX).for_each(|_| _ = run.deliver_request(1, 2, &"something else"));
     };
     run.deliver_request(0, 1, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
     flood(&mut run);

@@ -115,10 +115,7 @@ fn many_uncertain_puts_need_few_states() {
             race.chain([get(found_output(winner, 1), (100, 101))]).collect();
         check(&VersionedModel, &history, &Budget { states: 2_000, ..Budget::default() }).verdict
     };
-    assert_eq!(
-        [expected_verdict("29"), expected_verdict("nobody")],
-        [Verdict::Ok, Verdict::Illegal]
-    );
+    assert_eq!([verdict("29"), verdict("nobody")], [Verdict::Ok, Verdict::Illegal]);
 }
 
 /// The pruning must not change any verdict. This compares it with trying every order.

@@ -146,44 +146,24 @@ fn renamed_fields_never_cause_a_false_accusation() {
 /// legitimately lack fields.
 #[test]
 fn a_field_under_another_name_is_reported() {
-    /// The fields of a complete AppendEntries request, as a trace records them.
-    const APPEND_ENTRIES_TEXT: &str =
+    // The fields of a complete AppendEntries request, as a trace records them.
+    let complete =
         "term=1 leader_id=0 prev_log_index=0 prev_log_term=0 entries[(term=1)] leader_commit=0";
     let (yes, entry) = ("term=1 success=true", "entries[(term=1)]");
     for (method, request, reply, unread) in [
-        ("push", APPEND_ENTRIES_TEXT, yes, None),
-        ("push", APPEND_ENTRIES_TEXT, "term=1 conflict=- hint=0", None),
+        ("push", complete, yes, None),
+        ("push", complete, "term=1 conflict=- hint=0", None),
         ("append_entries", "term=1 boss=0", "term=1", None),
+        ("push", complete, "term=1 fine=true", Some("success in the reply to AppendEntries")),
+        ("push", complete, "epoch=1 success=true", Some("term in the reply to AppendEntries")),
         (
             "push",
-            APPEND_ENTRIES_TEXT,
-            "term=1 fine=true",
-            Some("success in the reply to AppendEntries"),
-        ),
-        (
-            "push",
-            APPEND_ENTRIES_TEXT,
-            "epoch=1 success=true",
-            Some("term in the reply to AppendEntries"),
-        ),
-        (
-            "push",
-            &APPEND_ENTRIES_TEXT.replace(entry, "entries[(born=1)]"),
+            &complete.replace(entry, "entries[(born=1)]"),
             yes,
             Some("term of an entry in push"),
         ),
-        (
-            "push",
-            &APPEND_ENTRIES_TEXT.replace(entry, "items[(term=1)]"),
-            yes,
-            Some("entries in push"),
-        ),
-        (
-            "push",
-            &APPEND_ENTRIES_TEXT.replace("leader_commit", "safe"),
-            yes,
-            Some("leader_commit in push"),
-        ),
+        ("push", &complete.replace(entry, "items[(term=1)]"), yes, Some("entries in push")),
+        ("push", &complete.replace("leader_commit", "safe"), yes, Some("leader_commit in push")),
         ("heartbeat", "term=1 boss=0", "term=1 id=2", None),
         (
             "append",
@@ -222,26 +202,31 @@ fn a_field_under_another_name_is_reported() {
             Some("last_log_index, last_log_term in vote"),
         ),
     ] {
-        let mut watched = group_of_started_servers();
-        watched.elect(0, 1, (0, 0));
-        let (call, request) = (99, &RecordedMessage { method, text: request });
-        watched.observe(Observation::Asks { call, from: 0, to: 1, incarnation: 0, request });
-        watched.observe(Observation::Arrives { call, to: 1 });
-        watched.observe(Observation::Answers {
-            call,
-            reply: &RecordedMessage { method: "", text: reply },
-        });
-        let advice = watched.referee.unrecognized_messages_advice();
-        let named = advice
-            .as_deref()
-            .and_then(|advice| advice.split_once("Not recognised: ")?.1.split('.').next());
-        assert_eq!(named, unread, "{request:?}");
-        assert_eq!(
-            watched.referee.likely_cause_of_failure(AFTER_ALL_ELECTION_TIMEOUTS).is_none(),
-            unread.is_some(),
-            "{request:?}"
-        );
+        assert_unread_fields(method, request, reply, unread);
     }
+}
+
+/// Shows the referee one request and its reply, and asserts which fields it reports as unread.
+fn assert_unread_fields(method: &str, request: &str, reply: &str, unread: Option<&str>) {
+    let mut watched = group_of_started_servers();
+    watched.elect(0, 1, (0, 0));
+    let (call, request) = (99, &RecordedMessage { method, text: request });
+    watched.observe(Observation::Asks { call, from: 0, to: 1, incarnation: 0, request });
+    watched.observe(Observation::Arrives { call, to: 1 });
+    watched.observe(Observation::Answers {
+        call,
+        reply: &RecordedMessage { method: "", text: reply },
+    });
+    let advice = watched.referee.unrecognized_messages_advice();
+    let named = advice
+        .as_deref()
+        .and_then(|advice| advice.split_once("Not recognised: ")?.1.split('.').next());
+    assert_eq!(named, unread, "{request:?}");
+    assert_eq!(
+        watched.referee.likely_cause_of_failure(AFTER_ALL_ELECTION_TIMEOUTS).is_none(),
+        unread.is_some(),
+        "{request:?}"
+    );
 }
 
 #[test]

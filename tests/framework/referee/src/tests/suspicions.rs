@@ -20,7 +20,12 @@ fn resend_the_same_snapshot(run: &mut RefereedGroup, is_refused: bool) {
 fn reject_thirty_append_requests(run: &mut RefereedGroup, step: u64) {
     run.elect(0, 2, (99, 1));
     (0..30).for_each(|count| {
-        run.exchange_append_entries(0, 2, &append_request(2, (99 - count * step, 1), &[], 0), false)
+        run.exchange_append_entries(
+            0,
+            2,
+            &append_request(2, (99 - count * step, 1), &[], 0),
+            false,
+        );
     });
 }
 

@@ -5,7 +5,7 @@
 
 use serde_json::{Value, json};
 
-use super::{json, page as html};
+use super::{page_data_as_json, render_page as html};
 use crate::Trace;
 
 const HEADER: &str =

@@ -140,7 +140,7 @@ impl Invariants {
             }
             "SHARD" => return self.one_owner.observe(&EventKind::from_event(event)),
             "CRASH" if EventKind::from_event(event) == EventKind::NewDisk => {
-                self.record_disk_replacement(event.text(Name::Server)?)
+                self.record_disk_replacement(event.text(Name::Server)?);
             }
             "CRASH" if EventKind::from_event(event) == EventKind::Removed => {
                 self.names.forget(event.text(Name::Server)?);

@@ -141,7 +141,7 @@ fn states_reported_by_servers_are_checked_too() {
     assert!(violation.message().starts_with("Election Safety (Figure 3, §5.2): servers 0 and 1"));
     assert!(
         invariants
-            .state("0", 0, false)
+            .check_reported_state("0", 0, false)
             .is_some_and(|violation| violation.rule.starts_with("Terms"))
     );
     assert_eq!(invariants.observe(&event(&commit_by_leader_event("2", 3, 0, ""))), None);
