@@ -215,7 +215,7 @@ mod tests {
             (
                 value_after_appends(&long),
                 "3 missing element x 3 250 y in Append result …",
-                "…\nclient 3 has appended it",
+                "…\nclient 3 has appended this element",
             ),
             (
                 value_after_appends(&[0, 1, 0]),
