@@ -61,7 +61,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_clerk_that_contacts_no_server_fails_the_run() {
         let run = tokio::spawn(async {
-            let (sim, mut client) = (Sim::unwatched(1), Caller::default());
+            let (sim, mut client) = (Sim::new_without_watchdog(1), Caller::default());
             for _ in 0..10_000 {
                 client.call(&sim, Op::Get, ["k", ""], async { String::new() }).await;
             }

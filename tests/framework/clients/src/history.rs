@@ -132,7 +132,7 @@ impl<M: Model> Log<M> {
         let report = {
             // The checker has its own budget, so its CPU time is not charged to the code under
             // test.
-            let _own = sim.own_work();
+            let _own = sim.begin_framework_work();
             check(&*self.model, &operations, budget)
         };
         match report.verdict {
@@ -258,14 +258,14 @@ mod tests {
         for output in ["", "new"] {
             log.write_down(1, log.stamp(), input(Op::Get, ""), output.to_owned());
         }
-        log.must_be_linearizable(&Sim::unwatched(1), "a late write");
+        log.must_be_linearizable(&Sim::new_without_watchdog(1), "a late write");
     }
 
     /// A clerk's results are checked. Here a read starts after a write has ended and does not see
     /// it.
     #[tokio::test(start_paused = true)]
     async fn a_stale_read_is_not_linearizable() {
-        let (sim, log) = (Sim::unwatched(1), Log::default());
+        let (sim, log) = (Sim::new_without_watchdog(1), Log::default());
         let mut client = Caller::new("client 0".to_owned());
         client.log = Some((log.clone(), 0));
         for (op, value) in [(Op::Put, "new"), (Op::Get, "")] {
@@ -280,7 +280,7 @@ mod tests {
     /// one millisecond.
     #[tokio::test(start_paused = true)]
     async fn the_last_write_before_a_stale_read_is_reported() {
-        let (sim, log) = (Sim::unwatched(1), Log::default());
+        let (sim, log) = (Sim::new_without_watchdog(1), Log::default());
         let calls =
             [("k", "1", ""), ("k", "2", ""), ("l", "3", ""), ("k", "", "1"), ("k", "4", "")];
         for (client, (key, value, output)) in calls.into_iter().enumerate() {

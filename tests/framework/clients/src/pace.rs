@@ -44,7 +44,7 @@ mod tests {
     /// completes the maximum number of calls at each of two instants, and then one more call.
     #[tokio::test(start_paused = true)]
     async fn too_many_answers_at_once_fail_the_run() {
-        let (sim, mut pace) = (Sim::unwatched(1), Pace::default());
+        let (sim, mut pace) = (Sim::new_without_watchdog(1), Pace::default());
         for _ in 0..2 {
             tokio::time::advance(std::time::Duration::from_millis(1)).await;
             (1..CALLS_PER_INSTANT_MAX).for_each(|_| pace.count(&sim));

@@ -55,7 +55,7 @@ impl Unanswered {
     }
 
     /// Records the start of a call. A client has at most one call in progress.
-    pub fn begins(&self, client: usize, call: &Call) {
+    pub fn record_call_start(&self, client: usize, call: &Call) {
         self.calls.lock().push((client, self.log.stamp(), call.clone()));
     }
 
@@ -88,18 +88,18 @@ mod tests {
         let log = Log::default();
         let open = Unanswered::new(&log);
         let call = |text: &str| Call::read(text).expect("a call");
-        open.begins(0, &call("put x a"));
-        open.begins(1, &call("append x b"));
+        open.record_call_start(0, &call("put x a"));
+        open.record_call_start(1, &call("append x b"));
         let since = log.stamp();
         open.is_answered(1);
         log.add(1, since, Op::Append, ["x", "b", ""]);
         let read = |value: &str| log.add(2, log.stamp(), Op::Get, ["x", "", value]);
         read("b");
         read("a");
-        open.begins(3, &call("get x"));
+        open.record_call_start(3, &call("get x"));
         open.write_down();
         read("a");
-        log.must_be_linearizable(&Sim::unwatched(1), "an open call");
+        log.must_be_linearizable(&Sim::new_without_watchdog(1), "an open call");
     }
 
     #[test]

@@ -60,7 +60,7 @@ impl PreemptedLeader {
     /// Repeats `call`, preempting its handler after the first unlock of Raft's mutex, then after
     /// the second, and so on. Each preemption lasts long enough for a command to be applied. Fails
     /// if the handler does not reply afterwards. `what` is the name of the operation.
-    pub async fn answers<C, F: Future<Output = C>>(
+    pub async fn check_replies_when_preempted<C, F: Future<Output = C>>(
         &self,
         what: &str,
         client: C,

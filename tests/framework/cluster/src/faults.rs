@@ -15,13 +15,13 @@ pub(super) type RestartServerFn = Arc<dyn Fn(usize) + Send + Sync>;
 impl<R: Clone + Send + 'static> Cluster<R> {
     /// Sets the function that restarts a server that a schedule has crashed. Without it, the server
     /// stays down until the test starts it.
-    pub fn revive_by(&self, restart: impl Fn(usize) + Send + Sync + 'static) {
+    pub fn set_restart_function(&self, restart: impl Fn(usize) + Send + Sync + 'static) {
         self.slots.lock().reviver = Some(Arc::new(restart));
     }
 
     /// Marks a point at which a schedule may inject a fault into any live, connected server.
     /// `moment` is the end of the point's name, e.g. `at step 2`.
-    pub fn moment(&self, moment: &str) {
+    pub fn mark_fault_point(&self, moment: &str) {
         for i in (0..self.len()).filter(|&i| self.is_alive(i) && self.is_connected(i)) {
             let fault = self.sim.fault_at(&format!("{} {moment}", self.name(i)));
             self.inject_server_fault(i, fault);
@@ -93,7 +93,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             };
             let (group, sim, fault) = (self.weak_handle(), self.sim.clone(), *fault);
             tokio::spawn(async move {
-                sim.comes(&due).await;
+                sim.wait_until_due(&due).await;
                 match (group(), target) {
                     (Some(cluster), FaultTarget::Server(i)) => {
                         cluster.inject_server_fault(i, Some(fault));
@@ -105,12 +105,12 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                 }
             });
         }
-        if let Some(at) = self.sim.searches_from() {
+        if let Some(at) = self.sim.search_start_time() {
             let (group, sim) = (self.weak_handle(), self.sim.clone());
             tokio::spawn(async move {
                 tokio::time::sleep(at.saturating_sub(sim.now())).await;
                 if let Some(cluster) = group() {
-                    cluster.moment(&format!("at {} ms", at.as_millis()));
+                    cluster.mark_fault_point(&format!("at {} ms", at.as_millis()));
                 }
             });
         }

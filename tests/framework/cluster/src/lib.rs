@@ -103,7 +103,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Creates a group of `servers` servers on a network that it shares with other groups. None of
     /// them is started yet. Each server's name is `prefix` followed by its number.
     pub fn named(sim: &Sim, net: Network, prefix: &str, servers: usize) -> Self {
-        sim.have_disks(cfg!(feature = "disk"));
+        sim.declare_whether_servers_have_disks(cfg!(feature = "disk"));
         let slot = |_| ServerSlot {
             living: None,
             persister: None,
@@ -251,7 +251,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.slots.lock().list[i].persister.get_or_insert_with(storage::empty_persister);
         self.renew_persister(i);
         if self.sim.is_steered() {
-            self.crash_no_more(i);
+            self.cancel_planned_crash(i);
         }
         self.slots.lock().list[i].persister.clone().expect("it was inserted above")
     }
@@ -317,7 +317,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     }
 
     /// Records that the service on server `i` has received this entry from Raft.
-    pub fn applies(&self, i: usize, index: Index, command: &[u8]) {
+    pub fn record_applied_entry(&self, i: usize, index: Index, command: &[u8]) {
         // A service that has just crashed may not have noticed yet.
         if self.is_alive(i) {
             self.referee.observe_applied_command(i, index, command);
@@ -326,13 +326,13 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Records that the service on server `i` starts from its own stored snapshot, which covers the
     /// log up to `index`.
-    pub fn restores(&self, i: usize, index: Index) {
+    pub fn record_restored_snapshot(&self, i: usize, index: Index) {
         self.referee.observe_start_from_snapshot(i, index);
     }
 
     /// Records that Raft on server `i` has passed a leader's snapshot to its service. The snapshot
     /// covers the log up to `index`.
-    pub fn resets(&self, i: usize, index: Index) {
+    pub fn record_installed_snapshot(&self, i: usize, index: Index) {
         if self.is_alive(i) {
             self.referee.observe_installed_snapshot(i, index);
         }

@@ -16,7 +16,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     }
 
     /// Cancels the crash that [`Cluster::crash_after_saves`] has planned for server `i`.
-    pub fn crash_no_more(&self, i: usize) {
+    pub fn cancel_planned_crash(&self, i: usize) {
         if self.sim.is_steered() {
             self.install_save_hook(i, 0);
         } else if let Some(persister) = &self.slots.lock().list[i].persister {

@@ -64,7 +64,7 @@ async fn servers_that_answer(ends: &[End]) -> Vec<u8> {
 /// later saves are lost, and a client can no longer reach it.
 #[tokio::test(start_paused = true)]
 async fn a_crashed_server_has_no_effect() {
-    let sim = Sim::unwatched(1);
+    let sim = Sim::new_without_watchdog(1);
     let group = Group::new(&sim, 1);
     let ends = start(&group, 0);
     group.connect(0);
@@ -123,7 +123,7 @@ impl<S: Subscriber> Layer<S> for CrashObserver {
 /// report.
 #[tokio::test(start_paused = true)]
 async fn a_crash_is_reported_after_the_server_is_cut_off() {
-    let group = Group::new(&Sim::unwatched(1), 2);
+    let group = Group::new(&Sim::new_without_watchdog(1), 2);
     let ends = [start(&group, 0).remove(1), start(&group, 1).remove(0)].to_vec();
     group.connect(0);
     group.connect(1);
@@ -140,7 +140,7 @@ async fn a_crash_is_reported_after_the_server_is_cut_off() {
 /// must not affect the restarted server. A server saves "last words" when it is killed.
 #[tokio::test(start_paused = true)]
 async fn a_planned_crash_comes_after_its_save() {
-    let sim = Sim::unwatched(1);
+    let sim = Sim::new_without_watchdog(1);
     let group = Group::new(&sim, 1);
     start(&group, 0);
     let first = group.replica(0).expect("it is alive");
@@ -164,7 +164,7 @@ async fn a_planned_crash_comes_after_its_save() {
     second.save_raft_state(b"4");
     assert!(group.is_alive(0), "a save by the old instance must not crash the new one");
     group.crash_after_saves(0, 1);
-    group.crash_no_more(0);
+    group.cancel_planned_crash(0);
     let third = group.replica(0).expect("it is alive");
     third.save_raft_state(b"5");
     assert!(group.is_alive(0));
@@ -177,7 +177,7 @@ async fn a_planned_crash_comes_after_its_save() {
 fn start_restartable_group(sim: &Sim, servers: usize) -> (Group, Vec<Vec<End>>) {
     let group = Group::new(sim, servers);
     let again = group.clone();
-    group.revive_by(move |i| {
+    group.set_restart_function(move |i| {
         start(&again, i);
         again.connect(i);
     });
@@ -200,7 +200,7 @@ async fn a_schedule_crashes_cuts_and_recovers() {
         "0 at 10 ms: crash\n0 at 20 ms: restart\n1 at 10 ms: cut\n1 at 20 ms: reconnect\n";
     let links =
         "2 to 1 at 30 ms: cut for 150 ms\n1 to 0 at 30 ms: cut\n1 to 0 at 200 ms: reconnect\n";
-    let sim = Sim::playing(&format!("{servers}{links}thing 2 from 2 to 1: lost\n"));
+    let sim = Sim::new_with_schedule(&format!("{servers}{links}thing 2 from 2 to 1: lost\n"));
     let (group, ends) = start_restartable_group(&sim, 3);
     sleep(15 * MS).await;
     assert_eq!(alive_and_connected_flags(&group), [(false, false), (true, false), (true, true)]);
@@ -219,7 +219,7 @@ async fn a_schedule_crashes_cuts_and_recovers() {
 /// two groups is cut off.
 #[tokio::test(start_paused = true)]
 async fn a_schedule_names_servers_of_one_group() {
-    let sim = Sim::playing("b0 at 10 ms: cut\n");
+    let sim = Sim::new_with_schedule("b0 at 10 ms: cut\n");
     let net = sim.network();
     let groups = ["a", "b"].map(|prefix| {
         let group = Group::named(&sim, net.clone(), prefix, 1);
@@ -243,10 +243,10 @@ async fn a_schedule_injects_faults_at_saves() {
         "3 at step 1: cut",
     ];
     let schedule: String = strikes.iter().map(|strike| format!("{strike} for 20 ms\n")).collect();
-    let sim = Sim::playing(&schedule);
+    let sim = Sim::new_with_schedule(&schedule);
     let (group, _) = start_restartable_group(&sim, 4);
     group.disconnect(3);
-    group.moment("at step 1");
+    group.mark_fault_point("at step 1");
     (0..3).for_each(|i| group.replica(i).expect("it is alive").save_raft_state(b"1"));
     group.crash(2);
     start(&group, 2);
@@ -277,7 +277,7 @@ async fn a_schedule_injects_faults_at_saves() {
 async fn temporary_faults_end() {
     for is_restarted in [false, true] {
         let for_a_while = "0 at 10 ms: cut for 100 ms\n1 at 10 ms: crash for 100 ms\n2 at 10 ms: cut for 100 ms\n";
-        let sim = Sim::playing(&format!(
+        let sim = Sim::new_with_schedule(&format!(
             "{for_a_while}2 to 0 at 20 ms: cut for 100 ms\n2 at 40 ms: cut\n"
         ));
         let (group, ends) = start_restartable_group(&sim, 3);
@@ -310,7 +310,7 @@ async fn temporary_faults_end() {
 /// A server that is cut off can neither send nor receive. Every server calls every server.
 #[tokio::test(start_paused = true)]
 async fn links_are_cut_in_both_directions() {
-    let sim = Sim::unwatched(1);
+    let sim = Sim::new_without_watchdog(1);
     let group = Group::new(&sim, 3);
     let ends: Vec<Vec<End>> = (0..3).map(|i| start(&group, i)).collect();
     let all = async || {
@@ -351,7 +351,7 @@ async fn links_are_cut_in_both_directions() {
 #[tokio::test(start_paused = true)]
 async fn only_running_servers_count_as_leaders() {
     for has_crashed in [false, true] {
-        let sim = Sim::unwatched(1);
+        let sim = Sim::new_without_watchdog(1);
         let group = Group::new(&sim, 2);
         let says = [0, 1].map(|i| {
             let (says, state) = watch::channel((0, false));
@@ -367,7 +367,7 @@ async fn only_running_servers_count_as_leaders() {
             says.send((3, true)).ok();
             sleep(MS).await;
         }
-        let broken = sim.broken().map(|rule| rule.contains("Election Safety"));
+        let broken = sim.take_violated_invariant().map(|rule| rule.contains("Election Safety"));
         assert_eq!(broken, (!has_crashed).then_some(true), "crashed: {has_crashed}");
     }
 }
@@ -377,7 +377,7 @@ async fn only_running_servers_count_as_leaders() {
 /// network. It then counts the polls in eleven quiet seconds and in two seconds with traffic.
 #[tokio::test(start_paused = true)]
 async fn a_server_without_watch_state_is_polled() {
-    let group = Group::new(&Sim::unwatched(1), 1);
+    let group = Group::new(&Sim::new_without_watchdog(1), 1);
     let state = Arc::new(Mutex::new((0, false)));
     let (asked, questions) = (state.clone(), Arc::new(AtomicU32::new(0)));
     let count = questions.clone();

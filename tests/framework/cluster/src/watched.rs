@@ -144,7 +144,7 @@ impl Referee {
     fn check_observation(&self, seen: Observation<'_>) {
         let found = self.pure.lock().observe(self.sim.now(), seen);
         if let Some(finding) = found {
-            self.sim.checks().found(finding.rule.place_in_figure(), finding.to_string());
+            self.sim.checks().report_warning(finding.rule.place_in_figure(), finding.to_string());
         }
     }
 }

@@ -124,7 +124,7 @@ impl Checks {
 
     /// Reports a warning: `rule` is broken, but the course's tests do not check it. `message` is
     /// one line that names the rule and the evidence.
-    pub fn found(&self, rule: &'static str, message: String) {
+    pub fn report_warning(&self, rule: &'static str, message: String) {
         self.warn(BrokenRule { rule, message });
     }
 
@@ -263,7 +263,7 @@ mod tests {
     #[test]
     fn a_warning_fails_only_a_strict_run() {
         let causes: [fn(&Checks); 4] = [
-            |checks| checks.found("RequestVote 2", "server 0 voted twice".to_owned()),
+            |checks| checks.report_warning("RequestVote 2", "server 0 voted twice".to_owned()),
             |checks| ["0", "1"].iter().for_each(|server| checks.reported_state(server, 1, true)),
             |checks| [3, 2].iter().for_each(|term| checks.state("0", *term, false)),
             |checks| {
@@ -296,7 +296,7 @@ mod tests {
         };
         for (violate, rule) in [(two_leaders, "Election Safety"), (lost_write, "Linearizability")] {
             let checks = Checks::new(false);
-            checks.found("RequestVote 2", "server 0 voted twice".to_owned());
+            checks.report_warning("RequestVote 2", "server 0 voted twice".to_owned());
             violate(&checks);
             assert!(
                 checks.take_violation().is_some_and(|broken| broken.rule.starts_with(rule)),

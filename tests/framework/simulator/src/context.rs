@@ -254,13 +254,13 @@ impl Sim {
     /// Declares that the test framework is doing lengthy work, such as checking a history, until
     /// the returned guard is dropped. That work has a separate budget: its CPU time is not charged
     /// to the run, and a stopped clock is not treated as a hang.
-    pub fn own_work(&self) -> OwnWork {
+    pub fn begin_framework_work(&self) -> OwnWork {
         self.shared.own_works.fetch_add(1, Ordering::AcqRel);
         OwnWork { sim: self.clone() }
     }
 
     /// Returns whether the test framework is doing lengthy work that is not charged to the run. See
-    /// [`Sim::own_work`].
+    /// [`Sim::begin_framework_work`].
     pub(crate) fn is_doing_framework_work(&self) -> bool {
         self.shared.own_works.load(Ordering::Acquire) > 0
     }

@@ -23,7 +23,7 @@ impl Filter {
     /// Inspects a text field. The topic is an event's first field, and determines which of the
     /// others are needed.
     #[inline]
-    pub fn see(&mut self, field: &str, text: &str) {
+    pub fn inspect_text_field(&mut self, field: &str, text: &str) {
         if field == "topic" && !self.wants_all {
             self.is_wanted = is_checked(text);
             // Omit the `log` field of `PERSIST` events. Nearly every log entry causes such an
@@ -55,8 +55,8 @@ mod tests {
     fn only_tracing_needs_all_fields() {
         let wanted = |wants_all, topic| {
             let mut filter = Filter::new(wants_all);
-            filter.see("topic", topic);
-            filter.see("why", "TIMER");
+            filter.inspect_text_field("topic", topic);
+            filter.inspect_text_field("why", "TIMER");
             [filter.wants_event(), filter.wants_field("log"), filter.wants_field("term")]
         };
         let topics = ["LEADER", "PERSIST", "TIMER"];

@@ -47,7 +47,7 @@ mod tests {
     /// test uses a run in which every setting differs from the default.
     #[test]
     fn a_run_is_identified_for_replay() {
-        let mut spec = Sim::unwatched(7).shared.spec.clone();
+        let mut spec = Sim::new_without_watchdog(7).shared.spec.clone();
         (spec.test, spec.clock) = ("Test mine".to_owned(), Clock::Real);
         spec.trace = TraceMode::File("kept/run.jsonl".into());
         let sim = Sim::new(spec, "", RunOutput::terminal(), Checks::default(), None);

@@ -74,7 +74,7 @@ impl Sim {
         if self.clock() == Clock::Real || processes::has_server_processes() {
             self.skip("this test preempts a thread, which needs the virtual clock and all servers in one process");
         }
-        let _own_work = self.own_work();
+        let _own_work = self.begin_framework_work();
         let Some(mutex) = find_mutex(&locks) else {
             self.skip(
                 "this test pauses a thread when the thread unlocks a std::sync::Mutex, but found no such mutex in the code under test",
@@ -297,7 +297,7 @@ mod tests {
 
     fn preemption(list: &SharedList) -> Preemption {
         let list = list.clone();
-        Sim::unwatched(1).preemption(move || drop(list.lock()))
+        Sim::new_without_watchdog(1).preemption(move || drop(list.lock()))
     }
 
     /// A call is paused after exactly the requested unlock, even if that unlock follows an await.

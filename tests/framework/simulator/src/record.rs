@@ -102,7 +102,7 @@ mod tests {
             (vec![panic, leaders], "late"),
         ];
         for (fails, expected) in ways {
-            let sim = Sim::unwatched(1);
+            let sim = Sim::new_without_watchdog(1);
             fails.iter().for_each(|fail| fail(&sim));
             report_run_once(&sim, None);
             assert!(
@@ -112,7 +112,7 @@ mod tests {
             let failure = sim.failure().expect("it was reported");
             assert!(failure.message.starts_with(expected), "{expected}: {}", failure.message);
         }
-        let sim = Sim::unwatched(1);
+        let sim = Sim::new_without_watchdog(1);
         report_run_once(&sim, None);
         assert!(!sim.run_output().has_failed(), "nothing has gone wrong");
     }

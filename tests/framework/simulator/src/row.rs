@@ -237,7 +237,7 @@ impl Visit for EventFields {
         self.add_visited_field(field, FieldValue::Flag(value));
     }
     fn record_str(&mut self, field: &Field, value: &str) {
-        self.filter.see(field.name(), value);
+        self.filter.inspect_text_field(field.name(), value);
         if self.filter.wants_event() {
             let cell = self.store_text(value);
             self.add_visited_field(field, cell);

@@ -255,7 +255,7 @@ mod tests {
             let case = case!("sim", Fixture, "TestOwnHook", replace_panic_hook_and_panic, "");
             return run_on_new_thread(
                 case,
-                Sim::unwatched(1).shared.spec.clone(),
+                Sim::new_without_watchdog(1).shared.spec.clone(),
                 RunOutput::terminal(),
             );
         }

@@ -48,7 +48,7 @@ impl Sim {
 
     /// Declares whether servers save to disks, which a schedule or a search can replace with empty
     /// ones. Skips the run if there are no disks and its schedule needs one.
-    pub fn have_disks(&self, is_so: bool) {
+    pub fn declare_whether_servers_have_disks(&self, is_so: bool) {
         let Some(scheduler) = &self.shared.scheduler else { return };
         if is_so {
             scheduler.enable_disk_faults();
@@ -58,7 +58,8 @@ impl Sim {
     }
 
     /// Returns the schedule's timed actions for servers, links and clients. The caller picks the
-    /// actions that it is responsible for, waits for each with [`Sim::comes`], and performs it.
+    /// actions that it is responsible for, waits for each with [`Sim::wait_until_due`], and
+    /// performs it.
     pub fn timetable(&self) -> Vec<Due> {
         let played =
             self.shared.scheduler.as_ref().and_then(|scheduler| scheduler.followed_schedule());
@@ -66,7 +67,7 @@ impl Sim {
     }
 
     /// Waits until the time of a scheduled action, and records that the action happens.
-    pub async fn comes(&self, due: &Due) {
+    pub async fn wait_until_due(&self, due: &Due) {
         tokio::time::sleep(due.at.saturating_sub(self.now())).await;
         if let Some(scheduler) = &self.shared.scheduler {
             scheduler.record_action_start(due);
@@ -75,7 +76,7 @@ impl Sim {
 
     /// Returns the start time of a search that begins in the middle of a run. Server faults are
     /// possible immediately at that time.
-    pub fn searches_from(&self) -> Option<Duration> {
+    pub fn search_start_time(&self) -> Option<Duration> {
         self.shared.scheduler.as_ref()?.search_start_time()
     }
 
@@ -143,7 +144,7 @@ impl Sim {
     /// Declares that the rest of the test repeats earlier steps. From now on, a search injects
     /// faults only into runs that have already had one, because a first fault here would only
     /// repeat an earlier one slightly later.
-    pub fn nothing_new(&self) {
+    pub fn declare_remaining_steps_repeat(&self) {
         if let Some(scheduler) = &self.shared.scheduler {
             scheduler.forbid_first_faults();
         }
@@ -159,7 +160,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn scheduled_calls_are_made_in_order() {
         let schedule = "x 1 from 0 to 1: lost\nclient 0 at 20 ms: calls get k\nclient 1 at 15 ms: calls get l\nclient 0 at 10 ms: calls put k v\n";
-        let sim = Sim::playing(schedule);
+        let sim = Sim::new_with_schedule(schedule);
         let calls = sim.calls();
         let line = |(client, calls): &(String, Vec<(Due, String)>)| {
             calls.iter().fold(client.clone(), |line, (_, text)| format!("{line}, {text}"))
@@ -172,7 +173,7 @@ mod tests {
             calls.iter().flat_map(|(_, calls)| calls).map(|(due, _)| due).collect();
         dues.sort_by_key(|due| due.at);
         for due in dues {
-            sim.comes(due).await;
+            sim.wait_until_due(due).await;
             assert_eq!(sim.now(), due.at);
         }
         let played = sim

@@ -105,7 +105,7 @@ impl Visit for EventFieldCollector {
         self.add_field(field, Value::Flag(value));
     }
     fn record_str(&mut self, field: &Field, value: &str) {
-        self.filter.see(field.name(), value);
+        self.filter.inspect_text_field(field.name(), value);
         self.add_field(field, Value::Text(value));
     }
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {

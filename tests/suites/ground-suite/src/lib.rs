@@ -7,7 +7,7 @@
 //! | `sim` | fixtures for every way in which a run can fail |
 //!
 //! For your own tests, [`Setup`] provides a network with one server, which records when its
-//! handlers start and end. [`plug`] creates more endpoints.
+//! handlers start and end. [`make_connected_end`] creates more endpoints.
 //!
 //! This crate must not depend on Raft or anything above it, so that it compiles and passes whatever
 //! state a student's lab is in. Start reading at `labrpc/basic.rs`.
@@ -17,7 +17,7 @@ mod labrpc;
 mod sim;
 
 pub use self::labrpc::{
-    plug,
+    make_connected_end,
     probe::{Client, Ended, ProbeServer, Setup, ends},
 };
 

@@ -61,23 +61,23 @@ impl Client {
     }
 
     /// Returns the underlying clerk, for calls that should be neither counted nor recorded.
-    pub fn bare(&mut self) -> &mut KvClerk {
+    pub fn inner_clerk(&mut self) -> &mut KvClerk {
         &mut self.clerk
     }
 
     /// Sets the number by which reports and events refer to this client. It should be the number in
     /// the [`element`]s that the client appends.
     #[must_use]
-    pub fn called(mut self, client: usize) -> Self {
+    pub fn with_client_number(mut self, client: usize) -> Self {
         self.caller.name = format!("client {client}");
         self.config.name_clerk(self.number, &self.caller.name);
         self
     }
 
-    /// Like `called`, but also records the operations in `log` as those of `client`.
-    pub fn logged(mut self, log: &Log, client: usize) -> Self {
+    /// Like `with_client_number`, but also records the operations in `log` as those of `client`.
+    pub fn with_operation_log(mut self, log: &Log, client: usize) -> Self {
         self.caller.log = Some((log.clone(), client));
-        self.called(client)
+        self.with_client_number(client)
     }
 
     /// Returns the value of a key, which is empty if the key does not exist.

@@ -118,7 +118,7 @@ impl<S: Server> Harness<S> {
         let count = move || weak.upgrade().map_or(0, |s| s.operations.load(Ordering::Relaxed));
         sim.count_by(move || format!("{} operations", count()));
         let weak = Arc::downgrade(&config.shared);
-        config.shared.cluster.revive_by(move |i| {
+        config.shared.cluster.set_restart_function(move |i| {
             if let Some(shared) = weak.upgrade() {
                 Harness { shared }.restart_crashed_server(i);
             }
@@ -206,8 +206,8 @@ impl<S: Server> Harness<S> {
     }
 
     /// Cancels the crashes that [`Harness::crash_after_saves`] has scheduled.
-    pub fn crash_no_more(&self) {
-        self.all().into_iter().for_each(|i| self.shared.cluster.crash_no_more(i));
+    pub fn cancel_planned_crashes(&self) {
+        self.all().into_iter().for_each(|i| self.shared.cluster.cancel_planned_crash(i));
     }
 
     /// Connects all servers with each other. Clerks are not affected.

@@ -18,7 +18,7 @@ pub(super) const CASES: &[Case] = cases! {
 async fn stale(sim: Sim) {
     let cfg = Config::make(&sim, 3, false, None).begun();
     let log = cfg.log().clone();
-    let mut writer = cfg.make_client(&cfg.all()).logged(&log, 0);
+    let mut writer = cfg.make_client(&cfg.all()).with_operation_log(&log, 0);
     let mut reader = cfg.make_client(&cfg.all());
     for value in ["old", "new"] {
         writer.put("k", value).await;
@@ -37,7 +37,7 @@ async fn twice(sim: Sim) {
     let cfg = Config::make(&sim, 3, false, None).begun();
     let mut client = cfg.make_client(&cfg.all());
     client.append("k", "x 0 0 y").await;
-    client.bare().append("k", "x 0 0 y").await;
+    client.inner_clerk().append("k", "x 0 0 y").await;
     client.get("k").await;
     cfg.finish();
 }

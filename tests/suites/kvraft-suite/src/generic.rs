@@ -70,7 +70,7 @@ impl Generic {
         let make = if self.clients == 1 { Config::make_for_one } else { Config::make };
         let cfg = make(&sim, self.servers, self.unreliable, self.raft_state_bytes_max).begun();
         let log = cfg.log().clone();
-        let mut checker = cfg.make_client(&cfg.all()).logged(&log, 0);
+        let mut checker = cfg.make_client(&cfg.all()).with_operation_log(&log, 0);
         for iteration in 0..3 {
             let _step = sim.step(format!("iteration {iteration} of 3"));
             let clients = self.run_iteration(&cfg, &log).await;
@@ -140,7 +140,7 @@ impl Generic {
         stop: Arc<AtomicBool>,
     ) -> usize {
         cfg.sim().scatter().await;
-        let mut clerk = cfg.make_client(&cfg.all()).logged(&log, me);
+        let mut clerk = cfg.make_client(&cfg.all()).with_operation_log(&log, me);
         let mut made = 0;
         let mut last = String::new();
         if !self.random_keys {
@@ -224,19 +224,19 @@ pub(super) async fn run_speed_test_with_work(
     let cfg = Config::make_fast(&sim, SPEED_TEST_SERVERS, false, raft_state_bytes_max).begun();
     let mut clerk = cfg.make_client(&cfg.all());
     // This Get returns only when a leader has been elected.
-    clerk.bare().get("x").await;
+    clerk.inner_clerk().get("x").await;
     let done = Arc::new(AtomicUsize::new(0));
     let count = done.clone();
     sim.count_by(move || format!("{} operations", count.load(Ordering::Relaxed)));
     let (start, worked) = (Instant::now(), sim.processor_time());
     for j in 0..SPEED_TEST_OPERATIONS {
-        clerk.bare().append("x", &element(0, j)).await;
+        clerk.inner_clerk().append("x", &element(0, j)).await;
         done.store(j + 1, Ordering::Relaxed);
         work();
         check_cpu_time_per_operation(&sim, sim.processor_time() - worked, j + 1);
     }
     let took = start.elapsed();
-    let value = clerk.bare().get("x").await;
+    let value = clerk.inner_clerk().get("x").await;
     check_appends(0, &value, SPEED_TEST_OPERATIONS).unwrap_or_else(|error| sim.fail(error));
     let message = format!("Operations completed too slowly {:?}/op > 33.333333ms/op", took / 1000);
     sim.check(took <= SPEED_TEST_TIME_LIMIT, message);

@@ -52,13 +52,13 @@ async fn speed_3a(sim: Sim) {
 /// Method: five clients make ten appends each on a lossy network.
 async fn unreliable_one_key_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, true, None).begun();
-    let mut checker = cfg.make_client(&cfg.all()).called(5);
+    let mut checker = cfg.make_client(&cfg.all()).with_client_number(5);
     checker.put("k", "").await;
     let clients = (0..5).map(|me| {
         let cfg = cfg.clone();
         tokio::spawn(async move {
             cfg.sim().scatter().await;
-            let mut clerk = cfg.make_client(&cfg.all()).called(me);
+            let mut clerk = cfg.make_client(&cfg.all()).with_client_number(me);
             for n in 0..10 {
                 clerk.append("k", &element(me, n)).await;
             }

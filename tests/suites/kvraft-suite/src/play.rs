@@ -33,13 +33,13 @@ async fn run_schedule(sim: Sim, raft_state_bytes_max: Option<usize>) {
     sim.allow_faults(AllowedFaults::All);
     let unanswered = Unanswered::new(cfg.log());
     for (number, (_, calls)) in sim.calls().into_iter().enumerate() {
-        let mut client = cfg.make_client(&cfg.all()).logged(cfg.log(), number);
+        let mut client = cfg.make_client(&cfg.all()).with_operation_log(cfg.log(), number);
         let (sim, unanswered) = (sim.clone(), unanswered.clone());
         tokio::spawn(async move {
             for (due, text) in calls {
-                sim.comes(&due).await;
+                sim.wait_until_due(&due).await;
                 let call = Call::read(&text).unwrap_or_else(|why| sim.fail(why));
-                unanswered.begins(number, &call);
+                unanswered.record_call_start(number, &call);
                 run_scheduled_call(&mut client, &call).await;
                 unanswered.is_answered(number);
             }

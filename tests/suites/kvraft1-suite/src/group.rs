@@ -64,7 +64,7 @@ impl<S: Server> Group<S> {
     fn with_restart_callback(self) -> Arc<Self> {
         let group = Arc::new(self);
         let weak = Arc::downgrade(&group);
-        group.cluster.revive_by(move |i| {
+        group.cluster.set_restart_function(move |i| {
             if let Some(group) = weak.upgrade() {
                 group.start_server(i);
                 group.cluster.connect(i);

@@ -102,7 +102,7 @@ async fn bad_places(sim: Sim) {
     let rig = Rig::new(&sim, "bad places");
     let socket = SOCKET;
     let live = rig.coordinator(&[]);
-    rig.until("the coordinator listens", || rig.exists(socket)).await;
+    rig.wait_until("the coordinator listens", || rig.exists(socket)).await;
     check_refused(
         &rig,
         rig.coordinator(&["--listen=other"]),
@@ -158,7 +158,7 @@ async fn bad_checkpoints(sim: Sim) {
     let rig = Rig::new(&sim, "bad checkpoints");
     let save = rig.folder().join("save");
     let coordinator = rig.coordinator(&["--checkpoint=save"]);
-    rig.until("there is a checkpoint", || save.exists()).await;
+    rig.wait_until("there is a checkpoint", || save.exists()).await;
     coordinator.kill().await;
     let bytes = fs::read(&save).expect("the file exists");
     let again = |options: &[&str]| rig.coordinator(&[&["--checkpoint=save"], options].concat());
@@ -209,7 +209,7 @@ async fn changed_input(sim: Sim) {
     };
     let start = |input: &[String]| rig.coordinator_of(input, &["--checkpoint=save"]);
     let coordinator = start(&write("one", 1));
-    rig.until("there is a checkpoint", || rig.exists("save")).await;
+    rig.wait_until("there is a checkpoint", || rig.exists("save")).await;
     coordinator.kill().await;
     check_refused(&rig, start(&write("two", 2)), &["../input has been changed since"]).await;
     rig.passed();

@@ -28,7 +28,7 @@ async fn tiny_inputs(sim: Sim) {
     let files = [("empty", ""), ("one-word", "word"), ("no-letters", "1 2 3\n")];
     let files = files.map(|(name, text)| rig.write_input(name, text));
     let mut coordinator = rig.coordinator_of(&files, &[]);
-    rig.until("the coordinator listens", || rig.exists(SOCKET)).await;
+    rig.wait_until("the coordinator listens", || rig.exists(SOCKET)).await;
     let _worker = rig.worker("wc");
     let status = coordinator.exit_within(JOB_TIME_MAX).await;
     let job = "the three input files contain one word in all, so two map tasks emit no pairs and all but one \
@@ -104,7 +104,7 @@ async fn run_with_slow_worker(
 ) -> Result<(), String> {
     rig.clear_working_directory();
     let mut coordinator = rig.coordinator_with_short_task_timeout(files);
-    rig.until("the coordinator listens", || rig.exists(SOCKET)).await;
+    rig.wait_until("the coordinator listens", || rig.exists(SOCKET)).await;
     let slow = start_worker_and_wait_until_stopped(
         rig,
         STOP_IN_MAP_FILE,
@@ -117,8 +117,8 @@ async fn run_with_slow_worker(
         // A worker that has begun its next task has reported the previous one.
         create_stop_request_file(rig, STOP_IN_REDUCE_FILE);
         slow.signal(Signal::SIGCONT);
-        let next_task =
-            rig.until("the late worker has a reduce task", || !rig.exists(STOP_IN_REDUCE_FILE));
+        let next_task = rig
+            .wait_until("the late worker has a reduce task", || !rig.exists(STOP_IN_REDUCE_FILE));
         timeout(LATE_WORKER_TIME_MAX, next_task).await.ok();
     }
     slow.kill().await;
@@ -154,7 +154,8 @@ async fn start_worker_and_wait_until_stopped(rig: &Rig, request: &str, problem: 
     create_stop_request_file(rig, request);
     let worker = rig.worker(STOPPING_APP_NAME);
     let stopped =
-        timeout(JOB_TIME_MAX, rig.until("a worker begins its task", || !rig.exists(request))).await;
+        timeout(JOB_TIME_MAX, rig.wait_until("a worker begins its task", || !rig.exists(request)))
+            .await;
     rig.check(stopped.is_ok(), &format!("--- {problem} within {} s", JOB_TIME_MAX.as_secs()));
     worker
 }

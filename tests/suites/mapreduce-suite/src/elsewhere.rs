@@ -23,7 +23,7 @@ async fn other_file_system(sim: Sim) {
         sim.skip("this machine has no second writable file system")
     };
     let coordinator = rig.coordinator_of(&[rig.write_input("input", "to be or not to be")], &[]);
-    rig.until("the coordinator listens", || rig.exists(SOCKET)).await;
+    rig.wait_until("the coordinator listens", || rig.exists(SOCKET)).await;
     let mut worker = rig.worker("wc");
     let ended = worker.exit_within(JOB_TIME_MAX).await;
     let why = "the working directory and the temporary directory are on different file systems, so \

@@ -103,7 +103,7 @@ async fn checkpoint_spares_work(sim: Sim) {
     let coordinator = rig.coordinator(&["--checkpoint=save"]);
     let calls = || rig.names().iter().filter(|name| name.starts_with("mr-worker-jobcount")).count();
     // A worker starts its next call only after its previous report has been answered.
-    rig.until("three map tasks are done and checkpointed", || calls() >= 5).await;
+    rig.wait_until("three map tasks are done and checkpointed", || calls() >= 5).await;
     coordinator.kill().await;
     let coordinator = rig.coordinator(&["--checkpoint=save", "--workers=2"]);
     rig.end_well([coordinator].into_iter().chain(workers)).await;
@@ -212,12 +212,12 @@ async fn run_with_stopped_worker(
     let mut coordinator = rig.coordinator_of(&rig.files[..files], options);
     let sleeper = rig.early_worker("jobcount", &["--threads=1"]);
     let own = format!("mr-worker-jobcount-{}-0", sleeper.pid());
-    rig.until("the first worker has a task", || rig.exists(&own)).await;
+    rig.wait_until("the first worker has a task", || rig.exists(&own)).await;
     sleeper.signal(Signal::SIGSTOP);
     let stopped = rig.sim.now();
     let other = rig.early_worker("jobcount", &["--threads=1"]);
     let ended = async {
-        rig.until("there is a result", || !rig.merged().is_empty()).await;
+        rig.wait_until("there is a result", || !rig.merged().is_empty()).await;
         rig.sim.now() - stopped
     };
     let going_on = async {
@@ -284,7 +284,7 @@ async fn reported_twice(sim: Sim) {
     let rig = Rig::new(&sim, "reported twice");
     let correct = rig.sequential("wc").await;
     let coordinator = rig.coordinator(&[]);
-    rig.until("the coordinator listens", || rig.exists(SOCKET)).await;
+    rig.wait_until("the coordinator listens", || rig.exists(SOCKET)).await;
     let first = connect(&rig).await;
     let order = first.ask(context::current()).await.expect("the coordinator answers");
     let Order::Run(order) = order else {
@@ -307,7 +307,7 @@ async fn reported_twice(sim: Sim) {
         let mut jobs = names.iter().filter(|name| name.starts_with("mr-job-"));
         jobs.any(|job| rig.exists(&format!("{job}/intermediate/mr-{taken}-0")))
     };
-    rig.until("another worker has finished the task", is_there).await;
+    rig.wait_until("another worker has finished the task", is_there).await;
     // The last of these tasks does not exist.
     for task in [order.task, order.task, order.task, Task::Map(1000)] {
         let report = Report { job: order.job, task, result: Ok(1) };

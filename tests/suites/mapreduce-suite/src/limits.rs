@@ -184,7 +184,7 @@ async fn strangers(sim: Sim) {
     let _step = rig.round("another program connects to the coordinator");
     let coordinator = rig.coordinator(&[]);
     let socket = rig.folder().join(SOCKET);
-    rig.until("the coordinator listens", || socket.exists()).await;
+    rig.wait_until("the coordinator listens", || socket.exists()).await;
     let mut visitor = tokio::net::UnixStream::connect(&socket)
         .await
         .expect("the other side of the socket is listening");
@@ -207,7 +207,7 @@ async fn signals(sim: Sim) {
         let mut coordinator = rig.coordinator(&[]);
         // Once the coordinator has accepted a worker, its signal handlers are installed.
         let worker = rig.early_worker("jobcount", &["--threads=1"]);
-        rig.until("a task is under way", || {
+        rig.wait_until("a task is under way", || {
             rig.names().iter().any(|name| name.starts_with("mr-worker"))
         })
         .await;
@@ -229,7 +229,7 @@ async fn signals(sim: Sim) {
         let mut coordinator = rig.coordinator(&[]);
         let worker = rig.early_worker("early_exit", &["--threads=1"]);
         let has_result = || rig.names().iter().any(|name| name.starts_with("mr-out-"));
-        rig.until("a reduce task is done", has_result).await;
+        rig.wait_until("a reduce task is done", has_result).await;
         coordinator.signal(Signal::SIGINT);
         coordinator.exit().await;
         rig.check(!has_result(), "--- an interrupted job has left files that look like its result");
@@ -238,7 +238,7 @@ async fn signals(sim: Sim) {
     let _step = rig.round("nohup");
     let coordinator = rig.start_after("trap '' HUP;", "mrcoordinator", &rig.files);
     let worker = rig.early_worker("jobcount", &[]);
-    rig.until("a task is under way", || {
+    rig.wait_until("a task is under way", || {
         rig.names().iter().any(|name| name.starts_with("mr-worker"))
     })
     .await;

@@ -22,7 +22,7 @@ pub(super) const CASES: &[Case] = cases! {
 async fn wc(sim: Sim) {
     let rig = Rig::new(&sim, "wc");
     let correct = rig.sequential("wc").await;
-    let mut coordinator = rig.coordinator_ahead(3).await;
+    let mut coordinator = rig.start_coordinator_expecting(3).await;
     let workers: Vec<_> = (0..3).map(|_| rig.worker("wc")).collect();
     coordinator.exit().await;
     rig.check_merged("wc", &correct);
@@ -35,7 +35,7 @@ async fn wc(sim: Sim) {
 async fn indexer(sim: Sim) {
     let rig = Rig::new(&sim, "indexer");
     let correct = rig.sequential("indexer").await;
-    let coordinator = rig.coordinator_ahead(2).await;
+    let coordinator = rig.start_coordinator_expecting(2).await;
     let background = rig.worker("indexer");
     rig.worker("indexer").exit().await;
     rig.check_merged("indexer", &correct);
@@ -47,7 +47,7 @@ async fn indexer(sim: Sim) {
 /// the number of concurrent calls that it saw.
 async fn map_parallelism(sim: Sim) {
     let rig = Rig::new(&sim, "map parallelism");
-    let coordinator = rig.coordinator_ahead(2).await;
+    let coordinator = rig.start_coordinator_expecting(2).await;
     let background = rig.worker("mtiming");
     rig.worker("mtiming").exit().await;
     let lines = rig.merged();
@@ -66,7 +66,7 @@ async fn map_parallelism(sim: Sim) {
 /// of concurrent calls that it saw.
 async fn reduce_parallelism(sim: Sim) {
     let rig = Rig::new(&sim, "reduce parallelism");
-    let coordinator = rig.coordinator_ahead(2).await;
+    let coordinator = rig.start_coordinator_expecting(2).await;
     let background = rig.worker("rtiming");
     rig.worker("rtiming").exit().await;
     let parallel = Regex::new("^[a-z] 2").expect("the course's expression");
@@ -80,7 +80,7 @@ async fn reduce_parallelism(sim: Sim) {
 /// to 5 seconds, and the reduce call counts the files.
 async fn job_count(sim: Sim) {
     let rig = Rig::new(&sim, "job count");
-    let coordinator = rig.coordinator_ahead(2).await;
+    let coordinator = rig.start_coordinator_expecting(2).await;
     let background = rig.worker("jobcount");
     rig.worker("jobcount").exit().await;
     // These two workers find the job done or no coordinator at all. Either way, they must exit at
@@ -106,7 +106,7 @@ async fn job_count(sim: Sim) {
 /// processes has exited, the output must not change.
 async fn early_exit(sim: Sim) {
     let rig = Rig::new(&sim, "early exit");
-    let mut coordinator = rig.coordinator_ahead(3).await;
+    let mut coordinator = rig.start_coordinator_expecting(3).await;
     let [mut one, mut two, mut three] = [(); 3].map(|()| rig.worker("early_exit"));
     tokio::select! {
         _ = coordinator.exit() => {}

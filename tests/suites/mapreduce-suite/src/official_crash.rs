@@ -23,7 +23,7 @@ const REPLACEMENT_DELAY: Duration = Duration::from_secs(1);
 async fn crash(sim: Sim) {
     let rig = Rig::new(&sim, "crash");
     let correct = rig.sequential("nocrash").await;
-    let mut coordinator = rig.coordinator_ahead(0).await;
+    let mut coordinator = rig.start_coordinator_expecting(0).await;
     let mut first = rig.worker("crash");
     // Whether the coordinator has exited. The course's script uses the file `mr-done` for this.
     let done = AtomicBool::new(false);

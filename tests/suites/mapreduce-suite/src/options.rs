@@ -48,7 +48,7 @@ async fn tcp(sim: Sim) {
     let rig = Rig::new(&sim, "tcp");
     let correct = rig.sequential("wc").await;
     let coordinator = rig.coordinator(&["--listen=tcp://127.0.0.1:0", "--workers=2"]);
-    rig.until("the coordinator says where it listens", || coordinator.output().contains('\n'))
+    rig.wait_until("the coordinator says where it listens", || coordinator.output().contains('\n'))
         .await;
     let output = coordinator.output();
     let address =

@@ -222,7 +222,7 @@ impl Rig {
     /// gets only the course's arguments. The environment tells it how many workers to expect, so
     /// that a worker that connects after the others have finished still learns that the job is
     /// over.
-    pub async fn coordinator_ahead(&self, workers: usize) -> Process {
+    pub async fn start_coordinator_expecting(&self, workers: usize) -> Process {
         let program = programs_directory().join(COORDINATOR);
         let coordinator = self.start_with_log_file(
             &program,
@@ -301,7 +301,7 @@ impl Rig {
 
     /// Waits until other processes have made `condition` true.
     #[track_caller]
-    pub fn until(&self, what: &str, condition: impl Fn() -> bool) -> impl Future<Output = ()> {
+    pub fn wait_until(&self, what: &str, condition: impl Fn() -> bool) -> impl Future<Output = ()> {
         let step = self.sim.step(format!("waiting until {what}"));
         async move {
             while !condition() {
@@ -366,7 +366,7 @@ impl Rig {
                 let message = format!(
                     "a process ended with {status}; after a successful job, every process should exit with 0"
                 );
-                self.sim.checks().found("exit status", message);
+                self.sim.checks().report_warning("exit status", message);
             }
         }
     }

@@ -162,7 +162,7 @@ async fn workers_leave_in_time(sim: Sim) {
     let mut coordinator = rig.coordinator(&["--workers=4"]);
     let mut workers = [(); 4].map(|()| rig.early_worker("early_exit", &["--threads=1"]));
     // Wait for one line per input file, because a partition without lines may have no output file.
-    rig.until("all results are there", || rig.merged().len() == rig.files.len()).await;
+    rig.wait_until("all results are there", || rig.merged().len() == rig.files.len()).await;
     let end = sim.now();
     for worker in &mut workers {
         let left = (end + WORKER_EXIT_TIME_MAX).saturating_sub(sim.now());

@@ -65,7 +65,7 @@ async fn mr_job_count(sim: Sim) {
 /// The output must be complete as soon as any process has exited.
 async fn mr_early_exit(sim: Sim) {
     let rig = Rig::new(&sim, "early exit");
-    let mut processes = vec![rig.coordinator_ahead(4).await];
+    let mut processes = vec![rig.start_coordinator_expecting(4).await];
     processes.extend((0..4).map(|_| rig.worker("early_exit")));
     select_all(processes.iter_mut().map(|process| Box::pin(process.exit()))).await;
     let first = sorted_output_lines(&rig);
@@ -84,7 +84,7 @@ async fn mr_early_exit(sim: Sim) {
 async fn mr_crash_worker(sim: Sim) {
     let rig = Rig::new(&sim, "crash");
     let correct = rig.sequential("nocrash").await;
-    let mut coordinator = rig.coordinator_ahead(0).await;
+    let mut coordinator = rig.start_coordinator_expecting(0).await;
     let keep_replacing = async || loop {
         rig.worker("crash").exit().await;
         // Workers that find the job done exit at once, and must not be restarted in a busy loop.
@@ -99,7 +99,7 @@ async fn mr_crash_worker(sim: Sim) {
 
 /// Runs a job, and returns its output as it is when the coordinator has exited.
 async fn run_job_and_read_output(rig: &Rig, app: &str, workers: usize) -> Vec<String> {
-    let mut coordinator = rig.coordinator_ahead(workers).await;
+    let mut coordinator = rig.start_coordinator_expecting(workers).await;
     let _workers: Vec<Process> = (0..workers).map(|_| rig.worker(app)).collect();
     wait_for_success(rig, &mut coordinator).await;
     sorted_output_lines(rig)

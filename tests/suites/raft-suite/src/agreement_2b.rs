@@ -26,7 +26,7 @@ pub(crate) async fn basic_agree_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     for index in 1..=3 {
         let (count, _) = cfg.n_committed(index);
-        let details = cfg.logs().whereabouts(index);
+        let details = cfg.logs().describe_deliveries_at(index);
         sim.check(count == 0, format!("some have committed before Start()\n{details}"));
         let got = cfg.one(index * 100, 3, false).await;
         cfg.check_index(index * 100, got, index);
@@ -108,7 +108,7 @@ pub(crate) async fn fail_no_agree_2b(sim: Sim) {
     sim.check(index == 2, format!("expected index 2, got {index}\n{details}"));
     tokio::time::sleep(2 * ELECTION_TIMEOUT).await;
     let (count, _) = cfg.n_committed(index);
-    let details = cfg.logs().whereabouts(index);
+    let details = cfg.logs().describe_deliveries_at(index);
     sim.check(
         count == 0,
         format!(
@@ -174,7 +174,7 @@ async fn try_concurrent_starts(cfg: &Config) -> Option<()> {
     let outcomes = futures::future::join_all(tasks).await;
     let indices: Vec<Index> =
         outcomes.into_iter().filter_map(|o| o.expect("the task does not panic")).collect();
-    if (0..3).any(|i| cfg.alive(i).get_state().0 != term) {
+    if (0..3).any(|i| cfg.running_raft(i).get_state().0 != term) {
         return None;
     }
     let mut values = Vec::new();
@@ -331,7 +331,7 @@ async fn try_counting_rpcs(cfg: &Config) -> Option<u64> {
             }
         }
     }
-    let moved_on = (0..cfg.servers()).any(|i| cfg.alive(i).get_state().0 != term);
+    let moved_on = (0..cfg.servers()).any(|i| cfg.running_raft(i).get_state().0 != term);
     let after = total_rpc_count(cfg);
     if moved_on {
         return None;

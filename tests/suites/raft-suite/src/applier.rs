@@ -60,7 +60,7 @@ pub(super) async fn record_applied_commands(
     while receiver.ready().await {
         let mut logs = config.logs();
         let Some(ApplyMsg::Command { index, command }) = receiver.try_take() else { continue };
-        config.shared.cluster.applies(server, index, &command);
+        config.shared.cluster.record_applied_entry(server, index, &command);
         if let Err(error) = record_command(&mut logs, server, index, &command) {
             drop(logs);
             fail_with_apply_error(&config, error);
@@ -156,13 +156,13 @@ fn handle_apply_message(
     match message {
         ApplyMsg::Snapshot { index, term, snapshot } => {
             if may_install(raft, term, index, &snapshot) {
-                config.shared.cluster.resets(server, index);
+                config.shared.cluster.record_installed_snapshot(server, index);
                 install_snapshot(config, logs, server, (index, term), &snapshot)?;
             }
             Ok(None)
         }
         ApplyMsg::Command { index, command } => {
-            config.shared.cluster.applies(server, index, &command);
+            config.shared.cluster.record_applied_entry(server, index, &command);
             record_in_order(config, logs, server, index, &command, interval)
         }
     }
@@ -233,7 +233,7 @@ fn install_snapshot(
             "server {server} has applied up to index {applied}, and then delivers an older snapshot up to index {index} \
              (Figure 13, InstallSnapshot 5 and 8; §7)"
         );
-        config.sim().checks().found("InstallSnapshot 5 and 8", message);
+        config.sim().checks().report_warning("InstallSnapshot 5 and 8", message);
     }
     warn_if_snapshots_differ(config, logs.note_snapshot(server, index, Some(term), snapshot));
     logs.install(server, index, content)
@@ -243,7 +243,7 @@ fn install_snapshot(
 fn warn_if_snapshots_differ(config: &Config, comparison: Result<(), String>) {
     if let Err(difference) = comparison {
         let message = format!("{difference} (snapshots of the same index must be equal; §7)");
-        config.sim().checks().found("equal snapshots", message);
+        config.sim().checks().report_warning("equal snapshots", message);
     }
 }
 
@@ -257,7 +257,7 @@ pub(super) fn restore_from_snapshot(config: &Config, server: usize, snapshot: &B
     let outcome = {
         let mut logs = config.logs();
         decode_snapshot(server, snapshot).map(|(index, content)| {
-            config.shared.cluster.restores(server, index);
+            config.shared.cluster.record_restored_snapshot(server, index);
             logs.restore(server, content);
         })
     };

@@ -45,7 +45,7 @@ async fn election_2a(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     sim.allow_faults(AllowedFaults::Network);
     cfg.sleep_ms(ELECTION_MS).await;
-    cfg.moment("at step 1");
+    cfg.mark_fault_point("at step 1");
     cfg.sleep_ms(ELECTION_MS).await;
     cfg.end_faults_and_check_election().await;
     cfg.end("");
@@ -135,7 +135,7 @@ async fn crashes_2c(sim: Sim) {
 async fn snapshots_2d(sim: Sim) {
     let pace: Paces =
         |i| Pace { interval: 2, before_snapshot: if i == 2 { 1500 } else { 0 }, ..Pace::OFFICIAL };
-    let cfg = Config::paced(&sim, SERVERS, true, pace).begun();
+    let cfg = Config::make_with_pace(&sim, SERVERS, true, pace).begun();
     cfg.one(cfg.big(), SERVERS, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
@@ -179,7 +179,7 @@ async fn submit_commands_before_and_after_election(cfg: &Config, meanwhile: impl
     submit_commands_to_leaders(cfg, 2, PAUSE_BETWEEN_COMMANDS_MS).await;
     cfg.sleep_ms(LATE_MESSAGE_WAIT_MS - 2 * PAUSE_BETWEEN_COMMANDS_MS).await;
     meanwhile();
-    cfg.sim().nothing_new();
+    cfg.sim().declare_remaining_steps_repeat();
     submit_commands_to_leaders(cfg, 2, PAUSE_BETWEEN_COMMANDS_MS).await;
     cfg.sleep_ms(ELECTION_MS).await;
     submit_commands_to_leaders(cfg, 1, PAUSE_BETWEEN_COMMANDS_MS).await;
@@ -236,9 +236,9 @@ impl Config {
         self.end("");
     }
 
-    /// Marks a moment at which any server may fail. See [`cluster::Cluster::moment`].
-    fn moment(&self, moment: &str) {
-        self.shared.cluster.moment(moment);
+    /// Marks a moment at which any server may fail. See [`cluster::Cluster::mark_fault_point`].
+    fn mark_fault_point(&self, moment: &str) {
+        self.shared.cluster.mark_fault_point(moment);
     }
 
     /// Ends the faults and repairs the group. Returns the time until all delayed messages have

@@ -50,7 +50,7 @@ async fn deposed_2a(sim: Sim) {
 /// Returns whether `leader` has reached a newer term. Fails if it stepped down within `term`, which
 /// it has no reason to do because all its followers are connected.
 fn has_leader_reached_newer_term(cfg: &Config, leader: usize, term: Term) -> bool {
-    let (now, leads) = cfg.alive(leader).get_state();
+    let (now, leads) = cfg.running_raft(leader).get_state();
     let message = format!(
         "server {leader} no longer leads term {term}, although there is no newer term (§5.1): the only event was the arrival of late messages from an earlier term"
     );
@@ -109,14 +109,14 @@ async fn keeps_leading_with_delayed_replies(
     is_busy: bool,
 ) -> bool {
     let end = cfg.end_of(leader, late);
-    let (before, until) = (cfg.alive(leader).get_state(), Instant::now() + time);
+    let (before, until) = (cfg.running_raft(leader).get_state(), Instant::now() + time);
     cfg.net().hold_replies(&end);
-    while Instant::now() < until && cfg.alive(leader).get_state() == before {
+    while Instant::now() < until && cfg.running_raft(leader).get_state() == before {
         submit_commands(cfg, leader, usize::from(is_busy));
         cfg.sleep_ms(20).await;
     }
     cfg.net().release(&end);
-    cfg.alive(leader).get_state() == before
+    cfg.running_raft(leader).get_state() == before
 }
 
 fn submit_commands(cfg: &Config, server: usize, commands: usize) {
@@ -134,7 +134,7 @@ fn submit_commands(cfg: &Config, server: usize, commands: usize) {
 async fn lag_2d(sim: Sim) {
     const SNAPSHOT_INTERVAL: usize = 12;
     let pace: Paces = |_| Pace { interval: SNAPSHOT_INTERVAL as u64, ..Pace::OFFICIAL };
-    let cfg = Config::paced(&sim, SERVERS, true, pace).begun();
+    let cfg = Config::make_with_pace(&sim, SERVERS, true, pace).begun();
     cfg.one(cfg.big(), SERVERS, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);

@@ -119,7 +119,7 @@ impl Config {
     }
 
     fn n_committed_at(&self, index: Index, at: SourceLocation) -> (usize, Option<Value>) {
-        let committed = self.logs().committed(index);
+        let committed = self.logs().commit_count_and_command(index);
         committed.unwrap_or_else(|error| self.fail_at(at, error))
     }
 
@@ -152,7 +152,7 @@ impl Config {
             }
             let (count, value) = config.n_committed_at(index, at);
             if count < servers {
-                let details = config.logs().whereabouts(index);
+                let details = config.logs().describe_deliveries_at(index);
                 config.fail_at(
                     at,
                     format!("only {count} decided for index {index}; wanted {servers}\n{servers} servers should have delivered this index; {details}"),
@@ -187,7 +187,8 @@ impl Config {
         if got != expected {
             let command = command.into();
             let logs = self.logs();
-            let (there, instead) = (logs.places_of(&command), logs.whereabouts(expected));
+            let (there, instead) =
+                (logs.places_of(&command), logs.describe_deliveries_at(expected));
             drop(logs);
             self.sim().fail(format!(
                 "got index {got} but expected {expected}\n{command} was delivered {there}; {instead}"
@@ -225,7 +226,7 @@ fn describe_attempts(
     };
     let times =
         if accepted.len() == 1 { "once".to_owned() } else { format!("{} times", accepted.len()) };
-    let whereabouts = config.logs().whereabouts(*index);
+    let whereabouts = config.logs().describe_deliveries_at(*index);
     format!(
         "accepted {times}, most recently by server {by} as the leader of term {term}, for index {index}\n\
          {expected} servers must deliver {command} there; {whereabouts}"

@@ -115,7 +115,7 @@ impl Config {
     pub fn heal(&self) {
         self.net().reliable(true);
         self.net().faults(None);
-        self.crash_no_more();
+        self.cancel_planned_crashes();
         for i in 0..self.servers() {
             if self.raft(i).is_none() {
                 self.start_server(i);

@@ -69,7 +69,7 @@ impl Config {
 
     /// Like `make`, but `pace` sets each service's snapshot interval and delays, instead of
     /// `Pace::OFFICIAL`.
-    pub fn paced(sim: &Sim, servers: usize, reliable: bool, pace: Paces) -> Config {
+    pub fn make_with_pace(sim: &Sim, servers: usize, reliable: bool, pace: Paces) -> Config {
         Self::start_on_network(sim, sim.network(), servers, reliable, Some(pace))
     }
 
@@ -115,7 +115,7 @@ impl Config {
         let config = Config { shared };
         config.add_server_states_to_failure_report();
         let weak = Arc::downgrade(&config.shared);
-        config.shared.cluster.revive_by(move |i| {
+        config.shared.cluster.set_restart_function(move |i| {
             if let Some(shared) =
                 weak.upgrade().filter(|shared| !shared.finished.load(Ordering::Acquire))
             {
@@ -162,7 +162,7 @@ impl Config {
 
     /// Returns server `i`, and fails the test if it is not running.
     #[track_caller]
-    pub fn alive(&self, i: usize) -> Raft {
+    pub fn running_raft(&self, i: usize) -> Raft {
         let dead = || self.sim().fail(format!("the test expects server {i} to be alive"));
         self.raft(i).unwrap_or_else(dead)
     }
@@ -222,8 +222,8 @@ impl Config {
     }
 
     /// Cancels the crashes that [`Config::crash_after_saves`] has scheduled.
-    pub fn crash_no_more(&self) {
-        (0..self.servers()).for_each(|i| self.shared.cluster.crash_no_more(i));
+    pub fn cancel_planned_crashes(&self) {
+        (0..self.servers()).for_each(|i| self.shared.cluster.cancel_planned_crash(i));
     }
 
     /// Crashes a server, whatever its state, starts it again from its storage, and connects it.

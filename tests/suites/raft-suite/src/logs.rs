@@ -116,7 +116,7 @@ impl Logs {
     }
 
     /// Records that a server has started and applied nothing yet. A snapshot may follow.
-    pub fn comes_up(&mut self, server: usize) {
+    pub fn record_server_start(&mut self, server: usize) {
         self.last_applied[server] = 0;
     }
 
@@ -185,12 +185,12 @@ impl Logs {
     ///
     /// # Errors
     /// If two of them differ.
-    pub fn committed(&self, index: Index) -> Result<(usize, Option<Value>), String> {
+    pub fn commit_count_and_command(&self, index: Index) -> Result<(usize, Option<Value>), String> {
         let mut found: Option<&Value> = None;
         let mut count = 0;
         for value in (0..self.delivered.len()).filter_map(|server| self.get(server, index)) {
             if let Some(other) = found.filter(|&other| other != value) {
-                let details = self.whereabouts(index);
+                let details = self.describe_deliveries_at(index);
                 return Err(format!(
                     "committed values do not match: index {index}, {other}, {value}\nservers have delivered two different commands at this index; {details}"
                 ));
@@ -202,7 +202,7 @@ impl Logs {
     }
 
     /// Describes which servers have delivered which command at `index`.
-    pub fn whereabouts(&self, index: Index) -> String {
+    pub fn describe_deliveries_at(&self, index: Index) -> String {
         let delivered: Vec<String> = (0..self.delivered.len())
             .filter_map(|server| {
                 Some(format!("server {server} has delivered {}", self.get(server, index)?))

@@ -43,7 +43,7 @@ async fn run_schedule(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
         let cfg = cfg.clone();
         tokio::spawn(async move {
             for (due, call) in calls {
-                cfg.sim().comes(&due).await;
+                cfg.sim().wait_until_due(&due).await;
                 run_scheduled_call(&cfg, &call);
             }
         });

@@ -20,7 +20,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// solution never reports a status.
 #[track_caller]
 pub(super) fn status(cfg: &Config, i: usize) -> Option<Status> {
-    let status = cluster::views::status(&cfg.alive(i));
+    let status = cluster::views::status(&cfg.running_raft(i));
     if status.is_none() {
         cfg.shared.cluster.needs_status(cfg.sim());
     }
@@ -189,7 +189,7 @@ pub(super) fn check_commands_committed(
     for (index, &command) in indices.zip(commands) {
         let (count, value) = cfg.n_committed(index);
         let holds = count >= servers && value == Some(Value::Int(command));
-        let there = cfg.logs().whereabouts(index);
+        let there = cfg.logs().describe_deliveries_at(index);
         cfg.sim().check(
             holds,
             format!("{servers} servers should have delivered {command} at index {index}; {there}"),

@@ -61,7 +61,7 @@ async fn two_leaders(sim: Sim) {
     ));
 
     cfg.connect(old);
-    let steps_down = || cfg.alive(old).get_state().ne(&(old_term, true)).then_some(());
+    let steps_down = || cfg.running_raft(old).get_state().ne(&(old_term, true)).then_some(());
     cfg.eventually("the old leader steps down", steps_down).await;
     sim.scene(format!("the partition heals: {old} learns of term {new_term} and steps down"));
     cfg.one(400, 5, true).await;
@@ -75,7 +75,7 @@ async fn two_leaders(sim: Sim) {
 
 #[track_caller]
 fn check_still_leader(cfg: &Config, i: usize, term: Term) {
-    let state = cfg.alive(i).get_state();
+    let state = cfg.running_raft(i).get_state();
     let says = if state.1 { "leads" } else { "does not lead" };
     let message = format!("server {i} should lead term {term}; it {says} term {}", state.0);
     cfg.sim().check(state == (term, true), message);
@@ -184,7 +184,7 @@ async fn try_election_losing_needed_vote(cfg: &Config) -> bool {
     if !cfg.wait_for_election_after_term(candidate, term).await {
         cfg.sim().skip("this solution uses pre-vote, so the rest of the scenario does not apply");
     }
-    let later = cfg.alive(candidate).get_state().0;
+    let later = cfg.running_raft(candidate).get_state().0;
     cfg.sim().scene(format!(
         "the lost vote was needed: the candidate does not win, and has reached term {later} without contacting any server"
     ));
@@ -301,7 +301,7 @@ fn voted_for(cfg: &Config, i: usize) -> Option<usize> {
 async fn must_not_lead_after(cfg: &Config, i: usize, term: Term, length: Duration) {
     let start = Instant::now();
     while start.elapsed() < length {
-        let (now, leads) = cfg.alive(i).get_state();
+        let (now, leads) = cfg.running_raft(i).get_state();
         let message = format!(
             "server {i} leads term {now}, although it is cut off and has only its own vote"
         );

@@ -74,8 +74,10 @@ impl Config {
     /// if it does not. With pre-vote (Ongaro's dissertation, 9.6), a server increases its term only
     /// if it can win the election.
     pub(super) async fn wait_for_election_after_term(&self, alone: usize, term: Term) -> bool {
-        self.wait_for_condition_within(ELECTED_WITHIN, || self.alive(alone).get_state().0 > term)
-            .await
+        self.wait_for_condition_within(ELECTED_WITHIN, || {
+            self.running_raft(alone).get_state().0 > term
+        })
+        .await
     }
 
     /// Waits up to `limit` for `found` to hold, and returns whether it does.

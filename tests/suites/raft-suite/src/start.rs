@@ -14,7 +14,7 @@ impl Config {
         let cluster = &self.shared.cluster;
         cluster.crash(i);
         let ends = cluster.fresh_ends(i).iter().map(labrpc::End::client).collect();
-        self.logs().comes_up(i);
+        self.logs().record_server_start(i);
         let persister = cluster.next_persister(i);
         if persister.snapshot_size() > 0 {
             applier::restore_from_snapshot(self, i, &persister.read_snapshot());

@@ -28,7 +28,7 @@ async fn changes_4a(sim: Sim) {
     one.await.expect("the clerk does not panic");
     other.await.expect("the clerk does not panic");
     let late = sim.allow_faults(AllowedFaults::None);
-    cfg.all().into_iter().for_each(|i| cfg.cluster().crash_no_more(i));
+    cfg.all().into_iter().for_each(|i| cfg.cluster().cancel_planned_crash(i));
     cfg.all().into_iter().filter(|&i| !cfg.cluster().is_alive(i)).for_each(|i| cfg.start_server(i));
     cfg.connect_all();
     tokio::time::sleep(late).await;

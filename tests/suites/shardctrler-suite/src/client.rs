@@ -103,7 +103,7 @@ impl Client {
     }
 
     /// Returns the underlying clerk, for calls that are expected to be refused.
-    pub fn bare(&mut self) -> &mut shardctrler::Clerk {
+    pub fn inner_clerk(&mut self) -> &mut shardctrler::Clerk {
         &mut self.clerk
     }
 

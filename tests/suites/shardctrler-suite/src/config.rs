@@ -48,7 +48,7 @@ impl Config {
         let net = config.cluster().net.clone();
         sim.count_by(move || format!("{} requests", net.total_count()));
         let weak = Arc::downgrade(&config.shared);
-        config.cluster().revive_by(move |i| {
+        config.cluster().set_restart_function(move |i| {
             if let Some(shared) = weak.upgrade() {
                 let config = Config { shared };
                 config.start_server(i);

@@ -22,7 +22,7 @@ async fn play_4a(sim: Sim) {
         let (name, sim) = (format!("client {}", client.number()), sim.clone());
         tokio::spawn(async move {
             for (due, call) in calls {
-                sim.comes(&due).await;
+                sim.wait_until_due(&due).await;
                 clients::client_submits(&name, &call);
                 let Some(made) = run_scheduled_call(&mut client, &call).await else {
                     sim.fail(format!(

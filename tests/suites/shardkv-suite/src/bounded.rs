@@ -28,7 +28,7 @@ const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 async fn transfer_4b(sim: Sim) {
     let (cfg, script) = Script::with_groups(&sim, 2, false, None);
     script.next(&cfg, "0000000000");
-    let mut client = cfg.make_client().logged();
+    let mut client = cfg.make_client().with_operation_log();
     client.put("0", "a").await;
     sim.allow_faults(AllowedFaults::All);
     script.next(&cfg, "1111111111");
@@ -43,7 +43,7 @@ async fn transfer_4b(sim: Sim) {
 async fn return_4b(sim: Sim) {
     let (cfg, script) = Script::with_groups(&sim, 2, false, Some(100));
     script.next(&cfg, "0000000000");
-    let mut client = cfg.make_client().logged();
+    let mut client = cfg.make_client().with_operation_log();
     client.put("0", "a").await;
     sim.allow_faults(AllowedFaults::All);
     script.next(&cfg, "1111111111");
@@ -62,7 +62,7 @@ async fn return_4b(sim: Sim) {
 async fn pass_through_4b(sim: Sim) {
     let (cfg, script) = Script::with_groups(&sim, 3, false, None);
     script.next(&cfg, "0000000000");
-    let mut client = cfg.make_client().logged();
+    let mut client = cfg.make_client().with_operation_log();
     client.put("0", "a").await;
     sim.allow_faults(AllowedFaults::All);
     script.next(&cfg, "1111111111");
@@ -78,7 +78,7 @@ async fn check_no_write_is_lost(sim: &Sim, cfg: &Config) {
     let late = sim.allow_faults(AllowedFaults::None);
     end_all_faults(cfg);
     tokio::time::sleep(late).await;
-    with_timeout(sim, cfg.make_client().logged().get("0")).await;
+    with_timeout(sim, cfg.make_client().with_operation_log().get("0")).await;
     cfg.log().must_be_linearizable(sim, sim.title());
     cfg.end();
 }
@@ -96,7 +96,7 @@ fn end_all_faults(cfg: &Config) {
     for group in cfg.all() {
         let cluster = &cfg.group(group).cluster;
         for i in 0..cluster.len() {
-            cluster.crash_no_more(i);
+            cluster.cancel_planned_crash(i);
             if cluster.is_alive(i) { cluster.connect(i) } else { cfg.start_server(group, i) }
         }
     }

@@ -46,7 +46,7 @@ impl Client {
     }
 
     /// Records this client's further operations in the harness's log.
-    pub fn logged(mut self) -> Self {
+    pub fn with_operation_log(mut self) -> Self {
         self.caller.log = Some((self.config.log().clone(), self.number as usize));
         self
     }

@@ -147,7 +147,7 @@ impl Config {
     /// Registers the callback that restarts this group's servers after a schedule has crashed them.
     fn register_restart_callback(&self, group: usize) {
         let weak = Arc::downgrade(&self.shared);
-        self.group(group).cluster.revive_by(move |i| {
+        self.group(group).cluster.set_restart_function(move |i| {
             if let Some(shared) = weak.upgrade() {
                 Config { shared }.start_server(group, i);
             }

@@ -87,12 +87,12 @@ impl Config {
 
     /// Returns the groups that serve a shard, according to each group's most advanced server. Skips
     /// the test if the solution does not report this.
-    pub fn serving(&self, shard: usize) -> Vec<Gid> {
+    pub fn groups_serving(&self, shard: usize) -> Vec<Gid> {
         self.serving_groups_if_reported(shard)
             .unwrap_or_else(|| self.sim().skip(MISSING_SERVES_SKIP_REASON))
     }
 
-    /// Like `serving`, but returns `None` if the solution does not report this.
+    /// Like `groups_serving`, but returns `None` if the solution does not report this.
     pub(super) fn serving_groups_if_reported(&self, shard: usize) -> Option<Vec<Gid>> {
         let mut serving = Vec::new();
         for (index, group) in self.shared.groups.iter().enumerate() {
@@ -228,7 +228,7 @@ impl Config {
     /// Describes which groups serve a shard. Returns `None` if it is served by its owner in
     /// `newest` and by no other group.
     fn describe_misplaced_shard(&self, shard: usize, newest: &Configuration) -> Option<String> {
-        let (serving, owner) = (self.serving(shard), newest.shards[shard]);
+        let (serving, owner) = (self.groups_serving(shard), newest.shards[shard]);
         (serving != [owner]).then(|| {
             let num = newest.num;
             format!("shard {shard} should be served by group {owner} in configuration {num}, but is served by the groups {serving:?}")

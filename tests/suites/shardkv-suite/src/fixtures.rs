@@ -19,7 +19,7 @@ async fn stuck(sim: Sim) {
     const PATIENCE: Duration = Duration::from_secs(3);
     let (cfg, script) = Script::with_groups(&sim, 2, false, None);
     script.next(&cfg, "0000000000");
-    let mut client = cfg.make_client().logged();
+    let mut client = cfg.make_client().with_operation_log();
     client.put("0", "a").await;
     let source = &cfg.group(0).cluster;
     let leader = source.leader();

@@ -19,17 +19,17 @@ async fn play_4b(sim: Sim) {
     let unanswered = Unanswered::new(cfg.log());
     for (number, (_, calls)) in sim.calls().into_iter().enumerate() {
         let (mut client, cfg, unanswered) =
-            (cfg.make_client().logged(), cfg.clone(), unanswered.clone());
+            (cfg.make_client().with_operation_log(), cfg.clone(), unanswered.clone());
         tokio::spawn(async move {
             for (due, text) in calls {
-                cfg.sim().comes(&due).await;
+                cfg.sim().wait_until_due(&due).await;
                 if run_if_join_or_leave(&cfg, &text).await {
                     continue;
                 }
                 let call = Call::read(&text).unwrap_or_else(|why| {
                     cfg.sim().fail(format!("{why}; a call may also be `join 100` or `leave 100`"))
                 });
-                unanswered.begins(number, &call);
+                unanswered.record_call_start(number, &call);
                 run_scheduled_call(&mut client, &call).await;
                 unanswered.is_answered(number);
             }

@@ -43,7 +43,7 @@ impl RandomOps {
 /// gets.
 async fn run_random_operations(cfg: Config, done: Arc<AtomicBool>) {
     cfg.sim().scatter().await;
-    let mut client = cfg.make_client().logged();
+    let mut client = cfg.make_client().with_operation_log();
     while !done.load(Ordering::Acquire) {
         let key = cfg.random(9).to_string();
         let value = cfg.random_string(5);

@@ -68,7 +68,7 @@ async fn unreliable_2(sim: Sim) {
 /// Goal: the history of all clients and all keys is linearizable across shard transfers.
 async fn unreliable_3(sim: Sim) {
     let cfg = Config::make(&sim, true, Some(100)).begun();
-    let mut ck = cfg.make_client().logged();
+    let mut ck = cfg.make_client().with_operation_log();
     cfg.join(&[0]).await;
     Values::fill(&cfg, &mut ck, 10, 5).await;
     let clients = RandomOps::start(&cfg);

@@ -24,7 +24,8 @@ fn every_bit_of_the_seed_counts() {
     ];
     for (number, draw) in draws.into_iter().enumerate() {
         let seeds = std::iter::once(0).chain((0..64).map(|bit| 1 << bit));
-        let drawn: BTreeSet<u64> = seeds.map(|seed| draw(&Sim::unwatched(seed))).collect();
+        let drawn: BTreeSet<u64> =
+            seeds.map(|seed| draw(&Sim::new_without_watchdog(seed))).collect();
         assert_eq!(drawn.len(), 65, "source {number}");
     }
 }
@@ -33,7 +34,7 @@ fn every_bit_of_the_seed_counts() {
 /// outcome. The test races two tasks repeatedly.
 #[tokio::test(start_paused = true)]
 async fn tasks_of_one_instant_run_in_any_order() {
-    let (sim, mut firsts) = (Sim::unwatched(1), BTreeSet::new());
+    let (sim, mut firsts) = (Sim::new_without_watchdog(1), BTreeSet::new());
     for _ in 0..30 {
         let (first, second) = (sim.scatter(), sim.scatter());
         firsts.insert(tokio::select! {
@@ -48,7 +49,7 @@ async fn tasks_of_one_instant_run_in_any_order() {
 /// A report lists the steps in progress, and not those that have finished.
 #[tokio::test(start_paused = true)]
 async fn a_failure_names_the_steps_that_are_under_way() {
-    let sim = Sim::unwatched(1);
+    let sim = Sim::new_without_watchdog(1);
     let _round = sim.step("round 1");
     drop(sim.step("connect"));
     let _wait = sim.step("wait");
@@ -63,8 +64,8 @@ async fn a_failure_names_the_steps_that_are_under_way() {
 /// all such work has finished.
 #[tokio::test(start_paused = true)]
 async fn hang_detection_is_suspended_only_during_framework_work() {
-    let sim = Sim::unwatched(1);
-    let (first, second) = (sim.own_work(), sim.own_work());
+    let sim = Sim::new_without_watchdog(1);
+    let (first, second) = (sim.begin_framework_work(), sim.begin_framework_work());
     drop(first);
     assert!(sim.is_doing_framework_work());
     drop(second);
@@ -75,7 +76,7 @@ async fn hang_detection_is_suspended_only_during_framework_work() {
 /// and the failed check stays in the first.
 #[tokio::test(start_paused = true)]
 async fn a_possible_cause_is_appended_to_the_failure() {
-    let sim = Sim::unwatched(1);
+    let sim = Sim::new_without_watchdog(1);
     sim.checks().explain_by(|_| Some("server 0 is slow".to_owned()));
     sim.note_failure(FailureKind::Apply, "out of order\nat index 3".into(), "applier.rs", 7);
     let failure = sim.failure().expect("it has failed");

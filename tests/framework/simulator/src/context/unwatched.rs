@@ -10,24 +10,24 @@ use crate::{checks::Checks, scheduler::Scheduler, wire::RunOutput};
 #[doc(hidden)]
 impl Sim {
     /// Creates a run for a unit test, without a watchdog thread or a parent process.
-    pub fn unwatched(seed: u64) -> Sim {
+    pub fn new_without_watchdog(seed: u64) -> Sim {
         Sim::unwatched_with_scheduler(seed, None)
     }
 
-    /// Like `unwatched`, but the run follows a schedule.
-    pub fn playing(schedule: &str) -> Sim {
-        let sim = Sim::unwatched(1);
+    /// Like `new_without_watchdog`, but the run follows a schedule.
+    pub fn new_with_schedule(schedule: &str) -> Sim {
+        let sim = Sim::new_without_watchdog(1);
         let scheduler = Scheduler::for_run(&sim.shared.spec, Some(schedule)).expect("a schedule");
         Sim::unwatched_with_scheduler(1, scheduler)
     }
 
     /// Returns the name of the invariant that this run's servers violated, if any, and clears the
     /// violation.
-    pub fn broken(&self) -> Option<&'static str> {
+    pub fn take_violated_invariant(&self) -> Option<&'static str> {
         Some(self.shared.checks.take_violation()?.rule)
     }
 
-    /// Like `unwatched`, but with an optional scheduler that decides the run's faults.
+    /// Like `new_without_watchdog`, but with an optional scheduler that decides the run's faults.
     fn unwatched_with_scheduler(seed: u64, scheduler: Option<Arc<Scheduler>>) -> Sim {
         let spec = RunSpec {
             nonce: String::new(),

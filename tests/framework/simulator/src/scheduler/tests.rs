@@ -10,7 +10,7 @@ const MS: Duration = Duration::from_millis(1);
 
 #[tokio::test(start_paused = true)]
 async fn a_schedule_injects_server_faults_after_saves() {
-    let sim = Sim::playing(
+    let sim = Sim::new_with_schedule(
         "1 after save 3: crash for 20 ms\n2 after save 1: cut for 1 s\n0 after save 1: new disk after 2 ms\n",
     );
     assert_eq!(sim.fault_at("1 after save 3"), Some(Fault::Crash(Some(20 * MS))));
@@ -32,7 +32,7 @@ async fn a_schedule_injects_server_faults_at_given_times() {
     ];
     let schedule: String = lines.iter().map(|act| format!("0 at 7 ms: {act}\n")).collect();
     let acts: Vec<Act> =
-        Sim::playing(&schedule).timetable().into_iter().map(|due| due.act).collect();
+        Sim::new_with_schedule(&schedule).timetable().into_iter().map(|due| due.act).collect();
     let expected = [
         Fault::Crash(Some(5 * MS)),
         Fault::NewDisk(5 * MS),
@@ -49,7 +49,7 @@ async fn a_schedule_injects_server_faults_at_given_times() {
 /// slow.
 #[tokio::test(start_paused = true)]
 async fn messages_to_and_from_a_slow_server_are_delayed() {
-    let sim = Sim::playing("2 at 10 ms: slow for 100 ms\n");
+    let sim = Sim::new_with_schedule("2 at 10 ms: slow for 100 ms\n");
     let scheduler = sim.shared.scheduler.as_ref().expect("it is played");
     let takes = || {
         ["x 1 from 0 to 2", "x 1 from 2 to 0", "x 1 from 0 to 1"].map(|request| {
@@ -75,13 +75,13 @@ async fn messages_to_and_from_a_slow_server_are_delayed() {
 async fn faults_of_the_test_happen_as_listed() {
     let listed = "crash 2 of 0: happens\n";
     let crashes = |schedule: &str| {
-        let sim = Sim::playing(schedule);
+        let sim = Sim::new_with_schedule(schedule);
         [(); 3].map(|()| sim.may_inject("crash", "0"))
     };
     assert_eq!(crashes(listed), [true; 3], "unlisted crashes must be allowed by default");
     assert_eq!(crashes(&format!("accidents: as listed\n{listed}")), [false, true, false]);
     assert!(
-        Sim::unwatched(1).may_inject("crash", "0"),
+        Sim::new_without_watchdog(1).may_inject("crash", "0"),
         "without a schedule, every crash must be allowed"
     );
 }
@@ -89,7 +89,7 @@ async fn faults_of_the_test_happen_as_listed() {
 /// A schedule is followed only on the virtual clock, where it gives the same run every time.
 #[test]
 fn faults_are_random_on_the_real_clock() {
-    let spec = RunSpec { clock: Clock::Real, ..Sim::unwatched(1).shared.spec.clone() };
+    let spec = RunSpec { clock: Clock::Real, ..Sim::new_without_watchdog(1).shared.spec.clone() };
     assert!(
         Scheduler::for_run(&spec, Some("x 1 from 0 to 1: lost")).expect("a schedule").is_none()
     );
@@ -100,7 +100,10 @@ fn faults_are_random_on_the_real_clock() {
 #[test]
 fn every_fault_is_recorded() {
     let file = std::env::temp_dir().join(format!("lab-noted-{}", std::process::id()));
-    let spec = RunSpec { play: Play::Noted(file.clone()), ..Sim::unwatched(1).shared.spec.clone() };
+    let spec = RunSpec {
+        play: Play::Noted(file.clone()),
+        ..Sim::new_without_watchdog(1).shared.spec.clone()
+    };
     let noted = || fs::read_to_string(&file).expect("it is there");
     let own = "x 1 from 0 to 1: waits 5 ms\n";
     let scheduler = Scheduler::for_run(&spec, Some(own)).expect("a schedule").expect("it plays");
@@ -228,13 +231,16 @@ async fn a_test_waits_for_the_longest_delayed_message() {
         ("a: again after 800 ms\nb: waits 5 ms\n", 800),
     ] {
         assert_eq!(
-            Sim::playing(schedule).allow_faults(AllowedFaults::None),
+            Sim::new_with_schedule(schedule).allow_faults(AllowedFaults::None),
             late * MS,
             "{schedule}"
         );
     }
-    let acts = Sim::playing("0 at 1500 ms: crash\n0 at 3200 ms: restart\n");
-    assert_eq!([Sim::playing(""), acts].map(|sim| sim.stage_time().as_millis()), [2500, 5000]);
+    let acts = Sim::new_with_schedule("0 at 1500 ms: crash\n0 at 3200 ms: restart\n");
+    assert_eq!(
+        [Sim::new_with_schedule(""), acts].map(|sim| sim.stage_time().as_millis()),
+        [2500, 5000]
+    );
 }
 
 /// A search that ran out of time is not reported as complete, and a lack of machine resources is
@@ -242,7 +248,7 @@ async fn a_test_waits_for_the_longest_delayed_message() {
 #[tokio::test(start_paused = true)]
 async fn a_search_reports_its_results() {
     let fails = |kind| {
-        let sim = Sim::unwatched(1);
+        let sim = Sim::new_without_watchdog(1);
         sim.note_failure(kind, "it fails".to_owned(), "", 0);
         sim.failure()
     };

@@ -83,7 +83,7 @@ impl Process {
             processes::fail(FailureKind::Machine, why, "", 0);
         });
         let place = Assignment {
-            is_traced: processes::are_taped(),
+            is_traced: processes::is_recording_all_events(),
             ends: ends.iter().map(|end| end.client::<(), ()>().server_name()).collect(),
             role: storage.as_ref().map_or(Role::Clerk, server_role),
             lab,

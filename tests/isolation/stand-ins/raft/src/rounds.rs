@@ -54,7 +54,7 @@ async fn run_scheduler() {
             () = ROUND_REQUESTED.notified() => {}
             () = alarm => {}
         }
-        processes::at_rest().await;
+        processes::wait_until_other_tasks_idle().await;
         // Discard any pending notification, because the processes are about to run anyway.
         ROUND_REQUESTED.notified().now_or_never();
         // Copy the list of processes, because a process may be killed or started while the others

@@ -201,9 +201,10 @@ impl SharedProcessState {
                     .send_replace((term, leads));
             }
             Action::Site(Site { target, fields }) => {
-                turn_state
-                    .sites
-                    .push((target, fields.iter().map(|name| processes::kept(name)).collect()));
+                turn_state.sites.push((
+                    target,
+                    fields.iter().map(|name| processes::intern_field_name(name)).collect(),
+                ));
             }
             Action::Event => self.forward_event(turn_state, events),
             Action::Panicked { message, file, line } => {
@@ -281,7 +282,7 @@ impl SharedProcessState {
             };
             Some((name, value))
         });
-        processes::hear(target, fields);
+        processes::record_server_event(target, fields);
     }
 
     /// Records when the process must be woken next.

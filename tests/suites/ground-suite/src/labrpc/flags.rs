@@ -47,11 +47,11 @@ async fn an_undeliverable_request_stays_lost(sim: &Sim) {
     let setup = Setup::make(sim.network(), 200);
     setup.net.long_delays(true);
     setup.net.enable("end", false);
-    let calls: Vec<_> = (0..200).map(|id| setup.mark(id)).collect();
+    let calls: Vec<_> = (0..200).map(|id| setup.spawn_instant_call(id)).collect();
     sleep(ms(50)).await;
     setup.net.enable("end", true);
     let answered = ends(calls).await.iter().filter(|end| end.answered).count();
-    let delivered = setup.probe.started_len();
+    let delivered = setup.probe.started_handler_count();
     sim.check(
         answered == 0 && delivered == 0,
         format!(
@@ -70,12 +70,12 @@ async fn a_request_in_flight_is_still_delivered(sim: &Sim) {
     for _ in 0..50 {
         let setup = Setup::make(sim.network(), 200);
         setup.net.reliable(false);
-        let calls: Vec<_> = (0..200).map(|id| setup.mark(id)).collect();
+        let calls: Vec<_> = (0..200).map(|id| setup.spawn_instant_call(id)).collect();
         sleep(ms(10)).await;
         setup.net.enable("end", false);
         let cut = Instant::now();
         let ended = ends(calls).await;
-        let is_late = |id: usize| setup.probe.started(id).is_some_and(|at| at > cut);
+        let is_late = |id: usize| setup.probe.handler_start_time(id).is_some_and(|at| at > cut);
         let late: Vec<usize> = (0..200).filter(|&id| is_late(id)).collect();
         let answered = late.iter().any(|&id| ended[id].answered);
         sim.check(
@@ -93,7 +93,7 @@ async fn a_request_in_flight_is_still_delivered(sim: &Sim) {
 /// is lost.
 async fn start_blocked_calls(setup: &Setup) -> Vec<JoinHandle<Ended>> {
     let calls: Vec<_> = (0..300).map(|id| setup.wait(id)).collect();
-    setup.all_taken(&calls).await;
+    setup.wait_until_delivered_or_lost(&calls).await;
     calls
 }
 
@@ -109,7 +109,7 @@ async fn losses_follow_the_mode_at_the_start(sim: &Sim) {
         setup.net.reliable(!reliable);
         setup.probe.release_handlers();
         let answered = ends(calls).await.iter().filter(|end| end.answered).count();
-        let lost = setup.probe.started_len() - answered;
+        let lost = setup.probe.started_handler_count() - answered;
         sim.check(
             (lost == 0) == reliable,
             format!("{lost} replies were lost for requests sent with reliable = {reliable}"),
@@ -144,7 +144,7 @@ async fn a_delayed_reply_survives_a_disconnection(sim: &Sim) {
     let _step = sim.step("a delayed reply survives a disconnection");
     let setup = Setup::make(sim.network(), 200);
     setup.net.long_reordering(true);
-    let calls: Vec<_> = (0..200).map(|id| setup.mark(id)).collect();
+    let calls: Vec<_> = (0..200).map(|id| setup.spawn_instant_call(id)).collect();
     // After half of `MIN_REPLY_DELAY`, all handlers have run and the prompt replies have arrived.
     sleep(MIN_REPLY_DELAY / 2).await;
     setup.net.enable("end", false);

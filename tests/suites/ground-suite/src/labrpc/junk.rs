@@ -8,7 +8,7 @@ use simulator::Sim;
 use tarpc::{context, server::Serve};
 use tokio::sync::Mutex;
 
-use super::plug;
+use super::make_connected_end;
 
 /// The handlers of `JunkServer`, the dummy server in the course's tests of labrpc.
 #[tarpc::service]
@@ -110,7 +110,7 @@ impl Setup {
 
     /// Returns a client whose endpoint is connected and enabled.
     pub(super) fn client(&self, end: impl Display) -> Client {
-        plug::<JunkRequest, JunkResponse>(&self.net, end, &self.server).into()
+        make_connected_end::<JunkRequest, JunkResponse>(&self.net, end, &self.server).into()
     }
 
     /// Returns a client whose endpoint is connected but has never been enabled.

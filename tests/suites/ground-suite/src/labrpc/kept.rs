@@ -40,7 +40,7 @@ async fn wait_until_held(sim: &Sim, setup: &Setup, count: usize) {
 
 /// Returns the IDs below `calls` whose requests have been delivered.
 fn delivered_request_ids(setup: &Setup, calls: usize) -> Vec<usize> {
-    (0..calls).filter(|&id| setup.probe.started(id).is_some()).collect()
+    (0..calls).filter(|&id| setup.probe.handler_start_time(id).is_some()).collect()
 }
 
 /// `keep_requests(end, 2)` lets two requests through and holds back all later ones, until
@@ -51,7 +51,7 @@ async fn requests_past_the_limit_are_held(sim: &Sim) {
     setup.net.keep_requests("end", 2);
     let mut answered = Vec::new();
     for id in 0..6 {
-        let call = setup.mark(id);
+        let call = setup.spawn_instant_call(id);
         answered.extend(ends([call]).await.iter().map(|end| end.answered));
     }
     sim.check(
@@ -71,7 +71,7 @@ async fn requests_past_the_limit_are_held(sim: &Sim) {
         format!("delivered: {:?}", delivered_request_ids(&setup, 6)),
     );
     setup.net.keep_no_requests("end");
-    let passed = ends([setup.mark(6)]).await[0].answered;
+    let passed = ends([setup.spawn_instant_call(6)]).await[0].answered;
     sim.check(passed, "a request was not answered after the network stopped holding requests");
     let kept = setup.net.kept("end");
     sim.check(kept == 1, format!("{kept} requests are held, expected 1"));
@@ -89,7 +89,7 @@ async fn a_disabled_end_holds_no_requests(sim: &Sim) {
     let setup = Setup::make(sim.network(), 1);
     setup.net.keep_requests("end", 0);
     setup.net.enable("end", false);
-    let answered = ends([setup.mark(0)]).await[0].answered;
+    let answered = ends([setup.spawn_instant_call(0)]).await[0].answered;
     let kept = setup.net.kept("end");
     sim.check(
         !answered && kept == 0,
@@ -105,7 +105,7 @@ async fn held_requests_need_their_end_and_server(sim: &Sim) {
     for cut in ["the end", "the server"] {
         let setup = Setup::make(sim.network(), 1);
         setup.net.keep_requests("end", 0);
-        let call = setup.mark(0);
+        let call = setup.spawn_instant_call(0);
         wait_until_held(sim, &setup, 1).await;
         let successor = ProbeServer::new(1);
         if cut == "the end" {
@@ -115,7 +115,7 @@ async fn held_requests_need_their_end_and_server(sim: &Sim) {
         }
         setup.net.deliver_kept("end", 1);
         sleep(DELIVERY_TIMEOUT).await;
-        let late = setup.probe.started(0).or(successor.started(0));
+        let late = setup.probe.handler_start_time(0).or(successor.handler_start_time(0));
         sim.check(late.is_none(), format!("a held request was delivered although {cut} was gone"));
         sim.check(!ends([call]).await[0].answered, "a held request was answered");
     }

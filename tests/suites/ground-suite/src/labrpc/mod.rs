@@ -21,7 +21,7 @@ pub(crate) fn cases() -> Vec<Case> {
 }
 
 /// Creates an endpoint with this name, connects it to the server, and enables it.
-pub fn plug<Req, Resp>(
+pub fn make_connected_end<Req, Resp>(
     net: &Network,
     end: impl Display,
     server: impl Display,

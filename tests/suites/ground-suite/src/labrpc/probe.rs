@@ -14,7 +14,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use super::plug;
+use super::make_connected_end;
 
 /// The RPC interface of the probe service. Each call has a unique `id`, under which the start and
 /// end times of its handler are recorded.
@@ -55,7 +55,7 @@ impl ProbeServer {
     }
 
     /// Returns when the handler of this call started, or `None` if it has not.
-    pub fn started(&self, id: usize) -> Option<Instant> {
+    pub fn handler_start_time(&self, id: usize) -> Option<Instant> {
         self.started[id].get().copied()
     }
 
@@ -65,7 +65,7 @@ impl ProbeServer {
     }
 
     /// Returns how many handlers have started.
-    pub fn started_len(&self) -> usize {
+    pub fn started_handler_count(&self) -> usize {
         self.started.iter().filter(|at| at.get().is_some()).count()
     }
 
@@ -135,12 +135,13 @@ impl Setup {
     pub fn make(net: Network, calls: usize) -> Self {
         let probe = ProbeServer::new(calls);
         net.add_server("server", probe.server());
-        let client = plug::<ProbeRequest, ProbeResponse>(&net, "end", "server").into();
+        let client =
+            make_connected_end::<ProbeRequest, ProbeResponse>(&net, "end", "server").into();
         Setup { net, probe, client }
     }
 
     /// Starts a call whose handler returns at once.
-    pub fn mark(&self, id: usize) -> JoinHandle<Ended> {
+    pub fn spawn_instant_call(&self, id: usize) -> JoinHandle<Ended> {
         let client = self.client.clone();
         spawn_timed_call(async move { client.mark(context::current(), id).await })
     }
@@ -160,7 +161,7 @@ impl Setup {
     /// Waits until the handler of call `id` has started, and returns the time at which it started.
     pub async fn start_of(&self, id: usize) -> Instant {
         loop {
-            if let Some(at) = self.probe.started(id) {
+            if let Some(at) = self.probe.handler_start_time(id) {
                 return at;
             }
             sleep(Duration::from_millis(1)).await;
@@ -169,8 +170,9 @@ impl Setup {
 
     /// Waits until every request of `calls` has reached its handler or is lost, so that none is in
     /// flight.
-    pub async fn all_taken(&self, calls: &[JoinHandle<Ended>]) {
-        while self.probe.started_len() + calls.iter().filter(|call| call.is_finished()).count()
+    pub async fn wait_until_delivered_or_lost(&self, calls: &[JoinHandle<Ended>]) {
+        while self.probe.started_handler_count()
+            + calls.iter().filter(|call| call.is_finished()).count()
             < calls.len()
         {
             sleep(Duration::from_millis(1)).await;

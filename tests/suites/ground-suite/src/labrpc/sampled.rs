@@ -52,7 +52,7 @@ use tokio::{
 };
 
 use super::{
-    plug,
+    make_connected_end,
     probe::{Client, ProbeRequest, ProbeResponse, ProbeServer, Setup},
 };
 
@@ -151,7 +151,7 @@ fn clients_that_reach_no_server(setup: &Setup) -> Vec<Client> {
     net.enable("end", false);
     let unbound = net.make_end("unbound");
     net.enable("unbound", true);
-    let misdirected = plug::<ProbeRequest, ProbeResponse>(net, "astray", "nobody");
+    let misdirected = make_connected_end::<ProbeRequest, ProbeResponse>(net, "astray", "nobody");
     vec![
         setup.client.clone(),
         unbound.client::<ProbeRequest, ProbeResponse>().into(),
@@ -317,7 +317,7 @@ async fn run_clients(probe: &ProbeServer, ends: &[Client], calls: usize) -> Vec<
     // A request may arrive long after its caller has seen it fail.
     sleep(Duration::from_millis(1000)).await;
     for sample in &mut samples {
-        sample.started = probe.started(sample.id);
+        sample.started = probe.handler_start_time(sample.id);
     }
     samples
 }

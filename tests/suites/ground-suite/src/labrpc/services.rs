@@ -11,7 +11,7 @@ use tarpc::{context, server::Serve};
 use tokio::time::{Instant, sleep};
 
 use super::{
-    plug,
+    make_connected_end,
     probe::{Client, ProbeRequest, ProbeResponse, Setup, ends},
 };
 
@@ -94,7 +94,7 @@ async fn several_services(sim: Sim) {
 async fn counts_of_lost_calls(sim: Sim) {
     let setup = Setup::make(sim.network(), 301);
     setup.net.reliable(false);
-    let calls: Vec<_> = (0..300).map(|id| setup.mark(id)).collect();
+    let calls: Vec<_> = (0..300).map(|id| setup.spawn_instant_call(id)).collect();
     let answered = ends(calls).await.iter().filter(|end| end.answered).count();
     setup.net.reliable(true);
     for i in 0..20 {
@@ -112,7 +112,7 @@ async fn counts_of_lost_calls(sim: Sim) {
     );
 
     let (count, total) = (setup.net.count("server"), setup.net.total_count());
-    let started = setup.probe.started_len();
+    let started = setup.probe.started_handler_count();
     sim.check(
         count == started as u64,
         format!("the server counted {count} requests, expected {started}"),
@@ -141,7 +141,7 @@ async fn cleanup(sim: Sim) {
     let waiting = setup.wait(0);
     setup.start_of(0).await;
     setup.net.long_reordering(true);
-    let held: Vec<_> = held_ids.map(|id| setup.mark(id)).collect();
+    let held: Vec<_> = held_ids.map(|id| setup.spawn_instant_call(id)).collect();
     let dead: Vec<_> =
         (0..20).map(|i| tokio::spawn(call_missing_server(setup.net.clone(), i))).collect();
     // After this sleep the network has accepted all requests, but none of the replies that it
@@ -162,7 +162,8 @@ async fn cleanup(sim: Sim) {
 
 /// Makes a call on a new endpoint whose server does not exist. Returns whether it was answered.
 async fn call_missing_server(net: Network, i: usize) -> bool {
-    let end: ClientEnd<ProbeRequest, ProbeResponse> = plug(&net, format!("dead {i}"), "nobody");
+    let end: ClientEnd<ProbeRequest, ProbeResponse> =
+        make_connected_end(&net, format!("dead {i}"), "nobody");
     Client::from(end).mark(context::current(), 0).await.is_ok()
 }
 

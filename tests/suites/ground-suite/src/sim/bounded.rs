@@ -112,7 +112,7 @@ async fn repetitions(sim: Sim) {
     for _ in 0..3 {
         counter.add().await;
     }
-    sim.nothing_new();
+    sim.declare_remaining_steps_repeat();
     counter.add_numbered(1).await;
 }
 

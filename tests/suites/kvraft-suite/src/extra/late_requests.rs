@@ -92,7 +92,7 @@ async fn late_after_snapshot_3b(sim: Sim) {
     for round in 0..4 {
         let lagging = (cfg.leader().unwrap_or(0) + 1) % 3;
         let others: Vec<usize> = cfg.all().into_iter().filter(|&i| i != lagging).collect();
-        let mut late = cfg.make_client(&[lagging]).called(1);
+        let mut late = cfg.make_client(&[lagging]).with_client_number(1);
         let (number, text) = (late.number(), element(1, round));
         let end = cfg.clerk_end(number, lagging);
         value += &text;

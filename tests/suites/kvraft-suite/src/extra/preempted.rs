@@ -35,7 +35,7 @@ async fn preempted_handler_3a(sim: Sim) {
         client.check("k", "second").await;
         client
     };
-    let client = leader.answers("Put", client, put).await;
-    leader.answers("Get", client, get).await;
+    let client = leader.check_replies_when_preempted("Put", client, put).await;
+    leader.check_replies_when_preempted("Get", client, get).await;
     cfg.finish();
 }

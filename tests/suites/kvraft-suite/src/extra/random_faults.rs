@@ -113,7 +113,7 @@ async fn run_with_faults(sim: Sim, mix: FaultMix) {
     if let Some(network) = mix.network {
         // Wait until all delayed messages have arrived.
         sleep(network.late_up_to).await;
-        let mut reader = cfg.make_client(&cfg.all()).logged(cfg.log(), mix.clients);
+        let mut reader = cfg.make_client(&cfg.all()).with_operation_log(cfg.log(), mix.clients);
         for key in 0..KEYS {
             reader.get(&key.to_string()).await;
         }
@@ -125,7 +125,7 @@ async fn run_with_faults(sim: Sim, mix: FaultMix) {
 /// Runs one client, which makes Puts, Appends and Gets until `stop` is set.
 async fn run_client_until_stopped(cfg: Config, me: usize, stop: Arc<AtomicBool>) {
     cfg.sim().scatter().await;
-    let mut clerk = cfg.make_client(&cfg.all()).logged(cfg.log(), me);
+    let mut clerk = cfg.make_client(&cfg.all()).with_operation_log(cfg.log(), me);
     let mut made = 0;
     while !stop.load(Ordering::Acquire) {
         let key = cfg.random(KEYS - 1).to_string();
@@ -171,7 +171,7 @@ async fn inject_faults_from(cfg: &Config, faults: &[Fault]) {
         // Leave time for an election and for some operations.
         sleep(Duration::from_millis(300 + cfg.random_fault(900))).await;
     }
-    cfg.crash_no_more();
+    cfg.cancel_planned_crashes();
     restart_and_reconnect_servers(cfg);
 }
 

@@ -23,7 +23,7 @@ const COMMANDS: u64 = 3;
 async fn commit_while_busy_2b(sim: Sim) {
     let never_a_snapshot =
         |_| Pace { interval: Index::MAX, before_message: SERVICE_DELAY_MAX_MS, ..Pace::OFFICIAL };
-    let cfg = Config::paced(&sim, 3, true, never_a_snapshot).begun();
+    let cfg = Config::make_with_pace(&sim, 3, true, never_a_snapshot).begun();
     for _ in 0..3 {
         let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
         let mut last = 0;
@@ -33,9 +33,9 @@ async fn commit_while_busy_2b(sim: Sim) {
         }
         // Allow for one more entry (a no-op), and one second for agreement.
         cfg.sleep_ms((COMMANDS + 1) * SERVICE_DELAY_MAX_MS + 1000).await;
-        let has_lasted = cfg.alive(leader).get_state() == (term, true);
+        let has_lasted = cfg.running_raft(leader).get_state() == (term, true);
         if has_lasted && cfg.n_committed(last).0 < 3 {
-            let whereabouts = cfg.logs().whereabouts(last);
+            let whereabouts = cfg.logs().describe_deliveries_at(last);
             sim.fail(format!(
                 "the command at index {last} was submitted while the service was busy, and is not delivered although the service is free again\n\
                  {whereabouts}\n\

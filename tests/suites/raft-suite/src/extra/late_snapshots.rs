@@ -32,7 +32,7 @@ async fn late_snapshot_2d(sim: Sim) {
         interval: if i == 0 { 5 } else { UNREACHABLE_SNAPSHOT_INTERVAL },
         ..Pace::OFFICIAL
     };
-    let cfg = Config::paced(&sim, 3, true, pace).begun().without_long_delays();
+    let cfg = Config::make_with_pace(&sim, 3, true, pace).begun().without_long_delays();
     cfg.one(large_command(LARGE_PAYLOAD_BYTES), 3, true).await;
     let mut played = 0;
     for round in 0..6 {
@@ -71,7 +71,7 @@ async fn try_delivering_snapshot_late(
     }
     let base = cfg.one(cfg.big(), 3, true).await;
     if variant == 1 {
-        cfg.alive(follower).snapshot(base, cfg.snapshot_of(follower, base));
+        cfg.running_raft(follower).snapshot(base, cfg.snapshot_of(follower, base));
     }
     cfg.disconnect(other);
     let mut committed = Vec::new();
@@ -92,10 +92,10 @@ async fn try_delivering_snapshot_late(
     cfg.one(cfg.big(), 2, true).await;
     cfg.check_committed_commands_survive(&committed, 3, "two servers");
     // No message from an old leader may make the leader of a newer term step down.
-    let before = cfg.alive(follower).get_state();
+    let before = cfg.running_raft(follower).get_state();
     net.deliver_kept_all_the_same(&end, usize::MAX);
     cfg.sleep_ms(20).await;
-    let after = cfg.alive(follower).get_state();
+    let after = cfg.running_raft(follower).get_state();
     let message = format!(
         "a snapshot from an earlier leader changed (term, is_leader) of server {follower} from {before:?} to {after:?}"
     );
@@ -109,7 +109,7 @@ async fn try_delivering_snapshot_late(
 /// Error: the leader assumes that the follower has the newer snapshot, and never sends the entries
 /// between the two snapshots.
 async fn late_snapshot_reply_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL })
+    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL })
         .begun()
         .without_long_delays();
     let mut played = 0;
@@ -168,7 +168,7 @@ async fn try_delivering_snapshot_reply_late(cfg: &Config, leader: usize, followe
 /// n must survive.
 /// Error: the whole log is discarded when a snapshot arrives.
 async fn entries_behind_snapshot_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 5, true, |_| Pace {
+    let cfg = Config::make_with_pace(&sim, 5, true, |_| Pace {
         interval: UNREACHABLE_SNAPSHOT_INTERVAL,
         ..Pace::OFFICIAL
     })
@@ -216,7 +216,7 @@ async fn attempt_entries_behind_snapshot_test(cfg: &Config, leader: usize) -> Op
     if !cfg.wait_briefly_for_condition(|| cfg.n_committed(middle).0 > 0).await {
         return None;
     }
-    cfg.alive(leader).snapshot(middle, cfg.snapshot_of(leader, middle));
+    cfg.running_raft(leader).snapshot(middle, cfg.snapshot_of(leader, middle));
     let kept = net.kept(&to_f);
     cfg.wait_briefly_for_condition(|| net.kept(&to_f) > kept).await;
     net.release(&to_f);
@@ -243,7 +243,7 @@ async fn attempt_entries_behind_snapshot_test(cfg: &Config, leader: usize) -> Op
 /// Error: such a request is refused, so that leader and follower never find a matching entry, or it
 /// is accepted but not stored.
 async fn entries_below_snapshot_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace {
+    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace {
         interval: UNREACHABLE_SNAPSHOT_INTERVAL,
         ..Pace::OFFICIAL
     })
@@ -280,7 +280,7 @@ async fn attempt_entries_below_snapshot_test(
     let (middle, last) = (some[4].0, some.last()?.0);
     let is_there = cfg.wait_briefly_for_condition(|| cfg.n_committed(last).0 == 3).await;
     if is_there {
-        cfg.alive(follower).snapshot(middle, cfg.snapshot_of(follower, middle));
+        cfg.running_raft(follower).snapshot(middle, cfg.snapshot_of(follower, middle));
     }
     if restarts {
         cfg.restart(follower);

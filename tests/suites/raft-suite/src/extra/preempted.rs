@@ -77,7 +77,7 @@ async fn check_start_preempted_by_election(
         replace_leader(cfg, leader).await;
         // Advance the log past every index that the old leader could have returned.
         cfg.one(cfg.big(), 3, true).await;
-        (cfg.one(cfg.big(), 3, true).await, cfg.alive(leader).get_state())
+        (cfg.one(cfg.big(), 3, true).await, cfg.running_raft(leader).get_state())
     };
     let Preempted { output, meanwhile } =
         preemption.run(nth, start(cfg, leader, cfg.big()), meanwhile).await;
@@ -133,7 +133,7 @@ fn check_no_false_leadership_claim(
 
 /// Returns the tool that pauses a thread when it unlocks the mutex of `server`.
 fn preemption_for_server(cfg: &Config, server: usize) -> Preemption {
-    let raft = cfg.alive(server);
+    let raft = cfg.running_raft(server);
     cfg.sim().preemption(move || _ = raft.get_state())
 }
 
@@ -147,7 +147,7 @@ fn start(
 }
 
 fn get_state(cfg: &Config, server: usize) -> impl Future<Output = (Term, bool)> + use<> {
-    let raft = cfg.alive(server);
+    let raft = cfg.running_raft(server);
     async move { raft.get_state() }
 }
 

@@ -25,7 +25,7 @@ async fn quiet_leader_2a(sim: Sim) {
     for tenth in 1..=100 {
         cfg.sleep_ms(100).await;
         for i in 0..servers {
-            let (now, leads) = cfg.alive(i).get_state();
+            let (now, leads) = cfg.running_raft(i).get_state();
             let message = format!(
                 "server {leader} led term {term} and nothing has failed, but {tenth}00 ms later server {i} is in term {now} (is_leader = {leads})"
             );

@@ -162,7 +162,7 @@ async fn faulty_lag_2d(sim: Sim) {
 /// which all servers must agree.
 async fn run_with_faults(sim: Sim, mix: FaultMix) {
     let cfg = match mix.pace {
-        Some(pace) => Config::paced(&sim, mix.servers, true, pace),
+        Some(pace) => Config::make_with_pace(&sim, mix.servers, true, pace),
         None => Config::make(&sim, mix.servers, true, false),
     }
     .begun();

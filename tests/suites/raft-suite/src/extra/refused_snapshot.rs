@@ -17,7 +17,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: the leader assumes that the follower has the snapshot and sends the entries after it,
 /// which the follower refuses forever.
 async fn refused_snapshot_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL })
+    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL })
         .begun()
         .without_long_delays();
     let mut played = 0;
@@ -43,7 +43,7 @@ async fn attempt_refused_snapshot_test(
     follower: usize,
     other: usize,
 ) -> Option<()> {
-    let term = |i| cfg.alive(i).get_state().0;
+    let term = |i| cfg.running_raft(i).get_state().0;
     cfg.disconnect(follower);
     let mut last = 0;
     for _ in 0..12 {

@@ -59,7 +59,7 @@ async fn vote_survives_crash_2c(sim: Sim) {
         cfg.disconnect(old + 1);
         let trio = [old + 2, old + 3, old + 4];
         let (elected, term) = cfg.require_leader(&trio).await;
-        let late_term = cfg.alive(old + 1).get_state().0;
+        let late_term = cfg.running_raft(old + 1).get_state().0;
         cfg.disconnect(elected);
         for voter in trio.into_iter().filter(|voter| voter % servers != elected) {
             cfg.start_server(voter);
@@ -112,17 +112,17 @@ async fn run_election_with_delayed_votes(cfg: &Config) {
     let (leader, old_term) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
     cfg.net().long_reordering(true);
     cfg.disconnect(leader);
-    while (0..servers).all(|i| cfg.alive(i).get_state().0 <= old_term) {
+    while (0..servers).all(|i| cfg.running_raft(i).get_state().0 <= old_term) {
         cfg.sleep_ms(1).await;
     }
     // The requests arrive and are answered, but some of the replies are delayed for a long time.
     cfg.sleep_ms(2 + cfg.random(4)).await;
     (0..servers).for_each(|i| cfg.disconnect(i));
-    let cut_in: Vec<Term> = (0..servers).map(|i| cfg.alive(i).get_state().0).collect();
+    let cut_in: Vec<Term> = (0..servers).map(|i| cfg.running_raft(i).get_state().0).collect();
     let cut_at = Instant::now();
     while cut_at.elapsed() < Duration::from_millis(1500) {
         for (i, &cut_term) in cut_in.iter().enumerate() {
-            let (term, is_leader) = cfg.alive(i).get_state();
+            let (term, is_leader) = cfg.running_raft(i).get_state();
             let message = format!(
                 "server {i} leads term {term}, although it has been cut off from all others since term {cut_term}"
             );

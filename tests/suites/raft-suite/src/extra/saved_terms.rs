@@ -32,7 +32,7 @@ async fn refusal_saves_term_2c(sim: Sim) {
         let end = cfg.end_of(leader, behind);
         cfg.net().keep_requests(&end, 1);
         cfg.link(leader, behind, true);
-        if cfg.wait_briefly_for_condition(|| cfg.alive(behind).get_state().0 >= term).await {
+        if cfg.wait_briefly_for_condition(|| cfg.running_raft(behind).get_state().0 >= term).await {
             check_term_survives_crash(
                 &cfg,
                 behind,
@@ -110,7 +110,7 @@ async fn make_server_miss_elections(cfg: &Config, behind: usize) -> (usize, Term
 async fn check_term_survives_crash(cfg: &Config, server: usize, term: Term, source: &str) {
     cfg.sleep_ms(REPLIED_WITHIN_MS).await;
     cfg.start_server(server);
-    let (found, _) = cfg.alive(server).get_state();
+    let (found, _) = cfg.running_raft(server).get_state();
     let message = format!(
         "server {server} is in term {found} after a crash, but it had learned of term {term} from {source}: \
          current_term must be saved before any reply (Figure 2, State)"

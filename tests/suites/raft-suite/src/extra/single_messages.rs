@@ -36,7 +36,7 @@ async fn newer_term_in_append_reply_2a(sim: Sim) {
         let (_, term) = cfg.require_leader(&others).await;
         others.iter().for_each(|&i| cfg.link(old, i, true));
         let start = Instant::now();
-        while let (now, true) = cfg.alive(old).get_state() {
+        while let (now, true) = cfg.running_raft(old).get_state() {
             let message = format!(
                 "server {old}, elected in term {old_term}, received replies with term {term}, but still says that it leads term {now}"
             );
@@ -67,7 +67,7 @@ async fn newer_term_in_vote_reply_2c(sim: Sim) {
         others.iter().for_each(|&i| cfg.disconnect(i));
         cfg.sleep_ms(2000).await;
         cfg.start_server(behind);
-        let term = || cfg.alive(behind).get_state().0;
+        let term = || cfg.running_raft(behind).get_state().0;
         let saved = term();
         others.iter().for_each(|&i| cfg.link(behind, i, true));
         played += usize::from(cfg.wait_for_election_after_term(behind, saved).await);
@@ -201,7 +201,7 @@ async fn late_prefix_2c(sim: Sim) {
         cfg.one(cfg.big(), 2, true).await;
         for (index, value) in committed {
             let found = cfg.n_committed(index);
-            let there = cfg.logs().whereabouts(index);
+            let there = cfg.logs().describe_deliveries_at(index);
             let message = format!(
                 "leader {leader} had committed {value} as entry {index}, but not all servers have delivered it there; {there}"
             );
@@ -262,7 +262,7 @@ async fn deliver_until_committed(
 ) -> bool {
     let end = cfg.end_of(leader, follower);
     let start = Instant::now();
-    while start.elapsed() < ELECTION_TIMEOUT && cfg.alive(follower).get_state().0 == term {
+    while start.elapsed() < ELECTION_TIMEOUT && cfg.running_raft(follower).get_state().0 == term {
         let before = cfg.rpc_count(follower);
         cfg.net().keep_requests(&end, 1);
         while cfg.rpc_count(follower) == before && start.elapsed() < ELECTION_TIMEOUT {

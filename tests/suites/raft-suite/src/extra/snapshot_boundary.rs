@@ -26,7 +26,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// leader must not win.
 /// Error: the last term or last index of an empty log is taken to be 0.
 async fn empty_logs_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
+    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
         .begun()
         .without_long_delays();
     for round in 0..8 {
@@ -68,7 +68,7 @@ async fn empty_logs_2d(sim: Sim) {
 /// Error: the leader compares the follower's position with the wrong end of its log, and sends an
 /// AppendEntries or a snapshot that does not fit.
 async fn one_behind_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
+    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
         .begun()
         .without_long_delays();
     for round in 0..9 {
@@ -98,7 +98,7 @@ async fn one_behind_2d(sim: Sim) {
 /// Error: the entries after the snapshot are kept, so the log seems to end in an older term and no
 /// server votes for its owner.
 async fn conflict_dropped_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
+    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
         .begun()
         .without_long_delays();
     // A solution may refuse to vote for a while after each restart, in case it had heard from a
@@ -143,7 +143,7 @@ async fn conflict_dropped_2d(sim: Sim) {
 /// often that it never starts an election.
 async fn is_elected_by(cfg: &Config, candidate: usize, voter: usize) -> bool {
     let start = Instant::now();
-    while !cfg.alive(candidate).get_state().1 {
+    while !cfg.running_raft(candidate).get_state().1 {
         if start.elapsed() > ELECTED_WITHIN {
             return false;
         }
@@ -160,9 +160,10 @@ async fn is_elected_by(cfg: &Config, candidate: usize, voter: usize) -> bool {
 /// the third server. The third server must win, because only it holds the two entries.
 /// Error: the snapshot gets the current term, which makes the log look newer than it is.
 async fn snapshot_in_isolation_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1 << 40, ..Pace::OFFICIAL })
-        .begun()
-        .without_long_delays();
+    let cfg =
+        Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 1 << 40, ..Pace::OFFICIAL })
+            .begun()
+            .without_long_delays();
     for round in 0..6 {
         let last = cfg.one(cfg.big(), 3, true).await;
         let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
@@ -176,7 +177,7 @@ async fn snapshot_in_isolation_2d(sim: Sim) {
         // If the solution uses pre-vote, the disconnected server's term does not grow, but the
         // following checks must still hold.
         cfg.wait_for_election_after_term(alone, term + 1).await;
-        cfg.alive(alone).snapshot(last, cfg.snapshot_of(alone, last));
+        cfg.running_raft(alone).snapshot(last, cfg.snapshot_of(alone, last));
         if round % 2 == 1 {
             cfg.start_server(alone);
         }
@@ -200,9 +201,10 @@ async fn snapshot_in_isolation_2d(sim: Sim) {
 /// Error: the snapshot is sent with the leader's term instead of its own, or the commit index and
 /// the log are inconsistent afterwards.
 async fn snapshot_then_leader_dies_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1 << 40, ..Pace::OFFICIAL })
-        .begun()
-        .without_long_delays();
+    let cfg =
+        Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 1 << 40, ..Pace::OFFICIAL })
+            .begun()
+            .without_long_delays();
     cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 3, true).await;
     let mut played = 0;
     for round in 0..6 {
@@ -237,7 +239,7 @@ async fn attempt_leader_crash_after_snapshot(
         committed.push((cfg.one(value.clone(), 2, true).await, value));
     }
     for i in others {
-        cfg.alive(i).snapshot(middle, cfg.snapshot_of(i, middle));
+        cfg.running_raft(i).snapshot(middle, cfg.snapshot_of(i, middle));
     }
     // Elect a leader of a later term, which appends no entries of its own.
     let (old, _) = cfg.require_leader(&others).await;

@@ -34,7 +34,7 @@ async fn snapshot_while_busy_2d(sim: Sim) {
         before_message: if i == SLOW_SERVICE_SERVER { 500 } else { 0 },
         ..Pace::OFFICIAL
     };
-    let cfg = Config::paced(&sim, 3, true, pace).begun();
+    let cfg = Config::make_with_pace(&sim, 3, true, pace).begun();
     // With real disks, a new group starts only when all of its servers are reachable.
     cfg.one(cfg.big(), 3, true).await;
     cfg.disconnect(SLOW_SERVICE_SERVER);
@@ -61,7 +61,7 @@ async fn snapshot_while_busy_2d(sim: Sim) {
 /// the leader sends them.
 /// Error: InstallSnapshot does not reset the election timer, or the server does not adopt its term.
 async fn only_snapshots_arrive_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL })
+    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL })
         .begun()
         .without_long_delays();
     cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 3, true).await;
@@ -111,7 +111,7 @@ async fn check_snapshots_act_as_heartbeats(
         if count > heard {
             (heard, heard_at) = (count, Some(Instant::now()));
         }
-        let known = cfg.alive(behind).get_state().0;
+        let known = cfg.running_raft(behind).get_state().0;
         // If the lagging server has received nothing for a while, it may start an election, and the
         // check no longer applies.
         let Some(at) = heard_at.filter(|at| at.elapsed() < ELECTION_TIMEOUT_MIN) else {
@@ -137,7 +137,8 @@ async fn check_snapshots_act_as_heartbeats(
 /// crashes, restarts and continues.
 /// Error: the log is trimmed at any index that is given, or an older snapshot replaces a newer one.
 async fn snapshot_calls_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1000, ..Pace::OFFICIAL }).begun();
+    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 1000, ..Pace::OFFICIAL })
+        .begun();
     for _ in 0..4 {
         let mut last = 0;
         for _ in 0..9 {
@@ -145,7 +146,7 @@ async fn snapshot_calls_2d(sim: Sim) {
         }
         for i in 0..3 {
             let content = |index| cfg.snapshot_of(i, index);
-            let raft = cfg.alive(i);
+            let raft = cfg.running_raft(i);
             raft.snapshot(last - 3, content(last - 3));
             for (index, what) in
                 [(last - 6, "an older snapshot"), (last - 3, "the same snapshot again")]
@@ -197,7 +198,7 @@ async fn check_stored_snapshot(cfg: &Config, i: usize, expected: &Bytes, after: 
 /// Error: the leader sets a "snapshot in flight" flag that only a reply clears. Elections hide this
 /// bug, because a new leader starts without the flag.
 async fn lost_snapshot_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL })
+    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL })
         .begun()
         .without_long_delays();
     cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 3, true).await;
@@ -223,13 +224,13 @@ async fn lost_snapshot_2d(sim: Sim) {
             // contacts its peers before it takes part in Raft.
             cfg.link(behind, leader, true);
             cfg.sleep_ms(100).await;
-            if cfg.alive(leader).get_state() != (term, true)
+            if cfg.running_raft(leader).get_state() != (term, true)
                 || cfg.stored_snapshot(behind) != before
             {
                 break;
             }
         }
-        if cfg.alive(leader).get_state() == (term, true) {
+        if cfg.running_raft(leader).get_state() == (term, true) {
             played += 1;
             let message = format!(
                 "server {leader}, leader of term {term}, has not sent its snapshot to server {behind} again within 5 s; the first one was lost"

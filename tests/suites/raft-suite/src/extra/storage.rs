@@ -105,7 +105,7 @@ async fn attempt_election_with_two_candidates(
     b: usize,
 ) -> Option<()> {
     let net = cfg.net();
-    let term = |i: usize| cfg.alive(i).get_state().0;
+    let term = |i: usize| cfg.running_raft(i).get_state().0;
     (0..3).for_each(|i| cfg.disconnect(i));
     for i in [a, b] {
         net.hold_requests(cfg.end_of(i, f));
@@ -125,10 +125,10 @@ async fn attempt_election_with_two_candidates(
     }
     net.release(cfg.end_of(a, f));
     cfg.wait_briefly_for_condition(|| {
-        cfg.alive(a).get_state() == (known, true) || term(a) > known || term(b) > known
+        cfg.running_raft(a).get_state() == (known, true) || term(a) > known || term(b) > known
     })
     .await;
-    let both_stand = cfg.alive(a).get_state() == (known, true) && term(b) == known;
+    let both_stand = cfg.running_raft(a).get_state() == (known, true) && term(b) == known;
     cfg.start_server(f);
     cfg.link(b, f, true);
     net.release(cfg.end_of(b, f));

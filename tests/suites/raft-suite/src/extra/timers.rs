@@ -43,20 +43,20 @@ async fn deposed_heartbeats_2a(sim: Sim) {
         let end = cfg.end_of(old, left);
         // Let the network collect the old leader's heartbeats, to deliver them one by one below.
         cfg.sleep_ms(2000).await;
-        if cfg.alive(left).get_state() == (term, false) {
+        if cfg.running_raft(left).get_state() == (term, false) {
             played += 1;
             cfg.net().deliver_kept_all_the_same(cfg.end_of(old, leader), 1);
             cfg.sleep_ms(20).await;
             let message = format!(
                 "server {leader} no longer leads term {term}: it stepped down after a heartbeat from the leader of an earlier term"
             );
-            sim.check(cfg.alive(leader).get_state() != (term, false), message);
+            sim.check(cfg.running_raft(leader).get_state() != (term, false), message);
             cfg.crash(leader);
             // Any request that the remaining server sends to another server shows that it has
             // started an election, whatever the RPC is called.
             cfg.link(left, old, true);
             let (start, asked) = (Instant::now(), cfg.rpc_count(old));
-            while cfg.alive(left).get_state().0 == term && cfg.rpc_count(old) == asked {
+            while cfg.running_raft(left).get_state().0 == term && cfg.rpc_count(old) == asked {
                 let message = format!(
                     "server {left} has not started an election for two seconds, although its only heartbeats came from the leader of an earlier term"
                 );
@@ -85,7 +85,7 @@ async fn voter_hears_leader_2a(sim: Sim) {
         let (old, term) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
         cfg.needs_storage();
         let alone = (old + 1) % 5;
-        let follows = || (cfg.alive(alone).get_state() == (term, false)).then_some(());
+        let follows = || (cfg.running_raft(alone).get_state() == (term, false)).then_some(());
         cfg.eventually(&format!("server {alone} has heard of the leader of term {term}"), follows)
             .await;
         cfg.disconnect(alone);
@@ -100,7 +100,7 @@ async fn voter_hears_leader_2a(sim: Sim) {
             cfg.connect(alone);
             for _ in 0..300 {
                 cfg.sleep_ms(10).await;
-                let (now, leads) = cfg.alive(leader).get_state();
+                let (now, leads) = cfg.running_raft(leader).get_state();
                 let message = format!(
                     "server {leader} led term {}, but is now in term {now} (is_leader = {leads}); the only change is that server {alone} \
                      reconnected, after voting for itself in the leader's term",
@@ -132,7 +132,8 @@ async fn vote_puts_election_off_2a(sim: Sim) {
     (0..3).for_each(|i| cfg.disconnect(i));
     cfg.link(candidate, voter, true);
     let end = cfg.end_of(candidate, voter);
-    let (start, mut before, mut voted) = (Instant::now(), cfg.alive(voter).get_state().0, None);
+    let (start, mut before, mut voted) =
+        (Instant::now(), cfg.running_raft(voter).get_state().0, None);
     for ms in 0.. {
         if start.elapsed() > Duration::from_secs(20) {
             break;
@@ -144,7 +145,7 @@ async fn vote_puts_election_off_2a(sim: Sim) {
             cfg.net().hold_replies(&end);
         }
         cfg.sleep_ms(1).await;
-        let [asked, now] = [candidate, voter].map(|i| cfg.alive(i).get_state().0);
+        let [asked, now] = [candidate, voter].map(|i| cfg.running_raft(i).get_state().0);
         if now == before {
             continue;
         }
@@ -216,7 +217,7 @@ async fn refused_entries_2b(sim: Sim) {
                 cfg.net().lose_held(&end);
                 cfg.net().hold_replies(&end);
                 cfg.sleep_ms(20).await;
-                let state = cfg.alive(leader).get_state();
+                let state = cfg.running_raft(leader).get_state();
                 leads = state.1;
                 let message = format!(
                     "server {leader} led term {term}, but is now in term {}: server {behind} has started an election, although the leader kept sending it entries",
@@ -274,7 +275,7 @@ async fn busy_leader_2b(sim: Sim) {
         for _ in 0..100 {
             cfg.start_on(leader, cfg.big());
             cfg.sleep_ms(20).await;
-            let (now, leads) = cfg.alive(leader).get_state();
+            let (now, leads) = cfg.running_raft(leader).get_state();
             let message = format!(
                 "server {leader} led term {term}, but is now in term {now} (is_leader = {leads}): server {late}, whose replies are delayed, did not get regular heartbeats"
             );

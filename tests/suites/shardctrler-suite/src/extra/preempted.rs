@@ -43,7 +43,7 @@ async fn preempted_handler_4a(sim: Sim) {
         client.newest().await;
         client
     };
-    let client = leader.answers("Move", client, move_shard).await;
-    leader.answers("Query", client, query).await;
+    let client = leader.check_replies_when_preempted("Move", client, move_shard).await;
+    leader.check_replies_when_preempted("Query", client, query).await;
     cfg.finish();
 }

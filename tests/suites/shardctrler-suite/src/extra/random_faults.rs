@@ -38,7 +38,7 @@ async fn random_faults_4a(sim: Sim) {
         () = faults => unreachable!("the faults have no end"),
     };
     cfg.cluster().net.faults(None);
-    cfg.all().into_iter().for_each(|i| cfg.cluster().crash_no_more(i));
+    cfg.all().into_iter().for_each(|i| cfg.cluster().cancel_planned_crash(i));
     restart_and_reconnect_servers(&cfg);
     let mut ck = cfg.make_client(&cfg.all());
     check(&sim, &(1..=CLERKS).collect::<Vec<_>>(), &ck.newest().await);

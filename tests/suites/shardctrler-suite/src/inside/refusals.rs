@@ -70,9 +70,9 @@ fn bad_arguments() -> Vec<(Command, Refusal)> {
 
 async fn send(ck: &mut Client, command: Command) -> Result<ShardConfig, Refusal> {
     match command {
-        Command::Join { servers } => ck.bare().join(servers).await,
-        Command::Leave { gids } => ck.bare().leave(&gids).await,
-        Command::Move { shard, gid } => ck.bare().move_shard(shard, gid).await,
-        Command::Query { num } => Ok(ck.bare().query(num).await),
+        Command::Join { servers } => ck.inner_clerk().join(servers).await,
+        Command::Leave { gids } => ck.inner_clerk().leave(&gids).await,
+        Command::Move { shard, gid } => ck.inner_clerk().move_shard(shard, gid).await,
+        Command::Query { num } => Ok(ck.inner_clerk().query(num).await),
     }
 }

@@ -71,7 +71,7 @@ async fn moves(sim: Sim) {
     cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     for shard in 0..N_SHARDS {
         let wanted = cfg.group((shard + 2) % 3).gid;
-        let serving = cfg.serving(shard);
+        let serving = cfg.groups_serving(shard);
         sim.check(
             serving == [wanted],
             format!("shard {shard} was moved to group {wanted}, but is served by {serving:?}"),
@@ -223,7 +223,7 @@ async fn pass_through(sim: Sim) {
     // All requested transfers must happen in order, even though no client is waiting for them.
     cfg.settle(&[0, 1, 2], 3 * SHARD_TRANSFER_TIME_MAX).await;
     for shard in 0..N_SHARDS {
-        let serving = cfg.serving(shard);
+        let serving = cfg.groups_serving(shard);
         sim.check(serving == [cfg.group(2).gid], format!("shard {shard} should be served only by the third group, but is served by {serving:?}"));
     }
     values.verify(&mut ck).await;

@@ -40,9 +40,9 @@ async fn random_faults_4b(sim: Sim) {
         sleep(Duration::from_millis(300 + cfg.random_fault(900))).await;
     }
     cfg.net().faults(None);
-    cfg.all()
-        .into_iter()
-        .for_each(|group| (0..SERVERS).for_each(|i| cfg.group(group).cluster.crash_no_more(i)));
+    cfg.all().into_iter().for_each(|group| {
+        (0..SERVERS).for_each(|i| cfg.group(group).cluster.cancel_planned_crash(i));
+    });
     end_all_faults(&cfg);
     clients.join().await;
     cfg.settle(&cfg.all(), SHARD_TRANSFER_TIME_MAX).await;
