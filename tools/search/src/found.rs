@@ -327,7 +327,7 @@ mod tests {
 
     /// The test's own server faults are worded differently from other decisions.
     #[test]
-    fn a_fault_of_the_test_is_explained() {
+    fn a_crash_or_partition_that_the_test_injects_is_described() {
         let explained = |line| describe_decision(&Decision::parse(line).expect("a decision"));
         assert_eq!(
             explained("cut 2 of 0: happens"),

@@ -75,8 +75,9 @@ pub trait Model: Sized {
         None
     }
 
-    /// Returns what the answers in `part` imply about **every** legal order of its operations, or
-    /// `None` if they imply nothing that avoids the search. See [`inference`](super::inference).
+    /// Returns the constraints that the answers in `part` put on **every** legal order of its
+    /// operations. Returns `None` if the model cannot derive enough of them, in which case the
+    /// checker searches for an order. See [`inference`](super::inference).
     fn infer(&self, part: &Part<'_, Self>) -> Option<Inferred> {
         self.tell(part)
     }

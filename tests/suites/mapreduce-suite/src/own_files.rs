@@ -77,8 +77,9 @@ fn read_results_and_check_user_files(rig: &Rig, own: &Files) -> Vec<String> {
 }
 
 /// Goal: the results of one job can be the input of the next (§3.1 of the paper) without being
-/// lost. Method: a second job reads the first job's results under every possible path. If it would
-/// replace them, it must be refused and change nothing. From another directory, it must succeed.
+/// lost. Method: a second job takes the first job's results as its input, with their paths spelled
+/// in several ways. If it runs in the same directory, its results would overwrite that input, so it
+/// must be refused and change nothing. If it runs in another directory, it must succeed.
 async fn chained_jobs(sim: Sim) {
     let rig = Rig::new(&sim, "chained jobs");
     let text = rig.write_input("text", "one two two\nthree three three\n");

@@ -1,5 +1,6 @@
-//! Checks that a server detects a truncated log and decodes its stored record, using only its
-//! directory. The simulation relies on both.
+//! Checks two things that the simulation of rejoining servers assumes: a server can tell from its
+//! data directory alone that its log was truncated, and it can decode the rejoin record that it has
+//! stored there.
 
 use std::{fs, path::Path};
 

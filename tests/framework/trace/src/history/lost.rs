@@ -715,7 +715,7 @@ impl<'e> LostWrite<'e> {
             evidence.contents.transfers.iter().rfind(is_incoming)
         {
             let text = format!(
-                "{to} gets the last message that reaches its group, from {from}; its {} bytes do not contain this key",
+                "the last message from another group goes from {from} to {to}; its {} bytes do not contain this key",
                 bytes.len()
             );
             findings.add(*at, text);
