@@ -59,6 +59,12 @@ impl Unanswered {
         self.calls.lock().push((client, self.log.stamp(), call.clone()));
     }
 
+    /// An alias of [`Self::record_call_start`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn begins(&self, client: usize, call: &Call) {
+        self.record_call_start(client, call);
+    }
+
     /// Records that the client's call has returned.
     pub fn is_answered(&self, client: usize) {
         self.calls.lock().retain(|(other, _, _)| *other != client);

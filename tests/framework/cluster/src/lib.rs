@@ -324,10 +324,22 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
+    /// An alias of [`Self::record_applied_entry`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn applies(&self, i: usize, index: Index, command: &[u8]) {
+        self.record_applied_entry(i, index, command);
+    }
+
     /// Records that the service on server `i` starts from its own stored snapshot, which covers the
     /// log up to `index`.
     pub fn record_restored_snapshot(&self, i: usize, index: Index) {
         self.referee.observe_start_from_snapshot(i, index);
+    }
+
+    /// An alias of [`Self::record_restored_snapshot`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn restores(&self, i: usize, index: Index) {
+        self.record_restored_snapshot(i, index);
     }
 
     /// Records that Raft on server `i` has passed a leader's snapshot to its service. The snapshot
@@ -336,6 +348,12 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         if self.is_alive(i) {
             self.referee.observe_installed_snapshot(i, index);
         }
+    }
+
+    /// An alias of [`Self::record_installed_snapshot`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn resets(&self, i: usize, index: Index) {
+        self.record_installed_snapshot(i, index);
     }
 
     /// Passes the term and role that server `i` reports to the checks, until the server crashes.

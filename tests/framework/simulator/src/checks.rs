@@ -128,6 +128,12 @@ impl Checks {
         self.warn(BrokenRule { rule, message });
     }
 
+    /// An alias of [`Self::report_warning`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn found(&self, rule: &'static str, message: String) {
+        self.report_warning(rule, message);
+    }
+
     /// Returns whether this run is strict, which means that a warning fails it.
     pub fn is_strict(&self) -> bool {
         self.shared.strict

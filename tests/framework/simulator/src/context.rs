@@ -259,6 +259,12 @@ impl Sim {
         OwnWork { sim: self.clone() }
     }
 
+    /// An alias of [`Self::begin_framework_work`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn own_work(&self) -> OwnWork {
+        self.begin_framework_work()
+    }
+
     /// Returns whether the test framework is doing lengthy work that is not charged to the run. See
     /// [`Sim::begin_framework_work`].
     pub(crate) fn is_doing_framework_work(&self) -> bool {

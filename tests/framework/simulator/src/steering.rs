@@ -57,6 +57,12 @@ impl Sim {
         }
     }
 
+    /// An alias of [`Self::declare_whether_servers_have_disks`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn have_disks(&self, is_so: bool) {
+        self.declare_whether_servers_have_disks(is_so);
+    }
+
     /// Returns the schedule's timed actions for servers, links and clients. The caller picks the
     /// actions that it is responsible for, waits for each with [`Sim::wait_until_due`], and
     /// performs it.
@@ -74,10 +80,22 @@ impl Sim {
         }
     }
 
+    /// An alias of [`Self::wait_until_due`], kept for compatibility.
+    #[doc(hidden)]
+    pub async fn comes(&self, due: &Due) {
+        self.wait_until_due(due).await;
+    }
+
     /// Returns the start time of a search that begins in the middle of a run. Server faults are
     /// possible immediately at that time.
     pub fn search_start_time(&self) -> Option<Duration> {
         self.shared.scheduler.as_ref()?.search_start_time()
+    }
+
+    /// An alias of [`Self::search_start_time`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn searches_from(&self) -> Option<Duration> {
+        self.search_start_time()
     }
 
     /// Returns each client with its scheduled calls, in order of time.
@@ -148,6 +166,12 @@ impl Sim {
         if let Some(scheduler) = &self.shared.scheduler {
             scheduler.forbid_first_faults();
         }
+    }
+
+    /// An alias of [`Self::declare_remaining_steps_repeat`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn nothing_new(&self) {
+        self.declare_remaining_steps_repeat();
     }
 }
 

@@ -65,6 +65,12 @@ impl Client {
         &mut self.clerk
     }
 
+    /// An alias of [`Self::inner_clerk`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn bare(&mut self) -> &mut KvClerk {
+        self.inner_clerk()
+    }
+
     /// Sets the number by which reports and events refer to this client. It should be the number in
     /// the [`element`]s that the client appends.
     #[must_use]
@@ -74,10 +80,23 @@ impl Client {
         self
     }
 
+    /// An alias of [`Self::with_client_number`], kept for compatibility.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn called(self, client: usize) -> Self {
+        self.with_client_number(client)
+    }
+
     /// Like `with_client_number`, but also records the operations in `log` as those of `client`.
     pub fn with_operation_log(mut self, log: &Log, client: usize) -> Self {
         self.caller.log = Some((log.clone(), client));
         self.with_client_number(client)
+    }
+
+    /// An alias of [`Self::with_operation_log`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn logged(self, log: &Log, client: usize) -> Self {
+        self.with_operation_log(log, client)
     }
 
     /// Returns the value of a key, which is empty if the key does not exist.

@@ -210,6 +210,12 @@ impl<S: Server> Harness<S> {
         self.all().into_iter().for_each(|i| self.shared.cluster.cancel_planned_crash(i));
     }
 
+    /// An alias of [`Self::cancel_planned_crashes`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn crash_no_more(&self) {
+        self.cancel_planned_crashes();
+    }
+
     /// Connects all servers with each other. Clerks are not affected.
     pub fn connect_all(&self) {
         self.log().end_partition();

@@ -235,6 +235,12 @@ impl Rig {
         coordinator
     }
 
+    /// An alias of [`Self::start_coordinator_expecting`], kept for compatibility.
+    #[doc(hidden)]
+    pub async fn coordinator_ahead(&self, workers: usize) -> Process {
+        self.start_coordinator_expecting(workers).await
+    }
+
     /// Runs the sequential reference program on all books, and returns all output lines in byte
     /// order.
     pub async fn sequential(&self, app: &str) -> Vec<String> {
@@ -309,6 +315,13 @@ impl Rig {
             }
             drop(step);
         }
+    }
+
+    /// An alias of [`Self::wait_until`], kept for compatibility.
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn until(&self, what: &str, condition: impl Fn() -> bool) -> impl Future<Output = ()> {
+        self.wait_until(what, condition)
     }
 
     /// Fails with the course's message unless `holds` is true. The message is preceded by the

@@ -73,6 +73,12 @@ impl Config {
         Self::start_on_network(sim, sim.network(), servers, reliable, Some(pace))
     }
 
+    /// An alias of [`Self::make_with_pace`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn paced(sim: &Sim, servers: usize, reliable: bool, pace: Paces) -> Config {
+        Self::make_with_pace(sim, servers, reliable, pace)
+    }
+
     /// Creates a second group in the same run, on its own network. Each server's name is `prefix`
     /// followed by its ID.
     pub fn second_group(sim: &Sim, prefix: &str, servers: usize) -> Config {
@@ -167,6 +173,13 @@ impl Config {
         self.raft(i).unwrap_or_else(dead)
     }
 
+    /// An alias of [`Self::running_raft`], kept for compatibility.
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn alive(&self, i: usize) -> Raft {
+        self.running_raft(i)
+    }
+
     /// Whether the harness has connected this server.
     pub fn is_connected(&self, i: usize) -> bool {
         self.shared.cluster.is_connected(i % self.servers())
@@ -224,6 +237,12 @@ impl Config {
     /// Cancels the crashes that [`Config::crash_after_saves`] has scheduled.
     pub fn cancel_planned_crashes(&self) {
         (0..self.servers()).for_each(|i| self.shared.cluster.cancel_planned_crash(i));
+    }
+
+    /// An alias of [`Self::cancel_planned_crashes`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn crash_no_more(&self) {
+        self.cancel_planned_crashes();
     }
 
     /// Crashes a server, whatever its state, starts it again from its storage, and connects it.

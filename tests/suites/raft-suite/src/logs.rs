@@ -120,6 +120,12 @@ impl Logs {
         self.last_applied[server] = 0;
     }
 
+    /// An alias of [`Self::record_server_start`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn comes_up(&mut self, server: usize) {
+        self.record_server_start(server);
+    }
+
     /// Replaces what `server` has delivered by the snapshot that it was started with.
     pub fn restore(&mut self, server: usize, content: Vec<Option<Value>>) {
         self.replace_with_snapshot_content(server, content);
@@ -201,6 +207,12 @@ impl Logs {
         Ok((count, found.cloned()))
     }
 
+    /// An alias of [`Self::commit_count_and_command`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn committed(&self, index: Index) -> Result<(usize, Option<Value>), String> {
+        self.commit_count_and_command(index)
+    }
+
     /// Describes which servers have delivered which command at `index`.
     pub fn describe_deliveries_at(&self, index: Index) -> String {
         let delivered: Vec<String> = (0..self.delivered.len())
@@ -212,6 +224,12 @@ impl Logs {
             true => format!("no server has delivered index {index}"),
             false => format!("index {index}: {}", delivered.join(", ")),
         }
+    }
+
+    /// An alias of [`Self::describe_deliveries_at`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn whereabouts(&self, index: Index) -> String {
+        self.describe_deliveries_at(index)
     }
 
     /// Describes at which indices `value` has been delivered, and by which servers.

@@ -107,6 +107,12 @@ impl Client {
         &mut self.clerk
     }
 
+    /// An alias of [`Self::inner_clerk`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn bare(&mut self) -> &mut shardctrler::Clerk {
+        self.inner_clerk()
+    }
+
     /// Counts a call, and records it as the test's current step, so that the report of a hang names
     /// it.
     fn begin_call_step(&self, what: String, at: &Location<'_>) -> Step {

@@ -51,6 +51,12 @@ impl Client {
         self
     }
 
+    /// An alias of [`Self::with_operation_log`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn logged(self) -> Self {
+        self.with_operation_log()
+    }
+
     /// Returns the value of a key, which is empty if the key does not exist.
     #[track_caller]
     pub fn get(&mut self, key: &str) -> impl Future<Output = String> + Send {

@@ -92,6 +92,12 @@ impl Config {
             .unwrap_or_else(|| self.sim().skip(MISSING_SERVES_SKIP_REASON))
     }
 
+    /// An alias of [`Self::groups_serving`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn serving(&self, shard: usize) -> Vec<Gid> {
+        self.groups_serving(shard)
+    }
+
     /// Like `groups_serving`, but returns `None` if the solution does not report this.
     pub(super) fn serving_groups_if_reported(&self, shard: usize) -> Option<Vec<Gid>> {
         let mut serving = Vec::new();

@@ -59,6 +59,12 @@ impl ProbeServer {
         self.started[id].get().copied()
     }
 
+    /// An alias of [`Self::handler_start_time`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn started(&self, id: usize) -> Option<Instant> {
+        self.handler_start_time(id)
+    }
+
     /// Returns when the handler of this call finished, or `None` if it has not.
     pub fn ended(&self, id: usize) -> Option<Instant> {
         self.ended[id].get().copied()
@@ -67,6 +73,12 @@ impl ProbeServer {
     /// Returns how many handlers have started.
     pub fn started_handler_count(&self) -> usize {
         self.started.iter().filter(|at| at.get().is_some()).count()
+    }
+
+    /// An alias of [`Self::started_handler_count`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn started_len(&self) -> usize {
+        self.started_handler_count()
     }
 
     /// Releases all waiting handlers, and all future ones.
@@ -146,6 +158,12 @@ impl Setup {
         spawn_timed_call(async move { client.mark(context::current(), id).await })
     }
 
+    /// An alias of [`Self::spawn_instant_call`], kept for compatibility.
+    #[doc(hidden)]
+    pub fn mark(&self, id: usize) -> JoinHandle<Ended> {
+        self.spawn_instant_call(id)
+    }
+
     /// Starts a call whose handler takes `millis` milliseconds.
     pub fn work(&self, id: usize, millis: u64) -> JoinHandle<Ended> {
         let client = self.client.clone();
@@ -177,6 +195,12 @@ impl Setup {
         {
             sleep(Duration::from_millis(1)).await;
         }
+    }
+
+    /// An alias of [`Self::wait_until_delivered_or_lost`], kept for compatibility.
+    #[doc(hidden)]
+    pub async fn all_taken(&self, calls: &[JoinHandle<Ended>]) {
+        self.wait_until_delivered_or_lost(calls).await;
     }
 }
 
