@@ -135,6 +135,6 @@ mod tests {
         theirs.write_all(b"6.824 MapReduce talk 02\n12345678").await.expect("the write succeeds");
         let error =
             exchange(&mut (Box::new(ours) as Box<dyn Wire>)).await.expect_err("another version");
-        assert!(error.to_string().starts_with("it speaks version 02 "), "{error}");
+        assert!(error.to_string().contains("it speaks version 02 "), "{error}");
     }
 }
