@@ -183,9 +183,15 @@ impl Evidence<'_> {
             } else {
                 ""
             };
+            // The server that applied the duplicate may have had no handler for the first entry.
+            let every_server = if first.term == last.term && server == last.server {
+                ""
+            } else {
+                " Every server must record each request as it applies it, also as a follower and after a restart."
+            };
             return (!is_inherited).then(|| format!(
                 "the same request was committed as entries {} and {}, and was applied more than once. Duplicates \
-                 must be detected when an entry is applied{detail}.",
+                 must be detected when an entry is applied{detail}.{every_server}",
                 first.index, last.index
             ));
         };

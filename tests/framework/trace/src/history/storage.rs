@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{
-    Diagnosis,
+    Diagnosis, Moment,
     contents::{Entry, Snapshot, contains, group_prefix_of},
     evidence::{Evidence, Findings, group_name, server_name, shorten_and_quote, snapshot_name},
     lost::DISTINCTIVE_TEXT_LENGTH_MIN,
@@ -99,12 +99,33 @@ impl Evidence<'_> {
                     newest.at,
                     format!("{} has saved a {}", server_name(newest.server), snapshot_name(newest)),
                 );
-                None
+                self.diagnose_follower_without_snapshots(server, last, since)
             }
             _ => None,
         };
         let summary = format!("{name} has no snapshot of the last {count} committed entries");
         Some(Diagnosis::new(summary, findings, cause))
+    }
+
+    /// Returns a cause if `server` has kept answering the leader that sent the entry `last`, but
+    /// only that leader has saved snapshots after the moment `since`.
+    fn diagnose_follower_without_snapshots(
+        &self,
+        server: &str,
+        last: &Entry<'_>,
+        since: Moment,
+    ) -> Option<String> {
+        let is_following = self.messages_sent_since(last.at.event).iter().any(|message| {
+            message.from == last.server && message.to == server && message.returned.is_some()
+        });
+        let mut snapshots = self.contents.snapshots.iter().filter(|snapshot| {
+            snapshot.at > since && group_prefix_of(snapshot.server) == group_prefix_of(server)
+        });
+        (is_following && snapshots.all(|snapshot| snapshot.server == last.server)).then(|| format!(
+            "only the leader has taken snapshots, although {} keeps receiving its entries. Every server must \
+             take its own snapshots as it applies entries.",
+            server_name(server)
+        ))
     }
 
     /// Diagnoses a snapshot that grows although the stored values do not.

@@ -409,17 +409,26 @@ impl<'e> HangInvestigation<'e> {
                  next one, or still accept them afterwards."
             ))));
         }
-        Some(InvestigationResult(Some(if *at > self.recently {
+        let is_early = logged.iter().any(|(logged, entry)| *logged == num && entry.at > *at);
+        let cause = if *at > self.recently {
             format!(
                 "the data of shard {shard} keeps reaching group {gid}, which never commits it in its log."
+            )
+        } else if is_early {
+            format!(
+                "shard {shard} reached group {gid} before that group had taken configuration {num}. The data was \
+                 never committed there, and is not sent again. A group must refuse a shard from a configuration \
+                 that it has not reached, and the old owner must keep the shard and retry."
             )
         } else {
             format!(
                 "the data of shard {shard} reached group {gid} but was never committed there, and it is not sent \
-                 again. The old owner must keep a shard, also in its snapshots, and offer it until the new owner \
-                 has committed and installed it."
+                 again. The new owner may confirm a shard only after it has committed it. Until then the old \
+                 owner must keep the shard, also in its snapshots, and keep offering it, even after a restart or a \
+                 change of leader."
             )
-        })))
+        };
+        Some(InvestigationResult(Some(cause)))
     }
 
     /// Returns a cause if the first group in `chain` already has the call's shard, but does not

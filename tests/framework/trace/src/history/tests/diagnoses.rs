@@ -609,7 +609,7 @@ fn a_group_that_moves_on_without_a_shard_is_diagnosed() {
     );
     assert_cause_contains(
         &script.end_with_wrong_read(GROUP_101_LEADER, ""),
-        "group 101 committed configuration 3 before it had got shard 8",
+        "group 101 took configuration 3 without the shard",
     );
 }
 
@@ -696,4 +696,81 @@ fn ownership_is_not_blamed_if_the_group_has_heard_that_the_shard_returns() {
         .write(GROUP_100_LEADER, "Append", "second")
         .end_with_wrong_read(GROUP_100_LEADER, "first");
     assert!(!diagnosis.to_string().contains("Ownership"), "{diagnosis}");
+}
+
+#[test]
+fn a_read_after_a_configuration_is_diagnosed_before_its_commit_is_announced() {
+    let mut run = lab_4b_run();
+    run.configure(2, 101, &[GROUP_101_LEADER]);
+    let configuration: Vec<u8> =
+        [2].into_iter().chain([101; 10]).flat_map(encoded_number).collect();
+    let (call, get) = (
+        run.begin_call("Get", "").send_current_request(GROUP_100_LEADER),
+        run.current_entry_bytes(),
+    );
+    for (index, bytes) in [(3, configuration), (4, get)] {
+        run.add_payload(
+            "entry",
+            GROUP_100_LEADER,
+            &bytes,
+            json!({"index": index, "term": 1, "prev_term": 1}),
+        );
+    }
+    run.add_heartbeat(GROUP_100_LEADER).reply(call, Some("Ok")).complete_call("");
+    assert_cause_contains(&run.fail_and_diagnose("Get(0): expected:"), "also for a Get");
+}
+
+#[test]
+fn a_shard_that_is_handed_over_before_its_configuration_is_diagnosed() {
+    let mut run = lab_4b_run();
+    run.configure(2, 101, &[GROUP_101_LEADER]).transfer_shard(b"no keys yet");
+    assert_cause_contains(
+        &run.end_with_wrong_read(GROUP_101_LEADER, ""),
+        "only after it has applied",
+    );
+}
+
+#[test]
+fn a_snapshot_that_forgets_a_missing_shard_is_diagnosed() {
+    let mut run = lab_4b_run();
+    run.configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .add_snapshot(GROUP_101_LEADER, 2, b"state")
+        .start(GROUP_101_LEADER);
+    assert_cause_contains(
+        &run.end_with_wrong_read(GROUP_101_LEADER, ""),
+        "which shards have not arrived yet",
+    );
+}
+
+#[test]
+fn a_shard_that_arrives_before_its_configuration_and_is_dropped_is_diagnosed() {
+    let mut run = lab_4b_run();
+    run.configure(2, 101, &[GROUP_100_LEADER]);
+    run.add_payload(
+        "message",
+        GROUP_100_LEADER,
+        &encode_state("first", true),
+        json!({"to": GROUP_101_LEADER}),
+    );
+    let diagnosis = run.configure(2, 101, &[GROUP_101_LEADER]).end_with_hang(GROUP_101_LEADER);
+    assert_cause_contains(&diagnosis, "must refuse a shard from a configuration");
+}
+
+#[test]
+fn a_follower_that_takes_no_snapshots_is_diagnosed() {
+    let mut run = lab_3_run();
+    run.start("0").start("1").write("0", "Append", "second").write("0", "Append", "third");
+    run.add_snapshot("0", 3, &encode_state("firstsecondthird", true));
+    assert_cause_contains(&run.fail_and_diagnose("logs were not trimmed"), "only the leader");
+}
+
+#[test]
+fn a_write_before_an_empty_shard_has_arrived_is_diagnosed() {
+    let mut run = TraceBuilder::default();
+    run.start(GROUP_100_LEADER)
+        .start(GROUP_101_LEADER)
+        .configure(1, 100, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
+    run.write(GROUP_101_LEADER, "Put", "first").transfer_shard(b"no keys");
+    assert_cause_contains(&run.end_with_wrong_read(GROUP_101_LEADER, ""), "until it has installed");
 }

@@ -1,0 +1,300 @@
+//! Checks whether a call returned without a committed entry, or after a reply that did not mean
+//! success.
+
+use std::ops::Range;
+
+use crate::history::{
+    Diagnosis, Moment,
+    calls::{Attempt, Call, format_fields},
+    contents::{Entry, contains_string, group_prefix_of},
+    evidence::{Evidence, Findings, server_name, shorten_and_quote},
+};
+
+/// How many writes are examined when a diagnosis compares them with each other.
+const COMPARED_WRITES_MAX: usize = 20;
+
+/// Returns a reply without its numbers, such as terms and indexes, which differ from call to call.
+fn without_digits(reply: &str) -> String {
+    reply.replace(|c: char| c.is_ascii_digit(), "")
+}
+
+impl<'e> Evidence<'e> {
+    /// Checks whether the write's request looks like a retry of a different, earlier write.
+    pub(super) fn diagnose_reused_request_id(
+        &self,
+        write: &Call<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let identity = write.identifying_fields(write.last_reply()?);
+        let earlier = self.calls.iter().rfind(|other| {
+            other.is_write()
+                && other.at < write.at
+                && other
+                    .attempts
+                    .first()
+                    .is_some_and(|attempt| other.identifying_fields(attempt) == identity)
+        });
+        let earlier = earlier.filter(|_| !identity.is_empty())?;
+        let fields = format_fields(&identity);
+        let (client, operation) = (earlier.client, earlier.format_operation());
+        findings.add(earlier.at, format!("{client} sends {operation} with {fields}"));
+        Some(format!(
+            "two different writes were sent with the same {fields}, so a server cannot tell the second \
+             from a retry. Each clerk needs its own ID, and each new call a new sequence number."
+        ))
+    }
+
+    /// Returns a cause if the clerk returned from the call without a successful reply.
+    fn diagnose_return_without_success(&self, call: &Call<'_>) -> Option<String> {
+        let Some(attempt) = call.last_reply() else {
+            return Some(
+                "the clerk returned although its last request got no reply. It must retry until a server \
+                 reports success."
+                    .to_owned(),
+            );
+        };
+        if let Some(success) = self.success_reply().filter(|_| call.is_write())
+            && without_digits(success) != without_digits(attempt.reply)
+        {
+            return Some(format!(
+                "the clerk returned after the reply {}, but committed writes are answered with {}. It must \
+                 retry until a server reports success.",
+                shorten_and_quote(attempt.reply),
+                shorten_and_quote(success)
+            ));
+        }
+        let others =
+            self.calls.iter().flat_map(|call| call.attempts.iter().map(move |one| (call, one)));
+        let alike = others.filter(|(_, other)| {
+            other.reply_received_at().is_some() && other.reply == attempt.reply
+        });
+        // A clerk with a timeout also retries after some successful replies. A reply therefore
+        // counts as a failure only if clerks retried after most replies with the same text.
+        let (retried, accepted): (Vec<_>, Vec<_>) =
+            alike.partition(|(call, other)| call.is_retried(other));
+        (!attempt.reply.is_empty() && retried.len() > accepted.len()).then(|| {
+            format!(
+                "the clerk returned after the reply {}, although it retries after the same reply in other \
+                 calls. It must retry until a server reports success.",
+                shorten_and_quote(attempt.reply)
+            )
+        })
+    }
+
+    /// Returns the reply with which the first committed writes of the run ended, if they all got
+    /// the same reply, apart from numbers.
+    fn success_reply(&self) -> Option<&'e str> {
+        let is_committed = |call: &&Call<'_>| {
+            self.entries_of(call).last().is_some_and(|entry| {
+                entry.committed.is_some() && call.answering_server() == Some(entry.server)
+            })
+        };
+        let writes = self.calls.iter().filter(|call| call.is_write()).take(COMPARED_WRITES_MAX);
+        let mut replies =
+            writes.filter(is_committed).filter_map(|call| Some(call.last_reply()?.reply));
+        let first = replies.next()?;
+        replies.all(|reply| without_digits(reply) == without_digits(first)).then_some(first)
+    }
+
+    /// Diagnoses a read that the test rejects although some order of the calls explains it. That
+    /// happens if the test knows when a write must take effect, and the write never did.
+    pub(in crate::history) fn diagnose_read_after_uncommitted_write(
+        &self,
+        read: &Call<'_>,
+    ) -> Option<Diagnosis> {
+        let is_replaced = |write: &&Call<'_>| {
+            let entries = self.entries_of(write);
+            let log = |entry: &Entry<'_>| self.contents.log(entry.server);
+            !entries.is_empty()
+                && entries
+                    .iter()
+                    .all(|entry| log(entry).and_then(|log| log.replacing_entry(entry)).is_some())
+        };
+        let writes = self.calls.iter().rev().filter(|call| {
+            call.is_write() && call.key == read.key && call.has_returned_before(read.at.event)
+        });
+        let write = writes.take(COMPARED_WRITES_MAX).find(is_replaced)?;
+        let mut findings = Findings::default();
+        self.describe_call(write, &mut findings);
+        let cause = self.diagnose_uncommitted_write(write, &mut findings);
+        self.describe_read(read, "that the test did not expect", &mut findings);
+        let summary = format!("{} returned, but was never committed", write.format_operation());
+        Some(Diagnosis::new(summary, findings, cause))
+    }
+
+    /// Checks whether a write was acknowledged without being committed.
+    pub(in crate::history) fn diagnose_uncommitted_write(
+        &self,
+        write: &Call<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let entries = self.entries_of(write);
+        let is_committed = entries.iter().any(|entry| entry.committed.is_some());
+        if let Some(cause) = self
+            .diagnose_return_without_success(write)
+            .filter(|_| !is_committed || write.last_reply().is_some())
+        {
+            return Some(cause);
+        }
+        let attempt = write.last_reply().filter(|_| self.can_recognize_writes_in_entries())?;
+        let (server, replied) = (server_name(attempt.to), attempt.replied?);
+        let Some(entry) = entries.last() else {
+            return Some(format!(
+                "the call returned, but {server} had sent no log entry with the write. A write may be \
+                 acknowledged only after it has been committed and applied."
+            ));
+        };
+        let is_early = entries.len() == 1
+            && !self.has_round_trip(attempt.to, attempt.delivered?.event..replied.event);
+        if is_early && !is_committed {
+            return Some(format!(
+                "the call returned before any other server had confirmed the entry of {server}. A handler \
+                 must wait until the entry is committed and applied."
+            ));
+        }
+        if is_committed {
+            None
+        } else {
+            self.diagnose_answer_without_commit(entry, attempt.to, replied, findings)
+        }
+    }
+
+    /// Returns the cause for a call that ended with a reply although `entry` was not committed.
+    /// Returns `None` if the entry may have been committed after all.
+    fn diagnose_answer_without_commit(
+        &self,
+        entry: &Entry<'_>,
+        server: &str,
+        replied: Moment,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let (name, index, log) = (server_name(server), entry.index, self.contents.log(server)?);
+        let Some(other) = log.replacing_entry(entry) else {
+            // A leader announces a commit only with its next AppendEntries request, so the entry is
+            // certainly uncommitted only if such a request followed the reply.
+            let is_announced = self.messages_sent_since(replied.event).iter().any(|message| {
+                message.from == server && message.method.to_lowercase().contains("append")
+            });
+            return is_announced.then(|| format!(
+                "the call returned after a reply from {name}, although entry {index} was not committed. {}",
+                self.rule_broken_by_reply(server, replied)
+            ));
+        };
+        findings.add(other.at, self.describe_entry(other, "another command"));
+        Some(format!(
+            "the call returned after a reply from {name}, but its entry {index} was never committed: another \
+             command took that index. {}",
+            self.rule_broken_by_reply(server, replied)
+        ))
+    }
+
+    /// Returns the rule that is broken if a call without a committed entry ends with this reply.
+    /// The clerk may be at fault too, unless the reply is known to mean success.
+    fn rule_broken_by_reply(&self, server: &str, replied: Moment) -> String {
+        let mut attempts = self.calls.iter().flat_map(|call| &call.attempts);
+        let attempt = attempts.find(|one| one.to == server && one.replied == Some(replied));
+        let is_success = attempt.zip(self.success_reply()).is_some_and(|(attempt, success)| {
+            without_digits(attempt.reply) == without_digits(success)
+        });
+        let clerk = if is_success { "" } else { ", and a clerk must retry after any other reply" };
+        format!(
+            "A handler may report success only after its own command has been applied at its index{clerk}."
+        )
+    }
+
+    /// Returns a cause if a read was answered without a committed log entry, and without the server
+    /// confirming with a peer that it is still the leader.
+    pub(in crate::history) fn diagnose_unconfirmed_read(
+        &self,
+        read: &Call<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        if let Some(cause) = self.diagnose_return_without_success(read) {
+            return Some(cause);
+        }
+        let attempt = read.last_reply().filter(|_| self.can_recognize_writes_in_entries())?;
+        let (delivered, replied) = (attempt.delivered?, attempt.replied?);
+        let entries = self.entries_of(read);
+        let own = entries.iter().rfind(|entry| entry.server == attempt.to && entry.at >= delivered);
+        if let Some(entry) = own.filter(|entry| entry.committed.is_none()) {
+            let cause =
+                self.diagnose_answer_without_commit(entry, attempt.to, replied, findings)?;
+            findings.add(entry.at, self.describe_entry(entry, &read.format_operation()));
+            return Some(cause);
+        }
+        if entries.iter().any(|entry| entry.committed.is_some()) {
+            return None;
+        }
+        let server = server_name(attempt.to);
+        // A lease allows a leader to read locally, so a local read is at fault only on a server
+        // that may not have applied the newest committed entry.
+        let log = self.contents.log(attempt.to)?;
+        let newest = log.committed_entries().rfind(|entry| entry.at < delivered);
+        let leader =
+            log.entries.iter().rfind(|entry| entry.at < delivered).map(|entry| entry.server);
+        let is_current = leader == Some(attempt.to)
+            && newest.is_some_and(|entry| {
+                entry.server == attempt.to
+                    && !self.has_started_during(attempt.to, entry.at..delivered)
+            })
+            && log.committed_entries().next_back().is_some_and(|entry| entry.server == attempt.to)
+            && self.has_round_trip(attempt.to, newest?.at.event..delivered.event);
+        if self.has_round_trip(attempt.to, delivered.event..replied.event) {
+            return None;
+        }
+        let text = format!(
+            "{server} answers {} without a log entry for it, and without confirming with a peer that it is the leader",
+            read.format_operation()
+        );
+        findings.add(replied, text);
+        (!is_current).then(|| format!(
+            "{server} answered a Get from its local state, which can be out of date even if it believes that \
+             it is the leader. A Get must go through the log."
+        ))
+    }
+
+    /// Returns whether the server has started during this time.
+    fn has_started_during(&self, server: &str, during: Range<Moment>) -> bool {
+        let mut events = self.trace.events[during.start.event..during.end.event].iter();
+        events.any(|event| event.topic() == "CRASH" && event.server() == server)
+    }
+
+    /// Returns a cause if the retry of a Get that was already committed returned an empty value.
+    pub(super) fn diagnose_empty_retried_read(
+        &self,
+        read: &Call<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        read.answer.as_ref().filter(|answer| answer.output.is_empty())?;
+        let attempt = read.last_reply()?;
+        let mut entries =
+            self.entries_of(read).into_iter().filter(|entry| entry.committed.is_some());
+        let first = entries.rfind(|entry| Some(entry.at) < attempt.delivered)?;
+        let is_source =
+            |source: &&Attempt<'_>| source.to == first.server && source.delivered <= Some(first.at);
+        let source = read.attempts.iter().rfind(is_source)?;
+        // Blame the handling of the retry only if the server still had the key's value, and the
+        // Get's first entry cannot have been rejected.
+        let is_intact = self.snapshot_restores(attempt.to).is_empty()
+            || self
+                .snapshots_of(attempt.to)
+                .next_back()
+                .is_some_and(|last| contains_string(&last.bytes, read.key));
+        if !is_intact
+            || (self.has_shards() && source.reply_received_at().is_some())
+            || group_prefix_of(first.server) != group_prefix_of(attempt.to)
+        {
+            return None;
+        }
+        findings.add(first.at, self.describe_entry(first, &read.format_operation()));
+        findings.add(
+            attempt.delivered?,
+            format!("a retry of that Get reaches {}", server_name(attempt.to)),
+        );
+        Some(
+            "the retry of a Get that was already committed got an empty value. A duplicate Get must still be \
+             answered with the key's value."
+                .to_owned(),
+        )
+    }
+}

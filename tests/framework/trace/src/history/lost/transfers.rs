@@ -1,0 +1,450 @@
+//! Follows a lost write through the moves of its shard from group to group.
+
+use super::LostWrite;
+use crate::{
+    gid_of,
+    history::{
+        Moment,
+        contents::{Entry, GroupLog, Transfer, group_prefix_of},
+        evidence::{Findings, group_name},
+        shards::ShardMove,
+    },
+};
+
+impl<'e> LostWrite<'e> {
+    /// Returns the first transfer that takes the key's data from the entry's group to the shard's
+    /// next owner.
+    pub(super) fn transfer_to_next_owner(&self, entry: &Entry<'_>) -> Option<&'e Transfer<'e>> {
+        let mut transfers = self.transfers_before_read().filter(|transfer| {
+            transfer.at > entry.at
+                && group_prefix_of(transfer.from) == group_prefix_of(entry.server)
+        });
+        if self.evidence.logged_configurations(entry.server).is_empty() {
+            return transfers.next();
+        }
+        // Other messages may contain the key too, such as a late copy of an earlier transfer or a
+        // copy of a group's whole store. So require that the transfer goes to the next owner, after
+        // the configuration that moves the shard.
+        let ((num, left), shards) =
+            (self.configuration_removing_shard(entry)?, &self.evidence.shards);
+        let step = shards
+            .moves(shards.shard_of_key(self.write.key))
+            .into_iter()
+            .find(|step| step.num >= num)?;
+        transfers.find(|transfer| transfer.at > left.at && gid_of(transfer.to) == Some(step.to))
+    }
+
+    /// Returns the transfers of the key's data before the read.
+    fn transfers_before_read(&self) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> {
+        let transfers = self.evidence.contents.transfers.iter();
+        transfers.filter(|transfer| transfer.at < self.reader.1 && self.has_data(&transfer.bytes))
+    }
+
+    /// Returns the committed entries of a server's group that hold the key's data from another
+    /// group, up to the read.
+    pub(super) fn entries_installing_key(
+        &self,
+        server: &str,
+    ) -> impl Iterator<Item = &'e Entry<'e>> {
+        let evidence = self.evidence;
+        let arrival = self
+            .transfers_before_read()
+            .find(|transfer| group_prefix_of(transfer.to) == group_prefix_of(server));
+        let since = arrival.map(|transfer| transfer.at);
+        let read = evidence.entries_of(self.read).last().map_or(self.reader.1, |entry| entry.at);
+        let writes = evidence
+            .calls
+            .iter()
+            .filter(|call| call.key == self.write.key && self.anchors.contains(&&*call.value));
+        let requests: Vec<Moment> =
+            writes.flat_map(|call| evidence.entries_of(call)).map(|entry| entry.at).collect();
+        let entries =
+            evidence.contents.log(server).into_iter().flat_map(GroupLog::committed_entries);
+        entries.filter(move |entry| {
+            since.is_some_and(|since| (since..read).contains(&entry.at))
+                && self.has_data(&entry.bytes)
+                && !requests.contains(&entry.at)
+        })
+    }
+
+    /// Finds the newest configuration among the committed entries of the server's group for which
+    /// `at` returns true. Returns its number, its entry, and whether it assigns the write's shard
+    /// to that group.
+    fn newest_matching_configuration(
+        &self,
+        server: &str,
+        at: impl Fn(&Entry<'_>) -> bool,
+    ) -> Option<(u64, &'e Entry<'e>, bool)> {
+        let (shards, logged) = (&self.evidence.shards, self.evidence.logged_configurations(server));
+        let earlier = logged.into_iter().rev().filter(|(_, entry)| at(entry));
+        let (num, entry) = earlier.max_by_key(|(num, _)| *num)?;
+        Some((
+            num,
+            entry,
+            Some(shards.owner(num, shards.shard_of_key(self.write.key))) == gid_of(server),
+        ))
+    }
+
+    /// Returns the first configuration after `entry` that takes the shard from the entry's group.
+    pub(super) fn configuration_removing_shard(
+        &self,
+        entry: &Entry<'_>,
+    ) -> Option<(u64, &'e Entry<'e>)> {
+        let (shards, gid) = (&self.evidence.shards, gid_of(entry.server)?);
+        let current = self
+            .newest_matching_configuration(entry.server, |other| other.index < entry.index)
+            .map_or(0, |found| found.0);
+        let mut logged = self.evidence.logged_configurations(entry.server).into_iter();
+        logged.find(|(num, other)| {
+            other.index > entry.index
+                && *num > current
+                && shards.owner(*num, shards.shard_of_key(self.write.key)) != gid
+        })
+    }
+
+    /// Checks whether the write was committed while its group did not have the shard.
+    pub(super) fn diagnose_write_without_shard(&self, findings: &mut Findings) -> Option<String> {
+        let (evidence, entry) = (self.evidence, self.entry);
+        let (group, shard) =
+            (group_name(entry.server), evidence.shards.shard_of_key(self.write.key));
+        // An earlier entry of the same write may be the one that was applied.
+        let entries = evidence.entries_of(self.write);
+        let mut committed =
+            entries.iter().filter(|other| other.committed.is_some() && other.at <= entry.at);
+        let configuration = |of: &Entry<'_>| {
+            self.newest_matching_configuration(of.server, |other| other.index < of.index)
+        };
+        if committed.any(|other| configuration(other).is_none_or(|(.., is_owner)| is_owner)) {
+            return None;
+        }
+        // A group may log a configuration without applying it yet. If a later transfer contains the
+        // write, the write was not lost here.
+        if self.transfers_before_read().any(|transfer| {
+            transfer.at > entry.at
+                && self.has_write(&transfer.bytes)
+                && group_prefix_of(transfer.to) == group_prefix_of(self.reader.0)
+        }) {
+            return None;
+        }
+        let (num, configuration, _) = configuration(entry)?;
+        if evidence.shards.may_have_regained_shard(gid_of(entry.server)?, shard, num, entry.at) {
+            return None;
+        }
+        findings.add(
+            configuration.at,
+            evidence.describe_entry(configuration, &format!("configuration {num}")),
+        );
+        Some(format!(
+            "{group} acknowledged a write that it committed after configuration {num}, in which it does \
+             not own shard {shard}. Ownership must be checked when the entry is applied, and the client must \
+             get the rejection."
+        ))
+    }
+
+    /// Diagnoses a write whose group sent no copy of the shard between `entry` and the read.
+    pub(super) fn diagnose_missing_transfer(
+        &self,
+        entry: &'e Entry<'e>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let (evidence, (reader, at)) = (self.evidence, self.reader);
+        let read = evidence.entries_of(self.read).last().map_or(at, |entry| entry.at);
+        if let Some(cause) = self.diagnose_read_from_former_owner(findings) {
+            return Some(cause);
+        }
+        let skipped = |findings: &mut Findings| {
+            [reader, entry.server].into_iter().find_map(|server| {
+                evidence.diagnose_skipped_configuration(gid_of(server)?, at, findings)
+            })
+        };
+        if group_prefix_of(reader) == group_prefix_of(entry.server)
+            && self.configuration_removing_shard(entry).is_none_or(|(_, left)| left.at > read)
+        {
+            return self
+                .diagnose_loss_at_shard_owner(entry, self.reader, findings)
+                .or_else(|| skipped(findings));
+        }
+        if let Some(cause) = skipped(findings) {
+            return Some(cause);
+        }
+        let sent = self
+            .transfers_before_read()
+            .next_back()
+            .filter(|transfer| group_prefix_of(transfer.from) == group_prefix_of(entry.server));
+        if let Some(Transfer { at, from, to, .. }) = sent.filter(|transfer| transfer.at < entry.at)
+        {
+            let (source, shard) = (group_name(from), evidence.shards.shard_of_key(self.write.key));
+            findings.add(*at, format!("shard {shard} goes from {from} to {to}"));
+            return Some(format!(
+                "{source} accepted a write after it had sent shard {shard} away. A group must stop serving a \
+                 shard before it hands over a copy."
+            ));
+        }
+        if let Some(cause) = self.diagnose_abandoned_move(entry, findings) {
+            return Some(cause);
+        }
+        self.diagnose_read_without_shard_data(
+            self.configuration_removing_shard(entry).map_or(entry.at, |(_, left)| left.at),
+            findings,
+        )
+    }
+
+    /// Checks whether the read was answered by a group that got no copy of the shard after `since`.
+    fn diagnose_read_without_shard_data(
+        &self,
+        since: Moment,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let (evidence, (reader, at)) = (self.evidence, self.reader);
+        let (group, shard) = (group_name(reader), evidence.shards.shard_of_key(self.write.key));
+        let is_incoming = |message: &&Transfer<'_>| {
+            (since..at).contains(&message.at)
+                && group_prefix_of(message.to) == group_prefix_of(reader)
+        };
+        if let Some(Transfer { at, from, to, bytes }) =
+            self.transfers_before_read().rfind(is_incoming)
+        {
+            let copy = if self.has_write(bytes) { "with" } else { "without" };
+            findings.add(*at, format!("shard {shard} goes from {from} to {to} {copy} the write"));
+            return None;
+        }
+        if let Some((num, logged, _)) =
+            self.newest_matching_configuration(reader, |entry| entry.at < at)
+        {
+            findings
+                .add(logged.at, evidence.describe_entry(logged, &format!("configuration {num}")));
+        }
+        if let Some(Transfer { at, from, to, bytes }) =
+            evidence.contents.transfers.iter().rfind(is_incoming)
+        {
+            let text = format!(
+                "the last message from another group goes from {from} to {to}; its {} bytes do not contain this key",
+                bytes.len()
+            );
+            findings.add(*at, text);
+        }
+        Some(format!(
+            "{group} served shard {shard} although no message had brought it the shard's data. The new owner \
+             must wait for the data, and the old owner must keep the data until it has arrived."
+        ))
+    }
+
+    /// Diagnoses why the next owner never got the shard from the group that had it at `entry`.
+    fn diagnose_abandoned_move(
+        &self,
+        entry: &Entry<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let (evidence, shard) = (self.evidence, self.evidence.shards.shard_of_key(self.write.key));
+        let (current, ..) =
+            self.newest_matching_configuration(entry.server, |other| other.index < entry.index)?;
+        let step = evidence.shards.moves(shard).into_iter().find(|step| step.num > current);
+        let ShardMove { num, from, to } =
+            step.filter(|step| Some(step.from) == gid_of(entry.server))?;
+        let logged = evidence.logged_configurations(&format!("server-{to}-0"));
+        let (_, given) = logged.iter().find(|(logged, _)| *logged == num)?;
+        let next = logged.iter().find(|(later, entry)| *later > num && entry.at < self.reader.1);
+        // The server that has treated the move as finished, by taking the next configuration or by
+        // serving the shard.
+        let (server, finished) = match next {
+            Some((_, next)) => (next.server, next.at),
+            None => Some(self.reader).filter(|(reader, _)| gid_of(reader) == Some(to))?,
+        };
+        let left = self.configuration_removing_shard(entry).map(|(_, left)| left.at);
+        let last_message = evidence.contents.transfers.iter().rfind(|message| {
+            (left.map_or(given.at, |left| left.min(given.at))..finished).contains(&message.at)
+                && [message.from, message.to].map(gid_of) == [Some(from), Some(to)]
+        });
+        let restores = evidence.snapshot_restores(server);
+        let restore = restores.iter().rfind(|restore| {
+            (given.at..finished).contains(&restore.at)
+                && restore.snapshot.index.is_some_and(|index| index >= given.index)
+        });
+        let cause = match (restore, last_message, next) {
+            (Some(restore), ..) => {
+                findings
+                    .add(restore.at, format!("{}, which lacks shard {shard}", restore.describe()));
+                format!(
+                    "{server} restored a snapshot that was taken while it waited for shard {shard}, and then went on \
+                     without the shard's data. A snapshot must record which shards have not arrived yet, and a \
+                     group must wait for them."
+                )
+            }
+            (None, Some(message), _) if left.is_none_or(|left| message.at < left) => {
+                let text = format!(
+                    "{} sends {} the last message before group {to} goes on",
+                    message.from, message.to
+                );
+                findings.add(message.at, text);
+                format!(
+                    "group {to} stopped waiting for shard {shard} after a message that group {from} had sent before it \
+                     took configuration {num}. The old owner may hand a shard over only after it has applied the \
+                     configuration that moves it, and the new owner must keep asking until then."
+                )
+            }
+            (None, None, Some((later, next))) => {
+                findings
+                    .add(next.at, evidence.describe_entry(next, &format!("configuration {later}")));
+                format!(
+                    "configuration {num} moves shard {shard} from group {from} to group {to}, but group {to} took \
+                     configuration {later} without the shard, and the data was lost. A group must not stop waiting \
+                     for a shard when a new configuration appears; finish each configuration before taking the next."
+                )
+            }
+            // A later message may have been the shard, sent after its keys were deleted.
+            _ => return None,
+        };
+        findings.add(given.at, evidence.describe_entry(given, &format!("configuration {num}")));
+        Some(cause)
+    }
+
+    /// Diagnoses a write that reached a group but is not in its log.
+    pub(super) fn diagnose_uninstalled_transfer(
+        &self,
+        transfer: &Transfer<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let (group, shard) =
+            (group_name(transfer.to), self.evidence.shards.shard_of_key(self.write.key));
+        if let Some(cause) = self.evidence.diagnose_skipped_configuration(
+            gid_of(self.reader.0)?,
+            self.reader.1,
+            findings,
+        ) {
+            return Some(cause);
+        }
+        let is_reader = group_prefix_of(transfer.to) == group_prefix_of(self.reader.0);
+        let is_owner = self
+            .newest_matching_configuration(transfer.to, |entry| entry.at < self.reader.1)
+            .is_none_or(|found| found.2);
+        if !is_reader || !is_owner {
+            return self
+                .diagnose_read_from_former_owner(findings)
+                .or_else(|| self.diagnose_read_without_shard_data(transfer.at, findings));
+        }
+        Some(format!(
+            "{group} served shard {shard} although the data that it had received was not committed in its \
+             log. A shard must be installed through the log before it is served."
+        ))
+    }
+
+    /// Checks whether the read was answered by a group that no longer owned the shard.
+    fn diagnose_read_from_former_owner(&self, findings: &mut Findings) -> Option<String> {
+        let (evidence, (reader, at)) = (self.evidence, self.reader);
+        let (group, shard) = (group_name(reader), evidence.shards.shard_of_key(self.write.key));
+        let (num, logged) =
+            match evidence.entries_of(self.read).last().filter(|read| read.server == reader) {
+                // The run may have ended before the leader announced the commit of the configuration.
+                // Its entry is still before the Get's entry in that leader's log.
+                Some(read) => {
+                    let entries = evidence.contents.log(reader)?.entries.iter().filter(|entry| {
+                        entry.index < read.index
+                            && (entry.committed.is_some() || entry.term == read.term)
+                    });
+                    let configurations =
+                        entries.rev().filter_map(|entry| Some((entry.configuration?, entry)));
+                    configurations.max_by_key(|(num, _)| *num)?
+                }
+                None => {
+                    let read = evidence.entries_of(self.read).last().map_or(at, |entry| entry.at);
+                    let (num, logged, _) =
+                        self.newest_matching_configuration(reader, |entry| entry.at < read)?;
+                    (num, logged)
+                }
+            };
+        if Some(evidence.shards.owner(num, shard)) == gid_of(reader) {
+            return None;
+        }
+        if evidence.shards.may_have_regained_shard(gid_of(reader)?, shard, num, at) {
+            return None;
+        }
+        findings.add(logged.at, evidence.describe_entry(logged, &format!("configuration {num}")));
+        Some(format!(
+            "{group} answered a Get after it had logged configuration {num}, in which it does not own shard \
+             {shard}. Ownership must be checked when the entry is applied, also for a Get."
+        ))
+    }
+
+    /// Diagnoses a write that a group committed in `entry`, but lost while it owned the shard.
+    /// `observer` is the server that later lacks the write, and the moment at which that was seen.
+    pub(super) fn diagnose_loss_at_shard_owner(
+        &self,
+        entry: &'e Entry<'e>,
+        observer: (&'e str, Moment),
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let evidence = self.evidence;
+        let (group, shard) =
+            (group_name(entry.server), evidence.shards.shard_of_key(self.write.key));
+        let installs: Vec<_> = self
+            .entries_installing_key(entry.server)
+            .filter(|install| install.at < observer.1)
+            .collect();
+        let stale = installs
+            .iter()
+            .find(|install| install.index > entry.index && !self.has_write(&install.bytes));
+        // Correct groups also log old copies of a shard, but ignore them. Such a copy is blamed
+        // only if the write was not already missing before the copy was logged.
+        let until = stale.map_or(observer, |stale| (observer.0, stale.at));
+        if self.first_snapshot_lacking_write(entry, until.1).is_some() || stale.is_none() {
+            return self
+                .diagnose_loss_in_snapshots(entry, observer, findings)
+                .or_else(|| self.diagnose_acknowledgement_after_rejection(findings))
+                .or_else(|| self.diagnose_write_before_arrival(observer.1, findings));
+        }
+        let stale = stale?;
+        if let Some(cause) = self.diagnose_loss_at_restore(entry, observer, findings) {
+            return Some(cause);
+        }
+        findings.add(
+            stale.at,
+            evidence.describe_entry(stale, &format!("a copy of shard {shard} without the write")),
+        );
+        let logged = evidence.logged_configurations(entry.server);
+        let foreign = logged.iter().filter(|(num, other)| {
+            other.index < entry.index
+                && Some(evidence.shards.owner(*num, shard)) != gid_of(entry.server)
+        });
+        let since = foreign.map(|(_, other)| other.index).max().unwrap_or(0);
+        let Some(first) =
+            installs.iter().find(|install| (since..=entry.index).contains(&install.index))
+        else {
+            return Some(format!(
+                "{group} acknowledged the write before the data of shard {shard} was in its log. A group must \
+                 reject requests for a shard until it has installed the data."
+            ));
+        };
+        findings.add(first.at, evidence.describe_entry(first, &format!("a copy of shard {shard}")));
+        Some(format!(
+            "the write is gone after {group} committed another, older copy of shard {shard}. A transfer may be \
+             installed only once, and only in the configuration that it belongs to."
+        ))
+    }
+
+    /// Checks whether the write was committed before the first message from the shard's old owner,
+    /// which arrives before `until`. Only its time can identify the transfer of an empty shard.
+    fn diagnose_write_before_arrival(
+        &self,
+        until: Moment,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let (evidence, entry) = (self.evidence, self.entry);
+        let shard = evidence.shards.shard_of_key(self.write.key);
+        let (current, ..) =
+            self.newest_matching_configuration(entry.server, |other| other.index < entry.index)?;
+        let step = evidence.shards.moves(shard).into_iter().rfind(|step| step.num <= current);
+        let ShardMove { num, from, to } =
+            step.filter(|step| Some(step.to) == gid_of(entry.server))?;
+        let since = evidence.shards.configuration_first_seen_at(num - 1);
+        let first = evidence.contents.transfers.iter().find(|message| {
+            Some(message.at) > since
+                && [message.from, message.to].map(gid_of) == [Some(from), Some(to)]
+        });
+        let first = first.filter(|first| (entry.at..until).contains(&first.at))?;
+        findings.add(first.at, format!("{} gets the first message from group {from}", first.to));
+        Some(format!(
+            "configuration {num} moves shard {shard} from group {from} to group {to}, which logged the write before \
+             it had heard from group {from}. A group must reject requests for a shard until it has installed the data."
+        ))
+    }
+}
