@@ -17,7 +17,7 @@ mod labrpc;
 mod sim;
 
 pub use self::labrpc::{
-    make_connected_end,
+    make_connected_end, plug,
     probe::{Client, Ended, ProbeServer, Setup, ends},
 };
 
