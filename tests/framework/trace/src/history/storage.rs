@@ -121,7 +121,12 @@ impl Evidence<'_> {
         let mut snapshots = self.contents.snapshots.iter().filter(|snapshot| {
             snapshot.at > since && group_prefix_of(snapshot.server) == group_prefix_of(server)
         });
-        (is_following && snapshots.all(|snapshot| snapshot.server == last.server)).then(|| format!(
+        // A follower that has fallen behind saves a copy of the leader's snapshot.
+        let is_leaders = |snapshot: &Snapshot<'_>| {
+            self.snapshots_of(last.server)
+                .any(|own| own.at <= snapshot.at && own.bytes == snapshot.bytes)
+        };
+        (is_following && snapshots.all(is_leaders)).then(|| format!(
             "only the leader has taken snapshots, although {} keeps receiving its entries. Every server must \
              take its own snapshots as it applies entries.",
             server_name(server)

@@ -77,6 +77,11 @@ impl<'e> HangInvestigation<'e> {
                     < self.newest_logged_configuration(wait.gid)
         });
         match refused {
+            Some((waiter, GroupWait { gid, shard: Some((shard, _)), .. })) => format!(
+                "Group {gid} is in a later configuration than group {waiter}, but does not hand over shard {shard}. \
+                 The old owner must keep a shard, also in its snapshots, until the new owner has committed it, and \
+                 must answer requests from older configurations."
+            ),
             Some((waiter, GroupWait { gid, .. })) => format!(
                 "Group {gid} is in a later configuration than group {waiter}, and keeps refusing its request. A \
                  request from an older configuration must get a reply that lets the sender finish."
