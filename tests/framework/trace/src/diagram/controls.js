@@ -31,7 +31,7 @@ function showRange(from, to) {
   zoom(1);
 }
 // Zooms out so that the whole run is visible.
-const showWholeRun = () => showRange(-last() * 0.02, endPosition() * 1.02);
+const showWholeRun = () => showRange(-endPosition() * 0.02, endPosition() * 1.02);
 
 // Selects the event with index `at`, and centers it unless it is already well inside the view. If
 // the event is folded, folding is turned off first.
