@@ -25,6 +25,7 @@ pub mod invariants;
 mod messages;
 mod named;
 mod names;
+mod old_names;
 pub mod payload;
 mod read;
 mod row;
@@ -40,6 +41,8 @@ use serde::{Deserialize, Serialize};
 
 pub use messages::{Message, Messages};
 pub use names::Name;
+#[doc(hidden)]
+pub use old_names::*;
 pub use read::{Event, Trace, TraceReadError};
 pub use row::{Fields, Weight};
 pub use table::{EventKind, RECORDED_VALUE_CHARACTERS_MAX, TOPICS};

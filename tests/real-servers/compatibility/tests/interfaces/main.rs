@@ -4,3 +4,4 @@
 mod labs;
 mod signatures;
 mod stored;
+mod traces;
