@@ -2,6 +2,7 @@
 
 use std::io::BufRead;
 
+use crate::{Event, Trace};
 pub use crate::{
     EventKind as What, INCOMPLETE_TRACE_PREFIX as NOT_WHOLE,
     RECORDED_VALUE_CHARACTERS_MAX as VALUE_CHARACTERS, SHRUNK_TRACE_SUFFIX as SHRUNK,
@@ -9,7 +10,6 @@ pub use crate::{
     history_page_path as history_page, paper_style_server_name as paper_name,
     shrunk_trace_path as shrunk, truncate_with_ellipsis as cut, view_page_path as view_page,
 };
-use crate::{Event, Trace};
 
 impl Trace {
     /// An alias of [`Trace::from_reader`], kept for compatibility.

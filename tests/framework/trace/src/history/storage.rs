@@ -1,9 +1,10 @@
 //! Diagnoses logs and snapshots that have grown too large.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     Diagnosis, Moment,
+    calls::Call,
     contents::{Entry, Snapshot, contains, group_prefix_of},
     evidence::{Evidence, Findings, group_name, server_name, shorten_and_quote, snapshot_name},
     lost::DISTINCTIVE_TEXT_LENGTH_MIN,
@@ -166,58 +167,80 @@ impl Evidence<'_> {
         ))
     }
 
+    /// Returns the Puts whose values are in `snapshot`, although their shards now belong to other
+    /// groups.
+    fn foreign_puts<'s>(
+        &'s self,
+        snapshot: &'s Snapshot<'_>,
+    ) -> impl Iterator<Item = &'s Call<'s>> {
+        self.calls.iter().filter(|call| {
+            let owner = self.shards.owner(u64::MAX, self.shards.shard_of_key(call.key));
+            call.op == "Put"
+                && call.value.len() >= DISTINCTIVE_TEXT_LENGTH_MIN
+                && Some(owner) != gid_of(snapshot.server)
+                && contains(&snapshot.bytes, call.value.as_bytes())
+        })
+    }
+
+    /// Finds another server's snapshot that lacks the value of `put`, although the snapshot `kept`
+    /// has it and no log entry between the two brings it. The two servers then got different states
+    /// from the same entries.
+    fn snapshot_without_value(&self, kept: &Snapshot<'_>, put: &Call<'_>) -> Option<&Snapshot<'_>> {
+        let (value, kept_index) = (put.value.as_bytes(), kept.index?);
+        let mut entries = self.contents.log(kept.server)?.committed_entries();
+        let arrival =
+            entries.rfind(|entry| entry.index <= kept_index && contains(&entry.bytes, value))?;
+        self.contents.snapshots.iter().rfind(|other| {
+            gid_of(other.server) == gid_of(kept.server)
+                && other.server != kept.server
+                && other.index.is_some_and(|index| (arrival.index..=kept_index).contains(&index))
+                && !contains(&other.bytes, value)
+        })
+    }
+
     /// Diagnoses snapshots that still have the values of shards that belong to other groups.
     pub(super) fn diagnose_undeleted_shards(&self) -> Option<Diagnosis> {
-        let (mut findings, mut groups, mut clean) = (Findings::default(), Vec::new(), Vec::new());
-        for server in self.trace.servers() {
-            let (Some(gid), Some(snapshot)) =
-                (gid_of(&server), self.snapshots_of(&server).next_back())
-            else {
-                continue;
-            };
-            let foreign = self.calls.iter().filter(|call| {
-                call.op == "Put"
-                    && call.value.len() >= DISTINCTIVE_TEXT_LENGTH_MIN
-                    && self.shards.owner(u64::MAX, self.shards.shard_of_key(call.key)) != gid
-                    && contains(&snapshot.bytes, call.value.as_bytes())
-            });
-            let keys: Vec<&str> = foreign.map(|call| call.key).collect();
-            if keys.is_empty() {
-                clean.push(snapshot);
-            }
-            let is_first_of_group = groups.iter().all(|(other, _)| *other != gid);
-            if let Some(key) = keys.first().filter(|_| is_first_of_group) {
-                let (name, count) = (snapshot_name(snapshot), keys.len());
+        let servers = self.trace.servers();
+        let last_snapshots = servers
+            .iter()
+            .filter(|server| gid_of(server).is_some())
+            .filter_map(|server| self.snapshots_of(server).next_back());
+        let (mut findings, mut groups, mut differing) =
+            (Findings::default(), BTreeSet::new(), None);
+        for kept in last_snapshots {
+            let puts: Vec<&Call<'_>> = self.foreign_puts(kept).collect();
+            let deleted =
+                puts.iter().find_map(|put| Some((put, self.snapshot_without_value(kept, put)?)));
+            let deleted = deleted.filter(|_| differing.is_none());
+            let Some(put) = deleted.map(|(put, _)| put).or(puts.first()) else { continue };
+            let (key, server) = (put.key, kept.server);
+            if groups.insert(gid_of(server)) || deleted.is_some() {
+                let (name, count) = (snapshot_name(kept), puts.len());
                 let text = format!(
                     "{server} has saved its last {name}, with {count} values of other groups' shards, including a value of key '{key}'"
                 );
-                findings.add(snapshot.at, text);
-                groups.push((gid, snapshot));
+                findings.add(kept.at, text);
+            }
+            if let Some((_, other)) = deleted {
+                let text = format!(
+                    "{} has saved a {}, without that value of key '{key}'",
+                    other.server,
+                    snapshot_name(other)
+                );
+                findings.add(other.at, text);
+                differing = Some((other.server, server));
             }
         }
-        let summary = "snapshots have values of shards that belong to other groups".to_owned();
-        // Servers that have applied the same entries must have the same state.
-        let differing = groups.iter().find_map(|(gid, kept)| {
-            let other = clean.iter().find(|other| {
-                gid_of(other.server) == Some(*gid)
-                    && other.index.is_some()
-                    && other.index <= kept.index
-            })?;
-            Some((kept.server, other))
-        });
-        if let Some((keeper, other)) = differing {
-            let (server, name) = (other.server, snapshot_name(other));
-            findings
-                .add(other.at, format!("{server} has saved its last {name}, without such values"));
-            let cause = format!(
-                "{server} has deleted the shards that its group gave away, but {keeper} has not, although it \
+        let cause = match differing {
+            Some((deleter, keeper)) => format!(
+                "{deleter} has deleted a shard that its group gave away, but {keeper} has not, although it \
                  has applied at least the same entries. A shard must be deleted by a log entry, so that every \
                  server deletes it."
-            );
-            return Some(Diagnosis::new(summary, findings, Some(cause)));
-        }
-        let cause = "a group still stores values of shards that it has given away. It must delete a shard once the \
-                     new owner has it, keep no copies in saved replies, and then take a snapshot.";
-        (!groups.is_empty()).then(|| Diagnosis::new(summary, findings, Some(cause.to_owned())))
+            ),
+            None => "a group still stores values of shards that it has given away. It must delete a shard once the \
+                     new owner has it, keep no copies in saved replies, and then take a snapshot.".to_owned(),
+        };
+        let summary = "snapshots have values of shards that belong to other groups".to_owned();
+        (!groups.is_empty()).then(|| Diagnosis::new(summary, findings, Some(cause)))
     }
 }

@@ -1,5 +1,6 @@
 //! Helpers that build the traces for the tests of histories and diagnoses.
 
+mod builder;
 mod diagnoses;
 mod lines;
 

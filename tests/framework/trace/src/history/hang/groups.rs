@@ -3,15 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::{
-    GroupWait, HangInvestigation, InvestigationResult, STUCK_CALL_MICROS_MIN, ShardData,
+    GroupWait, HangInvestigation, InvestigationResult, STUCK_CALL_MICROS_MIN, WaitKind,
     first_server_name,
 };
 use crate::{
     EventKind, Message, gid_of,
-    history::{
-        contents::{Transfer, contains},
-        shards::ShardMove,
-    },
+    history::{contents::contains, shards::ShardMove},
 };
 
 impl<'e> HangInvestigation<'e> {
@@ -52,22 +49,31 @@ impl<'e> HangInvestigation<'e> {
             chain.push(wait.gid);
             waits.push(wait);
             if let Some(start) = cycle {
-                let names: Vec<String> =
-                    chain[start..].iter().map(|gid| format!("group {gid}")).collect();
-                let rule = self.rule_broken_by_deadlock(&chain[start..], &waits[start..]);
-                let cycle = names[1..].join(", which waits for ");
-                return InvestigationResult(Some(format!(
-                    "deadlock: {} waits for {cycle}. {rule}",
-                    names[0]
-                )));
+                return self.diagnose_cycle(&chain[start..], &waits[start..]);
             }
         }
+    }
+
+    /// Diagnoses groups that each wait for the next one. `cycle` ends with its first group again.
+    fn diagnose_cycle(&mut self, cycle: &[u64], waits: &[GroupWait]) -> InvestigationResult {
+        // A wait that is only assumed proves no deadlock, so end the chain before such a wait.
+        let is_assumed = |at: usize| waits[at % waits.len()].kind == WaitKind::Assumed;
+        if let Some(at) = (0..waits.len()).find(|at| !is_assumed(*at) && is_assumed(at + 1)) {
+            return self.diagnose_last_group(&cycle[at..=at + 1], Some(&waits[at]));
+        }
+        let names: Vec<String> = cycle.iter().map(|gid| format!("group {gid}")).collect();
+        InvestigationResult(Some(format!(
+            "deadlock: {} waits for {}. {}",
+            names[0],
+            names[1..].join(", which waits for "),
+            self.rule_broken_by_deadlock(cycle, waits)
+        )))
     }
 
     /// Returns the rule that a cycle of groups breaks. Each group in `cycle` waits for the next one,
     /// in the way that the entry of `waits` at the same position describes.
     fn rule_broken_by_deadlock(&self, cycle: &[u64], waits: &[GroupWait]) -> String {
-        if waits.iter().all(|wait| wait.is_blocked) {
+        if waits.iter().all(|wait| wait.kind == WaitKind::UnansweredRequest) {
             return "A server must not hold a lock, or stop applying entries, while it waits for an RPC.".into();
         }
         // A group can never catch up with one that is ahead of it and keeps refusing its request.
@@ -134,7 +140,10 @@ impl<'e> HangInvestigation<'e> {
     }
 
     /// Checks whether a group fell back to an older configuration when it restarted.
-    fn diagnose_forgotten_configuration(&mut self, gid: u64) -> Option<InvestigationResult> {
+    pub(super) fn diagnose_forgotten_configuration(
+        &mut self,
+        gid: u64,
+    ) -> Option<InvestigationResult> {
         let (evidence, newest) = (self.evidence, self.newest_logged_configuration(gid));
         let logged = evidence.logged_configurations(&first_server_name(gid));
         let (num, entry) = *logged.last().filter(|(num, _)| num + 1 < newest)?;
@@ -196,7 +205,7 @@ impl<'e> HangInvestigation<'e> {
             let to = gid_of(message.to).unwrap_or(0);
             return Ok(Some(GroupWait {
                 gid: to,
-                is_blocked: true,
+                kind: WaitKind::UnansweredRequest,
                 shard: shard(to),
                 reply: None,
             }));
@@ -217,13 +226,18 @@ impl<'e> HangInvestigation<'e> {
             .min_by_key(|to| (shard(*to).is_none(), self.newest_logged_configuration(*to)))
         {
             let reply = self.examine_repeated_request(gid, to, calls)?;
-            return Ok(Some(GroupWait { gid: to, is_blocked: false, shard: shard(to), reply }));
+            return Ok(Some(GroupWait {
+                gid: to,
+                kind: WaitKind::UnfinishedTransfer,
+                shard: shard(to),
+                reply,
+            }));
         }
         if let Some(&(shard, moved, from)) = awaited.first() {
             self.add_final_state_evidence(format!("group {gid} lacks shard {shard}, which configuration {moved} moves to it from group {from}"));
             return Ok(Some(GroupWait {
                 gid: from,
-                is_blocked: false,
+                kind: WaitKind::UnfinishedTransfer,
                 shard: Some((shard, moved)),
                 reply: None,
             }));
@@ -243,7 +257,8 @@ impl<'e> HangInvestigation<'e> {
         };
         let to = partner(&step);
         self.add_final_state_evidence(format!("group {gid} is in configuration {num}, which moves shard {shard} between it and group {to}"));
-        Ok(Some(GroupWait { gid: to, is_blocked: false, shard: None, reply: None }))
+        let kind = if step.to == gid { WaitKind::UnfinishedTransfer } else { WaitKind::Assumed };
+        Ok(Some(GroupWait { gid: to, kind, shard: None, reply: None }))
     }
 
     /// Adds a line about the request that group `gid` keeps sending to group `to`, and returns the
@@ -276,164 +291,6 @@ impl<'e> HangInvestigation<'e> {
             )))),
             None => Ok(self.format_reply(message)),
         }
-    }
-
-    /// Returns the data that should reach group `gid` with a shard in configuration `num`.
-    pub(super) fn shard_data(&self, gid: u64, shard: u64, num: u64) -> ShardData<'e> {
-        let evidence = self.evidence;
-        let made = evidence.shards.configuration_first_seen_at(num).unwrap_or(evidence.end);
-        let writes = evidence.calls.iter().filter(|call| {
-            call.is_write()
-                && evidence.shards.shard_of_key(call.key) == shard
-                && (call.has_returned_before(made.event)
-                    || call.answering_server().is_some_and(|by| gid_of(by) != Some(gid)))
-        });
-        let (mut data, mut started) = (ShardData::default(), BTreeSet::new());
-        for write in writes {
-            if write.op == "Put" {
-                started.remove(write.key);
-            }
-            if !write.value.is_empty() && started.insert(write.key) {
-                data.0.entry(write.key).or_default().push(&write.value);
-            }
-        }
-        // Omit keys whose value was last set to the empty string, because an empty value cannot be
-        // found in a payload.
-        data.0.retain(|key, _| started.contains(key));
-        data
-    }
-
-    /// Returns the shards whose data the group should have in configuration `num` but has never
-    /// committed, each with the configuration that moves it and its previous owner.
-    fn awaited_shards(&self, gid: u64, num: u64) -> Vec<(u64, u64, u64)> {
-        let evidence = self.evidence;
-        let Some(log) = evidence.contents.log(&first_server_name(gid)) else { return Vec::new() };
-        let logged = evidence.logged_configurations(&first_server_name(gid));
-        let awaited = evidence.shards.shard_numbers().filter_map(|shard| {
-            let step = evidence.shards.moves(shard).into_iter().rfind(|step| step.num <= num);
-            let step = step.filter(|step| step.to == gid)?;
-            let data = self.shard_data(gid, shard, step.num);
-            let mut messages = self.incoming_messages(gid, step.num);
-            let is_installed = if data.0.is_empty() {
-                // An empty shard cannot be recognized in a payload, so any message from its
-                // previous owner counts as its transfer.
-                messages.any(|message| gid_of(message.from) == Some(step.from))
-            } else {
-                let previous = logged.iter().find(|(num, _)| *num + 1 == step.num);
-                let since = previous.map_or(0, |(_, entry)| entry.index);
-                messages.find(|message| data.is_in(&message.bytes)).is_some_and(|arrival| {
-                    log.committed_entries().any(|entry| {
-                        entry.index > since && entry.at >= arrival.at && data.is_in(&entry.bytes)
-                    })
-                })
-            };
-            (!is_installed).then_some((shard, step.num, step.from))
-        });
-        let mut awaited: Vec<_> = awaited.collect();
-        awaited.sort_by_key(|(shard, ..)| *shard != evidence.shards.shard_of_key(self.call.key));
-        awaited
-    }
-
-    /// Returns the messages to the group that may belong to configuration `num`. The test can learn
-    /// of a configuration later than the servers do, so this includes all messages since
-    /// configuration `num - 1` was created.
-    fn incoming_messages(
-        &self,
-        gid: u64,
-        num: u64,
-    ) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> + use<'e> {
-        let since = self.evidence.shards.configuration_first_seen_at(num.saturating_sub(1));
-        let transfers = self.evidence.contents.transfers.iter();
-        transfers
-            .filter(move |transfer| Some(transfer.at) > since && gid_of(transfer.to) == Some(gid))
-    }
-
-    /// Returns the messages that brought the shard's data to the group for configuration `num`.
-    fn shard_data_arrivals(
-        &self,
-        gid: u64,
-        shard: u64,
-        num: u64,
-    ) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> + use<'e> {
-        let data = self.shard_data(gid, shard, num);
-        self.incoming_messages(gid, num).filter(move |transfer| data.is_in(&transfer.bytes))
-    }
-
-    /// Checks whether a shard's data reached the group, which never committed it.
-    fn diagnose_ignored_transfer(
-        &mut self,
-        gid: u64,
-        shard: u64,
-        num: u64,
-        source: u64,
-    ) -> Option<InvestigationResult> {
-        let made = self.evidence.shards.configuration_first_seen_at(num)?;
-        let Transfer { at, from, to, .. } =
-            self.shard_data_arrivals(gid, shard, num)
-                .next_back()
-                .filter(|transfer| transfer.at > made && gid_of(transfer.from) == Some(source))?;
-        let leader = self.latest_leader(to)?.server;
-        let is_misdirected = self
-            .shard_data_arrivals(gid, shard, num)
-            .all(|transfer| transfer.at < self.recently || transfer.to != leader);
-        if *at > self.recently && is_misdirected {
-            // The sender never reaches the leader. The diagnosis of the sender's repeated requests
-            // reports that more clearly.
-            return None;
-        }
-        // If the sending group is down or stuck, that explains why the data is not sent again, so
-        // the receiver is not blamed.
-        let lines = self.findings.lines.len();
-        let is_stuck = self.is_down(source)
-            || self.latest_unanswered_request(source).is_some()
-            || self
-                .diagnose_stalled_raft(from)
-                .or_else(|| self.diagnose_forgotten_configuration(source))
-                .is_some();
-        self.findings.lines.truncate(lines);
-        if is_stuck && *at < self.recently {
-            return None;
-        }
-        self.findings.add(*at, format!("shard {shard} goes from {from} to {to} for the last time"));
-        let logged = self.evidence.logged_configurations(to);
-        if let Some((_, entry)) = logged.iter().find(|(logged, _)| *logged == num) {
-            self.findings.add(
-                entry.at,
-                self.evidence.describe_entry(entry, &format!("configuration {num}")),
-            );
-        }
-        let ahead = logged.iter().find(|(later, entry)| *later > num && entry.at < *at);
-        if let Some((later, entry)) = ahead {
-            self.findings.add(
-                entry.at,
-                self.evidence.describe_entry(entry, &format!("configuration {later}")),
-            );
-            return Some(InvestigationResult(Some(format!(
-                "group {gid} committed configuration {later} while it still lacked shard {shard} from configuration \
-                 {num}, and then ignored the data. It must finish a configuration's transfers before it takes the \
-                 next one, or still accept them afterwards."
-            ))));
-        }
-        let is_early = logged.iter().any(|(logged, entry)| *logged == num && entry.at > *at);
-        let cause = if *at > self.recently {
-            format!(
-                "the data of shard {shard} keeps reaching group {gid}, which never commits it in its log."
-            )
-        } else if is_early {
-            format!(
-                "shard {shard} reached group {gid} before that group had taken configuration {num}. The data was \
-                 never committed there, and is not sent again. A group must refuse a shard from a configuration \
-                 that it has not reached, and the old owner must keep the shard and retry."
-            )
-        } else {
-            format!(
-                "the data of shard {shard} reached group {gid} but was never committed there, and it is not sent \
-                 again. The new owner may confirm a shard only after it has committed it. Until then the old \
-                 owner must keep the shard, also in its snapshots, and keep offering it, even after a restart or a \
-                 change of leader."
-            )
-        };
-        Some(InvestigationResult(Some(cause)))
     }
 
     /// Returns a cause if the first group in `chain` already has the call's shard, but does not

@@ -1,6 +1,6 @@
 //! Diagnoses a group that others wait for, but that waits for no other group itself.
 
-use super::{GroupWait, HangInvestigation, InvestigationResult, first_server_name};
+use super::{GroupWait, HangInvestigation, InvestigationResult, WaitKind, first_server_name};
 use crate::{
     Message, gid_of,
     history::{Line, evidence::snapshot_name},
@@ -33,7 +33,7 @@ impl HangInvestigation<'_> {
         self.add_final_state_evidence(format!(
             "group {gid} is in configuration {num}, and sends no requests to other groups"
         ));
-        if wait.is_blocked {
+        if wait.kind == WaitKind::UnansweredRequest {
             return InvestigationResult(None);
         }
         let Some((shard, moved)) = wait.shard else {
@@ -270,7 +270,7 @@ impl HangInvestigation<'_> {
                 .lines
                 .extend(restores.last().map(|restore| Line::at(restore.at, restore.describe())));
         }
-        InvestigationResult(None)
+        InvestigationResult(self.diagnose_transfer_before_configuration(gid))
     }
 
     /// Returns a cause if the leader of group `gid` has restored a snapshot that was taken in

@@ -6,6 +6,7 @@
 
 mod groups;
 mod last_group;
+mod transfers;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,11 +38,23 @@ struct HangInvestigation<'e> {
 /// events do not show the cause.
 struct InvestigationResult(Option<String>);
 
+/// What shows that one group waits for another.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum WaitKind {
+    /// Its request has reached the other group, but is never answered.
+    UnansweredRequest,
+    /// It keeps sending a request, or lacks a shard that the other group must hand over.
+    UnfinishedTransfer,
+    /// Only that it must hand a shard to the other group, which is in an earlier configuration. In
+    /// some designs, a group does not wait for that.
+    Assumed,
+}
+
 /// How one group waits for another.
 struct GroupWait {
+    /// The group that it waits for.
     gid: u64,
-    /// Whether a request from the waiting group has reached group `gid`, but is never answered.
-    is_blocked: bool,
+    kind: WaitKind,
     /// The shard whose data is missing, and the configuration that moves it.
     shard: Option<(u64, u64)>,
     /// The reply that the waiting group keeps getting.

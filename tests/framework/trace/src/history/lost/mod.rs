@@ -198,7 +198,7 @@ impl<'e> LostWrite<'e> {
                 self.entries_installing_key(to).filter(|install| install.at >= transfer.at);
             match installs.find(|install| self.has_write(&install.bytes)) {
                 Some(install) => entry = install,
-                None => break self.diagnose_uninstalled_transfer(transfer, findings),
+                None => break self.diagnose_uninstalled_transfer(entry, transfer, findings),
             }
         };
         findings.lines.append(&mut hops.lines);

@@ -265,9 +265,9 @@ impl<'e> LostWrite<'e> {
                 findings
                     .add(restore.at, format!("{}, which lacks shard {shard}", restore.describe()));
                 format!(
-                    "{server} restored a snapshot that was taken while it waited for shard {shard}, and then went on \
-                     without the shard's data. A snapshot must record which shards have not arrived yet, and a \
-                     group must wait for them."
+                    "{server} went on without the data of shard {shard}, after it had restored a snapshot from before \
+                     the shard's arrival. A group must wait for the shards that have not arrived yet, so a \
+                     snapshot must also record which shards those are."
                 )
             }
             (None, Some(message), _) if left.is_none_or(|left| message.at < left) => {
@@ -298,9 +298,33 @@ impl<'e> LostWrite<'e> {
         Some(cause)
     }
 
-    /// Diagnoses a write that reached a group but is not in its log.
+    /// Checks whether the shard's next owner had moved on to a later configuration when `transfer`
+    /// reached it. The group that sent the transfer had the write in `entry`.
+    fn diagnose_configuration_before_transfer(
+        &self,
+        entry: &Entry<'_>,
+        transfer: &Transfer<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let (evidence, shard) = (self.evidence, self.evidence.shards.shard_of_key(self.write.key));
+        let (removed, _) = self.configuration_removing_shard(entry)?;
+        let num = evidence.shards.moves(shard).into_iter().find(|step| step.num >= removed)?.num;
+        let mut logged = evidence.logged_configurations(transfer.to).into_iter();
+        let (later, next) = logged.find(|(later, next)| *later > num && next.at < transfer.at)?;
+        findings.add(next.at, evidence.describe_entry(next, &format!("configuration {later}")));
+        Some(format!(
+            "{} committed configuration {later} while it still lacked shard {shard} from configuration {num}, and the \
+             shard was then served without its data. A group must finish a configuration's transfers before it takes \
+             the next one, or else neither serve nor pass on a shard until its data has arrived.",
+            group_name(transfer.to)
+        ))
+    }
+
+    /// Diagnoses a write that reached a group but is not in its log. The group that sent the transfer
+    /// had the write in `entry`.
     pub(super) fn diagnose_uninstalled_transfer(
         &self,
+        entry: &Entry<'_>,
         transfer: &Transfer<'_>,
         findings: &mut Findings,
     ) -> Option<String> {
@@ -317,10 +341,14 @@ impl<'e> LostWrite<'e> {
         let is_owner = self
             .newest_matching_configuration(transfer.to, |entry| entry.at < self.reader.1)
             .is_none_or(|found| found.2);
+        if let Some(cause) = self
+            .diagnose_read_from_former_owner(findings)
+            .or_else(|| self.diagnose_configuration_before_transfer(entry, transfer, findings))
+        {
+            return Some(cause);
+        }
         if !is_reader || !is_owner {
-            return self
-                .diagnose_read_from_former_owner(findings)
-                .or_else(|| self.diagnose_read_without_shard_data(transfer.at, findings));
+            return self.diagnose_read_without_shard_data(transfer.at, findings);
         }
         Some(format!(
             "{group} served shard {shard} although the data that it had received was not committed in its \

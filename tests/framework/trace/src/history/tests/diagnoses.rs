@@ -1,235 +1,7 @@
 //! Tests the diagnoses on small scripted runs, each with one usual bug.
 
-use std::collections::BTreeMap;
-
-use super::*;
-use crate::{history::contents::encoded_number, payload};
-
-/// The leader of group 100.
-const GROUP_100_LEADER: &str = "server-100-0";
-/// The leader of group 101.
-const GROUP_101_LEADER: &str = "server-101-0";
-/// The client's ID, which is large enough to be recognized in a payload.
-const CLIENT_ID: u64 = 7_000_000_000;
-
-/// Builds a trace step by step. All calls are those of one client on key `0`.
-#[derive(Default)]
-struct TraceBuilder {
-    events: Vec<Value>,
-    millis: u64,
-    messages: u64,
-    sequence: u64,
-    /// The current call's operation and value.
-    call: (&'static str, &'static str),
-    /// The last index of each server's log.
-    indexes: BTreeMap<&'static str, u64>,
-}
-
-/// Encodes a string as its length followed by its bytes.
-fn encode_string(text: &str) -> Vec<u8> {
-    [&encoded_number(text.len() as u64), text.as_bytes()].concat()
-}
-
-/// Returns the bytes of a snapshot or a shard in which key `0` has this value. If `has_sessions` is
-/// true, they also contain the client's ID, as a session table would.
-fn encode_state(value: &str, has_sessions: bool) -> Vec<u8> {
-    [
-        encode_string("0"),
-        encode_string(value),
-        if has_sessions { encoded_number(CLIENT_ID) } else { Vec::new() },
-    ]
-    .concat()
-}
-
-impl TraceBuilder {
-    fn add(&mut self, mut event: Value) -> &mut Self {
-        self.millis += 1;
-        event["t"] = json!(self.millis);
-        self.events.push(event);
-        self
-    }
-
-    fn add_payload(
-        &mut self,
-        name: &str,
-        stream: &str,
-        bytes: &[u8],
-        mut event: Value,
-    ) -> &mut Self {
-        for (field, text) in [
-            ("topic", "DATA"),
-            ("event", name),
-            ("stream", stream),
-            ("data", &payload::encode(&[], bytes)),
-        ] {
-            event[field] = json!(text);
-        }
-        // A payload belongs to the event before it, so add a dummy event first.
-        self.add(json!({"topic": "NOTE", "event": "tick"})).add(event)
-    }
-
-    fn begin_call(&mut self, op: &'static str, value: &'static str) -> &mut Self {
-        (self.call, self.sequence) = ((op, value), self.sequence + 1);
-        self.add(call_event(0, "client 0", op, value))
-    }
-
-    /// Sends a request and delivers it. Returns its number.
-    fn send(&mut self, from: &str, to: &str, says: &str) -> u64 {
-        self.messages += 1;
-        let call = self.messages;
-        self.add(json!({"topic": "NET", "event": "send", "call": call, "from": from, "to": to, "method": "S.append", "bytes": 30, "says": says}));
-        self.add(json!({"topic": "NET", "event": "deliver", "call": call}));
-        call
-    }
-
-    fn reply(&mut self, call: u64, says: Option<&str>) -> &mut Self {
-        let Some(says) = says else {
-            return self
-                .add(json!({"topic": "NET", "event": "drop", "call": call, "why": "reply lost"}));
-        };
-        self.add(json!({"topic": "NET", "event": "reply", "call": call, "says": says}));
-        self.add(json!({"topic": "NET", "event": "return", "call": call, "bytes": 1}))
-    }
-
-    /// A round trip from `server` to server 1 of its group.
-    fn add_heartbeat(&mut self, server: &str) -> &mut Self {
-        let call = self.send(server, &format!("{}1", &server[..server.len() - 1]), "");
-        self.reply(call, Some("true"))
-    }
-
-    /// `server` sends an entry, and commits it if `is_committed` is true. Server 1 leads term 2,
-    /// and all others term 1.
-    fn send_entry(&mut self, server: &'static str, bytes: &[u8], is_committed: bool) -> &mut Self {
-        let index = *self.indexes.entry(server).and_modify(|index| *index += 1).or_insert(1);
-        let term = if server == "1" { 2 } else { 1 };
-        self.add_payload(
-            "entry",
-            server,
-            bytes,
-            json!({"index": index, "term": term, "prev_term": term}),
-        );
-        self.add_heartbeat(server).add_leader_log_state(
-            server,
-            term,
-            index - u64::from(!is_committed),
-            (index, term),
-        )
-    }
-
-    /// Adds a payload with the state of a leader's log. `last` is the index and term of its last
-    /// entry.
-    fn add_leader_log_state(
-        &mut self,
-        server: &str,
-        term: u64,
-        commit: u64,
-        last: (u64, u64),
-    ) -> &mut Self {
-        self.add_payload(
-            "log",
-            server,
-            &[],
-            json!({"term": term, "commit": commit, "last_index": last.0, "last_term": last.1}),
-        )
-    }
-
-    /// Sends the current call's request to `server`, and returns the number of the message.
-    fn send_current_request(&mut self, server: &str) -> u64 {
-        self.send(
-            "client 0",
-            server,
-            &format!("client={CLIENT_ID} seq={} key=\"0\"", self.sequence),
-        )
-    }
-
-    /// Returns the bytes of the current call's log entry.
-    fn current_entry_bytes(&self) -> Vec<u8> {
-        encode_state(self.call.1, true)
-    }
-
-    /// Adds an attempt of the current call whose entry `server` commits. If `reply` is `None`, the
-    /// reply is lost.
-    fn add_committed_attempt(&mut self, server: &'static str, reply: Option<&str>) -> &mut Self {
-        let (call, command) = (self.send_current_request(server), self.current_entry_bytes());
-        self.send_entry(server, &command, true).reply(call, reply)
-    }
-
-    /// Completes the current call with this output.
-    fn complete_call(&mut self, output: &str) -> &mut Self {
-        self.add(answer_event(0, "client 0", self.call.0, output))
-    }
-
-    fn write(&mut self, server: &'static str, op: &'static str, value: &'static str) -> &mut Self {
-        self.begin_call(op, value).add_committed_attempt(server, Some("Ok")).complete_call("")
-    }
-
-    fn add_snapshot(&mut self, server: &str, index: u64, bytes: &[u8]) -> &mut Self {
-        self.add_payload("snapshot", server, bytes, json!({"index": index}))
-    }
-
-    fn start(&mut self, server: &str) -> &mut Self {
-        self.add(json!({"topic": "CRASH", "event": "start", "server": server}))
-    }
-
-    /// Creates a configuration that gives all shards to `owner`, and lets these groups commit it.
-    fn configure(&mut self, num: u64, owner: u64, leaders: &[&'static str]) -> &mut Self {
-        self.add(configuration_event(0, num, owner));
-        let bytes: Vec<u8> =
-            [num].into_iter().chain([owner; 10]).flat_map(encoded_number).collect();
-        for leader in leaders {
-            self.add(configuration_received_event(0, leader, num)).send_entry(leader, &bytes, true);
-        }
-        self
-    }
-
-    /// Sends a shard with these bytes from group 100 to group 101, which commits it.
-    fn transfer_shard(&mut self, bytes: &[u8]) -> &mut Self {
-        self.add_payload("message", GROUP_100_LEADER, bytes, json!({"to": GROUP_101_LEADER}))
-            .send_entry(GROUP_101_LEADER, bytes, true)
-    }
-
-    /// Ends the run with this failure message, and returns the diagnosis.
-    fn fail_and_diagnose(&mut self, why: &str) -> Diagnosis {
-        self.events.push(json!({"t": self.millis, "topic": "TEST", "event": "failure", "why": why, "file": "tests/a.rs"}));
-        diagnose(&build_trace(&self.events)).expect("the failure is diagnosed")
-    }
-
-    /// Ends the run with a Get that returns a wrong value.
-    fn end_with_wrong_read(&mut self, server: &'static str, output: &str) -> Diagnosis {
-        self.begin_call("Get", "")
-            .add_committed_attempt(server, Some("Ok"))
-            .complete_call(output)
-            .fail_and_diagnose("Get(0): expected:")
-    }
-
-    /// Ends the run after 100 s in which `server` rejects a Get and both leaders send heartbeats.
-    fn end_with_hang(&mut self, server: &str) -> Diagnosis {
-        self.begin_call("Get", "").millis += 100_000;
-        let call = self.send_current_request(server);
-        self.reply(call, Some("WrongGroup"))
-            .add_heartbeat(GROUP_100_LEADER)
-            .add_heartbeat(GROUP_101_LEADER)
-            .fail_and_diagnose("test took longer than 120 seconds")
-    }
-}
-
-/// Returns a run of Lab 3 that has written `first`.
-fn lab_3_run() -> TraceBuilder {
-    let mut script = TraceBuilder::default();
-    script.write("0", "Put", "first");
-    script
-}
-
-/// Returns a run of Lab 4B in which group 100 has written `first`.
-fn lab_4b_run() -> TraceBuilder {
-    let mut script = TraceBuilder::default();
-    script
-        .start(GROUP_100_LEADER)
-        .start(GROUP_101_LEADER)
-        .configure(1, 100, &[GROUP_100_LEADER, GROUP_101_LEADER])
-        .write(GROUP_100_LEADER, "Put", "first");
-    script
-}
+use super::{builder::*, *};
+use crate::history::contents::encoded_number;
 
 /// Asserts that the cause in the diagnosis contains the text `cause`.
 #[track_caller]
@@ -738,7 +510,7 @@ fn a_snapshot_that_forgets_a_missing_shard_is_diagnosed() {
         .start(GROUP_101_LEADER);
     assert_cause_contains(
         &run.end_with_wrong_read(GROUP_101_LEADER, ""),
-        "which shards have not arrived yet",
+        "a snapshot must also record which shards",
     );
 }
 
@@ -773,4 +545,126 @@ fn a_write_before_an_empty_shard_has_arrived_is_diagnosed() {
         .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
     run.write(GROUP_101_LEADER, "Put", "first").transfer_shard(b"no keys");
     assert_cause_contains(&run.end_with_wrong_read(GROUP_101_LEADER, ""), "until it has installed");
+}
+
+#[test]
+fn a_follower_that_has_only_copies_of_the_leaders_snapshots_takes_none_itself() {
+    for (followers_state, cause_is_known) in [("firstsecondthird", true), ("firstsecond", false)] {
+        let mut run = lab_3_run();
+        run.start("0").start("1").start("2");
+        run.write("0", "Append", "second").write("0", "Append", "third");
+        run.add_snapshot("0", 3, &encode_state("firstsecondthird", true));
+        run.add_snapshot("2", 3, &encode_state(followers_state, true));
+        let diagnosis = run.fail_and_diagnose("logs were not trimmed");
+        assert_eq!(
+            diagnosis.to_string().contains("only the leader"),
+            cause_is_known,
+            "{diagnosis}"
+        );
+    }
+}
+
+/// Whether the old owner waits for the new one depends on the design, and no message shows it.
+#[test]
+fn a_wait_that_no_message_shows_does_not_make_a_deadlock() {
+    let mut run = lab_4b_run();
+    run.configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .configure(3, 100, &[GROUP_100_LEADER])
+        .add_payload(
+            "message",
+            GROUP_101_LEADER,
+            &encode_state("first", true),
+            json!({"to": GROUP_100_LEADER}),
+        )
+        .send_entry(GROUP_100_LEADER, &encode_state("first", true), true)
+        .configure(4, 101, &[GROUP_100_LEADER]);
+    run.begin_call("Get", "").millis += 100_000;
+    for (from, to) in [(GROUP_101_LEADER, GROUP_100_LEADER), ("client 0", GROUP_101_LEADER)] {
+        let call = run.send(from, to, "request");
+        run.reply(call, Some("NotReady"));
+    }
+    run.add_heartbeat(GROUP_100_LEADER).add_heartbeat(GROUP_101_LEADER);
+    let diagnosis = run.fail_and_diagnose("test took longer than 120 seconds");
+    assert!(!diagnosis.to_string().contains("deadlock"), "{diagnosis}");
+    assert_cause_contains(&diagnosis, "even when it is in a later configuration");
+}
+
+#[test]
+fn a_group_that_moves_on_before_a_shard_arrives_is_diagnosed() {
+    let mut run = lab_4b_run();
+    run.configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .configure(3, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .add_payload(
+            "message",
+            GROUP_100_LEADER,
+            &encode_state("first", true),
+            json!({"to": GROUP_101_LEADER}),
+        );
+    assert_cause_contains(
+        &run.end_with_wrong_read(GROUP_101_LEADER, ""),
+        "group 101 committed configuration 3 while it still lacked shard 8",
+    );
+}
+
+#[test]
+fn an_empty_shard_that_arrives_before_its_configuration_and_is_dropped_is_diagnosed() {
+    for is_early in [true, false] {
+        let mut run = TraceBuilder::default();
+        run.start(GROUP_100_LEADER)
+            .start(GROUP_101_LEADER)
+            .configure(1, 100, &[GROUP_100_LEADER, GROUP_101_LEADER])
+            .configure(2, 101, &[GROUP_100_LEADER]);
+        if !is_early {
+            run.configure(2, 101, &[GROUP_101_LEADER]);
+        }
+        run.add_payload("message", GROUP_100_LEADER, b"no keys", json!({"to": GROUP_101_LEADER}));
+        if is_early {
+            run.configure(2, 101, &[GROUP_101_LEADER]);
+        }
+        let diagnosis = run.end_with_hang(GROUP_101_LEADER).to_string();
+        assert_eq!(diagnosis.contains("must refuse a shard"), is_early, "{diagnosis}");
+    }
+}
+
+#[test]
+fn an_old_owner_that_skipped_a_configuration_is_blamed_for_its_ignored_transfer() {
+    let mut run = lab_4b_run();
+    run.configure(2, 101, &[GROUP_101_LEADER]).configure(3, 101, &[GROUP_100_LEADER]).add_payload(
+        "message",
+        GROUP_100_LEADER,
+        &encode_state("first", true),
+        json!({"to": GROUP_101_LEADER}),
+    );
+    assert_cause_contains(
+        &run.end_with_hang(GROUP_101_LEADER),
+        "group 100 skipped configuration 2",
+    );
+}
+
+#[test]
+fn a_shard_that_only_one_server_deletes_is_found_in_its_earlier_snapshots() {
+    let mut run = lab_4b_run();
+    run.start("server-100-1").configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
+    run.add_snapshot(GROUP_100_LEADER, 3, b"empty")
+        .add_snapshot("server-100-1", 4, &encode_state("first", true))
+        .add_snapshot(GROUP_100_LEADER, 5, b"still empty");
+    assert_cause_contains(
+        &run.fail_and_diagnose("snapshot + persisted Raft state are too big"),
+        "deleted by a log entry",
+    );
+}
+
+#[test]
+fn a_snapshot_from_before_a_shard_arrived_does_not_show_that_it_was_deleted() {
+    let mut run = lab_4b_run();
+    run.start("server-100-1").configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
+    run.add_snapshot(GROUP_100_LEADER, 1, b"empty").add_snapshot(
+        "server-100-1",
+        4,
+        &encode_state("first", true),
+    );
+    assert_cause_contains(
+        &run.fail_and_diagnose("snapshot + persisted Raft state are too big"),
+        "a group still stores",
+    );
 }
