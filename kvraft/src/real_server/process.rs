@@ -176,20 +176,22 @@ impl ServerProcess {
                 metrics::serve(wire, reporter.clone())
             }));
         }
-        tracing::info!("{} listens at {}", self.name, self.listener.address());
+        // Install the handlers first, because a script may send a signal as soon as it sees the next
+        // line of the log.
         let mut terminate = signal(SignalKind::terminate())?;
+        let mut interrupt = signal(SignalKind::interrupt())?;
+        tracing::info!("{} listens at {}", self.name, self.listener.address());
         let shutdown = async {
             tokio::select! {
                 _ = terminate.recv() => {}
-                interrupted = tokio::signal::ctrl_c() => interrupted?,
+                _ = interrupt.recv() => {}
             }
             drain_clients(&self.shutdown_lock).await;
             self.persister.close().await;
-            anyhow::Ok(())
         };
         tokio::select! {
             () = self.listener.serve(services) => {}
-            ended = shutdown => ended?,
+            () = shutdown => {}
             mismatch = raft.mismatch() => return Err(mismatch.into()),
             error = self.persister.failure() => anyhow::bail!("the disk has failed, so the stored state is uncertain: {error}"),
         }

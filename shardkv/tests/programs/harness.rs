@@ -15,6 +15,9 @@ use serde_json::Value;
 use shardctrler::{Clerk, Config, Refusal};
 use tempfile::TempDir;
 
+/// How long a test waits for an event before it fails, so that a failing test does not hang.
+const WAIT_MAX: Duration = Duration::from_secs(120);
+
 /// Returns a command for one of the programs. Cargo builds each program only with the tests of its
 /// own crate, which is why `make test-cluster` tests all those crates together.
 pub(crate) fn program(name: &str) -> Command {
@@ -35,6 +38,8 @@ pub(crate) struct Server {
     child: Child,
     lines: mpsc::Receiver<String>,
     log: Vec<String>,
+    /// The position in `log` at which the next call of `wait_for_log` begins to search.
+    search_start: usize,
 }
 
 impl Server {
@@ -46,20 +51,29 @@ impl Server {
         thread::spawn(move || {
             stderr.lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
         });
-        let mut server = Server { child, lines, log: Vec::new() };
+        let mut server = Server { child, lines, log: Vec::new(), search_start: 0 };
         server.wait_for_log("listens at");
+        // Raft starts before the server listens, so it may already have logged an expected line.
+        server.search_start = 0;
         server
     }
 
-    /// Waits until the server logs a line that contains `text`.
+    /// Waits until the server has logged a line that contains `text`, after the line that the
+    /// previous call found.
     #[track_caller]
     pub(crate) fn wait_for_log(&mut self, text: &str) {
+        let deadline = Instant::now() + WAIT_MAX;
         loop {
-            let Ok(line) = self.lines.recv() else {
-                panic!("the server exited without logging {text:?}: {:#?}", self.log)
-            };
-            self.log.push(line);
-            if self.log.last().is_some_and(|line| line.contains(text)) {
+            if self.search_start == self.log.len() {
+                match self.lines.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
+                    Ok(line) => self.log.push(line),
+                    Err(error) => {
+                        panic!("the server has not logged {text:?} ({error}): {:#?}", self.log)
+                    }
+                }
+            }
+            self.search_start += 1;
+            if self.log[self.search_start - 1].contains(text) {
                 return;
             }
         }
@@ -205,14 +219,15 @@ impl Group {
 
     /// Waits for a leader, and returns its index.
     pub(crate) fn leader(&self) -> usize {
-        let pid = loop {
+        let mut pid = None;
+        wait_until("the group has a leader", || {
             let output = kvctl(&["--servers", &self.addresses(), "--json", "status"]);
             let lines: Value = serde_json::from_slice(&output.stdout).expect("valid JSON");
             let lines = lines.as_array().expect("a line for each server");
-            if let Some(leader) = lines.iter().find(|line| line["role"] == "leader") {
-                break leader["pid"].as_u64();
-            }
-        };
+            let leader = lines.iter().find(|line| line["role"] == "leader");
+            pid = leader.and_then(|leader| leader["pid"].as_u64());
+            pid.is_some()
+        });
         self.servers
             .iter()
             .position(|server| Some(server.pid()) == pid)
@@ -246,10 +261,10 @@ pub(crate) fn wait_until_healthy(target: &[&str]) -> String {
     report
 }
 
-/// Waits until `condition` holds. Panics after two minutes, so that a failing test does not hang.
+/// Waits until `condition` holds. Panics after `WAIT_MAX`.
 #[track_caller]
 pub(crate) fn wait_until(description: &str, mut condition: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(120);
+    let deadline = Instant::now() + WAIT_MAX;
     while !condition() {
         assert!(Instant::now() < deadline, "timed out waiting until {description}");
         thread::yield_now();
@@ -290,4 +305,12 @@ pub(crate) fn reconfigure_directly(
     let party = Party::new("lab", "test").expect("the names are valid");
     let ends: Vec<_> = controller.split(',').map(|address| party.end(address)).collect();
     runtime.block_on(change(&mut Clerk::new(&ends))).expect("the controller accepts the change");
+}
+
+#[test]
+fn a_line_that_is_logged_before_the_server_listens_is_found() {
+    let script = "{ echo first; echo listens at; echo second; } >&2";
+    let mut server = Server::start(Command::new("sh").args(["-c", script]));
+    server.wait_for_log("first");
+    server.wait_for_log("second");
 }
