@@ -9,16 +9,17 @@ use tokio::sync::watch;
 
 use crate::{
     machine::StateMachine,
-    rsm::{NotLeader, Shared, Started},
+    rsm::{NotLeader, Shared, StartedCommand},
     waiting::AnswerReceiver,
 };
 
 /// A function that appends a command to the log, and registers the caller to receive the command's
 /// result.
-pub(crate) type Append<S> = fn(
-    &Shared<S>,
-    <S as StateMachine>::Command,
-) -> Result<Started<<S as StateMachine>::Output>, NotLeader>;
+pub(crate) type AppendToLogFn<S> =
+    fn(
+        &Shared<S>,
+        <S as StateMachine>::Command,
+    ) -> Result<StartedCommand<<S as StateMachine>::Output>, NotLeader>;
 
 /// A future that applies messages until the apply channel is closed.
 pub(crate) type ApplyLoop<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
@@ -30,7 +31,7 @@ pub(crate) trait Backend<S: StateMachine>: Any + Send + Sync {
         &self,
         server: &Shared<S>,
         command: S::Command,
-        append: Append<S>,
+        append: AppendToLogFn<S>,
     ) -> Result<AnswerReceiver<S::Output>, NotLeader>;
 
     /// Applies every message from the apply channel, in order, until the channel is closed.
@@ -84,7 +85,7 @@ impl<S: StateMachine> Backend<S> for InMemory {
         &self,
         server: &Shared<S>,
         command: S::Command,
-        append: Append<S>,
+        append: AppendToLogFn<S>,
     ) -> Result<AnswerReceiver<S::Output>, NotLeader> {
         append(server, command).map(|(_, answer)| answer)
     }

@@ -44,7 +44,9 @@ impl<S: StateMachine> Clerk<S> {
     pub async fn submit(&mut self, command: S::Command) -> S::Output {
         let request = self.identity.request(command);
         loop {
-            if let Some(output) = self.group.ask_all(|server| ask::<S>(server, &request)).await {
+            if let Some(output) =
+                self.group.ask_all(|server| send_request_once::<S>(server, &request)).await
+            {
                 return output;
             }
             tokio::time::sleep(ROUND_PAUSE).await;
@@ -54,7 +56,7 @@ impl<S: StateMachine> Clerk<S> {
 
 // lab: 3A, helper
 /// Sends the request to one server, once. Returns `None` if that server is not the leader.
-pub(crate) async fn ask<S: StateMachine>(
+pub(crate) async fn send_request_once<S: StateMachine>(
     server: ServiceEnd<S>,
     request: &Request<S::Command>,
 ) -> Result<Option<S::Output>, RpcError> {

@@ -19,7 +19,7 @@ pub(crate) struct Replica<S> {
 
 impl<S: StateMachine> Replica<S> {
     /// Creates a replica, and restores `machine` from the stored snapshot if there is one.
-    pub(crate) fn restored(
+    pub(crate) fn from_stored_snapshot(
         machine: S,
         persister: Persister,
         raft_state_bytes_max: Option<usize>,
@@ -64,7 +64,10 @@ impl<S: StateMachine> Replica<S> {
 
     /// Records that an entry of this size was applied, and returns a snapshot to save if one is
     /// due. Call this after every entry.
-    pub(crate) fn snapshot_after(&mut self, entry_bytes: usize) -> Option<Vec<u8>> {
+    pub(crate) fn record_entry_and_snapshot_if_due(
+        &mut self,
+        entry_bytes: usize,
+    ) -> Option<Vec<u8>> {
         self.applied_bytes += entry_bytes;
         self.snapshot_if_due(self.raft_state_bytes_max?)
     }

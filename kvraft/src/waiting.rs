@@ -2,7 +2,7 @@
 //! applies entries answers them.
 //!
 //! Five methods can remove a waiter, and each of them answers it: [`applied`](Waiting::applied),
-//! [`skipped`](Waiting::skipped), [`lead_changed`](Waiting::lead_changed),
+//! [`skipped`](Waiting::skipped), [`fail_callers_of_lost_leadership`](Waiting::fail_callers_of_lost_leadership),
 //! [`closed`](Waiting::closed), and [`wait`](Waiting::wait) when a new entry takes over its index.
 //! Each is called when the corresponding event happens, so nothing has to poll.
 
@@ -34,7 +34,7 @@ pub(crate) type AnswerReceiver<T> = oneshot::Receiver<Answer<T>>;
 
 /// The commands that were submitted to this server and have not been answered yet. From front to
 /// back, their indices strictly increase and their terms never decrease.
-pub(crate) struct Waiting<C, T> {
+pub(crate) struct WaitingCallers<C, T> {
     pub(crate) waiters: VecDeque<Waiter<C, T>>,
 }
 
@@ -56,16 +56,16 @@ impl<C, T> Waiter<C, T> {
     }
 }
 
-impl<C, T> Waiting<C, T> {
+impl<C, T> WaitingCallers<C, T> {
     pub(crate) fn new() -> Self {
-        Waiting { waiters: VecDeque::new() }
+        WaitingCallers { waiters: VecDeque::new() }
     }
 
     // lab: 3A
     /// Registers a caller for the entry that will be applied at `index` if it is committed. Any
     /// caller that is already waiting for this index or a later one gets an error, because its
     /// entry has been removed from our log.
-    pub(crate) fn wait(
+    pub(crate) fn register_caller(
         &mut self,
         (index, term): (Index, Term),
         entry: Bytes,
@@ -81,7 +81,7 @@ impl<C, T> Waiting<C, T> {
 
     /// Returns the command of the entry at `index` if it was submitted to this server, so that the
     /// entry need not be decoded. Returns `None` for any other entry.
-    pub(crate) fn command(&mut self, index: Index, entry: &Bytes) -> Option<C> {
+    pub(crate) fn take_cached_command(&mut self, index: Index, entry: &Bytes) -> Option<C> {
         let waiter = self.waiters.front_mut().filter(|waiter| waiter.index == index)?;
         if waiter.entry == entry { waiter.command.take() } else { None }
     }
@@ -90,8 +90,8 @@ impl<C, T> Waiting<C, T> {
     /// Answers the caller that is waiting for `index`, now that `entry` has been applied there.
     /// **Compare the command, not only the index.** After a leader change, another client's command
     /// may be at that index.
-    pub(crate) fn applied(&mut self, index: Index, entry: &Bytes, output: T) {
-        self.skipped(index - 1);
+    pub(crate) fn answer_caller_at(&mut self, index: Index, entry: &Bytes, output: T) {
+        self.fail_callers_up_to(index - 1);
         if let Some(waiter) = self.waiters.pop_front_if(|waiter| waiter.index == index) {
             let answer = if waiter.entry == entry { Ok(output) } else { Err(NotLeader) };
             waiter.answer(answer);
@@ -102,7 +102,7 @@ impl<C, T> Waiting<C, T> {
     /// Gives an error to the callers that are waiting for an index up to `last`, because no output
     /// will come for those indices. For example, a snapshot has replaced them, and it may include
     /// the callers' commands but does not include their outputs.
-    pub(crate) fn skipped(&mut self, last: Index) {
+    pub(crate) fn fail_callers_up_to(&mut self, last: Index) {
         while let Some(waiter) = self.waiters.pop_front_if(|waiter| waiter.index <= last) {
             waiter.answer(Err(NotLeader));
         }
@@ -112,7 +112,7 @@ impl<C, T> Waiting<C, T> {
     /// Gives an error to the callers whose commands were started before `term`, or in `term` if
     /// this server is no longer the leader. Those commands may or may not still be committed, and
     /// this server might not find out soon.
-    pub(crate) fn lead_changed(&mut self, term: Term, is_leader: bool) {
+    pub(crate) fn fail_callers_of_lost_leadership(&mut self, term: Term, is_leader: bool) {
         let is_over =
             |waiter: &mut Waiter<C, T>| waiter.term < term || (waiter.term == term && !is_leader);
         // Terms never decrease along the table, so the affected waiters are at the front.
@@ -124,7 +124,7 @@ impl<C, T> Waiting<C, T> {
     // lab: 3A
     /// Gives an error to all callers, because the server has been killed and will apply nothing
     /// more.
-    pub(crate) fn closed(&mut self) {
+    pub(crate) fn fail_all_callers(&mut self) {
         for waiter in self.waiters.drain(..) {
             waiter.answer(Err(NotLeader));
         }
@@ -141,9 +141,10 @@ mod tests {
         Bytes::from_static(id.as_bytes())
     }
 
-    fn three_waiters() -> (Waiting<u8, &'static str>, [Receiver; 3]) {
-        let mut waiting = Waiting::new();
-        let mut wait = |index, term, id| waiting.wait((index, term), entry(id), Some(index as u8));
+    fn three_waiters() -> (WaitingCallers<u8, &'static str>, [Receiver; 3]) {
+        let mut waiting = WaitingCallers::new();
+        let mut wait =
+            |index, term, id| waiting.register_caller((index, term), entry(id), Some(index as u8));
         let receivers = [wait(4, 2, "40"), wait(5, 2, "50"), wait(7, 3, "70")];
         (waiting, receivers)
     }
@@ -156,36 +157,36 @@ mod tests {
     #[test]
     fn a_caller_gets_the_output_when_its_entry_is_applied() {
         let (mut waiting, mut receivers) = three_waiters();
-        waiting.applied(4, &entry("40"), "four");
+        waiting.answer_caller_at(4, &entry("40"), "four");
         assert_eq!(received_answers(&mut receivers), [Some(Ok("four")), None, None]);
     }
 
     #[test]
     fn a_caller_gets_an_error_if_another_entry_is_applied_at_its_index() {
         let (mut waiting, mut receivers) = three_waiters();
-        waiting.applied(4, &entry("41"), "not four");
+        waiting.answer_caller_at(4, &entry("41"), "not four");
         assert_eq!(received_answers(&mut receivers), [Some(Err(NotLeader)), None, None]);
     }
 
     #[test]
     fn only_the_submitted_entry_has_a_cached_command() {
         let (mut waiting, _receivers) = three_waiters();
-        assert_eq!(waiting.command(4, &entry("41")), None);
-        assert_eq!(waiting.command(5, &entry("40")), None);
-        assert_eq!(waiting.command(4, &entry("40")), Some(4));
+        assert_eq!(waiting.take_cached_command(4, &entry("41")), None);
+        assert_eq!(waiting.take_cached_command(5, &entry("40")), None);
+        assert_eq!(waiting.take_cached_command(4, &entry("40")), Some(4));
     }
 
     #[test]
     fn an_index_without_a_caller_changes_nothing() {
         let (mut waiting, mut receivers) = three_waiters();
-        waiting.applied(3, &entry("30"), "three");
+        waiting.answer_caller_at(3, &entry("30"), "three");
         assert_eq!(received_answers(&mut receivers), [None, None, None]);
     }
 
     #[test]
     fn a_caller_gets_an_error_if_a_snapshot_covers_its_index() {
         let (mut waiting, mut receivers) = three_waiters();
-        waiting.skipped(5);
+        waiting.fail_callers_up_to(5);
         assert_eq!(
             received_answers(&mut receivers),
             [Some(Err(NotLeader)), Some(Err(NotLeader)), None]
@@ -195,7 +196,7 @@ mod tests {
     #[test]
     fn a_new_term_gives_an_error_only_to_callers_from_older_terms() {
         let (mut waiting, mut receivers) = three_waiters();
-        waiting.lead_changed(3, true);
+        waiting.fail_callers_of_lost_leadership(3, true);
         assert_eq!(
             received_answers(&mut receivers),
             [Some(Err(NotLeader)), Some(Err(NotLeader)), None]
@@ -205,33 +206,33 @@ mod tests {
     #[test]
     fn stepping_down_also_gives_an_error_to_callers_from_the_current_term() {
         let (mut waiting, mut receivers) = three_waiters();
-        waiting.lead_changed(3, false);
+        waiting.fail_callers_of_lost_leadership(3, false);
         assert_eq!(received_answers(&mut receivers), [Some(Err(NotLeader)); 3]);
     }
 
     #[test]
     fn a_leadership_change_in_an_earlier_term_affects_no_caller() {
         let (mut waiting, mut receivers) = three_waiters();
-        waiting.lead_changed(1, false);
+        waiting.fail_callers_of_lost_leadership(1, false);
         assert_eq!(received_answers(&mut receivers), [None, None, None]);
     }
 
     #[test]
     fn reusing_an_index_gives_an_error_to_callers_at_that_index_or_later() {
         let (mut waiting, mut receivers) = three_waiters();
-        let mut replaced = waiting.wait((5, 4), entry("51"), None);
+        let mut replaced = waiting.register_caller((5, 4), entry("51"), None);
         assert_eq!(
             received_answers(&mut receivers),
             [None, Some(Err(NotLeader)), Some(Err(NotLeader))]
         );
-        waiting.applied(5, &entry("51"), "new five");
+        waiting.answer_caller_at(5, &entry("51"), "new five");
         assert_eq!(replaced.try_recv(), Ok(Ok("new five")));
     }
 
     #[test]
     fn a_killed_server_answers_all_callers() {
         let (mut waiting, mut receivers) = three_waiters();
-        waiting.closed();
+        waiting.fail_all_callers();
         assert_eq!(received_answers(&mut receivers), [Some(Err(NotLeader)); 3]);
     }
 }

@@ -157,7 +157,7 @@ impl SingleServer {
 
 /// The log must not fill the disk. This also checks that Ctrl-C causes a clean exit.
 #[test]
-fn a_long_log_becomes_a_snapshot() {
+fn the_server_takes_a_snapshot_when_its_log_is_long() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut command = Command::new(env!("CARGO_BIN_EXE_kvserver"));
     command.args(["--log-bytes-max", "10000"]);

@@ -38,8 +38,8 @@ const SHARED_MESSAGE_BYTES_MIN: usize = 1024;
 /// The same as for [`decode`](crate::decode).
 pub fn decode<T: DeserializeOwned>(message: Vec<u8>) -> Result<T, DecodeError> {
     /// Restores the previous value of `MESSAGE`, even after a panic.
-    struct ClearOnDrop(Option<Bytes>);
-    impl Drop for ClearOnDrop {
+    struct RestoreMessageOnDrop(Option<Bytes>);
+    impl Drop for RestoreMessageOnDrop {
         fn drop(&mut self) {
             MESSAGE.set(self.0.take());
         }
@@ -48,7 +48,7 @@ pub fn decode<T: DeserializeOwned>(message: Vec<u8>) -> Result<T, DecodeError> {
         return crate::decode(&message);
     }
     let message = Bytes::from(message);
-    let _over = ClearOnDrop(MESSAGE.replace(Some(message.clone())));
+    let _over = RestoreMessageOnDrop(MESSAGE.replace(Some(message.clone())));
     crate::decode(&message)
 }
 

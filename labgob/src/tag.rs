@@ -292,7 +292,7 @@ mod tests {
 
     /// The hash function must never change. Only the names depend on the compiler.
     #[test]
-    fn the_hash_is_fixed() {
+    fn the_hash_function_is_unchanged() {
         assert_eq!(compute_tag_of_name("raft::rpc::RequestVoteArgs"), 1_147_532_130);
         assert_eq!(compute_tag_of_name("u64"), 2_742_272_952);
     }

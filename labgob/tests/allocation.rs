@@ -146,7 +146,7 @@ fn nested_false_lengths_cause_no_large_allocation() {
 
 /// Measures valid input, to show that the allocator really counts.
 #[test]
-fn valid_input_is_allocated_in_full() {
+fn the_measured_allocation_matches_the_size_of_a_valid_value() {
     let text = "x".repeat(100_000);
     let (peak_text, decoded) = peak_allocation_of_decoding::<String>(&encode(&text).unwrap());
     assert!(
@@ -173,7 +173,7 @@ fn valid_input_is_allocated_in_full() {
 /// Some elements take bytes in memory but none in the input. The limit on their number also limits
 /// the memory that they use.
 #[test]
-fn empty_elements_are_bounded() {
+fn elements_encoded_as_zero_bytes_use_limited_memory() {
     #[derive(PartialEq, Serialize, Deserialize)]
     struct Skipped {
         #[serde(skip)]

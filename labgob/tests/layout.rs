@@ -11,13 +11,13 @@ use serde::Deserialize;
 enum Command {
     NoOp,
     Put(String, String),
-    Move { shard: u32, to: Option<Place> },
+    Move { shard: u32, to: Option<TupleStruct> },
 }
 
 /// An example of a tuple struct, with an array and a map.
 #[derive(Deserialize)]
 #[expect(dead_code, reason = "only the type's layout is used")]
-struct Place([u8; 2], BTreeMap<i64, bool>);
+struct TupleStruct([u8; 2], BTreeMap<i64, bool>);
 
 #[test]
 fn a_layout_lists_all_variants_and_fields_in_order() {

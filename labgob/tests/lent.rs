@@ -10,24 +10,26 @@ struct Letter {
     text: Bytes,
 }
 
-fn letters(text: &'static [u8]) -> Vec<Letter> {
+/// Returns a hundred numbered `Letter` values that all have `text` as their payload.
+fn hundred_records_with_payload(text: &'static [u8]) -> Vec<Letter> {
     (0..100).map(|number| Letter { number, text: text.into() }).collect()
 }
 
 #[test]
 fn payloads_share_the_memory_of_a_long_message() {
-    let message = labgob::encode(&letters(b"a text that is not short")).expect("encodes");
+    let message = labgob::encode(&hundred_records_with_payload(b"a text that is not short"))
+        .expect("encodes");
     let place = message.as_ptr_range();
     let decoded: Vec<Letter> = labgob::lent::decode(message).expect("decodes");
-    assert_eq!(decoded, letters(b"a text that is not short"));
+    assert_eq!(decoded, hundred_records_with_payload(b"a text that is not short"));
     assert!(decoded.iter().all(|letter| place.contains(&letter.text.as_ptr())));
 }
 
 #[test]
 fn plain_decode_copies_payloads() {
-    let message = labgob::encode(&letters(b"text")).expect("encodes");
+    let message = labgob::encode(&hundred_records_with_payload(b"text")).expect("encodes");
     let decoded: Vec<Letter> = labgob::decode(&message).expect("decodes");
-    assert_eq!(decoded, letters(b"text"));
+    assert_eq!(decoded, hundred_records_with_payload(b"text"));
     assert!(decoded.iter().all(|letter| !message.as_ptr_range().contains(&letter.text.as_ptr())));
 }
 
@@ -39,9 +41,10 @@ fn the_lent_attribute_does_not_change_the_encoding() {
 
 #[test]
 fn empty_payloads_survive_a_round_trip() {
-    let message = labgob::encode(&(letters(b""), vec![7_u64; 2000])).expect("encodes");
+    let message =
+        labgob::encode(&(hundred_records_with_payload(b""), vec![7_u64; 2000])).expect("encodes");
     let (decoded, _): (Vec<Letter>, Vec<u64>) = labgob::lent::decode(message).expect("decodes");
-    assert_eq!(decoded, letters(b""));
+    assert_eq!(decoded, hundred_records_with_payload(b""));
 }
 
 /// Encodes a letter as a nested labgob message.

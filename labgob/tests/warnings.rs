@@ -103,7 +103,7 @@ fn decoding_in_place_is_never_used() {
 
 /// `Bytes` is encoded in one step and `Vec<u8>` element by element, but the result is the same.
 #[test]
-fn byte_strings_and_lists_of_bytes_look_alike() {
+fn byte_strings_and_byte_vectors_have_the_same_encoding() {
     let list: Vec<u8> = (0..=255).collect();
     let string = bytes::Bytes::from(list.clone());
     assert_eq!(encode(&list).unwrap()[4..], encode(&string).unwrap()[4..]);

@@ -56,7 +56,7 @@ impl Call {
 
     /// Returns a duplicate of this request that has no caller. The duplicate's `name` is `None`,
     /// because the chooser has already decided about it together with the original.
-    pub(crate) fn copy(&self) -> Call {
+    pub(crate) fn duplicate_without_caller(&self) -> Call {
         Call {
             name: None,
             service: self.service.clone(),

@@ -88,9 +88,9 @@ fn deliver(
             }
         };
         if let Some(delay) = passage.copy {
-            Handle::current().spawn(deliver_unanswered(
+            Handle::current().spawn(deliver_and_drop_reply(
                 shared.clone(),
-                call.copy(),
+                call.duplicate_without_caller(),
                 slot,
                 None,
                 Some(delay),
@@ -103,7 +103,13 @@ fn deliver(
             let late = shared.state().decide_late_arrival(&call.name, &modes);
             let reply = record_missing_reply(call.id, "request lost");
             if late.is_some() {
-                Handle::current().spawn(deliver_unanswered(shared, call, slot, Some(server), late));
+                Handle::current().spawn(deliver_and_drop_reply(
+                    shared,
+                    call,
+                    slot,
+                    Some(server),
+                    late,
+                ));
             }
             return reply;
         }
@@ -158,7 +164,7 @@ fn accept_and_route(shared: &Shared, call: &Call) -> Result<Route, (Duration, &'
     };
     let held = &mut state.ends[call.end].held;
     if held.keeps.as_mut().is_some_and(|keeps| keeps(call.bytes.len())) {
-        held.kept.push_back(KeptRequest { call: call.copy(), slot, server });
+        held.kept.push_back(KeptRequest { call: call.duplicate_without_caller(), slot, server });
         return Err((state.failure_delay(&call.name, false), "kept back"));
     }
     let passage = state.decide_delivery(&call.name, MessageDirection::Request, &modes);
@@ -171,7 +177,7 @@ fn accept_and_route(shared: &Shared, call: &Call) -> Result<Route, (Duration, &'
 ///
 /// The report of a hang shows the handler, but not the task that carries the request, because that
 /// task belongs to no server.
-pub(crate) async fn deliver_unanswered(
+pub(crate) async fn deliver_and_drop_reply(
     shared: Arc<Shared>,
     mut call: Call,
     slot: usize,
@@ -191,7 +197,7 @@ pub(crate) async fn deliver_unanswered(
     if let Some(server) = server {
         record_arrived(&shared, &call, "deliver late");
         call.dispatch(&server, name).await;
-        record_answered(&mut call, false);
+        record_handler_returned(&mut call, false);
     }
 }
 
@@ -224,7 +230,7 @@ async fn deliver_reply(
     modes: &FaultModes,
     reply: Vec<u8>,
 ) -> Reply {
-    record_answered(call, true);
+    record_handler_returned(call, true);
     let held = shared.state().release_signal_if_held(call.end, MessageDirection::Reply);
     if is_lost_while_held(held).await {
         return record_missing_reply(call.id, "reply lost");
@@ -246,7 +252,7 @@ async fn deliver_reply(
         wait_for_link_latency(hop).await;
     }
     shared.total_bytes.fetch_add(reply.len() as u64, Ordering::Relaxed);
-    record_returned(shared, call, &reply);
+    record_reply_delivered(shared, call, &reply);
     Some(reply)
 }
 
@@ -314,7 +320,7 @@ fn record_arrived(shared: &Shared, call: &Call, how: &str) {
 }
 
 /// Records that the handler has returned. `is_heard` is true if a caller is waiting for the reply.
-fn record_answered(call: &mut Call, is_heard: bool) {
+fn record_handler_returned(call: &mut Call, is_heard: bool) {
     let reply = call.reply.take().and_then(|mut reply| reply.try_recv().ok());
     if is_heard {
         let says = reply.as_deref().filter(|_| is_tracing_enabled()).map(|reply| in_words(reply));
@@ -326,7 +332,7 @@ fn record_answered(call: &mut Call, is_heard: bool) {
 }
 
 /// Records that the reply has reached the caller.
-fn record_returned(shared: &Shared, call: &Call, reply: &[u8]) {
+fn record_reply_delivered(shared: &Shared, call: &Call, reply: &[u8]) {
     trace!(target: "labrpc", topic = "NET", call = call.id, bytes = reply.len(), "return");
     pass_to_trace_reader(shared, call.end, reply, true);
     if let Some(listener) = &call.listener {

@@ -119,7 +119,7 @@ mod tests {
 
     /// A server must survive a temporary shortage of file descriptors.
     #[tokio::test(start_paused = true)]
-    async fn a_failed_accept_does_not_end_the_listening() {
+    async fn accept_is_retried_after_an_error() {
         let (mut left, mut reports) = (3, 0);
         let accept = || {
             left -= 1;

@@ -220,7 +220,7 @@ impl Network {
     /// replaced.
     pub fn deliver_kept(&self, end: impl Display, count: usize) {
         for KeptRequest { call, slot, server } in self.take_kept_requests(end, count) {
-            tokio::spawn(delivery::deliver_unanswered(
+            tokio::spawn(delivery::deliver_and_drop_reply(
                 self.shared.clone(),
                 call,
                 slot,
@@ -236,7 +236,7 @@ impl Network {
     pub fn deliver_kept_all_the_same(&self, end: impl Display, count: usize) {
         for KeptRequest { call, slot, .. } in self.take_kept_requests(end, count) {
             let delay = Some(Duration::ZERO);
-            tokio::spawn(delivery::deliver_unanswered(
+            tokio::spawn(delivery::deliver_and_drop_reply(
                 self.shared.clone(),
                 call,
                 slot,

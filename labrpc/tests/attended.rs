@@ -83,7 +83,7 @@ async fn an_answer_wakes_its_caller_once() {
 }
 
 #[tokio::test]
-async fn a_handler_that_panics_ends_its_call_only() {
+async fn a_panic_in_a_handler_does_not_affect_the_next_call() {
     let (_net, _server, client) = bell_server();
     client.crash(context::current()).await.expect_err("there is no answer");
     assert_eq!(client.ring(context::current(), 0).await.expect("the next call succeeds"), 1);

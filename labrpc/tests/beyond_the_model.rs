@@ -35,7 +35,7 @@ impl Arrivals {
     }
 
     /// Describes the requests that each server has received, for example `old 1 2`.
-    fn texts(&self) -> Vec<String> {
+    fn descriptions(&self) -> Vec<String> {
         let arrivals = self.0.lock().expect("nobody panics");
         let text = |(name, request, _): &Arrival| {
             request.iter().fold((*name).to_owned(), |text, byte| format!("{text} {byte}"))
@@ -74,7 +74,11 @@ async fn a_held_request_goes_to_the_replacement_server() {
     net.hold_requests("end");
     let call = spawn_call(&end, &[1]);
     sleep(DELIVERY_TIME_MAX).await;
-    assert!(arrivals.texts().is_empty() && !call.is_finished(), "{:?}", arrivals.texts());
+    assert!(
+        arrivals.descriptions().is_empty() && !call.is_finished(),
+        "{:?}",
+        arrivals.descriptions()
+    );
     net.add_server("server", arrivals.server("new"));
     net.release("end");
     assert_eq!(await_replying_server_name(call).await.as_deref(), Some("new"));
@@ -83,7 +87,7 @@ async fn a_held_request_goes_to_the_replacement_server() {
         Some("new"),
         "nothing more is held"
     );
-    assert_eq!(arrivals.texts(), ["new 1", "new 2"]);
+    assert_eq!(arrivals.descriptions(), ["new 1", "new 2"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -94,7 +98,11 @@ async fn a_held_reply_survives_a_disconnection() {
         net.hold_replies("end");
         let call = spawn_call(&end, &[1]);
         sleep(DELIVERY_TIME_MAX).await;
-        assert!(!call.is_finished() && arrivals.texts() == ["old 1"], "{:?}", arrivals.texts());
+        assert!(
+            !call.is_finished() && arrivals.descriptions() == ["old 1"],
+            "{:?}",
+            arrivals.descriptions()
+        );
         net.enable("end", false);
         net.delete_server("server");
         sleep(DELIVERY_TIME_MAX).await;
@@ -105,7 +113,7 @@ async fn a_held_reply_survives_a_disconnection() {
 
 /// The handler disables its own end, so its reply is discarded. The listener must be told.
 #[tokio::test(start_paused = true)]
-async fn a_discarded_reply_is_noticed() {
+async fn the_listener_is_notified_of_a_discarded_reply() {
     struct DiscardCounter(Mutex<u32>);
     impl Listener for DiscardCounter {
         fn asks(&self, _: u64, _: &dyn Contents) {}
@@ -147,7 +155,7 @@ async fn held_messages_can_be_dropped() {
             Some("old"),
             "nothing more is held"
         );
-        assert_eq!(arrivals.texts(), expected);
+        assert_eq!(arrivals.descriptions(), expected);
     }
 }
 
@@ -163,7 +171,7 @@ async fn requests_are_kept_by_their_size() {
         }
         assert_eq!(net.kept_bytes("end"), kept);
     }
-    assert_eq!(arrivals.texts(), ["old 0 0", "old 0 0 0", "old 0 0 0 0"]);
+    assert_eq!(arrivals.descriptions(), ["old 0 0", "old 0 0 0", "old 0 0 0 0"]);
 }
 
 /// Keeps back three requests, then disables the end and replaces the server. After that, only
@@ -180,7 +188,7 @@ async fn a_kept_request_can_outlive_its_end_and_server() {
     net.deliver_kept("end", 1);
     net.deliver_kept_all_the_same("end", 1);
     sleep(DELIVERY_TIME_MAX).await;
-    assert_eq!((arrivals.texts(), net.kept("end")), (vec!["new 2".to_owned()], 1));
+    assert_eq!((arrivals.descriptions(), net.kept("end")), (vec!["new 2".to_owned()], 1));
 }
 
 const NO_FAULTS: Faults = Faults { lost: 0, doubled: 0, late: 0, late_up_to: Duration::ZERO };
@@ -198,11 +206,11 @@ async fn send_hundred_requests(faults: Faults) -> (usize, usize, Duration) {
     }
     let took = start.elapsed();
     sleep(Duration::from_secs(10)).await;
-    (arrivals.texts().len(), answered, took)
+    (arrivals.descriptions().len(), answered, took)
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_network_with_faults_loses_doubles_and_delays() {
+async fn messages_are_lost_duplicated_or_delayed_according_to_the_faults() {
     let (arrivals, answered, took) = send_hundred_requests(NO_FAULTS).await;
     assert!(
         (arrivals, answered) == (100, 100) && took < DELIVERY_TIME_MAX,
@@ -234,7 +242,7 @@ async fn with_faults_a_request_goes_to_the_replacement_server() {
     sleep(Duration::from_millis(1)).await;
     net.add_server("server", arrivals.server("new"));
     assert_eq!(
-        (await_replying_server_name(call).await.as_deref(), arrivals.texts()),
+        (await_replying_server_name(call).await.as_deref(), arrivals.descriptions()),
         (Some("new"), vec!["new 1".to_owned()])
     );
 }

@@ -61,7 +61,7 @@ fn panic_message(mistake: impl FnOnce()) -> String {
 
 /// The panic happens in a task of the network, so only the panic hook sees it. The call just fails.
 #[tokio::test(start_paused = true)]
-async fn an_unknown_service_is_named_together_with_the_known_ones() {
+async fn the_panic_for_an_unknown_service_lists_the_known_services() {
     let heard = Arc::new(Mutex::new(Vec::new()));
     let (hook, usual) = (heard.clone(), panic::take_hook());
     let note = move |info: &PanicHookInfo<'_>| {

@@ -72,7 +72,7 @@ async fn listen(address: &str) -> (Listener, String) {
 
 /// Servers from two releases must work together even if a type has moved to another module.
 #[tokio::test]
-async fn the_modules_of_the_other_side_do_not_matter() {
+async fn a_call_succeeds_if_the_peer_defines_its_types_in_another_module() {
     let (listener, address) = listen("127.0.0.1:0").await;
     serve(listener, &Counter::default());
     let client = moved::CountClient::from(party("client").end(&address).client());
@@ -98,7 +98,7 @@ async fn a_handler_that_has_begun_runs_to_its_end() {
 
 /// The server is down at first. Later calls must reach it, and the failed ones must never arrive.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_server_that_comes_back_is_found() {
+async fn a_client_connects_once_the_server_is_up() {
     let counter = Counter::default();
     let (listener, address) = listen("127.0.0.1:0").await;
     drop(listener);
@@ -220,7 +220,7 @@ async fn a_peer_that_has_greeted_is_not_evicted() {
 /// After a valid greeting, sends an impossible length or an invalid message. The server must close
 /// the connection.
 #[tokio::test]
-async fn a_peer_that_cannot_be_understood_is_dropped() {
+async fn the_server_disconnects_a_peer_that_sends_invalid_data() {
     let (listener, address) = listen("127.0.0.1:0").await;
     serve(listener, &Counter::default());
     for garbage in [&[0xFF; 4][..], &[0, 0, 0, 2, 0xFF, 0xFF]] {

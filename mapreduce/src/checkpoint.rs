@@ -12,7 +12,7 @@ use labgob::Tag;
 use rustc_hash::FxHasher;
 use serde::{Deserialize, Serialize};
 
-use crate::{Input, Task, files::Pending, workplace::Workplace};
+use crate::{Input, Task, files::PendingFile, workplace::JobPaths};
 
 /// The string that starts every checkpoint and identifies its format. A new format needs a string
 /// that differs in more than one bit, so that a flipped bit cannot turn one into the other.
@@ -75,14 +75,15 @@ impl Checkpoint {
     }
 
     /// Replaces the file atomically, after flushing the new contents to disk.
-    pub(crate) fn save(&self, saved: &Saved, place: &Workplace) -> Result<()> {
+    pub(crate) fn save(&self, saved: &Saved, place: &JobPaths) -> Result<()> {
         let shown = self.path.display();
         ensure!(
             self.path.file_name().is_some(),
             "{shown} is not a valid file name for a checkpoint"
         );
         ensure!(!self.path.is_dir(), "checkpoint {shown} is a directory");
-        let mut pending = Pending::create(place.on_the_way_to(&self.path), self.path.clone())?;
+        let mut pending =
+            PendingFile::create(place.temporary_directory_for(&self.path), self.path.clone())?;
         pending.file().write_all(&encode_checkpoint(saved)?)?;
         pending.file().sync_data()?;
         pending.publish()
@@ -137,7 +138,7 @@ fn describe_plan_difference(saved: &Plan, ours: &Plan) -> Option<String> {
     if let Some((input, _)) = saved.inputs.iter().zip(&ours.inputs).find(|(a, b)| a != b) {
         return Some(format!(
             "{} has been changed since the checkpoint was written",
-            crate::input::shown(&input.file)
+            crate::input::escaped_file_name(&input.file)
         ));
     }
     if saved.reduces != ours.reduces {
@@ -174,7 +175,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let checkpoint = Checkpoint::new(folder.path().join("save"));
         assert_eq!(checkpoint.load(&example_saved_job().plan).unwrap(), None);
-        let place = Workplace::of(folder.path(), 9);
+        let place = JobPaths::of(folder.path(), 9);
         checkpoint.save(&example_saved_job(), &place).unwrap();
         assert_eq!(checkpoint.load(&example_saved_job().plan).unwrap(), Some(example_saved_job()));
         let error = |change: fn(&mut Plan)| {

@@ -16,7 +16,7 @@ use plain_text::{Encoding, NotText};
 
 use crate::{
     Application, Border, Split,
-    input::shown,
+    input::escaped_file_name,
     words::{Category, is_letter},
 };
 
@@ -37,7 +37,7 @@ pub(crate) struct Contents {
 /// forward to the next place where the application allows a cut, so that the pieces cover the file
 /// exactly and no word or line is cut.
 pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<Contents> {
-    let name = shown(&split.file);
+    let name = escaped_file_name(&split.file);
     let cannot = || format!("cannot read {name}");
     let mut file = File::open(path).with_context(cannot)?;
     let mut first = Vec::new();
@@ -47,7 +47,7 @@ pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<
         bail!("{kind}");
     }
     let (encoding, mark) = Encoding::of(&first);
-    let text = Text { file, mark: mark as u64, encoding, border: app.border() };
+    let text = SplittableFile { file, mark: mark as u64, encoding, border: app.border() };
     let (text, error) = convert_to_utf8(encoding, text.read(split.range).with_context(cannot)?);
     let is_beginning = split.range.is_none_or(|(start, _)| start == 0);
     let at = |line: usize| if is_beginning { format!("{name}, line {line}") } else { name.clone() };
@@ -116,7 +116,7 @@ fn convert_to_utf8(encoding: Encoding, bytes: Vec<u8>) -> (Vec<u8>, Option<NotTe
 }
 
 /// A file that is to be cut into pieces, at places that the application allows.
-struct Text {
+struct SplittableFile {
     file: File,
     /// The length of the byte order mark.
     mark: u64,
@@ -124,7 +124,7 @@ struct Text {
     border: Border,
 }
 
-impl Text {
+impl SplittableFile {
     fn read(mut self, range: Option<(u64, u64)>) -> Result<Vec<u8>> {
         let mut contents = Vec::new();
         let Some((start, end)) = range else {
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_mark_that_follows_a_letter_is_found() {
+    fn a_combining_mark_is_reported_only_after_a_letter() {
         for text in ["plain", "résumé 日本語 Ωmega", "\u{301}a 1\u{20E3} ❤\u{FE0F}"] {
             assert_eq!(first_combining_mark_after_letter(text.as_bytes()), None, "{text}");
         }
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn whole_files_are_read_as_they_are_saved() {
+    fn a_whole_file_is_decoded_correctly_in_every_encoding() {
         for bytes in in_all_encodings(TEXT) {
             let [contents] = read_all(&bytes, None, Border::Whole).try_into().ok().unwrap();
             assert_eq!((str::from_utf8(&contents.text), contents.note), (Ok(TEXT), None));

@@ -21,11 +21,11 @@ use crate::{
     input,
     job::Job,
     journal::{Event, Journal},
-    progress::{Progress, Snapshot},
+    progress::{Progress, ProgressSnapshot},
     rpc::{Coordinator, Order, Report},
-    signals::Interruption,
-    transport::{Listener, REPLY, REQUEST, Wire, transport},
-    workplace::{self, Held, Workplace},
+    signals::TerminationSignals,
+    transport::{Listener, REPLY_TAG, REQUEST_TAG, Wire, transport},
+    workplace::{self, JobPaths, LockedJobDirectory},
 };
 
 #[cfg(test)]
@@ -33,9 +33,9 @@ mod tests;
 
 /// How long the coordinator waits, after the job has ended, for workers that have not learned of
 /// the end yet.
-const GRACE_MAX: Duration = Duration::from_secs(1);
+const SHUTDOWN_GRACE_PERIOD: Duration = Duration::from_secs(1);
 /// The longest time that a worker's request for a task goes unanswered.
-const WAIT_MAX: Duration = Duration::from_secs(5);
+const TASK_REQUEST_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// The coordinator's command-line options.
 #[derive(Clone, Debug)]
@@ -67,19 +67,21 @@ pub struct Options {
 /// Fails if the job cannot start, or if a worker reports that a task cannot be done. No results are
 /// left in that case.
 pub async fn run(options: Options) -> Result<Summary> {
-    let interruption = Interruption::expected();
+    let interruption = TerminationSignals::install_handlers();
     let _lock = workplace::lock_directory()?;
     let job = Job::plan(&options)?;
-    let held = Held::begin(job.number)?;
+    let held = LockedJobDirectory::begin(job.number)?;
     let listener = Listener::bind(&options.listen, &held.place).await?;
     let journal = Journal::open(options.journal.as_deref())?;
     // This call fails if the checkpoint cannot be written. It comes after all other checks, so that
     // no file is removed for a job that is then refused.
-    let done = job.begin(&held.place)?;
+    let done = job.prepare_files_and_find_done_tasks(&held.place)?;
     if options.listen != *listener.address() {
         eprintln!("listening on {}", listener.address());
     }
-    if let (None, Some(advice)) = (options.split_bytes, input::advice(&job.plan.inputs)) {
+    if let (None, Some(advice)) =
+        (options.split_bytes, input::split_bytes_suggestion(&job.plan.inputs))
+    {
         eprintln!("note: {advice}");
     }
     let service = Arc::new(Service::new(job, done, held.place.clone(), options.settings, journal));
@@ -88,27 +90,27 @@ pub async fn run(options: Options) -> Result<Summary> {
         tokio::select! {
             never = &mut workers => match never {},
             () = service.show_progress_until_job_ends() => {}
-            () = interruption.comes() => service.end(End::Failed("interrupted".into())),
+            () = interruption.wait_for_any() => service.end(JobStatus::Failed("interrupted".into())),
         }
         tokio::select! {
             // Accept connections first, so that no worker that has already connected is missed.
             biased;
             never = &mut workers => match never {},
-            _ = tokio::time::timeout(GRACE_MAX, service.until_all_workers_left(options.workers)) => {}
+            _ = tokio::time::timeout(SHUTDOWN_GRACE_PERIOD, service.until_all_workers_left(options.workers)) => {}
         }
     }
     drop(listener);
     let end = service.state().end.clone();
-    service.job.clean_up(held, end == End::Done, options.keep)?;
+    service.job.clean_up(held, end == JobStatus::Done, options.keep)?;
     match end {
-        End::Failed(reason) => bail!(reason),
+        JobStatus::Failed(reason) => bail!(reason),
         _ => Ok(service.summary()),
     }
 }
 
 /// Whether a job is over, and how it ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum End {
+enum JobStatus {
     Running,
     Done,
     Failed(String),
@@ -118,7 +120,7 @@ enum End {
 /// await.
 struct Service {
     job: Job,
-    place: Workplace,
+    place: JobPaths,
     start: Instant,
     state: Mutex<State>,
     /// Notifies the async tasks that wait for a change of `state`.
@@ -128,7 +130,7 @@ struct Service {
 
 struct State {
     scheduler: Scheduler,
-    end: End,
+    end: JobStatus,
     /// The number of open connections.
     connections: usize,
     /// Every worker process seen so far, with its number of connections: one per thread, or zero if
@@ -150,7 +152,7 @@ impl Service {
     fn new(
         job: Job,
         done: Vec<Task>,
-        place: Workplace,
+        place: JobPaths,
         settings: Settings,
         journal: Journal,
     ) -> Self {
@@ -159,7 +161,7 @@ impl Service {
             scheduler.report(*task, Duration::ZERO);
         }
         let state = State {
-            end: if scheduler.is_done() { End::Done } else { End::Running },
+            end: if scheduler.is_done() { JobStatus::Done } else { JobStatus::Running },
             scheduler,
             connections: 0,
             workers: BTreeMap::new(),
@@ -199,12 +201,12 @@ impl Service {
             }
             let wire = listener.next_worker().await;
             self.state().connections += 1;
-            drop(tokio::spawn(Arc::clone(self).receive(wire)));
+            drop(tokio::spawn(Arc::clone(self).serve_connection(wire)));
         }
     }
 
     /// Serves a connection if the peer identifies itself as a worker.
-    async fn receive(self: Arc<Self>, mut wire: Box<dyn Wire>) {
+    async fn serve_connection(self: Arc<Self>, mut wire: Box<dyn Wire>) {
         if let Ok(process) = greeting::exchange(&mut wire).await {
             self.serve_worker(process, wire).await;
         }
@@ -224,15 +226,15 @@ impl Service {
         };
         self.notify_state_changed();
         let handler = WorkerRpcHandler { service: Arc::clone(self), worker, process };
-        let requests =
-            BaseChannel::with_defaults(transport(wire, REQUEST, REPLY)).execute(handler.serve());
+        let requests = BaseChannel::with_defaults(transport(wire, REQUEST_TAG, REPLY_TAG))
+            .execute(handler.serve());
         let requests = requests.map(|request| drop(tokio::spawn(request)));
         let has_asked = requests.count().await > 0;
         let mut state = self.state();
         let threads = state.workers.entry(process).or_default();
         *threads -= 1;
         if *threads == 0 {
-            self.journal.note(Some(process.number()), Event::Left);
+            self.journal.note(Some(process.pid()), Event::Left);
         }
         // A worker that has never sent a request has no task.
         if has_asked {
@@ -241,9 +243,9 @@ impl Service {
     }
 
     /// Ends the job, unless it has ended already.
-    fn end(&self, end: End) {
+    fn end(&self, end: JobStatus) {
         let mut state = self.state();
-        if state.end == End::Running {
+        if state.end == JobStatus::Running {
             state.end = end;
             state.seconds = self.start.elapsed().as_secs_f64();
         }
@@ -258,7 +260,7 @@ impl Service {
         loop {
             let (snapshot, is_over) = {
                 let state = self.state();
-                (self.progress_snapshot(&state), state.end != End::Running)
+                (self.progress_snapshot(&state), state.end != JobStatus::Running)
             };
             progress.show(&snapshot);
             if is_over || changes.changed().await.is_err() {
@@ -284,8 +286,8 @@ impl Service {
         }
     }
 
-    fn progress_snapshot(&self, state: &State) -> Snapshot {
-        Snapshot {
+    fn progress_snapshot(&self, state: &State) -> ProgressSnapshot {
+        ProgressSnapshot {
             maps: (state.scheduler.map_progress(), self.job.maps() as usize),
             reduces: (state.scheduler.reduce_progress(), self.job.plan.reduces as usize),
             workers: state.workers.values().filter(|threads| **threads > 0).count(),
@@ -314,20 +316,22 @@ impl Service {
     // lab: 1
     /// Returns the next order for `worker`: a task that the [`Scheduler`] assigns, or the order to
     /// exit once the job has ended. While there is nothing to do, this waits for a change or for
-    /// the next deadline. After `WAIT_MAX` it tells the worker to wait, and the worker asks again.
+    /// the next deadline. After `TASK_REQUEST_WAIT_MAX` it tells the worker to wait, and the worker asks again.
     /// After assigning a task, it must notify everything that waits for a change
     /// (`Service::notify_state_changed`). The scheduler's time is the time elapsed since `start`.
-    async fn order(&self, worker: WorkerId) -> Order {
-        let latest = Instant::now() + WAIT_MAX;
+    async fn wait_for_next_order(&self, worker: WorkerId) -> Order {
+        let latest = Instant::now() + TASK_REQUEST_WAIT_MAX;
         loop {
             // Subscribe before reading the state, so that no change in between is missed.
             let mut changes = self.changes.subscribe();
             let deadline = {
                 let mut state = self.state();
                 match &state.end {
-                    End::Running => {}
-                    End::Done => return Order::Exit { failure: None },
-                    End::Failed(reason) => return Order::Exit { failure: Some(reason.clone()) },
+                    JobStatus::Running => {}
+                    JobStatus::Done => return Order::Exit { failure: None },
+                    JobStatus::Failed(reason) => {
+                        return Order::Exit { failure: Some(reason.clone()) };
+                    }
                 }
                 let now = self.start.elapsed();
                 if let Assignment::Run(task) = state.scheduler.assign(worker, now) {
@@ -349,7 +353,7 @@ impl Service {
     /// [`Scheduler`] adds to the bytes written and is saved (`Job::save`). When all tasks are done,
     /// the job ends (`Service::end`). A failed task also ends the job, with the reason, unless
     /// another worker has already completed it.
-    fn take_report(&self, report: Report) {
+    fn handle_report(&self, report: Report) {
         if report.job != self.job.number {
             return;
         }
@@ -362,12 +366,14 @@ impl Service {
                 }
                 state.mapped += self.job.mapped_bytes(&[report.task]);
                 match self.job.save(|| state.scheduler.done(), &self.place) {
-                    Err(error) => End::Failed(format!("{error:#}")),
-                    Ok(()) if state.scheduler.is_done() => End::Done,
-                    Ok(()) => End::Running,
+                    Err(error) => JobStatus::Failed(format!("{error:#}")),
+                    Ok(()) if state.scheduler.is_done() => JobStatus::Done,
+                    Ok(()) => JobStatus::Running,
                 }
             }
-            Err(reason) if !state.scheduler.done().contains(&report.task) => End::Failed(reason),
+            Err(reason) if !state.scheduler.done().contains(&report.task) => {
+                JobStatus::Failed(reason)
+            }
             // Another worker has already completed the task.
             _ => return,
         };
@@ -387,13 +393,13 @@ struct WorkerRpcHandler {
 impl WorkerRpcHandler {
     /// Records an event of this worker in the journal.
     fn record_in_journal(&self, event: Event) {
-        self.service.journal.note(Some(self.process.number()), event);
+        self.service.journal.note(Some(self.process.pid()), event);
     }
 }
 
 impl Coordinator for WorkerRpcHandler {
     async fn ask(self, _: tarpc::context::Context) -> Order {
-        let order = self.service.order(self.worker).await;
+        let order = self.service.wait_for_next_order(self.worker).await;
         if let Order::Run(order) = &order {
             self.record_in_journal(Event::Given(order.task));
         }
@@ -406,6 +412,6 @@ impl Coordinator for WorkerRpcHandler {
             Ok(_) => Event::Reported(report.task),
             Err(reason) => Event::Failed(report.task, reason.clone()),
         });
-        self.service.take_report(report);
+        self.service.handle_report(report);
     }
 }

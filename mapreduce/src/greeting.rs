@@ -35,7 +35,7 @@ impl ProcessId {
     }
 
     /// Returns the process's PID on its own machine.
-    pub(crate) fn number(self) -> u32 {
+    pub(crate) fn pid(self) -> u32 {
         (self.0 >> 32) as u32
     }
 }

@@ -27,8 +27,8 @@ const FRAME_BYTES_MAX: u32 = labgob::ENCODED_BYTES_MAX as u32;
 
 /// The tags of the header and the blocks. They must never change, or a job could not be resumed
 /// after an upgrade.
-const HEADER: Tag = Tag::new("(mapreduce::intermediate::Header, u64)");
-const BLOCK: Tag = Tag::new("mapreduce::intermediate::Block");
+const HEADER_TAG: Tag = Tag::new("(mapreduce::intermediate::Header, u64)");
+const BLOCK_TAG: Tag = Tag::new("mapreduce::intermediate::Block");
 
 /// Identifies an intermediate file, so that a file that another job left behind or wrote late is
 /// never mistaken for this job's.
@@ -52,33 +52,33 @@ struct Block {
 /// of `Block` and `Reader` suit the reference format, and you may change them.
 pub(crate) fn write(file: &mut File, header: Header, groups: &[Group<'_>]) -> Result<u64> {
     let records = groups.iter().map(|(_, values)| values.len() as u64).sum();
-    let mut out = Output::begin(file, header, records)?;
+    let mut out = BlockWriter::begin(file, header, records)?;
     for (key, values) in groups {
-        values.iter().try_for_each(|value| out.record(key, value))?;
+        values.iter().try_for_each(|value| out.write_record(key, value))?;
     }
     out.finish()
 }
 
 /// A file that is being written, block by block.
-struct Output<'f> {
+struct BlockWriter<'f> {
     file: BufWriter<&'f mut File>,
     block: Block,
     bytes: u64,
 }
 
-impl<'f> Output<'f> {
+impl<'f> BlockWriter<'f> {
     // lab: 1, helper
     /// Starts a file that will contain `records` records.
     fn begin(file: &'f mut File, header: Header, records: u64) -> Result<Self> {
         let file = BufWriter::with_capacity(2 * BLOCK_BYTES, file);
         let mut out = Self { file, block: Block::default(), bytes: 0 };
-        out.write_frame(HEADER, &(header, records))?;
+        out.write_frame(HEADER_TAG, &(header, records))?;
         Ok(out)
     }
 
     // lab: 1, helper
     /// Appends a record.
-    fn record(&mut self, key: &str, value: &str) -> Result<()> {
+    fn write_record(&mut self, key: &str, value: &str) -> Result<()> {
         self.block.text.push_str(key);
         self.block.text.push_str(value);
         self.block.lengths.extend([length(key), length(value)]);
@@ -89,7 +89,7 @@ impl<'f> Output<'f> {
     /// Writes the block and begins the next one.
     fn end_block(&mut self) -> Result<()> {
         let mut block = std::mem::take(&mut self.block);
-        self.write_frame(BLOCK, &block)?;
+        self.write_frame(BLOCK_TAG, &block)?;
         block.text.clear();
         block.lengths.clear();
         self.block = block;
@@ -151,7 +151,7 @@ impl Reader {
             end: 0,
             left: 0,
         };
-        let (found, records): (Header, u64) = reader.read_frame(HEADER)?;
+        let (found, records): (Header, u64) = reader.read_frame(HEADER_TAG)?;
         ensure!(
             found == header,
             "{} belongs to another job or task: its header is {found:?}",
@@ -169,7 +169,7 @@ impl Reader {
             return Ok(false);
         }
         if self.next == self.block.lengths.len() {
-            self.block = self.read_frame(BLOCK)?;
+            self.block = self.read_frame(BLOCK_TAG)?;
             (self.next, self.end) = (0, 0);
         }
         let &[key, value] = self.block.lengths.get(self.next..self.next + 2).unwrap_or_default()

@@ -12,7 +12,7 @@ use crate::{
     intermediate::{Header, Reader},
     ownership,
     rpc::TaskOrder,
-    workplace::{self, Held, Workplace},
+    workplace::{self, JobPaths, LockedJobDirectory},
 };
 
 /// The maximum number of intermediate files (map tasks times reduce tasks), chosen so that their
@@ -59,7 +59,7 @@ impl Job {
     ///
     /// # Errors
     /// Fails without removing anything if the checkpoint cannot be written.
-    pub(crate) fn begin(&self, place: &Workplace) -> Result<Vec<Task>> {
+    pub(crate) fn prepare_files_and_find_done_tasks(&self, place: &JobPaths) -> Result<Vec<Task>> {
         if self.saved.is_none() {
             // Save the job's ID before any file uses it, so that a restarted coordinator knows it.
             self.save(Vec::new, place)?;
@@ -68,9 +68,9 @@ impl Job {
         let done = self.saved.as_ref().map_or(&[][..], |saved| &saved.done);
         // This also removes files that this job's previous coordinator was removing when it was
         // killed.
-        workplace::remove_dead(place)?;
+        workplace::remove_folders_of_killed_jobs(place)?;
         if done.is_empty() {
-            ownership::make_room()?;
+            ownership::remove_or_rename_old_files()?;
         }
         self.adopt_files_of_earlier_release(done, place)?;
         Ok(tasks_with_intact_files(done, self.plan.reduces, place, Path::exists))
@@ -78,7 +78,7 @@ impl Job {
 
     /// Takes over the files of a job that an earlier release started. That release kept
     /// intermediate files next to the results and did not mark the results.
-    fn adopt_files_of_earlier_release(&self, done: &[Task], place: &Workplace) -> Result<()> {
+    fn adopt_files_of_earlier_release(&self, done: &[Task], place: &JobPaths) -> Result<()> {
         let adopt = |map, reduce| {
             let (theirs, ours) = (intermediate_name(map, reduce), place.intermediate(map, reduce));
             let header = Header { job: self.number, map, reduce };
@@ -91,7 +91,7 @@ impl Job {
                     (0..self.plan.reduces).try_for_each(|reduce| adopt(map, reduce))?;
                 }
                 Task::Reduce(reduce) => {
-                    ownership::mark(&place.result(reduce), &place.result(reduce));
+                    ownership::mark_as_written_by_job(&place.result(reduce), &place.result(reduce));
                 }
             }
         }
@@ -100,11 +100,16 @@ impl Job {
 
     /// Removes the files that are no longer needed, but keeps those from which the job can be
     /// resumed.
-    pub(crate) fn clean_up(&self, mut held: Held, is_done: bool, keep: bool) -> Result<()> {
+    pub(crate) fn clean_up(
+        &self,
+        mut held: LockedJobDirectory,
+        is_done: bool,
+        keep: bool,
+    ) -> Result<()> {
         let stays = !is_done && self.checkpoint.is_some();
         held.stays = stays;
         if is_done && keep {
-            self.keep_intermediate(&held.place)?;
+            self.move_intermediate_files_to_working_directory(&held.place)?;
         }
         // Release the job's directory first, so that a late worker cannot publish anything.
         drop(held);
@@ -113,7 +118,7 @@ impl Job {
         }
         if !is_done {
             // The finished output files of an unfinished job would look like its result.
-            ownership::make_room()?;
+            ownership::remove_or_rename_old_files()?;
         }
         // Remove the checkpoint last. If this process dies earlier, a restarted coordinator then
         // finishes the job instead of starting it again.
@@ -121,13 +126,13 @@ impl Job {
     }
 
     /// Moves the intermediate files to the working directory, where users can find them.
-    fn keep_intermediate(&self, place: &Workplace) -> Result<()> {
+    fn move_intermediate_files_to_working_directory(&self, place: &JobPaths) -> Result<()> {
         for map in 0..self.maps() {
             for reduce in 0..self.plan.reduces {
                 let (file, kept) =
                     (place.intermediate(map, reduce), intermediate_name(map, reduce));
                 if file.exists() {
-                    ownership::claim(&file, kept.as_ref())?;
+                    ownership::prepare_rename_to_target(&file, kept.as_ref())?;
                     fs::rename(file, kept)?;
                 }
             }
@@ -163,7 +168,7 @@ impl Job {
     }
 
     /// Saves the finished tasks to the checkpoint, if there is one.
-    pub(crate) fn save(&self, done: impl FnOnce() -> Vec<Task>, place: &Workplace) -> Result<()> {
+    pub(crate) fn save(&self, done: impl FnOnce() -> Vec<Task>, place: &JobPaths) -> Result<()> {
         let Some(checkpoint) = &self.checkpoint else { return Ok(()) };
         let saved =
             Saved { job: self.number, plan: self.plan.clone(), done: done(), has_folder: true };
@@ -175,7 +180,7 @@ impl Job {
 fn check_size(plan: &Plan, split_bytes: Option<NonZeroU64>) -> Result<()> {
     let mut maps = 0_u64;
     for input in &plan.inputs {
-        maps = maps.saturating_add(input.count(split_bytes)?);
+        maps = maps.saturating_add(input.map_task_count(split_bytes)?);
     }
     let reduces = plan.reduces;
     ensure!(
@@ -194,7 +199,7 @@ fn can_resume(saved: &Saved) -> bool {
     // checkpoint may remain to be done.
     !saved.has_folder
         || reduced == saved.plan.reduces as usize
-        || Workplace::of(Path::new(""), saved.job).exists()
+        || JobPaths::of(Path::new(""), saved.job).exists()
 }
 
 /// Returns the tasks in `done` whose files all exist. Intermediate files are not required once all
@@ -203,7 +208,7 @@ fn can_resume(saved: &Saved) -> bool {
 fn tasks_with_intact_files(
     done: &[Task],
     reduces: u32,
-    place: &Workplace,
+    place: &JobPaths,
     exists: impl Fn(&Path) -> bool,
 ) -> Vec<Task> {
     let is_reduced = |task: &&Task| matches!(task, Task::Reduce(reduce) if exists(output_name(*reduce).as_ref()));
@@ -221,7 +226,7 @@ mod tests {
 
     /// Returns the tasks that still count as done after the files in `lost` have disappeared.
     fn done_tasks_after_losing(lost: &[&str]) -> Vec<Task> {
-        let place = Workplace::of(Path::new(""), 1);
+        let place = JobPaths::of(Path::new(""), 1);
         tasks_with_intact_files(&ALL_TASKS, 2, &place, |path| {
             !lost.iter().any(|lost| path.ends_with(lost))
         })

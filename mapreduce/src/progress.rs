@@ -9,7 +9,7 @@ use crate::Counts;
 
 /// A job's progress at one moment.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(crate) struct Snapshot {
+pub(crate) struct ProgressSnapshot {
     /// The number of tasks, as `((done, running), total)`.
     pub(crate) maps: ((usize, usize), usize),
     pub(crate) reduces: ((usize, usize), usize),
@@ -27,7 +27,7 @@ pub(crate) struct Snapshot {
     pub(crate) seconds: f64,
 }
 
-impl Snapshot {
+impl ProgressSnapshot {
     /// Returns the bytes of input mapped per second, once a map task is done.
     fn mapped_bytes_per_second(&self) -> Option<f64> {
         (self.mapped_now > 0 && self.seconds > 0.0).then(|| self.mapped_now as f64 / self.seconds)
@@ -113,7 +113,7 @@ impl Progress {
         Self { bars, over: 0 }
     }
 
-    pub(crate) fn show(&mut self, now: &Snapshot) {
+    pub(crate) fn show(&mut self, now: &ProgressSnapshot) {
         let again = now.counts.redispatched + now.counts.backups;
         let phases = [("map", now.maps), ("reduce", now.reduces)];
         for (index, (phase, ((done, running), all))) in phases.into_iter().enumerate() {
@@ -149,7 +149,8 @@ mod tests {
 
     #[test]
     fn speed_excludes_the_work_of_earlier_coordinators() {
-        let mut now = Snapshot { input: 198_000_000, seconds: 0.5, ..Snapshot::default() };
+        let mut now =
+            ProgressSnapshot { input: 198_000_000, seconds: 0.5, ..ProgressSnapshot::default() };
         assert_eq!(now.speed_text(), "", "the speed is unknown before a map task is done");
         // An earlier coordinator has mapped 40 MB of the 140 MB.
         (now.mapped, now.mapped_now) = (140_000_000, 100_000_000);

@@ -14,7 +14,7 @@ use crate::{
     contents::{self, Contents},
     files::output_name,
     input, ownership,
-    workplace::{self, Held},
+    workplace::{self, LockedJobDirectory},
 };
 
 /// Runs `app` over `files`, in their order, and writes `mr-out-0`.
@@ -26,7 +26,7 @@ pub fn run(app: &dyn Application, files: &[PathBuf]) -> Result<()> {
     // Do not use the combiner, because this is the reference implementation.
     let mut collector = Collector::new(app, false);
     let inputs = files.iter().map(|file| Input::look(file)).collect::<Result<Vec<_>>>()?;
-    inputs.iter().try_for_each(|input| input.count(None).map(drop))?;
+    inputs.iter().try_for_each(|input| input.map_task_count(None).map(drop))?;
     ownership::check_inputs(&inputs)?;
     for file in files {
         let whole = Split { file: file.clone(), range: None };
@@ -34,11 +34,14 @@ pub fn run(app: &dyn Application, files: &[PathBuf]) -> Result<()> {
         if let Some(note) = note {
             eprintln!("note: {note}");
         }
-        app.map(&input::shown(file), &text, &mut |key, value| collector.emit(key, value));
+        app.map(&input::escaped_file_name(file), &text, &mut |key, value| {
+            collector.emit(key, value)
+        });
     }
     let name = output_name(0);
-    let held = Held::begin(rand::random()).with_context(|| format!("cannot write {name}"))?;
-    workplace::remove_dead(&held.place)?;
+    let held = LockedJobDirectory::begin(rand::random())
+        .with_context(|| format!("cannot write {name}"))?;
+    workplace::remove_folders_of_killed_jobs(&held.place)?;
     let mut pending = held.place.begin(held.place.result(0))?;
     let mut out = BufWriter::new(pending.file());
     let cannot = || format!("cannot write {name}");

@@ -15,7 +15,7 @@ use labrpc::frames::{self, Transport};
 use serde::{Serialize, de::DeserializeOwned};
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 
-use crate::{greeting, workplace::Workplace};
+use crate::{greeting, workplace::JobPaths};
 
 /// The default socket path. It is relative to the working directory, so that each job has its own
 /// socket.
@@ -88,9 +88,9 @@ impl fmt::Display for Address {
 
 /// The tags of messages to the coordinator and to a worker. Changing either makes a new protocol
 /// version; see `greeting.rs`.
-pub(crate) const REQUEST: Tag =
+pub(crate) const REQUEST_TAG: Tag =
     Tag::new("tarpc::ClientMessage<mapreduce::rpc::CoordinatorRequest>");
-pub(crate) const REPLY: Tag = Tag::new("tarpc::Response<mapreduce::rpc::CoordinatorResponse>");
+pub(crate) const REPLY_TAG: Tag = Tag::new("tarpc::Response<mapreduce::rpc::CoordinatorResponse>");
 
 /// The maximum size of a message, far above that of any real message. A limit is needed because
 /// memory is reserved according to the length that a message announces.
@@ -147,7 +147,7 @@ enum Socket {
 }
 
 impl Listener {
-    pub(crate) async fn bind(address: &Address, place: &Workplace) -> Result<Self> {
+    pub(crate) async fn bind(address: &Address, place: &JobPaths) -> Result<Self> {
         let socket = match address {
             Address::Unix(path) => {
                 check_socket_path_is_free(path).await?;
@@ -220,8 +220,9 @@ async fn check_socket_path_is_free(path: &Path) -> Result<()> {
 
 /// Listens on `path`, replacing any existing socket. This uses a rename because waiting workers
 /// take a missing socket to mean that the job has ended.
-fn bind_replacing_socket(path: &Path, place: &Workplace) -> io::Result<UnixListener> {
-    let temporary = place.on_the_way_to(path).join(format!("mr-socket-{}", std::process::id()));
+fn bind_replacing_socket(path: &Path, place: &JobPaths) -> io::Result<UnixListener> {
+    let temporary =
+        place.temporary_directory_for(path).join(format!("mr-socket-{}", std::process::id()));
     let listener = UnixListener::bind(&temporary)?;
     if let Err(error) = fs::rename(&temporary, path) {
         fs::remove_file(&temporary).ok();
@@ -238,7 +239,7 @@ mod tests {
     /// compares the tags with those that the first such release sent.
     #[test]
     fn message_tags_are_unchanged() {
-        let tags = [REQUEST, REPLY].map(|tag| u32::from_le_bytes(tag.bytes()));
+        let tags = [REQUEST_TAG, REPLY_TAG].map(|tag| u32::from_le_bytes(tag.bytes()));
         assert_eq!(tags, [0x3793_deba, 0x72ed_0fa6]);
     }
 
@@ -267,8 +268,8 @@ mod tests {
     #[tokio::test]
     async fn a_stale_socket_is_replaced_atomically() {
         let folder = tempfile::tempdir().unwrap();
-        let place = Workplace::of(folder.path(), 1);
-        fs::create_dir(place.own()).unwrap();
+        let place = JobPaths::of(folder.path(), 1);
+        fs::create_dir(place.private_directory()).unwrap();
         let path = folder.path().join("socket");
         drop(UnixListener::bind(&path).unwrap());
         let listener = bind_replacing_socket(&path, &place).unwrap();
@@ -282,7 +283,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_link_to_nowhere_is_not_replaced_by_a_socket() {
+    async fn a_dangling_symlink_is_not_replaced_by_a_socket() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("socket");
         std::os::unix::fs::symlink("nowhere", &path).unwrap();

@@ -18,8 +18,8 @@ use labgob::Tag;
 
 use crate::{
     Input,
-    files::{Pending, intermediate_name, output_name, parent_of},
-    input::shown,
+    files::{PendingFile, intermediate_name, output_name, parent_of},
+    input::escaped_file_name,
 };
 
 /// The start of the directory's name, which is followed by the job's ID.
@@ -38,9 +38,9 @@ const INPUTS_TAG: Tag = Tag::new("mapreduce inputs 1");
 /// The file that records the name and argument of the job's application.
 const APPLICATION_FILE: &str = "application";
 
-/// Where the files of a job are.
+/// The paths of a job's directories and files.
 #[derive(Clone, Debug)]
-pub(crate) struct Workplace {
+pub(crate) struct JobPaths {
     /// The coordinator's working directory. The path is empty if this process has the same working
     /// directory.
     folder: PathBuf,
@@ -48,7 +48,7 @@ pub(crate) struct Workplace {
     intermediate: PathBuf,
 }
 
-impl Workplace {
+impl JobPaths {
     /// Returns the paths of the files of `job`, whose coordinator runs in `folder`.
     pub(crate) fn of(folder: &Path, job: u64) -> Self {
         let own = folder.join(folder_name(job));
@@ -84,8 +84,8 @@ impl Workplace {
     }
 
     /// Creates a temporary file that will become `target`.
-    pub(crate) fn begin(&self, target: PathBuf) -> Result<Pending> {
-        Pending::create(&self.own, target)
+    pub(crate) fn begin(&self, target: PathBuf) -> Result<PendingFile> {
+        PendingFile::create(&self.own, target)
     }
 
     /// Returns the path of the output file of reduce task `reduce`.
@@ -94,13 +94,13 @@ impl Workplace {
     }
 
     /// Returns the job's private directory.
-    pub(crate) fn own(&self) -> &Path {
+    pub(crate) fn private_directory(&self) -> &Path {
         &self.own
     }
 
     /// Returns the directory for a temporary file that will be renamed to `target`. This is the
     /// job's directory, or the target's directory if that is on another file system.
-    pub(crate) fn on_the_way_to<'p>(&'p self, target: &'p Path) -> &'p Path {
+    pub(crate) fn temporary_directory_for<'p>(&'p self, target: &'p Path) -> &'p Path {
         let parent = parent_of(target);
         let device = |folder: &Path| fs::metadata(folder).map(|found| found.dev()).ok();
         if device(parent) == device(&self.own) { &self.own } else { parent }
@@ -115,7 +115,7 @@ pub(crate) struct RecordedInputs(HashMap<PathBuf, Input>);
     dead_code,
     reason = "this file is also built with the `src` of earlier handouts, which never calls these"
 )]
-impl Workplace {
+impl JobPaths {
     /// Returns the job's application. The first worker to call this makes `proposed` the
     /// application. The choice outlasts a restart of the coordinator, as the finished tasks do.
     pub(crate) fn choose_application(&self, proposed: &str) -> std::io::Result<String> {
@@ -157,7 +157,7 @@ impl Workplace {
         ensure!(
             (now.bytes, now.changed) == (then.bytes, then.changed),
             "{} has changed since the job began, or is a different file for this worker: {difference}",
-            shown(file)
+            escaped_file_name(file)
         );
         Ok(())
     }
@@ -177,21 +177,21 @@ pub(crate) fn lock_directory() -> Result<File> {
 
 /// The locked private directory of a running job. Dropping this value removes the directory and its
 /// contents, unless `stays` is set.
-pub(crate) struct Held {
-    pub(crate) place: Workplace,
+pub(crate) struct LockedJobDirectory {
+    pub(crate) place: JobPaths,
     _lock: File,
     /// Whether to keep the directory for a restarted coordinator.
     pub(crate) stays: bool,
 }
 
-impl Held {
+impl LockedJobDirectory {
     /// Creates the private directory of `job` in the working directory, or takes over the directory
     /// that a killed coordinator of this job left.
     ///
     /// # Errors
     /// Fails if the working directory is not writable.
     pub(crate) fn begin(job: u64) -> Result<Self> {
-        let mut place = Workplace::of(Path::new(""), job);
+        let mut place = JobPaths::of(Path::new(""), job);
         let stays = place.exists();
         let cannot = "cannot write files in this directory";
         let lock = create_and_lock_folder(&place.own).context(cannot)?;
@@ -201,7 +201,7 @@ impl Held {
     }
 }
 
-impl Drop for Held {
+impl Drop for LockedJobDirectory {
     fn drop(&mut self) {
         if !self.stays
             && let Err(error) = remove_job_folder(&self.place.own)
@@ -232,7 +232,7 @@ fn create_and_lock_folder(own: &Path) -> std::io::Result<File> {
 }
 
 /// Removes the private directories that killed jobs have left, except that of `ours`.
-pub(crate) fn remove_dead(ours: &Workplace) -> Result<()> {
+pub(crate) fn remove_folders_of_killed_jobs(ours: &JobPaths) -> Result<()> {
     for entry in fs::read_dir(".")? {
         let entry = entry?;
         let path = PathBuf::from(entry.file_name());
@@ -241,13 +241,14 @@ pub(crate) fn remove_dead(ours: &Workplace) -> Result<()> {
             number.len() == JOB_ID_HEX_DIGITS && u64::from_str_radix(number, 16).is_ok()
         };
         if path.to_str().is_some_and(is_name) && path != ours.own && entry.file_type()?.is_dir() {
-            remove_if_dead(&path).with_context(|| format!("cannot remove {}", path.display()))?;
+            remove_folder_if_job_was_killed(&path)
+                .with_context(|| format!("cannot remove {}", path.display()))?;
         }
     }
     Ok(())
 }
 
-fn remove_if_dead(own: &Path) -> std::io::Result<()> {
+fn remove_folder_if_job_was_killed(own: &Path) -> std::io::Result<()> {
     let Ok(mut lock) = OpenOptions::new().read(true).append(true).open(own.join(LOCK_FILE)) else {
         // Either the directory's job died before writing anything, or the directory contains
         // unrelated files. In the second case, the removal fails as intended.
@@ -301,7 +302,7 @@ mod tests {
             let own = folder.path().join(folder_name(job));
             fs::create_dir(&own).expect("a new folder");
             fs::write(own.join(LOCK_FILE), received).expect("the write succeeds");
-            remove_if_dead(&own).expect("the directory can be inspected");
+            remove_folder_if_job_was_killed(&own).expect("the directory can be inspected");
             assert_eq!(!own.exists(), is_removed, "{received:?}");
         }
     }
@@ -309,16 +310,16 @@ mod tests {
     /// Two jobs can run in one directory, such as `mrsequential` next to a coordinator. The test
     /// tries to remove a directory that a second coordinator holds after the first has died.
     #[test]
-    fn the_folder_of_a_living_job_stays() {
+    fn the_folder_of_a_running_job_is_not_removed() {
         let folder = tempfile::tempdir().expect("a folder");
         let own = folder.path().join(folder_name(1));
         drop(create_and_lock_folder(&own).expect("a new folder"));
         let lock =
             create_and_lock_folder(&own).expect("a dead job's directory can be locked again");
-        remove_if_dead(&own).expect("the directory can be inspected");
+        remove_folder_if_job_was_killed(&own).expect("the directory can be inspected");
         assert!(own.join(LOCK_FILE).exists(), "the directory of a running job was removed");
         drop(lock);
-        remove_if_dead(&own).expect("the directory can be removed");
+        remove_folder_if_job_was_killed(&own).expect("the directory can be removed");
         assert!(!own.exists(), "the directory of a dead job must be removed");
     }
 
@@ -328,9 +329,12 @@ mod tests {
     #[test]
     fn temporary_files_go_in_the_jobs_folder_if_possible() {
         let folder = tempfile::tempdir().expect("a folder");
-        let place = Workplace::of(folder.path(), 1);
-        fs::create_dir(place.own()).expect("a new folder");
-        assert_eq!(place.on_the_way_to(&folder.path().join("save")), place.own());
-        assert_eq!(place.on_the_way_to(Path::new("/proc/save")), Path::new("/proc"));
+        let place = JobPaths::of(folder.path(), 1);
+        fs::create_dir(place.private_directory()).expect("a new folder");
+        assert_eq!(
+            place.temporary_directory_for(&folder.path().join("save")),
+            place.private_directory()
+        );
+        assert_eq!(place.temporary_directory_for(Path::new("/proc/save")), Path::new("/proc"));
     }
 }

@@ -278,7 +278,7 @@ fn a_silent_worker_gets_the_configured_timeout() {
 /// A job may have more files, and its worker more threads, than the limit on open files. The test
 /// uses a hundred of each with a limit of 64.
 #[test]
-fn a_worker_keeps_to_its_share_of_open_files() {
+fn a_worker_stays_within_the_open_file_limit() {
     let _place = JobDirectory::new();
     fs::write("a", "word ".repeat(100)).expect("the write succeeds");
     let (soft, hard) =

@@ -204,7 +204,7 @@ fn the_application_and_its_argument_survive_a_restart() {
 }
 
 #[test]
-fn host_and_port_mean_tcp() {
+fn an_address_with_a_host_and_a_port_uses_tcp() {
     let directory = Directory::new();
     let mut coordinator = directory.start(COORDINATOR, &["--listen=127.0.0.1:0", "a", "b"]);
     let mut line = String::new();
@@ -216,7 +216,7 @@ fn host_and_port_mean_tcp() {
 }
 
 #[test]
-fn words_that_are_split_at_marks_get_a_note() {
+fn a_worker_prints_a_note_if_a_combining_mark_splits_a_word() {
     const EXPECTED_NOTE: &str = "note: marks, line 2: the combining mark U+093F";
     let text = "plain\r\nकिताब re\u{301}sume\u{301}\r\n";
     let utf16: Vec<u8> =

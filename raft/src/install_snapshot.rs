@@ -111,7 +111,7 @@ impl Core {
         if sent.term != self.current_term {
             return;
         }
-        self.request_ended(from, sent.seq);
+        self.clear_in_flight_request(from, sent.seq);
         self.advance_match_index(from, sent.last_included_index);
     }
 }

@@ -43,7 +43,7 @@ pub struct Core {
     pub(crate) rng: SmallRng,
 
     // --- Work that `node.rs` has not taken yet ---
-    pub(crate) unsaved: Unsaved,
+    pub(crate) unsaved: UnsavedChanges,
     /// With a disk: the term in which the latest completed save began, and the last index that it
     /// included. `None` in the labs, where a save completes immediately.
     pub(crate) durable: Option<(Term, Index)>,
@@ -55,7 +55,7 @@ pub struct Core {
 
 /// The parts of the persistent state that have changed since the last save.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Unsaved {
+pub(crate) struct UnsavedChanges {
     pub(crate) term_or_vote: bool,
     /// The first index at which the log differs from the stored log.
     pub(crate) log_from: Option<Index>,
@@ -162,7 +162,7 @@ impl Core {
             servers,
             election_deadline: Duration::ZERO,
             rng: SmallRng::seed_from_u64(seed),
-            unsaved: Unsaved::default(),
+            unsaved: UnsavedChanges::default(),
             durable: None,
             messages: Vec::new(),
             next_seq: 0,

@@ -42,7 +42,7 @@ impl LeaderState {
     // lab: 2A, helper
     /// Returns when `peer` must be sent a request even if there are no new entries: at its next
     /// heartbeat, or shortly after a commit that it has not been told about.
-    pub(crate) fn due(&self, peer: ServerId, commit_index: Index) -> Time {
+    pub(crate) fn next_request_time(&self, peer: ServerId, commit_index: Index) -> Time {
         let progress = &self.progress[peer];
         let needs_commit_notice =
             progress.in_flight.is_none() && progress.commit_sent < commit_index;

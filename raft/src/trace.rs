@@ -1,7 +1,7 @@
 //! Records events for the log viewer and the invariant checks. Each event says what happened, on
 //! which server, and in which term and role. The test framework adds the time.
 //!
-//! After every step, [`Events::trace_changes`] compares the server with its previous state, so the
+//! After every step, [`LastTracedState::trace_changes`] compares the server with its previous state, so the
 //! code that implements the rules needs to record very few events itself. `docs/src/trace.md` lists
 //! all events and their fields.
 
@@ -27,7 +27,7 @@ macro_rules! trace {
             role = $core.role.name(),
             voted_for = $core.voted_for,
             commit = $core.commit_index,
-            log = %$crate::trace::tail(&$core.log),
+            log = %$crate::trace::format_log_tail(&$core.log),
             $($rest)+
         )
     };
@@ -37,7 +37,7 @@ pub(crate) use trace;
 
 /// Formats the last few log entries as `index:term`. This runs hundreds of thousands of times in a
 /// test, so it avoids `write!`, which takes three times as long.
-pub(crate) fn tail(log: &Log) -> impl std::fmt::Display {
+pub(crate) fn format_log_tail(log: &Log) -> impl std::fmt::Display {
     /// The maximum number of entries shown.
     const ENTRIES_SHOWN_MAX: Index = 6;
     let first = (log.last_included_index() + 1)
@@ -58,16 +58,16 @@ pub(crate) fn tail(log: &Log) -> impl std::fmt::Display {
 
 /// The state of a server as it was last recorded in the trace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Events {
+pub(crate) struct LastTracedState {
     term: Term,
     role: &'static str,
     last_index: Index,
     commit_index: Index,
 }
 
-impl Events {
-    pub(crate) fn of(core: &Core) -> Events {
-        Events {
+impl LastTracedState {
+    pub(crate) fn of(core: &Core) -> LastTracedState {
+        LastTracedState {
             term: core.current_term,
             role: core.role.name(),
             last_index: core.log.last_index(),
@@ -78,7 +78,7 @@ impl Events {
     /// Records an event for each change since the previous call. `persist` is the state that is
     /// about to be saved.
     pub(crate) fn trace_changes(&mut self, core: &Core, persist: Option<&Persist>) {
-        let before = std::mem::replace(self, Events::of(core));
+        let before = std::mem::replace(self, LastTracedState::of(core));
         if (self.term, self.role) != (before.term, before.role) {
             report_role(core, before);
         }
@@ -94,7 +94,7 @@ impl Events {
 }
 
 /// Records a change of the server's term or role in the trace.
-fn report_role(core: &Core, before: Events) {
+fn report_role(core: &Core, before: LastTracedState) {
     match core.role {
         Role::Follower if core.current_term > before.term => {
             trace!(core, "TERM", "newer term seen");
@@ -119,7 +119,7 @@ fn report_role(core: &Core, before: Events) {
 }
 
 /// Records in the trace which entries the log has gained, if any.
-fn report_log(core: &Core, before: Events, persist: Option<&Persist>) {
+fn report_log(core: &Core, before: LastTracedState, persist: Option<&Persist>) {
     let last_log_index = core.log.last_index();
     let from = match persist {
         Some(Persist { entries, .. }) if entries.is_empty() => return,

@@ -127,7 +127,7 @@ fn a_slice_holds_consecutive_entries() {
 /// A slice ends only at the end of the log, or where the next entry would exceed a limit. Empty
 /// commands count towards the size too, and the first entry always fits.
 #[test]
-fn a_slice_leaves_nothing_out() {
+fn a_slice_ends_only_at_a_limit_or_at_the_end_of_the_log() {
     for_random_logs(|rng, model, log| {
         for from in model.dropped as Index + 1..=model.last_index() {
             let (count_max, bytes_max) = (rng.random_range(1..10), rng.random_range(0..100));

@@ -197,7 +197,7 @@ async fn a_lost_request_for_a_vote_is_repeated() {
 
 /// A new leader sends heartbeats immediately, so that no follower starts another election.
 #[tokio::test(start_paused = true)]
-async fn followers_hear_of_their_leader_in_time() {
+async fn followers_receive_a_heartbeat_before_their_election_timeout() {
     let net = Network::new(1, Latency::None);
     let make = |me: usize| {
         let end = |to: usize| {

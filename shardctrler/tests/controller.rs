@@ -46,7 +46,7 @@ fn configuration_0_has_no_groups() {
 }
 
 #[test]
-fn a_present_group_cannot_join() {
+fn a_group_cannot_join_twice() {
     check_refused(join(&[2]), Refusal::Present(2));
     check_refused(join(&[1, 3]), Refusal::Present(1));
 }
@@ -124,7 +124,7 @@ fn a_gid_can_be_used_again_and_history_stays_as_it_was() {
 }
 
 #[test]
-fn numbers_have_no_gaps_and_a_too_large_one_selects_the_newest() {
+fn config_numbers_are_consecutive_and_a_future_number_selects_the_newest_config() {
     let mut ctrler = two_groups();
     ctrler.apply(Command::Move { shard: 0, gid: 1 }).expect("a good move");
     assert_eq!(ctrler.apply(join(&[1])), Err(Refusal::Present(1)));

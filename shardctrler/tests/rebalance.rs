@@ -23,7 +23,7 @@ fn count_moved_shards(before: &Shards, after: &Shards) -> usize {
 ///
 /// Once the quotas are fixed, each group keeps its shards up to its quota, and all other shards
 /// move.
-fn fewest_moves_by_trying_all(before: &Shards, groups: &[Gid]) -> usize {
+fn fewest_moves_over_all_quotas(before: &Shards, groups: &[Gid]) -> usize {
     if groups.is_empty() {
         return before.iter().filter(|&&gid| gid != NO_GROUP).count();
     }
@@ -59,8 +59,9 @@ fn rebalance_and_check(before: &Shards, groups: &[Gid], fewest: usize) -> Shards
     after
 }
 
-/// Checks [`fewest_moves_by_trying_all`] itself, by listing every assignment of shards to groups.
-fn fewest_moves_by_listing_all(before: &Shards, groups: &[Gid]) -> usize {
+/// Returns the fewest moves that give an even assignment, by listing every assignment of shards to
+/// groups. It is used to check `fewest_moves_over_all_quotas`.
+fn fewest_moves_over_all_assignments(before: &Shards, groups: &[Gid]) -> usize {
     let base = groups.len();
     let mut fewest = N_SHARDS;
     for mut code in 0..base.pow(N_SHARDS as u32) {
@@ -87,9 +88,9 @@ fn two_ways_to_find_the_optimum_agree() {
     ];
     for before in &before {
         for groups in [&[1][..], &[1, 2], &[2, 3], &[1, 2, 3]] {
-            let fewest = fewest_moves_by_listing_all(before, groups);
+            let fewest = fewest_moves_over_all_assignments(before, groups);
             assert_eq!(
-                fewest_moves_by_trying_all(before, groups),
+                fewest_moves_over_all_quotas(before, groups),
                 fewest,
                 "{before:?} to {groups:?}"
             );
@@ -129,7 +130,7 @@ fn assignment_with_counts(counts: [usize; 4]) -> Shards {
 fn check_all_subsets(before: &Shards) -> usize {
     for chosen in 0..64 {
         let groups: Vec<Gid> = (1..=6).filter(|gid| chosen >> (gid - 1) & 1 == 1).collect();
-        rebalance_and_check(before, &groups, fewest_moves_by_trying_all(before, &groups));
+        rebalance_and_check(before, &groups, fewest_moves_over_all_quotas(before, &groups));
     }
     64
 }

@@ -12,7 +12,7 @@ use shardctrler::Config;
 use tarpc::{client::RpcError, context};
 
 use crate::{
-    directory::{Directory, MakeEnd, Server},
+    directory::{EndpointCache, MakeEnd, ServerRpcClient},
     key::key2shard,
     rpc::Refusal,
     transport::{ActiveTransport, Transport},
@@ -24,11 +24,11 @@ const CONFIG_QUERY_PAUSE: Duration = Duration::from_millis(100);
 /// A client. It makes one call at a time, and retries forever.
 pub struct Clerk {
     controller: shardctrler::Clerk,
-    directory: Arc<Directory>,
+    directory: Arc<EndpointCache>,
     /// The newest configuration that this clerk has fetched. It is refreshed only when a group
     /// rejects a request or does not reply.
     config: Config,
-    groups: HashMap<Vec<String>, Group<Server>>,
+    groups: HashMap<Vec<String>, Group<ServerRpcClient>>,
     identity: Identity,
 }
 
@@ -38,7 +38,7 @@ impl Clerk {
     pub fn new(controller: &[End], make_end: MakeEnd) -> Self {
         Clerk {
             controller: shardctrler::Clerk::new(controller),
-            directory: Arc::new(Directory::new(make_end)),
+            directory: Arc::new(EndpointCache::new(make_end)),
             config: Config::default(),
             groups: HashMap::new(),
             identity: Identity::new(),
@@ -101,7 +101,7 @@ struct WrongGroup;
 // lab: 4B, helper
 /// Sends the request to one server, once.
 async fn send_to_server_once(
-    server: Server,
+    server: ServerRpcClient,
     request: Request<Command>,
 ) -> Result<Option<Result<String, WrongGroup>>, RpcError> {
     Ok(match server.submit(context::current(), request).await? {

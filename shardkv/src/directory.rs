@@ -14,24 +14,24 @@ use crate::rpc::{ServerEnd, ShardKvServiceClient};
 pub type MakeEnd = Arc<dyn Fn(&str) -> End + Send + Sync>;
 
 /// An RPC client for one server.
-pub(crate) type Server = ShardKvServiceClient<ServerEnd>;
+pub(crate) type ServerRpcClient = ShardKvServiceClient<ServerEnd>;
 
 /// A cache of endpoints, so that all calls and configurations share one endpoint per server.
-pub(crate) struct Directory {
+pub(crate) struct EndpointCache {
     make_end: MakeEnd,
-    ends: Mutex<HashMap<String, Server>>,
+    ends: Mutex<HashMap<String, ServerRpcClient>>,
 }
 
-impl Directory {
+impl EndpointCache {
     pub(crate) fn new(make_end: MakeEnd) -> Self {
-        Directory { make_end, ends: Mutex::default() }
+        EndpointCache { make_end, ends: Mutex::default() }
     }
 
     /// Returns a [`Group`] for sending requests to the servers with these names.
-    pub(crate) fn group(&self, servers: &[String]) -> Group<Server> {
+    pub(crate) fn group(&self, servers: &[String]) -> Group<ServerRpcClient> {
         let mut ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
         let mut end = |name: &String| {
-            let make = || Server::from((self.make_end)(name).client());
+            let make = || ServerRpcClient::from((self.make_end)(name).client());
             ends.entry(name.clone()).or_insert_with(make).clone()
         };
         Group::new(servers.iter().map(&mut end).collect())

@@ -18,7 +18,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_first_byte_counts() {
+    fn the_first_byte_of_a_key_determines_its_shard() {
         assert_eq!(key2shard(""), 0);
         assert_eq!(key2shard("1"), key2shard("19"));
         assert_eq!(key2shard("é"), 0xc3 % 10);

@@ -62,7 +62,7 @@
 //! | --- | --- |
 //! | Ownership of a key is checked when a request is applied, not when it arrives. | `ShardKv::serve` |
 //! | All servers of a group stop serving a shard at the same point in the log. | `ShardKv::reconfigure` |
-//! | Configurations are processed in order, and none is skipped. | `ShardKv::reconfigure`; `Shared::take_next` asks only for the next one. |
+//! | Configurations are processed in order, and none is skipped. | `ShardKv::reconfigure`; `Shared::commit_next_config` asks only for the next one. |
 //! | A duplicate request is recognised even after its shard has moved. | A [`Shard`] holds the data and the sessions as one value. |
 //! | A request to the wrong group is not recorded in a session. | `ShardKv::serve` applies nothing in that case. |
 //! | A shard is not served before its data has arrived. | Only `ShardKv::install` can make a shard from another group `Serving`. |

@@ -8,7 +8,7 @@ use tarpc::{client::RpcError, context};
 use tokio::task::JoinSet;
 
 use crate::{
-    directory::Server,
+    directory::ServerRpcClient,
     handover::HandOver,
     machine::Command,
     shared::Shared,
@@ -31,7 +31,7 @@ impl Shared {
                 for (id, arrival) in self.rsm.inspect(|group| group.arrivals().clone()) {
                     if running.insert(id) {
                         let source = self.directory.group(&arrival.from);
-                        tasks.spawn(self.clone().hand_over(id, source));
+                        tasks.spawn(self.clone().run_incoming_transfer(id, source));
                     }
                 }
             }
@@ -48,7 +48,11 @@ impl Shared {
     /// Transfers one shard to this group. Each step is committed before the next begins, so a crash
     /// between steps loses nothing and duplicates nothing. The next step is always derived from the
     /// replicated state, because another leader may have performed the previous one.
-    async fn hand_over(self: Arc<Self>, id: HandOver, mut source: Group<Server>) -> HandOver {
+    async fn run_incoming_transfer(
+        self: Arc<Self>,
+        id: HandOver,
+        mut source: Group<ServerRpcClient>,
+    ) -> HandOver {
         while self.is_leader()
             && let Some(installed) =
                 self.rsm.inspect(|group| Some(group.arrivals().get(&id)?.installed))
@@ -56,7 +60,7 @@ impl Shared {
             let step = if installed {
                 self.complete_transfer(id, &mut source).await
             } else {
-                self.fetch(id, &mut source).await
+                self.pull_and_install_shard(id, &mut source).await
             };
             if step.is_none() {
                 tokio::time::sleep(ROUND_PAUSE).await;
@@ -68,7 +72,11 @@ impl Shared {
     // lab: 4B, helper
     /// Pulls the shard's data from the source, and commits it to this group's log. Returns `None`
     /// if either step fails.
-    async fn fetch(&self, id: HandOver, source: &mut Group<Server>) -> Option<()> {
+    async fn pull_and_install_shard(
+        &self,
+        id: HandOver,
+        source: &mut Group<ServerRpcClient>,
+    ) -> Option<()> {
         let contents = ActiveTransport::pull(self, id, source).await?;
         self.trace_transfer_step(id, contents.len(), "pulled");
         self.rsm.submit(Command::Install { id, contents }).await.ok()?;
@@ -79,7 +87,11 @@ impl Shared {
     // lab: 4B, helper
     /// Asks the source to delete its copy, now that we have committed the data, and then records
     /// that the transfer is complete. Returns `None` if either step fails.
-    async fn complete_transfer(&self, id: HandOver, source: &mut Group<Server>) -> Option<()> {
+    async fn complete_transfer(
+        &self,
+        id: HandOver,
+        source: &mut Group<ServerRpcClient>,
+    ) -> Option<()> {
         source.ask_all(|server| delete(server, id)).await?;
         self.trace_transfer_step(id, 0, "deleted");
         self.rsm.submit(Command::Settle(id)).await.ok()?;
@@ -95,6 +107,6 @@ impl Shared {
 // lab: 4B, helper
 /// Asks one server of the source group to delete the shard's data. Returns `Ok(None)` if that
 /// server refuses.
-async fn delete(server: Server, id: HandOver) -> Result<Option<()>, RpcError> {
+async fn delete(server: ServerRpcClient, id: HandOver) -> Result<Option<()>, RpcError> {
     Ok(server.delete(context::current(), id).await?.ok())
 }

@@ -39,6 +39,6 @@ pub type ServerEnd = ClientEnd<ShardKvServiceRequest, ShardKvServiceResponse>;
 
 /// Returns the untyped endpoint of a server, for calling its other services.
 #[cfg(feature = "servers")]
-pub(crate) fn end(server: &ShardKvServiceClient<ServerEnd>) -> &labrpc::End {
+pub(crate) fn untyped_endpoint(server: &ShardKvServiceClient<ServerEnd>) -> &labrpc::End {
     server.0.untyped()
 }

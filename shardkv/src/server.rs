@@ -11,7 +11,7 @@ use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    directory::Directory,
+    directory::EndpointCache,
     handover::{Departure, HandOver},
     machine::{Command, Output, ShardKv},
     place::Place,
@@ -35,7 +35,7 @@ impl ShardKvServer {
             gid,
             name,
             rsm: Rsm::make(peers, me, persister, raft_state_bytes_max, ShardKv::new(gid)),
-            directory: Directory::new(make_end),
+            directory: EndpointCache::new(make_end),
             behind: Notify::new(),
             reconfigured: Notify::new(),
             killed: CancellationToken::new(),

@@ -5,7 +5,7 @@ use shardctrler::Gid;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
-use crate::{directory::Directory, machine::ShardKv};
+use crate::{directory::EndpointCache, machine::ShardKv};
 
 /// One server's identity, its replicated state machine, and the signals that wake its tasks.
 pub(crate) struct Shared {
@@ -13,7 +13,7 @@ pub(crate) struct Shared {
     /// This server's name in traces.
     pub(crate) name: String,
     pub(crate) rsm: Rsm<ShardKv>,
-    pub(crate) directory: Directory,
+    pub(crate) directory: EndpointCache,
     /// Notified when another group turns out to have a newer configuration than we do.
     pub(crate) behind: Notify,
     /// Notified when a configuration has been applied, because there may be shards to move.

@@ -8,7 +8,7 @@ use tarpc::client::RpcError;
 
 use crate::{
     ShardKvServer,
-    directory::Server,
+    directory::ServerRpcClient,
     handover::{HandOver, Shard},
     shared::Shared,
 };
@@ -28,16 +28,20 @@ pub(crate) trait Transport: Default {
 
     /// Requests the data of an arriving shard from the source group. Returns `None` if none of its
     /// servers provides the data.
-    async fn pull(destination: &Shared, id: HandOver, source: &mut Group<Server>) -> Option<Bytes>;
+    async fn pull(
+        destination: &Shared,
+        id: HandOver,
+        source: &mut Group<ServerRpcClient>,
+    ) -> Option<Bytes>;
 
     /// Decodes data that [`Transport::pull`] returned. Returns the shard if it is complete now.
     fn receive(&mut self, id: HandOver, contents: &[u8]) -> Option<Shard>;
 
     /// Sends a client's request to a group, like [`Group::ask_all`]. `attempt` tries one server.
     async fn send<E, F>(
-        group: &mut Group<Server>,
+        group: &mut Group<ServerRpcClient>,
         request: &Request<Command>,
-        attempt: impl Fn(Server, Request<Command>) -> F,
+        attempt: impl Fn(ServerRpcClient, Request<Command>) -> F,
     ) -> Option<Result<String, E>>
     where
         F: Future<Output = Result<Option<Result<String, E>>, RpcError>>;
@@ -70,8 +74,8 @@ impl Transport for SingleMessage {
         crate::SHARD.encode(shard).expect("a shard can be encoded").into()
     }
 
-    async fn pull(_: &Shared, id: HandOver, source: &mut Group<Server>) -> Option<Bytes> {
-        let attempt = |server: Server| async move {
+    async fn pull(_: &Shared, id: HandOver, source: &mut Group<ServerRpcClient>) -> Option<Bytes> {
+        let attempt = |server: ServerRpcClient| async move {
             Ok(server.pull(tarpc::context::current(), id).await?.ok())
         };
         source.ask_all(attempt).await
@@ -82,9 +86,9 @@ impl Transport for SingleMessage {
     }
 
     async fn send<E, F>(
-        group: &mut Group<Server>,
+        group: &mut Group<ServerRpcClient>,
         request: &Request<Command>,
-        attempt: impl Fn(Server, Request<Command>) -> F,
+        attempt: impl Fn(ServerRpcClient, Request<Command>) -> F,
     ) -> Option<Result<String, E>>
     where
         F: Future<Output = Result<Option<Result<String, E>>, RpcError>>,

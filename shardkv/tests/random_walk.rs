@@ -50,7 +50,7 @@ impl Groups {
         match self.rng.random_range(0..60) {
             0 => self.add_random_config(),
             1..=9 => self.apply_next_config(group),
-            10..=34 => self.advance_hand_over(group),
+            10..=34 => self.advance_random_transfer(group),
             35..=39 => self.repeat_old_message(),
             _ => self.send_append_to_group(group),
         }
@@ -73,7 +73,7 @@ impl Groups {
     }
 
     /// Performs the next step of a random transfer to group `destination`.
-    fn advance_hand_over(&mut self, destination: usize) {
+    fn advance_random_transfer(&mut self, destination: usize) {
         let ids: Vec<HandOver> = self.groups[destination].arrivals().keys().copied().collect();
         if let Some(&id) = ids.choose(&mut self.rng) {
             self.perform_transfer_step(destination, id);

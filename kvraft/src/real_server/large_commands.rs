@@ -21,7 +21,7 @@ use tokio::{
 
 use crate::{
     KvClerk,
-    clerk::{ANSWER_TIMEOUT, Group, ROUND_PAUSE, ask},
+    clerk::{ANSWER_TIMEOUT, Group, ROUND_PAUSE, send_request_once},
     kv::{Command, Kv},
     session::Request,
 };
@@ -122,7 +122,8 @@ impl KvClerk {
     ) -> String {
         let request = self.identity.request(command);
         if !request.command.is_large()
-            && let Some(output) = self.group.ask_leader(&|server| ask::<Kv>(server, &request)).await
+            && let Some(output) =
+                self.group.ask_leader(&|server| send_request_once::<Kv>(server, &request)).await
         {
             return output;
         }
@@ -135,10 +136,16 @@ impl KvClerk {
         let probe = request.probe();
         loop {
             let answer = match &probe {
-                None => self.group.ask_all(|server| ask::<Kv>(server, request)).await,
-                Some(probe) => match self.group.ask_all(|server| ask::<Kv>(server, probe)).await {
+                None => self.group.ask_all(|server| send_request_once::<Kv>(server, request)).await,
+                Some(probe) => match self
+                    .group
+                    .ask_all(|server| send_request_once::<Kv>(server, probe))
+                    .await
+                {
                     Some(_) => {
-                        self.group.ask_last(request, |server| ask::<Kv>(server, request)).await
+                        self.group
+                            .ask_last(request, |server| send_request_once::<Kv>(server, request))
+                            .await
                     }
                     None => None,
                 },

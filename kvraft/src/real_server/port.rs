@@ -194,7 +194,7 @@ mod tests {
 
     /// With a limit of one client, a second client is rejected until the first has disconnected.
     #[tokio::test]
-    async fn one_client_too_many_gets_an_error() {
+    async fn a_client_beyond_the_connection_limit_is_rejected() {
         let port = Port { clients_max: 1, ..open_test_port("127.0.0.1:0").await };
         let address = port.address().expect("the socket is bound");
         tokio::spawn(port.serve("test", "full", |mut wire| async move {

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use raft::Term;
-use redis_front_end::{Batch, Group, Node};
+use redis_front_end::{Batch, Group, NodeStatus};
 
 use super::status::{ServerStatus, StatusReporter, UNRESPONSIVE_ROLE};
 use crate::kv::Command;
@@ -125,7 +125,7 @@ impl<S: Store> redis_front_end::Store for StoreAdapter<S> {
 
     /// Returns one element per shard: the prefix of its stored keys if this server's group owns the
     /// shard, and `None` otherwise.
-    fn routing_keys(&self) -> Vec<Option<String>> {
+    fn shard_key_prefixes(&self) -> Vec<Option<String>> {
         self.store.places()
     }
 
@@ -145,7 +145,7 @@ impl<S: Store> redis_front_end::Store for StoreAdapter<S> {
         self.store.parts().await.into_iter().map(group).collect()
     }
 
-    async fn status(&self) -> Node {
+    async fn status(&self) -> NodeStatus {
         to_redis_cluster_node(self.reporter.report().await)
     }
 
@@ -159,9 +159,9 @@ impl<S: Store> redis_front_end::Store for StoreAdapter<S> {
 }
 
 /// Converts a server's status to the front end's description of a cluster node.
-fn to_redis_cluster_node(status: ServerStatus) -> Node {
+fn to_redis_cluster_node(status: ServerStatus) -> NodeStatus {
     let ServerStatus { name, role, term, commit_index, last_applied, redis, .. } = status;
-    Node {
+    NodeStatus {
         name,
         is_down: role == UNRESPONSIVE_ROLE,
         role,

@@ -257,7 +257,7 @@ mod tests {
     /// A step that changes the map must not count as a read, or it would bypass the log and never
     /// reach the other servers.
     #[test]
-    fn exactly_the_reads_leave_the_map_unchanged() {
+    fn reads_leave_the_map_unchanged_and_all_other_steps_change_it() {
         let (k, keys) = (|| "k".to_owned(), || vec!["k".to_owned()]);
         let steps = [
             Step::Get(k()),
@@ -333,7 +333,7 @@ mod tests {
     /// A log entry that was written in data format 2 has no size limits, and may read gigabytes.
     /// Replaying it must not stop a server from starting.
     #[test]
-    fn an_entry_without_limits_keeps_its_effects_and_has_a_limited_reply() {
+    fn an_old_format_entry_is_fully_applied_but_its_reply_is_limited() {
         let ((mut values, half), k) = (map_with_half_limit_value(), || "k".to_owned());
         let steps = [
             vec![Step::Append(k(), half.clone())],
@@ -350,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn pipelined_steps_are_postponed_as_a_whole_if_their_own_writes_enlarge_the_reply() {
+    fn a_pipeline_is_postponed_if_its_writes_would_make_its_reply_too_large() {
         let values = &mut Values::default();
         let steps = |reads| {
             let write = [

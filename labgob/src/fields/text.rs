@@ -128,7 +128,7 @@ mod tests {
     /// Checks that a message is easy to read, using one with every kind of field and with lists
     /// that are too long to show.
     #[test]
-    fn a_message_is_read_by_the_names_of_its_fields() {
+    fn a_message_is_formatted_with_its_field_names() {
         let entry = |term, bytes| Entry { term, command: vec![7; bytes] };
         let entries = vec![entry(1, 2), entry(2, 9)];
         let args = Args {

@@ -50,7 +50,7 @@ pub(crate) struct Entry {
     pub(crate) command: Command,
 }
 
-/// A message with a log in it.
+/// A message that contains log entries, like Raft's AppendEntries request.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) struct Append {
     pub(crate) term: u64,

@@ -52,11 +52,11 @@ pub(super) const UNSPLIT_BYTES_MAX: usize = 1 << 20;
 const PIECE_BYTES: usize = 256 << 10;
 /// The maximum number of unacknowledged pieces. More would only sit in buffers, where their
 /// progress cannot be observed.
-const PIECES_MAX: usize = 8;
+const UNACKNOWLEDGED_PIECES_MAX: usize = 8;
 
 /// tarpc requires a deadline. This deadline is never reached, because [`idle_timeout`] ends the
 /// call first.
-const UNREACHABLE_TIMEOUT: Duration = Duration::from_secs(24 * 60 * 60);
+const PLACEHOLDER_TARPC_TIMEOUT: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// A connection is replaced if it stays silent for this long while a call is waiting. The peer may
 /// have lost power, or TCP may still be backing off after a partition has healed.
@@ -138,8 +138,9 @@ impl Connection {
         let pieces = (0..bytes.len()).step_by(PIECE_BYTES);
         let pieces =
             pieces.map(|start| packet(start, bytes.slice(start..start + PIECE_BYTES), false));
-        let mut answers =
-            stream::iter(pieces).map(|piece| self.send_packet(piece)).buffered(PIECES_MAX);
+        let mut answers = stream::iter(pieces)
+            .map(|piece| self.send_packet(piece))
+            .buffered(UNACKNOWLEDGED_PIECES_MAX);
         while let Some(answer) = answers.next().await {
             answer?;
             self.progress.record_now();
@@ -156,7 +157,7 @@ impl Connection {
 
     async fn send_packet(&self, packet: Packet) -> Result<Bytes, RpcError> {
         let mut context = tarpc::context::current();
-        context.deadline = (Instant::now() + UNREACHABLE_TIMEOUT).into_std();
+        context.deadline = (Instant::now() + PLACEHOLDER_TARPC_TIMEOUT).into_std();
         self.channel.call(context, packet).await
     }
 
@@ -198,7 +199,7 @@ mod tests {
 
     /// New calls must not restart the silence timer, or a dead connection would never be replaced.
     #[tokio::test(start_paused = true)]
-    async fn silence_lasts_from_the_first_call_without_an_answer() {
+    async fn the_silence_timer_starts_at_the_first_unanswered_call() {
         let (ours, _theirs) = duplex(1 << 16);
         let connection = Connection::with_stream(Box::new(ours));
         for calls in 0..=2 {

@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_same_protocol_and_cluster_are_understood() {
+    fn a_greeting_must_have_the_same_protocol_and_cluster() {
         let us = Party::new("lab", "1").expect("the names are valid");
         let parse = |line: &str| parse_greeting(line, &us).map_err(|error| error.to_string());
         assert_eq!(parse(&format!("{GREETING_PREFIX}{PROTOCOL} lab kv-2")), Ok("kv-2".into()));
@@ -173,7 +173,7 @@ mod tests {
 
     /// Even with the longest names, the greeting must fit within the line limit.
     #[tokio::test(start_paused = true)]
-    async fn the_longest_names_are_understood() {
+    async fn a_greeting_with_the_longest_names_is_accepted() {
         let longest = "x".repeat(NAME_BYTES_MAX);
         let us = Party::new(&longest, &longest).expect("the names are valid");
         let (theirs, ours) = tokio::io::duplex(1 << 16);

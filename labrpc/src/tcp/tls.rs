@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_is_for_a_host_without_its_port() {
+    fn the_certificate_host_name_excludes_the_port() {
         for (address, expected) in [
             ("kv-0.example:7000", "kv-0.example"),
             ("10.0.0.7:7000", "10.0.0.7"),

@@ -29,16 +29,16 @@ fn service() -> (Arc<Service>, TempDir) {
         workers: 0,
     };
     let job = Job::plan(&options).expect("a file to read");
-    let place = Workplace::of(folder.path(), job.number);
+    let place = JobPaths::of(folder.path(), job.number);
     job.save(Vec::new, &place).expect("the write succeeds");
     let journal = Journal::open(Some(&folder.path().join("journal"))).expect("the write succeeds");
     (Arc::new(Service::new(job, Vec::new(), place, options.settings, journal)), folder)
 }
 
 /// Reports a result and returns the state of the job afterwards.
-fn report_task_result(service: &Service, task: Task, result: Result<u64, &str>) -> End {
+fn report_task_result(service: &Service, task: Task, result: Result<u64, &str>) -> JobStatus {
     let result = result.map_err(str::to_owned);
-    service.take_report(Report { job: service.job.number, task, result });
+    service.handle_report(Report { job: service.job.number, task, result });
     service.state().end.clone()
 }
 
@@ -53,22 +53,24 @@ async fn run_worker_session(service: &Arc<Service>, say: impl AsyncFnOnce(&Coord
     let worker = async {
         let mut wire: Box<dyn Wire> = Box::new(theirs);
         greeting::exchange(&mut wire).await.expect("the coordinator sends its greeting");
-        let NewClient { client, dispatch } =
-            CoordinatorClient::new(client::Config::default(), transport(wire, REPLY, REQUEST));
+        let NewClient { client, dispatch } = CoordinatorClient::new(
+            client::Config::default(),
+            transport(wire, REPLY_TAG, REQUEST_TAG),
+        );
         drop(tokio::spawn(dispatch));
         say(&client).await;
     };
-    tokio::join!(service.clone().receive(Box::new(ours)), worker);
+    tokio::join!(service.clone().serve_connection(Box::new(ours)), worker);
 }
 
 /// A late failure does not end the job if another worker has completed the task.
 #[tokio::test]
 async fn a_late_failure_of_a_finished_task_is_ignored() {
     let (service, _folder) = service();
-    assert_eq!(report_task_result(&service, MAP_TASK, Ok(3)), End::Running);
+    assert_eq!(report_task_result(&service, MAP_TASK, Ok(3)), JobStatus::Running);
     assert_eq!(
         report_task_result(&service, MAP_TASK, DISK_FULL),
-        End::Running,
+        JobStatus::Running,
         "another worker has completed the task"
     );
 }
@@ -79,11 +81,11 @@ async fn a_report_for_another_job_is_ignored() {
     let (service, _folder) = service();
     let job = service.job.number.wrapping_add(1);
     for result in [Ok(3), Err("the disk is full".into())] {
-        service.take_report(Report { job, task: MAP_TASK, result });
+        service.handle_report(Report { job, task: MAP_TASK, result });
     }
     assert!(
         !service.state().scheduler.done().contains(&MAP_TASK)
-            && service.state().end == End::Running
+            && service.state().end == JobStatus::Running
     );
 }
 
@@ -92,10 +94,10 @@ async fn a_report_for_another_job_is_ignored() {
 #[tokio::test(start_paused = true)]
 async fn a_waiting_worker_is_answered_in_time() {
     let (service, _folder) = service();
-    assert!(matches!(service.order(1).await, Order::Run(_)));
+    assert!(matches!(service.wait_for_next_order(1).await, Order::Run(_)));
     let start = Instant::now();
-    assert!(matches!(service.order(2).await, Order::Wait));
-    assert_eq!(start.elapsed(), WAIT_MAX);
+    assert!(matches!(service.wait_for_next_order(2).await, Order::Wait));
+    assert_eq!(start.elapsed(), TASK_REQUEST_WAIT_MAX);
 }
 
 /// A waiting worker gets a silent worker's task as soon as it times out, rather than at the next
@@ -103,10 +105,10 @@ async fn a_waiting_worker_is_answered_in_time() {
 #[tokio::test(start_paused = true)]
 async fn a_waiting_worker_gets_a_task_as_soon_as_it_times_out() {
     let (service, _folder) = service();
-    assert!(matches!(service.order(1).await, Order::Run(_)));
+    assert!(matches!(service.wait_for_next_order(1).await, Order::Run(_)));
     tokio::time::advance(Duration::from_secs(8)).await;
     assert!(
-        matches!(service.order(2).await, Order::Run(_)),
+        matches!(service.wait_for_next_order(2).await, Order::Run(_)),
         "the waiting worker must get the task"
     );
     assert_eq!(service.start.elapsed(), Settings::default().timeout);
@@ -161,8 +163,8 @@ async fn a_failed_job_reports_its_first_failure() {
     let (service, _folder) = service();
     report_task_result(&service, MAP_TASK, DISK_FULL);
     let end = report_task_result(&service, MAP_TASK, Err("the job has gone"));
-    assert_eq!(end, End::Failed("the disk is full".into()));
-    let order = service.order(1).await;
+    assert_eq!(end, JobStatus::Failed("the disk is full".into()));
+    let order = service.wait_for_next_order(1).await;
     assert!(
         matches!(&order, Order::Exit { failure: Some(why) } if why == "the disk is full"),
         "{order:?}"
@@ -175,10 +177,12 @@ async fn a_failed_job_reports_its_first_failure() {
 async fn the_coordinator_waits_until_the_last_worker_has_left() {
     let (service, _folder) = service();
     let know = async |expected| {
-        tokio::time::timeout(GRACE_MAX, service.until_all_workers_left(expected)).await.is_ok()
+        tokio::time::timeout(SHUTDOWN_GRACE_PERIOD, service.until_all_workers_left(expected))
+            .await
+            .is_ok()
     };
     assert!(!know(1).await, "the expected worker has not connected yet");
-    let short = async |_: &CoordinatorClient| tokio::time::sleep(GRACE_MAX / 2).await;
+    let short = async |_: &CoordinatorClient| tokio::time::sleep(SHUTDOWN_GRACE_PERIOD / 2).await;
     let (noticed, ()) = tokio::join!(know(1), run_worker_session(&service, short));
     assert!(noticed, "the coordinator must notice that the worker has left");
     run_worker_session(&service, async |_| {
@@ -212,7 +216,8 @@ async fn finished_tasks_are_checkpointed() {
 async fn connections_beyond_the_limit_wait() {
     let (service, folder) = service();
     let address = Address::Unix(folder.path().join("socket"));
-    std::fs::create_dir(service.place.own()).expect("the job's directory can be created");
+    std::fs::create_dir(service.place.private_directory())
+        .expect("the job's directory can be created");
     let listener =
         Listener::bind(&address, &service.place).await.expect("the socket's path is unused");
     let accepting = service.clone();
@@ -227,7 +232,7 @@ async fn connections_beyond_the_limit_wait() {
     }
     assert_eq!(service.state().connections, 1, "only the first worker may be admitted");
     drop(first);
-    let greeted = tokio::time::timeout(GRACE_MAX, second.read_u8()).await;
+    let greeted = tokio::time::timeout(SHUTDOWN_GRACE_PERIOD, second.read_u8()).await;
     greeted
         .expect("the second worker is admitted when the first leaves")
         .expect("the coordinator sends its greeting");
@@ -243,5 +248,8 @@ async fn a_failed_checkpoint_ends_the_job() {
     std::fs::remove_file(&save).expect("the checkpoint exists");
     std::fs::create_dir(&save).expect("the write succeeds");
     let end = report_task_result(&service, MAP_TASK, Ok(1));
-    assert!(matches!(&end, End::Failed(why) if why.ends_with("save is a directory")), "{end:?}");
+    assert!(
+        matches!(&end, JobStatus::Failed(why) if why.ends_with("save is a directory")),
+        "{end:?}"
+    );
 }

@@ -69,7 +69,7 @@ impl Values {
     }
 }
 
-/// Returns the length of a key or a value in its stored form.
+/// Returns the length of a key or a value in bytes, as the `u32` in which lengths are stored.
 pub(crate) fn length(text: &str) -> u32 {
     u32::try_from(text.len()).expect("keys and values are smaller than 4 GiB")
 }

@@ -5,8 +5,8 @@ use std::{collections::VecDeque, path::PathBuf};
 use anyhow::Result;
 use tempfile::{NamedTempFile, TempPath};
 
-use super::{Header, Output, Reader, merge};
-use crate::{Values, workplace::Workplace};
+use super::{BlockWriter, Header, Reader, merge};
+use crate::{Values, workplace::JobPaths};
 
 /// A sorted file that is waiting to be merged. If the file is the temporary result of an earlier
 /// merge, dropping this value removes it.
@@ -19,7 +19,7 @@ pub(crate) struct Source {
 
 impl Source {
     /// Refers to the file that map task `header.map` wrote for reduce task `header.reduce`.
-    pub(crate) fn new(header: Header, place: &Workplace) -> Self {
+    pub(crate) fn new(header: Header, place: &JobPaths) -> Self {
         Self { path: place.intermediate(header.map, header.reduce), header, _temporary: None }
     }
 }
@@ -31,7 +31,7 @@ impl Source {
 pub(crate) fn merge_in_rounds(
     mut sources: VecDeque<Source>,
     open_max: usize,
-    place: &Workplace,
+    place: &JobPaths,
     each: impl FnMut(&str, &Values) -> Result<()>,
 ) -> Result<()> {
     while sources.len() > open_max {
@@ -46,7 +46,7 @@ pub(crate) fn merge_in_rounds(
 fn merge_oldest_sources(
     sources: &mut VecDeque<Source>,
     open_max: usize,
-    place: &Workplace,
+    place: &JobPaths,
 ) -> Result<()> {
     let count = open_max.min(sources.len() - open_max + 1);
     let batch = sources.drain(..count).collect();
@@ -56,13 +56,13 @@ fn merge_oldest_sources(
 
 // lab: 1, helper
 /// Merges sorted files into one file of the same format.
-fn merge_into_file(sources: Vec<Source>, place: &Workplace) -> Result<Source> {
+fn merge_into_file(sources: Vec<Source>, place: &JobPaths) -> Result<Source> {
     let header = sources[0].header;
     let readers = open_readers(&sources)?;
     let records = readers.iter().map(|reader| reader.left).sum();
-    let mut file = NamedTempFile::new_in(place.own())?;
-    let mut out = Output::begin(file.as_file_mut(), header, records)?;
-    merge(readers, |key, values| values.iter().try_for_each(|value| out.record(key, value)))?;
+    let mut file = NamedTempFile::new_in(place.private_directory())?;
+    let mut out = BlockWriter::begin(file.as_file_mut(), header, records)?;
+    merge(readers, |key, values| values.iter().try_for_each(|value| out.write_record(key, value)))?;
     out.finish()?;
     Ok(Source { path: file.path().to_owned(), header, _temporary: Some(file.into_temp_path()) })
 }
@@ -84,8 +84,8 @@ mod tests {
     #[test]
     fn the_oldest_files_are_merged_first() {
         let folder = tempfile::tempdir().unwrap();
-        let place = Workplace::of(folder.path(), HEADER.job);
-        std::fs::create_dir(place.own()).unwrap();
+        let place = JobPaths::of(folder.path(), HEADER.job);
+        std::fs::create_dir(place.private_directory()).unwrap();
         let values = Values::from_iter(["1"]);
         let source = |map| {
             let header = Header { map, ..HEADER };

@@ -65,7 +65,7 @@ fn a_late_report_counts_once() {
 }
 
 #[test]
-fn a_task_finished_late_is_not_reassigned() {
+fn a_task_is_not_reassigned_after_a_late_report() {
     let mut job = scheduler(2, 1);
     assert_eq!(job.assign(1, seconds(0)), Run(Map(0)));
     assert_eq!(job.assign(2, seconds(5)), Run(Map(1)));
@@ -79,7 +79,7 @@ fn a_task_finished_late_is_not_reassigned() {
 }
 
 #[test]
-fn a_worker_that_has_gone_is_not_waited_for() {
+fn the_task_of_a_disconnected_worker_is_reassigned_immediately() {
     let mut job = scheduler(2, 1);
     assert_eq!(job.assign(1, seconds(0)), Run(Map(0)));
     assert_eq!(job.assign(2, seconds(0)), Run(Map(1)));
@@ -154,7 +154,7 @@ fn one_slow_task_does_not_delay_backups() {
 }
 
 #[test]
-fn no_backup_within_ten_seconds() {
+fn a_task_gets_no_backup_in_its_first_ten_seconds() {
     let mut job = scheduler_with_long_timeout(2);
     assert_eq!(job.assign(1, seconds(0)), Run(Map(0)));
     assert_eq!(job.assign(2, seconds(0)), Run(Map(1)));

@@ -59,7 +59,7 @@ struct Fixture {
 impl Fixture {
     fn new() -> Fixture {
         let folder = tempfile::tempdir().expect("a folder");
-        fs::create_dir(Workplace::of(folder.path(), JOB_ID).own())
+        fs::create_dir(JobPaths::of(folder.path(), JOB_ID).private_directory())
             .expect("the job's directory can be created");
         fs::write(folder.path().join("input"), "a b").expect("an input");
         let socket = UnixListener::bind(folder.path().join("socket")).expect("a socket");
@@ -81,8 +81,8 @@ impl Fixture {
         let mut wire: Box<dyn Wire> = Box::new(self.socket.accept().await.expect("a worker").0);
         greeting::exchange(&mut wire).await.expect("the worker sends its greeting");
         let mock = MockCoordinator { order, silence: self.silence, heard };
-        let requests =
-            BaseChannel::with_defaults(transport(wire, REQUEST, REPLY)).execute(mock.serve());
+        let requests = BaseChannel::with_defaults(transport(wire, REQUEST_TAG, REPLY_TAG))
+            .execute(mock.serve());
         let mut received = Vec::new();
         tokio::select! {
             () = requests.for_each_concurrent(None, |request| request) => {}
@@ -164,7 +164,7 @@ async fn an_unanswered_report_is_sent_first_to_the_next_coordinator() {
 #[tokio::test]
 async fn no_report_is_sent_for_a_finished_job() {
     let fixture = Fixture::new();
-    let own = Workplace::of(fixture.folder.path(), JOB_ID).own().to_owned();
+    let own = JobPaths::of(fixture.folder.path(), JOB_ID).private_directory().to_owned();
     let worker =
         fixture.start_worker(move || fs::remove_dir_all(&own).expect("the job's directory exists"));
     let received = fixture.collect_worker_requests(map_task(), 2).await;
@@ -193,7 +193,7 @@ async fn a_panic_is_reported() {
 #[tokio::test]
 async fn a_worker_in_another_directory_fails_at_its_second_task() {
     let fixture = Fixture::new();
-    fs::remove_dir(Workplace::of(fixture.folder.path(), JOB_ID).own())
+    fs::remove_dir(JobPaths::of(fixture.folder.path(), JOB_ID).private_directory())
         .expect("the job's directory is empty");
     let worker = fixture.start_worker(|| ());
     let received = fixture.collect_worker_requests(map_task(), 3).await;

@@ -199,7 +199,7 @@ impl Shared {
     async fn receive_piece(self: &Arc<Self>, piece: Piece) -> PieceReply {
         #[cfg(feature = "disk")]
         if let Some(rejoining) = &self.real_server().rejoining
-            && !rejoining.wait_until_leaders_are_accepted().await
+            && !rejoining.wait_until_allowed_to_follow_leader().await
         {
             return PieceReply::Part(0);
         }
@@ -221,7 +221,7 @@ impl Shared {
                 }
             }
             let reply = self.step(|core, now| request.apply_to(core, now));
-            self.when_saved(reply).await
+            self.reply_when_durable(reply).await
         };
         PieceReply::All(reply)
     }

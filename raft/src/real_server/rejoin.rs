@@ -50,7 +50,7 @@ const MEMBER_POLL_INTERVAL: Duration = Duration::from_secs(10);
 const PEER_ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a Raft request from a peer is delayed while this server is still collecting its peers'
 /// states. After this time, the request is refused.
-const REQUEST_WAIT_MAX: Duration = Duration::from_secs(1);
+const PEER_REQUEST_DELAY_MAX: Duration = Duration::from_secs(1);
 
 /// The error that is logged when a majority of the group has lost data.
 const MAJORITY_LOST_DATA_MESSAGE: &str = "most servers of this group have lost data, so acknowledged writes may be gone and \
@@ -143,11 +143,11 @@ impl Rejoining {
         }
     }
 
-    /// Waits up to `REQUEST_WAIT_MAX` until the server may accept requests from leaders. Returns
+    /// Waits up to `PEER_REQUEST_DELAY_MAX` until the server may accept requests from leaders. Returns
     /// false on a timeout.
-    pub(super) async fn wait_until_leaders_are_accepted(&self) -> bool {
+    pub(super) async fn wait_until_allowed_to_follow_leader(&self) -> bool {
         timeout(
-            REQUEST_WAIT_MAX,
+            PEER_REQUEST_DELAY_MAX,
             self.wait_for(|recovery| recovery.may_follow_leader().then_some(())),
         )
         .await
@@ -350,7 +350,7 @@ impl Raft {
                 foreign.push(answer.record.identity);
             }
         }
-        record.identity.check(&foreign)
+        record.identity.check_foreign_peers(&foreign)
     }
 
     /// Waits until this server finds that its peers belong to another group, which may never
@@ -364,8 +364,9 @@ impl Raft {
     /// storage is not [replaceable](Persister::replaceable).
     pub async fn group_id(&self) -> u64 {
         let Some(rejoining) = &self.shared.real_server().rejoining else { return pending().await };
-        let founded =
-            |record: Record| record.identity.group.filter(|_| record.membership.is_founded());
+        let founded = |record: Record| {
+            record.identity.group.filter(|_| record.membership.knows_group_is_founded())
+        };
         rejoining.wait_for(|recovery| founded(recovery.record())).await
     }
 
@@ -399,7 +400,7 @@ impl Raft {
         request: &RaftServiceRequest,
     ) -> Option<RaftServiceResponse> {
         let rejoining = self.shared.real_server().rejoining.as_ref()?;
-        let follows = rejoining.wait_until_leaders_are_accepted().await;
+        let follows = rejoining.wait_until_allowed_to_follow_leader().await;
         match request {
             RaftServiceRequest::RequestVote { args }
                 if !rejoining.recovery().may_vote_for(args) =>
@@ -435,6 +436,6 @@ impl RejoinService for Raft {
                 }
             }
         });
-        self.shared.when_saved(answer).await
+        self.shared.reply_when_durable(answer).await
     }
 }

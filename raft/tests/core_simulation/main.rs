@@ -69,7 +69,7 @@ fn five_servers_whose_leaders_crash() {
 
 /// A network without faults, and servers that do not crash: one leader is elected and stays.
 #[test]
-fn without_faults_one_leader_stays() {
+fn the_leader_never_changes_if_there_are_no_faults() {
     for seed in SEEDS {
         println!("seed {seed}");
         let mut simulation = Simulation::new(5, seed);

@@ -63,7 +63,7 @@ fn step_1_an_older_leader_is_refused() {
 
 /// §5.3, step 2: a request is refused if the log ends before the entry that precedes the new ones.
 #[test]
-fn step_2_a_log_that_is_too_short_refuses() {
+fn step_2_a_follower_refuses_a_request_if_its_log_is_too_short() {
     let mut server = follower(5, &[1, 3]);
     assert!(!receive(&mut server, append_request(5, (3, 3), &[5], 4)).success);
     assert_eq!((log_terms(&server), server.status().commit_index), (vec![1, 3], 0));
@@ -71,7 +71,7 @@ fn step_2_a_log_that_is_too_short_refuses() {
 
 /// §5.3, step 2: a request is refused if the entry before the new ones has a different term.
 #[test]
-fn step_2_a_log_that_differs_refuses() {
+fn step_2_a_follower_refuses_a_request_if_prev_log_term_differs() {
     for prev_log_term in [2, 4] {
         let mut server = follower(5, &[1, 3]);
         assert!(!receive(&mut server, append_request(5, (2, prev_log_term), &[5], 3)).success);
@@ -102,7 +102,7 @@ fn step_2_the_end_of_the_snapshot_is_part_of_the_log() {
 /// §7, step 2: earlier entries in the snapshot match, because they are committed and so every
 /// leader has them (§5.4.3).
 #[test]
-fn step_2_entries_in_the_snapshot_match() {
+fn step_2_a_follower_treats_entries_in_its_snapshot_as_matching() {
     let mut server = follower_with_snapshot(5, (3, 1), &[3]);
     assert!(receive(&mut server, append_request(5, (1, 1), &[1, 1, 3, 5], 0)).success);
     assert_eq!(server.log().entry(5).unwrap().command, command(5, 5));
@@ -193,7 +193,7 @@ fn a_refusal_reports_the_end_of_a_short_log() {
 /// End of §5.3: the follower's entries with terms above `prev_log_term` cannot match, so its
 /// refusal skips them all.
 #[test]
-fn a_refusal_skips_terms_above_the_leaders() {
+fn a_refusal_skips_entries_with_terms_above_prev_log_term() {
     let mut server = follower(7, &[1, 1, 4, 5, 5, 6]);
     assert_eq!(reported_conflict(&mut server, heartbeat(7, (6, 3), 0)), (2, 1));
     assert_eq!(reported_conflict(&mut server, heartbeat(7, (9, 4), 0)), (3, 4));
@@ -202,7 +202,7 @@ fn a_refusal_skips_terms_above_the_leaders() {
 /// End of §5.3: an entry with a term below `prev_log_term` may match, so the refusal reports that
 /// entry.
 #[test]
-fn a_refusal_names_a_term_below_the_leaders() {
+fn a_refusal_reports_an_entry_with_a_term_below_prev_log_term() {
     assert_eq!(reported_conflict(&mut follower(7, &[1, 2, 2]), heartbeat(7, (2, 6), 0)), (2, 2));
 }
 

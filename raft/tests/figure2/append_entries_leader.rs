@@ -47,7 +47,7 @@ fn a_follower_with_a_short_log_is_sent_the_missing_entries() {
 /// End of §5.3: the leader's entries with terms above the follower's conflicting term cannot match,
 /// so the leader skips them all.
 #[test]
-fn the_leader_skips_its_terms_above_the_followers() {
+fn the_leader_skips_entries_with_terms_above_the_conflicting_term() {
     assert_eq!(prev_entry_of_retry(&mut leader(7, &[1, 1, 4, 5, 5, 6]), (5, 3)), (2, 1));
 }
 
@@ -105,7 +105,7 @@ fn a_late_refusal_does_not_disturb_the_next_attempt() {
 /// §5.1: a successful reply to a request from an older term proves nothing about the follower's log
 /// in the current term.
 #[test]
-fn a_reply_to_an_older_term_is_ignored() {
+fn the_leader_ignores_the_reply_to_a_request_from_an_older_term() {
     let mut server = established_leader(2, &[]);
     server.start(command(1, 2));
     server.start(command(2, 2));
@@ -113,13 +113,13 @@ fn a_reply_to_an_older_term_is_ignored() {
     // The leader of term 3 deletes both entries. Then server 0 leads again, with different entries
     // at those indexes.
     server.append_entries(append_request(3, (0, 0), &[3], 0), ELECTION_TIME);
-    server.tick(LATER);
-    drop(take_requests(&mut server, LATER));
-    [1, 2]
-        .into_iter()
-        .for_each(|voter| server.request_vote_reply(voter, 4, granted_vote(4), LATER));
+    server.tick(SECOND_ELECTION_TIME);
+    drop(take_requests(&mut server, SECOND_ELECTION_TIME));
+    [1, 2].into_iter().for_each(|voter| {
+        server.request_vote_reply(voter, 4, granted_vote(4), SECOND_ELECTION_TIME)
+    });
     server.start(command(2, 4));
-    old.iter().for_each(|message| deliver_success(&mut server, message, LATER));
+    old.iter().for_each(|message| deliver_success(&mut server, message, SECOND_ELECTION_TIME));
     assert_eq!(server.status().commit_index, 0);
 }
 

@@ -20,7 +20,7 @@ pub(crate) const SERVERS: usize = 5;
 /// A time at which every election timer started at time zero has expired.
 pub(crate) const ELECTION_TIME: Time = Duration::from_secs(1);
 /// A time after every election timeout that started at `ELECTION_TIME`.
-pub(crate) const LATER: Time = Duration::from_secs(2);
+pub(crate) const SECOND_ELECTION_TIME: Time = Duration::from_secs(2);
 
 /// Returns the command that a leader of `term` puts at `index`.
 pub(crate) fn command(index: Index, term: Term) -> Bytes {

@@ -96,7 +96,7 @@ fn step_5_a_late_snapshot_is_ignored() {
 
 /// Step 6: if the log holds the snapshot's last entry, what follows that entry is kept.
 #[test]
-fn step_6_what_follows_the_snapshot_is_kept() {
+fn step_6_the_entries_after_the_snapshot_are_kept() {
     let mut server = follower(5, &[1, 1, 2, 3]);
     receive(&mut server, snapshot_request(5, (2, 1)));
     assert_eq!((log_terms(&server), server.status().first_index), (vec![2, 3], 3));
@@ -158,7 +158,7 @@ fn step_8_the_service_is_reset() {
 /// Step 8: commands that the snapshot covers are no longer applied. Later commands are applied
 /// after the snapshot.
 #[test]
-fn step_8_the_log_goes_on_after_the_snapshot() {
+fn step_8_later_commands_are_applied_after_the_snapshot() {
     let mut server = follower(5, &[1, 1, 2, 2]);
     server.append_entries(heartbeat(5, (4, 2), 2), Time::ZERO);
     receive(&mut server, snapshot_request(5, (3, 2)));

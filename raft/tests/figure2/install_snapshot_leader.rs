@@ -21,7 +21,7 @@ fn leader_and_request(last: (u64, u64)) -> (Core, Message) {
 
 /// §7: a follower that lacks entries which the leader has dropped is sent the snapshot instead.
 #[test]
-fn a_follower_behind_the_log_is_sent_the_snapshot() {
+fn the_leader_sends_its_snapshot_if_a_follower_needs_compacted_entries() {
     for last in [(0, 0), (1, 1), (3, 2)] {
         let (_, request) = leader_and_request(last);
         assert!(
@@ -33,7 +33,7 @@ fn a_follower_behind_the_log_is_sent_the_snapshot() {
 
 /// §7: a follower whose log ends at or after the end of the snapshot is sent entries.
 #[test]
-fn a_follower_within_the_log_is_sent_entries() {
+fn the_leader_sends_entries_if_a_follower_needs_no_compacted_entry() {
     let (_, request) = leader_and_request((4, 2));
     assert_eq!(append_args_of(&request).entries, entries(5, &[2, 3]));
     let (_, request) = leader_and_request((5, 2));
@@ -86,7 +86,7 @@ fn a_lost_snapshot_is_sent_again() {
 
 /// §7: a reply acknowledges the snapshot that was sent, even if the leader has a newer one by then.
 #[test]
-fn the_reply_is_about_the_snapshot_that_was_sent() {
+fn a_reply_acknowledges_only_the_snapshot_that_was_sent() {
     let (mut leader, request) = leader_and_request((0, 0));
     leader.start(command(7, 5));
     for message in take_requests(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL)
@@ -122,19 +122,19 @@ fn a_late_reply_does_not_undo_progress() {
 
 /// §5.1: a reply to a request of an older term is ignored.
 #[test]
-fn a_reply_to_an_older_term_is_ignored() {
+fn the_leader_ignores_the_reply_to_a_request_from_an_older_term() {
     let (mut server, request) = leader_and_request((0, 0));
     server.append_entries(heartbeat(6, (6, 3), 0), ELECTION_TIME);
-    server.tick(LATER);
-    drop(take_requests(&mut server, LATER));
-    [1, 2]
-        .into_iter()
-        .for_each(|voter| server.request_vote_reply(voter, 7, granted_vote(7), LATER));
-    let heartbeat = take_request_to(&mut server, 1, LATER);
-    deliver_refusal(&mut server, &heartbeat, (0, 0), LATER);
-    assert_eq!(snapshot_args_of(&take_request_to(&mut server, 1, LATER)).term, 7);
-    deliver_success(&mut server, &request, LATER);
-    let again = take_request_to(&mut server, 1, LATER + HEARTBEAT_INTERVAL);
+    server.tick(SECOND_ELECTION_TIME);
+    drop(take_requests(&mut server, SECOND_ELECTION_TIME));
+    [1, 2].into_iter().for_each(|voter| {
+        server.request_vote_reply(voter, 7, granted_vote(7), SECOND_ELECTION_TIME)
+    });
+    let heartbeat = take_request_to(&mut server, 1, SECOND_ELECTION_TIME);
+    deliver_refusal(&mut server, &heartbeat, (0, 0), SECOND_ELECTION_TIME);
+    assert_eq!(snapshot_args_of(&take_request_to(&mut server, 1, SECOND_ELECTION_TIME)).term, 7);
+    deliver_success(&mut server, &request, SECOND_ELECTION_TIME);
+    let again = take_request_to(&mut server, 1, SECOND_ELECTION_TIME + HEARTBEAT_INTERVAL);
     assert_eq!(
         snapshot_args_of(&again).last_included_index,
         4,

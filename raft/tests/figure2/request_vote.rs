@@ -75,7 +75,7 @@ fn step_2_the_same_candidate_gets_the_vote_again() {
 
 /// §5.2, step 2: a server can vote again in a new term.
 #[test]
-fn step_2_a_vote_of_an_older_term_does_not_count() {
+fn step_2_a_server_can_vote_again_in_a_new_term() {
     let mut server = follower(5, &[]);
     assert!(server.request_vote(vote_request(2, 5, (0, 0)), Time::ZERO).vote_granted);
     assert!(grants_vote(server, 6, (0, 0)));
@@ -91,7 +91,7 @@ fn step_2_candidates_and_leaders_have_voted() {
 /// §5.4.1, step 2: of two logs with different last terms, the one with the later term is more
 /// up-to-date, whatever their lengths.
 #[test]
-fn step_2_the_later_last_term_wins() {
+fn step_2_the_log_with_the_higher_last_term_is_more_up_to_date() {
     assert!(grants_vote(follower(5, &[1, 2, 2, 2]), 5, (1, 3)));
     assert!(!grants_vote(follower(5, &[1, 3]), 5, (9, 2)));
 }
@@ -120,7 +120,7 @@ fn step_2_a_snapshot_is_part_of_the_log() {
 
 /// §5.4.1, step 2: refusing a candidate leaves the vote available for another.
 #[test]
-fn step_2_a_refusal_leaves_the_vote_free() {
+fn step_2_a_server_can_still_vote_after_refusing_a_candidate() {
     let mut server = follower(5, &[1, 3]);
     assert!(!server.request_vote(vote_request(2, 6, (1, 1)), Time::ZERO).vote_granted);
     assert!(grants_vote(server, 6, (2, 3)));

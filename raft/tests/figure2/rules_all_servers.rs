@@ -56,7 +56,7 @@ fn entries_can_be_applied_in_batches() {
 
 /// §5.3: the core tells its caller when there are entries to apply.
 #[test]
-fn work_for_the_state_machine_is_announced() {
+fn the_core_reports_when_it_has_entries_to_apply() {
     let mut server = follower(3, &[1]);
     assert!(!server.take_ready(ELECTION_TIME).committed);
     let mut server = with_all_committed(server);
@@ -172,7 +172,7 @@ fn a_deposed_leader_stops_acting_as_leader() {
     messages.iter().for_each(|message| deliver_success(&mut server, message, ELECTION_TIME));
     assert_eq!((server.state(), server.status().commit_index), ((6, false), 0));
     assert_eq!(server.start(command(3, 6)), None);
-    assert_eq!(receivers(&take_requests(&mut server, LATER)), [] as [ServerId; 0]);
+    assert_eq!(receivers(&take_requests(&mut server, SECOND_ELECTION_TIME)), [] as [ServerId; 0]);
 }
 
 /// §5.1: a refusal with a newer term makes the leader step down instead of retrying with earlier
@@ -186,5 +186,5 @@ fn a_deposed_leader_does_not_back_up() {
     let Request::AppendEntries(args) = &heartbeat.request else { panic!("{heartbeat:?}") };
     server.append_entries_reply(1, args.sent(heartbeat.seq), reply, ELECTION_TIME);
     assert_follower_in(&server, 6);
-    assert_eq!(receivers(&take_requests(&mut server, LATER)), [] as [ServerId; 0]);
+    assert_eq!(receivers(&take_requests(&mut server, SECOND_ELECTION_TIME)), [] as [ServerId; 0]);
 }

@@ -53,7 +53,7 @@ fn a_candidate_resets_its_timer() {
 
 /// §5.2: a candidate asks all other servers for their votes.
 #[test]
-fn a_candidate_asks_all_others() {
+fn a_candidate_requests_votes_from_all_other_servers() {
     let messages = take_requests(&mut new_candidate(), ELECTION_TIME);
     assert_eq!(receivers(&messages), [1, 2, 3, 4]);
     assert!(
@@ -114,7 +114,7 @@ fn a_late_vote_changes_nothing() {
     let to_1 = take_request_to(&mut server, 1, ELECTION_TIME);
     deliver_success(&mut server, &to_1, ELECTION_TIME);
     server.request_vote_reply(3, 5, granted_vote(5), ELECTION_TIME);
-    let beats = take_requests(&mut server, LATER);
+    let beats = take_requests(&mut server, SECOND_ELECTION_TIME);
     assert_eq!(
         append_args_of(beats.iter().find(|message| message.to == 1).unwrap()).prev_log_index,
         1
@@ -154,7 +154,7 @@ fn a_candidate_recognises_the_leader_of_its_term() {
 
 /// §5.2: a candidate accepts the leader of its term even if their logs do not agree.
 #[test]
-fn a_candidate_recognises_a_leader_it_must_refuse() {
+fn a_candidate_recognises_the_leader_even_if_their_logs_differ() {
     let mut server = candidate(5, &[]);
     assert!(!server.append_entries(heartbeat(5, (3, 4), 0), ELECTION_TIME).success);
     assert_eq!(server.status().role, "follower");
@@ -182,10 +182,10 @@ fn a_candidate_refuses_an_older_leader() {
 fn an_election_without_a_winner_is_followed_by_another() {
     let mut server = candidate(5, &[]);
     server.request_vote_reply(1, 5, granted_vote(5), ELECTION_TIME);
-    server.tick(LATER);
+    server.tick(SECOND_ELECTION_TIME);
     assert_eq!((server.status().role, server.status().term), ("candidate", 6));
-    assert_eq!(receivers(&take_requests(&mut server, LATER)), [1, 2, 3, 4]);
-    server.request_vote_reply(2, 6, granted_vote(6), LATER);
+    assert_eq!(receivers(&take_requests(&mut server, SECOND_ELECTION_TIME)), [1, 2, 3, 4]);
+    server.request_vote_reply(2, 6, granted_vote(6), SECOND_ELECTION_TIME);
     assert_eq!(
         server.status().role,
         "candidate",

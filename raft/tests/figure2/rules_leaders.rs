@@ -64,7 +64,7 @@ fn entries_are_heartbeats_too() {
 #[test]
 fn a_leader_stays_leader() {
     let mut leader = leader(5, &[]);
-    leader.tick(100 * LATER);
+    leader.tick(100 * SECOND_ELECTION_TIME);
     assert_eq!(leader.state(), (5, true));
 }
 
@@ -72,9 +72,9 @@ fn a_leader_stays_leader() {
 #[test]
 fn a_deposed_leader_may_start_another_election() {
     let mut server = leader(5, &[2]);
-    server.request_vote(vote_request(3, 6, (1, 1)), 10 * LATER);
-    assert!(server.next_deadline() > 10 * LATER);
-    server.tick(11 * LATER);
+    server.request_vote(vote_request(3, 6, (1, 1)), 10 * SECOND_ELECTION_TIME);
+    assert!(server.next_deadline() > 10 * SECOND_ELECTION_TIME);
+    server.tick(11 * SECOND_ELECTION_TIME);
     assert_eq!((server.status().role, server.status().term), ("candidate", 7));
 }
 
@@ -113,7 +113,7 @@ fn a_command_is_applied_when_it_is_committed() {
 
 /// A new leader does not append the no-op of §8, because the labs' tests expect particular indexes.
 #[test]
-fn a_new_leader_appends_nothing_of_its_own() {
+fn a_new_leader_does_not_append_a_no_op() {
     assert_eq!(log_terms(&established_leader(5, &[1, 2])), [1, 2]);
 }
 
@@ -132,7 +132,7 @@ fn a_follower_is_sent_what_it_lacks() {
 
 /// §5.3: a follower that has everything is sent nothing until the next heartbeat.
 #[test]
-fn a_follower_that_has_everything_is_left_alone() {
+fn the_leader_sends_only_heartbeats_to_an_up_to_date_follower() {
     let mut leader = established_leader(5, &[1]);
     leader.start(command(2, 5));
     for message in take_requests(&mut leader, ELECTION_TIME) {
@@ -152,7 +152,7 @@ fn success_advances_a_followers_progress() {
         deliver_success(&mut leader, message, ELECTION_TIME);
     }
     leader.start(command(2, 5));
-    for message in take_requests(&mut leader, LATER) {
+    for message in take_requests(&mut leader, SECOND_ELECTION_TIME) {
         let args = append_args_of(&message);
         let prev = if message.to == 2 { 1 } else { 0 };
         assert_eq!(
@@ -167,7 +167,7 @@ fn success_advances_a_followers_progress() {
 /// §5.3: a success advances the follower to the end of the request, not to the current end of the
 /// log.
 #[test]
-fn success_covers_only_what_was_sent() {
+fn a_successful_reply_acknowledges_only_the_entries_that_were_sent() {
     let mut leader = established_leader(5, &[]);
     leader.start(command(1, 5));
     let messages = take_requests(&mut leader, ELECTION_TIME);
@@ -183,7 +183,7 @@ fn success_covers_only_what_was_sent() {
 /// §5.3: if a request fails because the logs are inconsistent, the leader decreases `next_index`
 /// and retries.
 #[test]
-fn failure_moves_a_follower_back() {
+fn the_leader_decreases_next_index_after_a_refusal() {
     let mut leader = leader(5, &[1, 2, 3]);
     let heartbeat = take_request_to(&mut leader, 1, ELECTION_TIME);
     deliver_refusal(&mut leader, &heartbeat, (1, 1), ELECTION_TIME);

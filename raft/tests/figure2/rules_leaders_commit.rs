@@ -47,7 +47,7 @@ fn a_repeated_answer_counts_once() {
 /// §5.3: the commit index is the greatest N that a majority holds, even if followers are at
 /// different indexes.
 #[test]
-fn the_commit_index_is_the_median_of_the_matches() {
+fn the_commit_index_is_the_median_match_index() {
     let mut leader = established_leader(5, &[]);
     for index in 1..=4 {
         leader.start(command(index, 5));
@@ -73,7 +73,7 @@ fn older_entries_are_committed_indirectly() {
 /// §5.4.2, Figure 8: an entry of an older term is not committed by counting its replicas, not even
 /// on all servers.
 #[test]
-fn an_older_entry_is_not_committed_by_counting() {
+fn an_entry_of_an_older_term_is_not_committed_by_counting_replicas() {
     let mut leader = established_leader(4, &[1, 2]);
     assert_eq!(leader.status().commit_index, 0);
     // (c) in Figure 8: entry 2 is on a majority, but entry 3 of the current term is not.

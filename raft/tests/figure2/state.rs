@@ -72,7 +72,7 @@ fn a_vote_is_saved_before_the_answer() {
 
 /// §5.2, persistent state: a vote without a new term is saved too.
 #[test]
-fn a_vote_in_a_known_term_is_saved() {
+fn a_vote_is_saved_even_if_the_term_does_not_change() {
     let mut server = follower(2, &[]);
     assert!(server.request_vote(vote_request(3, 2, (0, 0)), Time::ZERO).vote_granted);
     assert_eq!(take_changes_to_save(&mut server).unwrap().head.voted_for, Some(3));
@@ -217,7 +217,7 @@ fn next_index_starts_after_the_leaders_last_entry() {
 
 /// §5.3, `match_index[]`: 0 at election, so nothing counts as replicated yet.
 #[test]
-fn a_new_leader_knows_of_no_replica() {
+fn match_index_starts_at_0() {
     let mut leader = leader(2, &[1]);
     leader.start(command(2, 2));
     assert_eq!(leader.status().commit_index, 0);
@@ -235,14 +235,14 @@ fn match_index_is_reset_after_an_election() {
     deliver_success(&mut server, &to_1, ELECTION_TIME);
     // The leader of term 3 never saw these entries.
     server.append_entries(append_request(3, (0, 0), &[3], 0), ELECTION_TIME);
-    server.tick(LATER);
-    drop(take_requests(&mut server, LATER));
-    [1, 2]
-        .into_iter()
-        .for_each(|voter| server.request_vote_reply(voter, 4, granted_vote(4), LATER));
+    server.tick(SECOND_ELECTION_TIME);
+    drop(take_requests(&mut server, SECOND_ELECTION_TIME));
+    [1, 2].into_iter().for_each(|voter| {
+        server.request_vote_reply(voter, 4, granted_vote(4), SECOND_ELECTION_TIME)
+    });
     server.start(command(2, 4));
-    let to_2 = take_request_to(&mut server, 2, LATER);
-    deliver_success(&mut server, &to_2, LATER);
+    let to_2 = take_request_to(&mut server, 2, SECOND_ELECTION_TIME);
+    deliver_success(&mut server, &to_2, SECOND_ELECTION_TIME);
     assert_eq!(
         server.status().commit_index,
         0,
@@ -257,20 +257,23 @@ fn a_late_reply_does_not_undo_progress() {
     leader.start(command(1, 1));
     let first = take_request_to(&mut leader, 1, ELECTION_TIME);
     leader.start(command(2, 1));
-    let second = take_request_to(&mut leader, 1, LATER);
-    deliver_success(&mut leader, &second, LATER);
-    deliver_success(&mut leader, &first, LATER);
+    let second = take_request_to(&mut leader, 1, SECOND_ELECTION_TIME);
+    deliver_success(&mut leader, &second, SECOND_ELECTION_TIME);
+    deliver_success(&mut leader, &first, SECOND_ELECTION_TIME);
     leader.start(command(3, 1));
-    assert_eq!(append_args_of(&take_request_to(&mut leader, 1, LATER)).prev_log_index, 2);
-    let third = take_request_to(&mut leader, 2, LATER + LATER);
-    deliver_success(&mut leader, &third, LATER);
+    assert_eq!(
+        append_args_of(&take_request_to(&mut leader, 1, SECOND_ELECTION_TIME)).prev_log_index,
+        2
+    );
+    let third = take_request_to(&mut leader, 2, SECOND_ELECTION_TIME + SECOND_ELECTION_TIME);
+    deliver_success(&mut leader, &third, SECOND_ELECTION_TIME);
     assert_eq!(leader.status().commit_index, 2, "servers 0, 1 and 2 hold entry 2");
 }
 
 /// §5.3, `match_index[]`: it starts at 0 even if `next_index[]` is far ahead. Requests stay small
 /// until `next_index` is `match_index` + 1.
 #[test]
-fn a_follower_of_unknown_log_is_probed_with_few_entries() {
+fn the_leader_sends_few_entries_until_it_knows_where_the_logs_match() {
     let mut leader = leader(2, &[1; 200]);
     let heartbeat = take_request_to(&mut leader, 1, ELECTION_TIME);
     deliver_refusal(&mut leader, &heartbeat, (10, 1), ELECTION_TIME);
@@ -287,7 +290,7 @@ fn a_follower_of_unknown_log_is_probed_with_few_entries() {
 
 /// §7: the status shows which entries the log holds.
 #[test]
-fn a_report_shows_where_the_log_begins_and_ends() {
+fn the_status_shows_where_the_log_begins_and_ends() {
     for (log, shown) in
         [(&[][..], "log empty after index 5 "), (&[2], "log 6..=6 "), (&[2, 2], "log 6..=7 ")]
     {

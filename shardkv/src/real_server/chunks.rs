@@ -19,7 +19,7 @@ use tarpc::{
 
 use crate::{
     Departure, HandOver, Refusal, SHARD, Shard, ShardKv, ShardKvServer,
-    directory::Server,
+    directory::ServerRpcClient,
     rpc,
     shared::Shared,
     transport::{SingleMessage, Transport},
@@ -100,7 +100,11 @@ impl Transport for ChunkedTransport {
         Chunk::encode(id, shard, 0).unwrap_or_else(|| SingleMessage::encode(id, shard))
     }
 
-    async fn pull(destination: &Shared, id: HandOver, source: &mut Group<Server>) -> Option<Bytes> {
+    async fn pull(
+        destination: &Shared,
+        id: HandOver,
+        source: &mut Group<ServerRpcClient>,
+    ) -> Option<Bytes> {
         match destination.rsm.inspect(|group| group.transport.next_chunk(id)) {
             Some(number) => source.ask_all(|server| pull_chunk(server, id, number)).await,
             None => SingleMessage::pull(destination, id, source).await,
@@ -129,9 +133,9 @@ impl Transport for ChunkedTransport {
     /// Sends a client's request to a group. A large request goes only to a server that has just
     /// answered a small probe.
     async fn send<E, F>(
-        group: &mut Group<Server>,
+        group: &mut Group<ServerRpcClient>,
         request: &Request<Command>,
-        attempt: impl Fn(Server, Request<Command>) -> F,
+        attempt: impl Fn(ServerRpcClient, Request<Command>) -> F,
     ) -> Option<Result<String, E>>
     where
         F: Future<Output = Result<Option<Result<String, E>>, RpcError>>,
@@ -204,7 +208,11 @@ impl ShardPieceService for ShardKvServer {
 }
 
 /// Asks one server for a chunk.
-async fn pull_chunk(server: Server, id: HandOver, number: u64) -> Result<Option<Bytes>, RpcError> {
-    let client = ShardPieceServiceClient::from(rpc::end(&server).client());
+async fn pull_chunk(
+    server: ServerRpcClient,
+    id: HandOver,
+    number: u64,
+) -> Result<Option<Bytes>, RpcError> {
+    let client = ShardPieceServiceClient::from(rpc::untyped_endpoint(&server).client());
     Ok(client.piece(context::current(), id, number).await?.ok())
 }

@@ -27,7 +27,7 @@ const KILLS_PER_MINUTE: usize = 10;
 /// How long a follower is paused. This is longer than the shortest timeout of a client.
 const FOLLOWER_PAUSE: Duration = Duration::from_secs(7);
 /// The number of leader kills between two pauses of a follower.
-const KILLS_PER_PAUSE: usize = 4;
+const KILLS_BETWEEN_PAUSES: usize = 4;
 
 /// A line of a program's output, and when it was read.
 type TimedOutputLine = (Instant, String);
@@ -203,7 +203,7 @@ fn kill_leaders(group: &mut Group, mut programs: Vec<ClientProgram>, own: Option
         if kills >= minutes * KILLS_PER_MINUTE {
             break;
         }
-        if kills % KILLS_PER_PAUSE == 0 {
+        if kills % KILLS_BETWEEN_PAUSES == 0 {
             let follower = (group.leader() + 1) % group.servers.len();
             let since = Instant::now();
             group.servers[follower].signal("STOP");

@@ -7,7 +7,7 @@ use crate::harness::{Group, kvctl_output, random_loopback_host, wait_until};
 /// Writes keys through one group, including a value that is larger than its log limit. Then moves
 /// all shards to another group, and reads the keys with each kind of client.
 #[test]
-fn keys_are_found_wherever_their_shards_go() {
+fn keys_stay_readable_after_their_shards_move() {
     let host = random_loopback_host();
     let controller = Group::start("ctrlerd", &host, 7000, &[]);
     let ask =

@@ -111,7 +111,7 @@ fn the_previous_master_is_reported_during_an_election() {
 /// Two of three servers are paused. A write must fail before any common client would retry it, and
 /// the next successful reply must show whether it took effect.
 #[test]
-fn a_command_without_a_majority_is_answered_before_its_client_repeats_it() {
+fn a_write_fails_before_the_client_times_out_if_there_is_no_majority() {
     let group = Group::with_default_timeout("kvserver", &random_loopback_host(), 7000, &[]);
     kvctl_output(&["--servers", &group.addresses(), "put", "other", "1"]);
     let leader = group.leader();

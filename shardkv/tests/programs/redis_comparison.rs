@@ -61,7 +61,7 @@ fn reply_lines(address: &str, conversation: &str) -> Vec<String> {
 }
 
 #[test]
-fn answers_are_those_of_redis() {
+fn the_server_gives_the_same_replies_as_redis() {
     let host = random_loopback_host();
     let Some(_redis) = Redis::start(&host) else {
         eprintln!("skipped: there is no redis-server");

@@ -145,7 +145,7 @@ fn data_of_a_newer_version_is_refused() {
 /// The configuration file of a release is still accepted. The server gets as far as reporting that
 /// the certificates named in it are missing.
 #[test]
-fn a_configuration_file_is_read() {
+fn the_server_accepts_the_configuration_file_of_an_earlier_release() {
     let file = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../tests/real-servers/compatibility/data/kvserver.toml");
     let mut server = program("kvserver");

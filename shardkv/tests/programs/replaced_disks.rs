@@ -104,7 +104,7 @@ fn the_remaining_copy_is_used_when_the_operator_accepts_the_loss() {
 /// copy or its log is truncated. Server 0 must not help to elect server 2, which lacks the write,
 /// while server 1 is down.
 #[test]
-fn a_restored_copy_and_a_shortened_log_wait_for_all_other_servers() {
+fn a_server_with_a_restored_or_truncated_log_waits_for_all_its_peers() {
     for is_restored in [true, false] {
         let mut group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
         let (addresses, backup) = (group.addresses(), tempfile::tempdir().expect("a folder"));

@@ -126,7 +126,7 @@ impl ShardedCluster {
 
     /// Asserts that each key from `put_ten_megabytes` still has a value of one megabyte.
     #[track_caller]
-    fn assert_ten_megabytes(&self) {
+    fn assert_ten_megabytes_are_stored(&self) {
         for number in 0..10 {
             assert_eq!(self.run_kvctl(&["get", &format!("{{one}}{number}")]).len(), MEGABYTE);
         }
@@ -141,7 +141,7 @@ fn a_large_shard_moves_over_a_slow_network() {
     lab.put_ten_megabytes();
     lab.run_kvctl(&["join", "2", &lab.second.addresses()]);
     lab.run_kvctl(&["leave", "1"]);
-    lab.assert_ten_megabytes();
+    lab.assert_ten_megabytes_are_stored();
     let target = ["--controller", &lab.controller.addresses()];
     wait_until("all transfers are complete", || !wait_until_healthy(&target).contains("shard "));
 }
@@ -159,7 +159,7 @@ fn a_large_shard_is_recovered_over_a_slow_network() {
     });
     lab.run_kvctl(&["join", "2", &lab.second.addresses()]);
     lab.run_kvctl(&["leave", "3", "--abandon"]);
-    lab.assert_ten_megabytes();
+    lab.assert_ten_megabytes_are_stored();
 }
 
 /// A clerk writes and reads a value that takes seconds to transmit in each direction.

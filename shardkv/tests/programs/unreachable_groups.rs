@@ -72,7 +72,7 @@ impl ShardedCluster {
     }
 
     #[track_caller]
-    fn assert_all_keys(&self) {
+    fn assert_all_keys_readable(&self) {
         for key in 0..KEY_COUNT {
             assert_eq!(self.run_kvctl(&["get", &format!("key-{key}")]), key.to_string());
         }
@@ -102,7 +102,7 @@ fn only_a_group_that_answers_gets_shards() {
     let mut join = join.spawn().expect("the program starts");
     let mut second = ShardedCluster::start_group(&lab.controller, &lab.host, "2", 7200);
     assert!(join.wait().is_ok_and(|status| status.success()));
-    lab.assert_all_keys();
+    lab.assert_all_keys_readable();
     second.servers[1..].iter_mut().for_each(Server::kill);
     lab.assert_refused(&["leave", "1", "--timeout", "1"], 1, "group 2 gets no shards");
     lab.assert_refused(&["move", "0", "2", "--timeout", "1"], 1, "group 2 gets no shards");
@@ -117,7 +117,7 @@ fn shards_come_back_from_a_group_that_never_answered() {
     let status = lab.status();
     assert!(status.contains("for group 3, which does not answer"), "{status}");
     lab.run_kvctl(&["leave", "3"]);
-    lab.assert_all_keys();
+    lab.assert_all_keys_readable();
     lab.join_unchecked(4, &format!("{}:1", lab.host));
     lab.run_kvctl(&["leave", "4"]);
     // Group 1 has to apply these configurations first.
@@ -128,7 +128,7 @@ fn shards_come_back_from_a_group_that_never_answered() {
     lab.first.servers[follower].kill();
     lab.assert_refused(&["leave", "1", "--abandon"], 2, "group 1 answers");
     lab.run_kvctl(&["leave", "4", "--abandon"]);
-    lab.assert_all_keys();
+    lab.assert_all_keys_readable();
     wait_until("all servers have forgotten group 4", || !lab.status().contains("group 4"));
 }
 
@@ -136,7 +136,7 @@ fn shards_come_back_from_a_group_that_never_answered() {
 /// are unaffected. The test loses two groups: the first never existed, and the second is killed
 /// while it owns shards.
 #[test]
-fn shards_that_only_a_lost_group_had_start_empty() {
+fn a_shard_starts_empty_if_its_only_copy_is_lost() {
     let lab = ShardedCluster::start_without_joining();
     lab.join_unchecked(3, "nonsense");
     lab.run_kvctl(&["join", "1", &lab.first.addresses()]);
@@ -146,7 +146,7 @@ fn shards_that_only_a_lost_group_had_start_empty() {
     lab.run_kvctl(&["join", "2", &second.addresses()]);
     // `kvctl status` lists no transfers both before they start and after they end, so first wait
     // until group 2 serves its shards.
-    lab.assert_all_keys();
+    lab.assert_all_keys_readable();
     wait_until("group 1 has deleted its copies", || !lab.status().contains("shard "));
     drop(second);
     lab.run_kvctl(&["leave", "2", "--abandon"]);
@@ -156,5 +156,5 @@ fn shards_that_only_a_lost_group_had_start_empty() {
         values.filter(|(put, value)| put != value).map(|(_, value)| value).collect();
     assert!((1..KEY_COUNT).contains(&lost.len()) && lost.iter().all(String::is_empty), "{lost:?}");
     lab.put_all_keys();
-    lab.assert_all_keys();
+    lab.assert_all_keys_readable();
 }

@@ -160,7 +160,7 @@ fn a_client_without_a_valid_certificate_gets_no_data() {
 
 /// A server with TLS serves its metrics on a loopback address over both HTTP and HTTPS.
 #[test]
-fn metrics_on_this_machine_need_no_certificate() {
+fn metrics_on_a_loopback_address_need_no_certificate() {
     let host = random_loopback_host();
     let [folder, _] = create_two_authorities(&host);
     let (address, metrics) = (format!("{host}:7000"), format!("{host}:7180"));

@@ -1,6 +1,6 @@
 //! The client of the replicated key/value service.
 
-use kvsrv1::{Error, KvClerk, Version, after_retry};
+use kvsrv1::{Error, KvClerk, Version, result_of_retried_put};
 use labrpc::End;
 use tokio::time::sleep;
 
@@ -48,7 +48,9 @@ impl KvClerk for Clerk {
         let mut request =
             Request::new(Command::Put { key: key.into(), value: value.into(), version });
         match self.submit(&mut request).await {
-            Output::Put(result) if request.has_unanswered_attempt() => after_retry(result),
+            Output::Put(result) if request.has_unanswered_attempt() => {
+                result_of_retried_put(result)
+            }
             Output::Put(result) => result,
             Output::Get(_) => unreachable!("a Put has received the output of a Get"),
         }

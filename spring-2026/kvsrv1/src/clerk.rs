@@ -40,7 +40,7 @@ impl KvClerk for Clerk {
         let mut is_retry = false;
         loop {
             match self.server.put(context::current(), key.into(), value.into(), version).await {
-                Ok(result) if is_retry => return after_retry(result),
+                Ok(result) if is_retry => return result_of_retried_put(result),
                 Ok(result) => return result,
                 // Either the request or the reply was lost, and we cannot tell which.
                 Err(_) => is_retry = true,
@@ -53,7 +53,7 @@ impl KvClerk for Clerk {
 /// Converts a server's answer to a retried Put into the result for the application. A version
 /// mismatch becomes `Maybe`, because an earlier attempt may have been executed, and may be the very
 /// reason why the version no longer matches.
-pub fn after_retry(answer: Result<(), Error>) -> Result<(), Error> {
+pub fn result_of_retried_put(answer: Result<(), Error>) -> Result<(), Error> {
     match answer {
         Err(Error::Version) => Err(Error::Maybe),
         certain => certain,

@@ -20,7 +20,7 @@ mod server;
 mod store;
 
 pub use api::{Error, KvClerk, Version};
-pub use clerk::{Clerk, after_retry};
+pub use clerk::{Clerk, result_of_retried_put};
 pub use lock::Lock;
 pub use server::KvServer;
 pub use store::Store;

@@ -1,12 +1,12 @@
 //! The client of the sharded service.
 
 use kvraft1::group::{RETRY_PAUSE, Request};
-use kvsrv1::{Error, KvClerk, Version, after_retry};
+use kvsrv1::{Error, KvClerk, Version, result_of_retried_put};
 use tokio::time::sleep;
 
 use crate::{
     ShardCtrler,
-    groups::{Groups, MakeEnd},
+    groups::{GroupClerks, MakeEnd},
     server::{Command, Output},
     shardcfg::{Gid, ShardConfig, key_to_shard},
 };
@@ -17,14 +17,14 @@ pub struct Clerk {
     /// The latest configuration that this clerk has seen. It does no harm if it is outdated,
     /// because a group refuses requests for shards that it does not serve.
     config: ShardConfig,
-    groups: Groups,
+    groups: GroupClerks,
 }
 
 impl Clerk {
     /// Creates a client that reaches the groups through `make_end`, and asks `controller` for the
     /// configuration.
     pub fn new(make_end: MakeEnd, controller: ShardCtrler) -> Clerk {
-        Clerk { controller, config: ShardConfig::default(), groups: Groups::new(make_end) }
+        Clerk { controller, config: ShardConfig::default(), groups: GroupClerks::new(make_end) }
     }
 
     /// Returns the index of the server that last answered as a group's leader, or `None` if this
@@ -36,7 +36,7 @@ impl Clerk {
     /// Retries a request until the group that serves the key has executed it.
     async fn submit(&mut self, key: &str, request: &mut Request<Command>) -> Output {
         loop {
-            if let Some(group) = self.groups.owner(&self.config, key_to_shard(key)) {
+            if let Some(group) = self.groups.clerk_for_shard(&self.config, key_to_shard(key)) {
                 match group.try_submit(request).await {
                     // A group that does not answer may have left for good, so query the
                     // configuration again in that case too.
@@ -63,7 +63,9 @@ impl KvClerk for Clerk {
         let mut request =
             Request::new(Command::Put { key: key.into(), value: value.into(), version });
         match self.submit(key, &mut request).await {
-            Output::Put(result) if request.has_unanswered_attempt() => after_retry(result),
+            Output::Put(result) if request.has_unanswered_attempt() => {
+                result_of_retried_put(result)
+            }
             Output::Put(result) => result,
             _ => unreachable!("a Put has received the output of another command"),
         }

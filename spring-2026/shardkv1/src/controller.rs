@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 
 use crate::{
-    groups::{Groups, MakeEnd},
+    groups::{GroupClerks, MakeEnd},
     server::{Command, Output},
     shardcfg::{CONFIG_SERVER, SHARDS, ShardConfig},
 };
@@ -30,14 +30,14 @@ struct Superseded;
 /// A controller. It is a client with no state of its own, so any controller can replace any other.
 pub struct ShardCtrler {
     storage: kvsrv1::Clerk,
-    groups: Groups,
+    groups: GroupClerks,
 }
 
 impl ShardCtrler {
     /// Creates a controller that reaches [`CONFIG_SERVER`] and the groups through `make_end`.
     pub fn new(make_end: MakeEnd) -> ShardCtrler {
         let storage = kvsrv1::Clerk::new(make_end(CONFIG_SERVER));
-        ShardCtrler { storage, groups: Groups::new(make_end) }
+        ShardCtrler { storage, groups: GroupClerks::new(make_end) }
     }
 
     /// Stores the first configuration.
@@ -121,7 +121,8 @@ impl ShardCtrler {
     ) -> Result<Output, Superseded> {
         let mut request = Request::new(command);
         loop {
-            let group = self.groups.owner(config, shard).expect("every shard has a group");
+            let group =
+                self.groups.clerk_for_shard(config, shard).expect("every shard has a group");
             if let Some(output) = group.try_submit(&mut request).await {
                 return Ok(output);
             }

@@ -14,19 +14,19 @@ use crate::{
 pub type MakeEnd = Arc<dyn Fn(&str) -> End + Send + Sync>;
 
 /// One client per group. The clients are kept because each remembers its group's leader.
-pub(crate) struct Groups {
+pub(crate) struct GroupClerks {
     make_end: MakeEnd,
     clerks: BTreeMap<Gid, GroupClerk<Shards>>,
 }
 
-impl Groups {
-    pub(crate) fn new(make_end: MakeEnd) -> Groups {
-        Groups { make_end, clerks: BTreeMap::new() }
+impl GroupClerks {
+    pub(crate) fn new(make_end: MakeEnd) -> GroupClerks {
+        GroupClerks { make_end, clerks: BTreeMap::new() }
     }
 
     /// Returns the client of the group to which `config` assigns a shard, or `None` if it assigns
     /// the shard to no group.
-    pub(crate) fn owner(
+    pub(crate) fn clerk_for_shard(
         &mut self,
         config: &ShardConfig,
         shard: usize,

@@ -66,12 +66,12 @@ impl StateMachine for Shards {
 
     fn apply(&mut self, command: Command) -> Output {
         match command {
-            Command::Get { key } => match self.shards[key_to_shard(&key)].served() {
+            Command::Get { key } => match self.shards[key_to_shard(&key)].store_if_serving() {
                 Some(store) => Output::Get(store.get(&key)),
                 None => Output::WrongGroup,
             },
             Command::Put { key, value, version } => {
-                match self.shards[key_to_shard(&key)].served() {
+                match self.shards[key_to_shard(&key)].store_if_serving() {
                     Some(store) => Output::Put(store.put(key, value, version)),
                     None => Output::WrongGroup,
                 }

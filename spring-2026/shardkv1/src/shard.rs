@@ -39,7 +39,7 @@ impl Shard {
     ///
     /// A frozen shard refuses Gets as well as Puts, because the new group may already have accepted
     /// newer values.
-    pub(crate) fn served(&mut self) -> Option<&mut Store> {
+    pub(crate) fn store_if_serving(&mut self) -> Option<&mut Store> {
         match &mut self.state {
             State::Serving(store) => Some(store),
             State::Absent | State::Frozen(_) => None,

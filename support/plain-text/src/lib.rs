@@ -61,7 +61,7 @@ pub fn describe_binary_format(first: &[u8]) -> Option<&'static str> {
     })
 }
 
-/// The reason why some bytes are not text.
+/// The error for bytes that cannot be decoded as text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NotText {
     /// The line number, starting at 1.

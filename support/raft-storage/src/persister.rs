@@ -57,7 +57,7 @@ pub(crate) struct StoredData {
     /// The size of the service's data in bytes, if the service reports it.
     pub(crate) counted: Option<usize>,
     #[cfg(feature = "disk")]
-    pub(crate) note: disk::Note,
+    pub(crate) note: disk::NoteAndRecoverySettings,
     pub(crate) saves: u64,
     pub(crate) watcher: Option<Watcher<Persister>>,
     pub(crate) listener: Option<Watcher<Change>>,
@@ -150,9 +150,9 @@ impl Persister {
         self.bytes_max
     }
 
-    /// Reports how many bytes the service has stored, or `None` if it does not know. From now on
-    /// this number counts against the limit instead of the size of the log and the snapshot, which
-    /// keep overwritten values until the next snapshot.
+    /// Sets the number of bytes that the service has stored, or `None` if the service does not know
+    /// it. From now on this number counts against the limit instead of the size of the log and the
+    /// snapshot, which keep overwritten values until the next snapshot.
     pub fn count(&self, bytes: Option<usize>) {
         self.lock().counted = bytes;
     }

@@ -120,7 +120,7 @@ fn a_cancelled_send_does_not_complete_the_next() {
 
 /// `send_all` completes when its last message is taken.
 #[test]
-fn several_messages_are_sent_when_all_are_taken() {
+fn send_all_completes_when_its_last_message_is_taken() {
     let (sender, receiver) = apply_channel();
     let mut send = pin!(sender.send_all((1..=3).map(command)));
     for index in 1..=3 {
@@ -155,7 +155,7 @@ fn an_empty_batch_completes_immediately() {
 
 /// Closing discards all messages that have not been taken.
 #[test]
-fn closing_discards_all_that_is_left() {
+fn closing_discards_all_untaken_messages() {
     let (sender, receiver) = apply_channel();
     let mut send = pin!(sender.send_all((1..=3).map(command)));
     assert_eq!(poll_once(&mut send), None);
@@ -189,7 +189,7 @@ fn a_closed_channel_refuses_messages() {
 
 /// Closing wakes a receiver that waits, and every later receive ends at once.
 #[test]
-fn closing_ends_the_receiver() {
+fn recv_returns_none_once_the_channel_is_closed() {
     let (sender, receiver) = apply_channel();
     {
         let mut recv = pin!(receiver.recv());
@@ -206,7 +206,7 @@ fn closing_ends_the_receiver() {
 
 /// A sender that is dropped has closed the channel.
 #[test]
-fn dropping_the_sender_closes() {
+fn dropping_the_sender_closes_the_channel() {
     let (sender, receiver) = apply_channel();
     drop(sender);
     assert_eq!(output_if_ready(receiver.recv()), Some(None));
@@ -233,7 +233,7 @@ async fn with_timeout<T>(future: impl Future<Output = T>) -> T {
 
 /// A send succeeds if its message was taken before the channel was closed.
 #[test]
-fn a_message_taken_before_the_close_is_sent() {
+fn a_send_succeeds_if_its_message_is_taken_before_the_channel_closes() {
     let (sender, receiver) = apply_channel();
     let mut sending = pin!(sender.send(command(1)));
     assert_eq!(poll_once(&mut sending), None);

@@ -48,7 +48,7 @@ fn new_storage_is_empty() {
 
 /// Saving the whole state, as the course does, leaves the snapshot unchanged.
 #[test]
-fn a_whole_state_is_saved_next_to_the_snapshot() {
+fn saving_the_whole_state_leaves_the_snapshot_unchanged() {
     let persister = Persister::new();
     persister.save_state_and_snapshot(b"first", b"snapshot");
     persister.save_raft_state(b"second!");

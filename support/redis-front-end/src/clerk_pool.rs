@@ -157,7 +157,7 @@ mod tests {
     use tokio::sync::Notify;
 
     use super::*;
-    use crate::{Group, Node};
+    use crate::{Group, NodeStatus};
 
     /// A store whose clerks reply with their own number. A batch for the key `wait` blocks until
     /// the test releases it.
@@ -202,8 +202,8 @@ mod tests {
             Vec::new()
         }
 
-        async fn status(&self) -> Node {
-            Node::default()
+        async fn status(&self) -> NodeStatus {
+            NodeStatus::default()
         }
     }
 
@@ -232,7 +232,7 @@ mod tests {
     /// After a write has timed out, its clerk submits a no-op, which makes the write outdated.
     /// Until then no command starts on that shard, while other shards continue.
     #[tokio::test(start_paused = true)]
-    async fn an_uncertain_write_is_settled_before_the_next_command() {
+    async fn a_timed_out_write_blocks_its_shard_until_a_no_op_is_executed() {
         let (store, clerks) = (NumberingStore::default(), Arc::default());
         let execute_write = |shard, key| execute(&store, &clerks, (shard, None), write_batch(key));
         assert_eq!(execute_write(0, "wait").await, Err(OUTCOME_UNKNOWN_ERROR.into()));
@@ -249,7 +249,7 @@ mod tests {
 
     /// A read changes nothing, so its outcome is never uncertain.
     #[tokio::test(start_paused = true)]
-    async fn a_read_that_times_out_needs_no_settling() {
+    async fn a_timed_out_read_does_not_block_later_commands() {
         let (store, clerks) = (NumberingStore::default(), Arc::default());
         let read = Batch { routing_key: "wait".into(), steps: vec![Step::Get("wait".into())] };
         assert_eq!(execute(&store, &clerks, (0, None), read).await, Err(NOT_EXECUTED_ERROR.into()));

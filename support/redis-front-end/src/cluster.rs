@@ -4,7 +4,7 @@ use std::{fmt::Write, time::Duration};
 
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::{Frame, Group, Node, Store, text};
+use crate::{Frame, Group, NodeStatus, Store, text};
 
 /// The number of slots into which Redis Cluster divides all keys.
 pub const SLOTS: u16 = 16384;
@@ -135,7 +135,7 @@ pub(crate) fn cluster_info_reply(groups: &[Group]) -> Frame {
 }
 
 /// Returns a server's entry in `CLUSTER SHARDS`, or `None` if it has no valid Redis address.
-fn describe_server(server: &Node, is_master: bool) -> Option<Frame> {
+fn describe_server(server: &NodeStatus, is_master: bool) -> Option<Frame> {
     let (host, port) = redis_address(server)?;
     let role = if is_master { "master" } else { "replica" };
     let fields = [
@@ -150,24 +150,25 @@ fn describe_server(server: &Node, is_master: bool) -> Option<Frame> {
     Some(Frame::map(fields))
 }
 
-fn leader(group: &Group) -> Option<&Node> {
+fn leader(group: &Group) -> Option<&NodeStatus> {
     group.servers.iter().filter(|server| server.is_leader()).max_by_key(|server| server.term)
 }
 
 /// Returns the leader or, during an election, the previous one. Redis does the same, and some
 /// clients give up if a group has no master.
-fn master(group: &Group) -> Option<&Node> {
+fn master(group: &Group) -> Option<&NodeStatus> {
     leader(group).or(group.servers.first())
 }
 
 /// Returns the group's servers, with the master first.
-fn servers_with_master_first(group: &Group) -> impl Iterator<Item = &Node> {
+fn servers_with_master_first(group: &Group) -> impl Iterator<Item = &NodeStatus> {
     let master = master(group);
-    let is_master = move |server: &&Node| master.is_some_and(|master| master.name == server.name);
+    let is_master =
+        move |server: &&NodeStatus| master.is_some_and(|master| master.name == server.name);
     master.into_iter().chain(group.servers.iter().filter(move |server| !is_master(server)))
 }
 
-fn redis_address(server: &Node) -> Option<(String, i64)> {
+fn redis_address(server: &NodeStatus) -> Option<(String, i64)> {
     split_address(server.address.as_deref()?)
 }
 
@@ -187,8 +188,8 @@ mod tests {
         assert_eq!(split_address("kv-0.example:6379"), Some(("kv-0.example".into(), 6379)));
     }
 
-    fn server(name: &str, role: &str) -> Node {
-        Node::for_test(name, role, "10.0.0.7:6379")
+    fn server(name: &str, role: &str) -> NodeStatus {
+        NodeStatus::for_test(name, role, "10.0.0.7:6379")
     }
 
     /// The replies show which slots are not served, and which server is down.

@@ -141,17 +141,17 @@ fn parse_data_command(name: &str, arguments: &[Bytes]) -> Result<(Step, ReplyFor
         ("mget", _) => Step::GetAll(all()),
         ("set", [key, value, options @ ..]) => return parse_set(text(key), text(value), options),
         ("getset", [key, value]) => {
-            set_step(vec![(text(key), text(value))], Condition::Always, true)
+            step_for_set_command(vec![(text(key), text(value))], Condition::Always, true)
         }
         ("setnx", [key, value]) => {
             return Ok((
-                set_step(vec![(text(key), text(value))], Condition::New, false),
+                step_for_set_command(vec![(text(key), text(value))], Condition::New, false),
                 ReplyFormat::Boolean,
             ));
         }
         ("mset", _) => {
             let (pairs, []) = arguments.as_chunks() else { return Err(wrong_arity(name)) };
-            set_step(
+            step_for_set_command(
                 pairs.iter().map(|[key, value]| (text(key), text(value))).collect(),
                 Condition::Always,
                 false,
@@ -180,7 +180,8 @@ fn parse_data_command(name: &str, arguments: &[Bytes]) -> Result<(Step, ReplyFor
     Ok((step, ReplyFormat::Unchanged))
 }
 
-fn set_step(pairs: Vec<(String, String)>, only: Condition, give_old: bool) -> Step {
+/// Returns the step that sets each key in `pairs` to its value.
+fn step_for_set_command(pairs: Vec<(String, String)>, only: Condition, give_old: bool) -> Step {
     Step::Set { pairs, only, give_old }
 }
 
@@ -202,7 +203,7 @@ fn parse_set(
             _ => return Err("ERR syntax error: SET accepts only GET and one of NX and XX".into()),
         }
     }
-    Ok((set_step(vec![(key, value)], only, give_old), ReplyFormat::Unchanged))
+    Ok((step_for_set_command(vec![(key, value)], only, give_old), ReplyFormat::Unchanged))
 }
 
 fn parse_integer(arg: &Bytes) -> Result<i64, ErrorReply> {
@@ -257,7 +258,9 @@ mod tests {
         assert_eq!(parse_line("INCR k"), step(Step::Add("k".into(), 1)));
         assert_eq!(parse_line("DECR k"), step(Step::Add("k".into(), -1)));
         assert_eq!(parse_line("DECRBY k 5"), step(Step::Add("k".into(), -5)));
-        let set = |only, give_old| step(set_step(vec![("k".into(), "v".into())], only, give_old));
+        let set = |only, give_old| {
+            step(step_for_set_command(vec![("k".into(), "v".into())], only, give_old))
+        };
         assert_eq!(parse_line("SET k v"), set(Condition::Always, false));
         assert_eq!(parse_line("SET k v get nx keepttl"), set(Condition::New, true));
         for (line, answer) in

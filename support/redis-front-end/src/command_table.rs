@@ -227,7 +227,7 @@ mod tests {
 
     /// A write that counted as a read would bypass the log, and never reach the other servers.
     #[test]
-    fn the_table_and_the_steps_agree_on_what_is_a_read() {
+    fn the_command_table_and_the_parsed_steps_agree_on_which_commands_are_reads() {
         for spec in COMMANDS.iter().filter(|spec| spec.keys != KeyArguments::None) {
             let mut args = vec![Bytes::from_static(b"1"); spec.arity.unsigned_abs() as usize];
             args[0] = spec.name.into();

@@ -73,7 +73,7 @@ impl<S: Store> Dispatcher<S> {
                     let bytes = args.iter().map(|arg| arg.len() + size_of::<Bytes>()).sum();
                     let is_pipelined = !pipeline.slots.is_empty();
                     let (slots, reply) = block_if_large(bytes, || {
-                        self.begin((&mut client, &retry_order), &args, since, is_pipelined)
+                        self.begin_command((&mut client, &retry_order), &args, since, is_pipelined)
                     });
                     pipeline.start_command(&mut reader, slots, (reply, client.version)).await?;
                 }
@@ -162,7 +162,7 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
             if let Some(retry) = retry.filter(|retry| is_postponed || has_retried && retry.is_read)
             {
                 has_retried = true;
-                self.send(reader).await?;
+                self.send_encoded_replies(reader).await?;
                 reply = maybe_done(retry.command);
                 reader.read_during(self.retry_order.drive_in_order(iter::once(&mut reply))).await;
             }
@@ -171,13 +171,16 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
             block_if_large(answer.size(), move || encode::write(&answer, version, output));
         }
         self.slots.clear();
-        self.send(reader).await?;
+        self.send_encoded_replies(reader).await?;
         self.shutdown_lock = None;
         Ok(())
     }
 
-    /// Sends the answers that have been encoded so far.
-    async fn send(&mut self, reader: &mut CommandReader<ReadHalf<W>>) -> io::Result<()> {
+    /// Sends the replies that have been encoded so far.
+    async fn send_encoded_replies(
+        &mut self,
+        reader: &mut CommandReader<ReadHalf<W>>,
+    ) -> io::Result<()> {
         let send = async {
             self.writer.write_all_buf(&mut self.output).await?;
             self.writer.flush().await

@@ -104,7 +104,7 @@ impl<S: Store> Dispatcher<S> {
 
     /// Parses a command that arrived at `since`, and returns its slots and its reply.
     /// `is_pipelined` means that other commands of this client are in flight.
-    pub(crate) fn begin<'a>(
+    pub(crate) fn begin_command<'a>(
         &'a self,
         (client, retry_order): (&mut Client, &'a RetryOrder),
         args: &[Bytes],

@@ -95,11 +95,12 @@ impl<S: Store> Dispatcher<S> {
 
     /// Executes a read on every shard of this server's group.
     async fn read_all_shards(&self, step: Step, deadline: Instant) -> Result<Vec<Frame>, Frame> {
-        let routing_keys = self.store.routing_keys().into_iter().enumerate();
-        let routing_keys =
-            routing_keys.filter_map(|(shard, routing_key)| Some((shard, routing_key?)));
+        let shard_key_prefixes = self.store.shard_key_prefixes().into_iter().enumerate();
+        let shard_key_prefixes =
+            shard_key_prefixes.filter_map(|(shard, routing_key)| Some((shard, routing_key?)));
         try_join_all(
-            routing_keys.map(|routing_key| self.read_shard(routing_key, step.clone(), deadline)),
+            shard_key_prefixes
+                .map(|routing_key| self.read_shard(routing_key, step.clone(), deadline)),
         )
         .await
     }
@@ -127,7 +128,13 @@ impl<S: Store> Dispatcher<S> {
     ) -> Option<bool> {
         self.recently_written.store(new_bytes, Ordering::Relaxed);
         let Some(limit) = self.store.size_limit() else { return Some(false) };
-        if !self.store.routing_keys().iter().flatten().any(|ours| routing_key.starts_with(ours)) {
+        if !self
+            .store
+            .shard_key_prefixes()
+            .iter()
+            .flatten()
+            .any(|ours| routing_key.starts_with(ours))
+        {
             return Some(false);
         }
         Some(
@@ -165,10 +172,10 @@ impl<S: Store> Dispatcher<S> {
         pattern: &Bytes,
         deadline: Instant,
     ) -> Result<Frame, Frame> {
-        let routing_keys = self.store.routing_keys();
+        let shard_key_prefixes = self.store.shard_key_prefixes();
         let (first, slot) = ((cursor >> SLOT_BITS) as usize, cursor as u16);
         // Skip a shard that has moved to another group since the scan began.
-        let next_owned = routing_keys
+        let next_owned = shard_key_prefixes
             .into_iter()
             .enumerate()
             .skip(first)
@@ -181,7 +188,7 @@ impl<S: Store> Dispatcher<S> {
         };
         let next = match keys.remove(0) {
             Frame::Integer(next) if next > 0 => ((number as u64) << SLOT_BITS) + next as u64,
-            _ if self.store.routing_keys().iter().skip(number + 1).any(Option::is_some) => {
+            _ if self.store.shard_key_prefixes().iter().skip(number + 1).any(Option::is_some) => {
                 (number as u64 + 1) << SLOT_BITS
             }
             _ => 0,
@@ -213,7 +220,7 @@ mod tests {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
     use super::*;
-    use crate::{ClientOptions, Group, Node, Term};
+    use crate::{ClientOptions, Group, NodeStatus, Term};
 
     /// A store with four shards of 10 bytes each. Another group owns the second shard, and a scan
     /// of the first takes two steps.
@@ -258,7 +265,7 @@ mod tests {
             &kept[1..]
         }
 
-        fn routing_keys(&self) -> Vec<Option<String>> {
+        fn shard_key_prefixes(&self) -> Vec<Option<String>> {
             [Some("a"), None, Some("c"), Some("d")]
                 .map(|routing_key| routing_key.map(str::to_owned))
                 .into()
@@ -272,8 +279,8 @@ mod tests {
             Vec::new()
         }
 
-        async fn status(&self) -> Node {
-            Node::for_test("me", if self.is_leader { "leader" } else { "follower" }, "")
+        async fn status(&self) -> NodeStatus {
+            NodeStatus::for_test("me", if self.is_leader { "leader" } else { "follower" }, "")
         }
 
         fn size_limit(&self) -> Option<usize> {
@@ -332,7 +339,7 @@ mod tests {
 
     /// Some clients use `INFO` to find a server that accepts writes.
     #[tokio::test(start_paused = true)]
-    async fn only_a_leader_is_a_master() {
+    async fn info_reports_master_only_if_the_server_accepts_writes() {
         let mut dispatcher = dispatcher(0);
         let info = async |dispatcher: &Dispatcher<ShardedStore>, section: &str| {
             let answer = dispatcher

@@ -53,11 +53,11 @@ pub trait Store: Send + Sync + 'static {
 
     /// Returns one element per shard: the prefix of its stored keys if this server's group owns the
     /// shard, and `None` otherwise.
-    fn routing_keys(&self) -> Vec<Option<String>> {
+    fn shard_key_prefixes(&self) -> Vec<Option<String>> {
         vec![Some(String::new())]
     }
 
-    /// Returns the shard of a slot, as an index into [`Store::routing_keys`].
+    /// Returns the shard of a slot, as an index into [`Store::shard_key_prefixes`].
     fn shard(_slot: u16) -> usize {
         0
     }
@@ -69,7 +69,7 @@ pub trait Store: Send + Sync + 'static {
     fn groups(&self) -> impl Future<Output = Vec<Group>> + Send;
 
     /// Returns the status of this server.
-    fn status(&self) -> impl Future<Output = Node> + Send;
+    fn status(&self) -> impl Future<Output = NodeStatus> + Send;
 
     /// Returns the limit on the total size of this group's keys and values, in bytes.
     fn size_limit(&self) -> Option<usize> {
@@ -88,12 +88,12 @@ pub struct Group {
     /// The slots that the group owns.
     pub slots: Vec<RangeInclusive<u16>>,
     /// The servers whose status is known, with the most recent leader first.
-    pub servers: Vec<Node>,
+    pub servers: Vec<NodeStatus>,
 }
 
 /// The status of one server.
 #[derive(Clone, Debug, Default)]
-pub struct Node {
+pub struct NodeStatus {
     /// The server's name in the cluster.
     pub name: String,
     /// The server's role, such as `leader` or `follower`.
@@ -110,7 +110,7 @@ pub struct Node {
     pub address: Option<String>,
 }
 
-impl Node {
+impl NodeStatus {
     /// Returns whether the server believes that it is the leader.
     pub(crate) fn is_leader(&self) -> bool {
         self.role == "leader"
@@ -118,14 +118,14 @@ impl Node {
 
     /// Creates the status of a server. The role `down` marks a server that does not answer.
     #[cfg(test)]
-    pub(crate) fn for_test(name: &str, role: &str, address: &str) -> Node {
-        Node {
+    pub(crate) fn for_test(name: &str, role: &str, address: &str) -> NodeStatus {
+        NodeStatus {
             name: name.into(),
             role: role.into(),
             is_down: role == "down",
             term: 3,
             address: Some(address.into()),
-            ..Node::default()
+            ..NodeStatus::default()
         }
     }
 }

@@ -6,7 +6,9 @@ use super::stage::PlayPage;
 /// Returns a JavaScript expression for the property `what` of a server, at the simulated time that
 /// the page currently shows.
 fn server_property_expression(server: &str, what: &str) -> String {
-    format!("serverAt(data.lanes.findIndex((lane) => lane.name === '{server}'), stage.now).{what}")
+    format!(
+        "serverStateAt(data.lanes.findIndex((lane) => lane.name === '{server}'), stage.now).{what}"
+    )
 }
 
 /// Plays Figure 8 on a freshly opened page of `lab play 2A`. Returns the outcome that the page

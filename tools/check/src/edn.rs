@@ -109,7 +109,7 @@ fn to_json(value: &Edn<'_>, depth: usize) -> Result<Json> {
         Edn::Map(entries) => {
             let mut object = BTreeMap::new();
             for (key, value) in entries {
-                if object.insert(convert(key)?.into_name(), convert(value)?).is_some() {
+                if object.insert(convert(key)?.into_unquoted_string(), convert(value)?).is_some() {
                     bail!("`{key}` appears twice");
                 }
             }

@@ -84,7 +84,7 @@ impl Event {
 
     /// Removes the required field `name`, and returns its value as a lower-case keyword.
     fn take_keyword(&mut self, name: &str) -> Result<String> {
-        Ok(normalize_keyword(&self.require(name)?.into_name()))
+        Ok(normalize_keyword(&self.require(name)?.into_unquoted_string()))
     }
 }
 
@@ -125,7 +125,9 @@ impl HistoryBuilder {
         let mut event = Event::new(event)?;
         let (kind, process) = (event.take_keyword("type")?, event.require("process")?);
         let Some(process) = process.as_integer::<usize>() else {
-            if kind == "info" || normalize_keyword(&process.clone().into_name()) == "nemesis" {
+            if kind == "info"
+                || normalize_keyword(&process.clone().into_unquoted_string()) == "nemesis"
+            {
                 return Ok(());
             }
             bail!("`process` must be a whole number or `nemesis`, not {process}");
@@ -198,7 +200,7 @@ impl HistoryBuilder {
                 SUPPORTED_OPERATIONS.join(", ")
             );
         }
-        let key = event.take("key").map(Json::into_name);
+        let key = event.take("key").map(Json::into_unquoted_string);
         self.has_key_field |= key.is_some();
         let line = HistoryLine {
             number,
@@ -263,7 +265,7 @@ impl Call {
                 }
                 result => result.map(|(_, value)| value),
             };
-            line.key = key.into_name();
+            line.key = key.into_unquoted_string();
             line.value = Some(argument);
         }
         if is_read || (result.is_some() && matches!(line.value, None | Some(Json::Null))) {

@@ -97,8 +97,9 @@ impl Json {
         })
     }
 
-    /// Returns a string without its quotes, and any other value as JSON.
-    pub(crate) fn into_name(self) -> String {
+    /// Returns the contents of a JSON string without its quotes, or the JSON text of any other
+    /// value.
+    pub(crate) fn into_unquoted_string(self) -> String {
         match self {
             Json::Text(text) => text,
             other => other.to_string(),

@@ -102,7 +102,7 @@ fn take_outcome(fields: &mut Fields<'_>, has_answer: bool) -> Result<Outcome> {
         Some("false") => Some(false),
         Some(other) => bail!("`ok` must be true or false, not {other}"),
     };
-    let named = fields.jepsen_type()?;
+    let named = fields.outcome_from_jepsen_type()?;
     let from_ok =
         done.map(|done| if done { Outcome::Done } else { Outcome::NotDone { by_ok_field: true } });
     match (from_ok, named) {
@@ -150,7 +150,7 @@ impl<'a> Fields<'a> {
 
     /// Returns the outcome that the field `type` states in Jepsen's terms. With any other value,
     /// `type` is treated as an ordinary extra field.
-    fn jepsen_type(&self) -> Result<Option<Outcome>> {
+    fn outcome_from_jepsen_type(&self) -> Result<Option<Outcome>> {
         let Some((_, value)) = self.0.iter().find(|(name, _)| name.eq_ignore_ascii_case("type"))
         else {
             return Ok(None);
@@ -230,7 +230,7 @@ mod tests {
 
     /// Goal: outcomes are read correctly, both in our notation and in Jepsen's.
     #[test]
-    fn outcomes_are_distinguished() {
+    fn outcomes_are_parsed_from_the_ok_and_type_fields() {
         for (fields, outcome) in [
             (r#""return":5"#, Outcome::Done),
             (r#""return":5,"ok":true"#, Outcome::Done),

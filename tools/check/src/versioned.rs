@@ -58,7 +58,7 @@ fn translate_put(line: &HistoryLine) -> Result<(Input, Output)> {
 /// Returns the error that the field `result` names, or `None` for success.
 fn parse_result_field(line: &HistoryLine) -> Result<Option<Output>> {
     let Some(result) = extra_field(line, "result")? else { return Ok(None) };
-    Ok(match result.clone().into_name().trim().to_lowercase().as_str() {
+    Ok(match result.clone().into_unquoted_string().trim().to_lowercase().as_str() {
         "ok" | "null" => None,
         "errnokey" => Some(Output::NoKey),
         "errversion" => Some(Output::WrongVersion),

@@ -15,8 +15,9 @@ fn check(history: impl AsRef<[u8]>, arguments: &[&str]) -> (Option<i32>, String,
     (status.code(), text(&stdout), text(&stderr), lab)
 }
 
+/// Asserts that `text` contains every string in `words`.
 #[track_caller]
-fn contains(text: &str, words: &[&str]) {
+fn assert_contains_all(text: &str, words: &[&str]) {
     words.iter().for_each(|word| assert!(text.contains(word), "no {word:?} in:\n{text}"));
 }
 
@@ -41,7 +42,7 @@ fn a_linearizable_history_is_reported() {
 {"client":4,"op":"get","key":"k","value":"x","call":5,"return":7}"#;
     let (code, printed, complaints, _) = check(initial_writes_followed_by(gets), &[]);
     assert_eq!((code, complaints.as_str()), (Some(0), ""), "{printed}");
-    contains(&printed, &["linearizable: 5 operations on 2 keys"]);
+    assert_contains_all(&printed, &["linearizable: 5 operations on 2 keys"]);
 }
 
 /// A put may have taken effect after `ErrMaybe`, but not after `ErrVersion`.
@@ -69,7 +70,7 @@ fn versioned_puts_are_checked() {
     ] {
         let (code, stdout, stderr, _) = check(history(second_put, read), &["--model=versioned"]);
         assert_eq!(code, Some(status), "{second_put}, {read}: {stdout}{stderr}");
-        contains(&(stdout + &stderr), &[message]);
+        assert_contains_all(&(stdout + &stderr), &[message]);
     }
 }
 
@@ -81,7 +82,7 @@ fn a_wrong_answer_is_reported_and_shown_on_the_page() {
         r#"{"client":3,"op":"get","key":"k","value":"","call":9,"return":12,"trace":"a<b"}"#;
     let (code, printed, _, lab) = check(initial_writes_followed_by(stale), &["--out", "page.html"]);
     assert_eq!(code, Some(1), "{printed}");
-    contains(
+    assert_contains_all(
         &printed,
         &[
             "not linearizable",
@@ -91,7 +92,7 @@ fn a_wrong_answer_is_reported_and_shown_on_the_page() {
     );
     let page =
         fs::read_to_string(lab.folder.path().join("page.html")).expect("the page is written");
-    contains(&page, &["node=\\\"n7\\\"", "trace=\\\"a\\u003cb\\\""]);
+    assert_contains_all(&page, &["node=\\\"n7\\\"", "trace=\\\"a\\u003cb\\\""]);
 }
 
 /// Goal: a malformed line is reported by its number and exits with status 2, as a missing file
@@ -119,23 +120,26 @@ fn malformed_lines_are_reported_by_number() {
     ] {
         let (code, printed, complaints, _) = check(initial_writes_followed_by(line), &[]);
         assert_eq!((code, printed.as_str()), (Some(2), ""), "{line}: {complaints}");
-        contains(&complaints, &words);
+        assert_contains_all(&complaints, &words);
     }
     let (code, _, complaints, _) = check("", &["--model", "queue"]);
     assert_eq!(code, Some(2));
-    contains(&complaints, &["queue", "kv, register, cas, bank"]);
+    assert_contains_all(&complaints, &["queue", "kv, register, cas, bank"]);
     let (code, _, complaints, _) = check("\n", &[]);
     assert_eq!(code, Some(2), "an empty file must not pass");
-    contains(&complaints, &["the history contains no operations"]);
+    assert_contains_all(&complaints, &["the history contains no operations"]);
     let absent = Lab::new().run(&["check", "absent.jsonl"]);
     assert_eq!(absent.status.code(), Some(2));
-    contains(&String::from_utf8_lossy(&absent.stderr), &["absent.jsonl", "No such file"]);
+    assert_contains_all(
+        &String::from_utf8_lossy(&absent.stderr),
+        &["absent.jsonl", "No such file"],
+    );
 }
 
 /// Goal: the register models accept their operations. Values can be any JSON, an unwritten register
 /// is `null`, and a refused compare-and-set changes nothing.
 #[test]
-fn registers_and_compare_and_set() {
+fn the_register_models_check_reads_writes_and_cas_operations() {
     let history = r#"{"client":1,"op":"read","value":null,"call":1,"return":2}
 {"client":1,"op":"write","value":{"n":5},"call":3,"return":4}
 {"client":1,"op":"read","value":{"n":5},"call":5,"return":6}"#;
@@ -153,14 +157,17 @@ fn registers_and_compare_and_set() {
     let stale = format!("{cas}\n{}", r#"{"client":1,"op":"read","value":1,"call":9,"return":10}"#);
     let (code, printed, _, _) = check(&stale, &["--model", "cas"]);
     assert_eq!(code, Some(1));
-    contains(&printed, &["line 6, client 1, called at 9, returned at 10: read('') -> 1"]);
+    assert_contains_all(
+        &printed,
+        &["line 6, client 1, called at 9, returned at 10: read('') -> 1"],
+    );
 }
 
 /// Goal: register histories with many concurrent operations are decided. Method: forty writes, or
 /// forty equivalent compare-and-sets, overlap, and a read returns a value that was never written. A
 /// search of all their orders would not finish.
 #[test]
-fn many_operations_at_once_are_decided() {
+fn a_history_with_many_concurrent_operations_gets_a_verdict() {
     let read = r#"{"client":0,"op":"read","value":99,"call":5,"return":6}"#;
     let writes: fn(u64) -> String = |n| format!(r#""op":"write","value":{n},"return":null"#);
     let equal: fn(u64) -> String =
@@ -208,7 +215,7 @@ fn failed_writes_have_no_effect_and_unknown_writes_may_have_one() {
         &["--model", "register"],
     );
     assert_eq!(code, Some(2));
-    contains(&complaints, &["line 1: a failed read cannot have a `value`"]);
+    assert_contains_all(&complaints, &["line 1: a failed read cannot have a `value`"]);
 }
 
 /// Goal: numbers are compared by value, whatever their length and notation.
@@ -238,7 +245,7 @@ fn numbers_are_compared_by_value() {
 /// Goal: a history gives the same verdict however an editor saves it. A file that is not text or is
 /// too large is rejected with the cause.
 #[test]
-fn a_history_is_read_however_it_is_saved() {
+fn the_file_encoding_does_not_change_the_verdict() {
     let history = initial_writes_followed_by(
         r#"{"client":3,"op":"get","key":"k","value":"xé","call":9,"return":12}"#,
     );
@@ -252,19 +259,22 @@ fn a_history_is_read_however_it_is_saved() {
     let latin = history.chars().map(|letter| letter as u8).collect::<Vec<_>>();
     let (code, _, complaints, _) = check(latin, &[]);
     assert_eq!(code, Some(2));
-    contains(&complaints, &["line 3: byte 0xE9 is not UTF-8; save the file as UTF-8"]);
+    assert_contains_all(&complaints, &["line 3: byte 0xE9 is not UTF-8; save the file as UTF-8"]);
     let lab = Lab::new();
     let file = fs::File::create(lab.folder.path().join("large.jsonl")).expect("a temporary folder");
     file.set_len(256_000_001).expect("a sparse file needs no disk space");
     let large = lab.run(&["check", "large.jsonl"]);
     assert_eq!(large.status.code(), Some(2));
-    contains(&String::from_utf8_lossy(&large.stderr), &["larger than the limit of 256 MB"]);
+    assert_contains_all(
+        &String::from_utf8_lossy(&large.stderr),
+        &["larger than the limit of 256 MB"],
+    );
 }
 
 /// Goal: transfers between accounts are checked. No read may see half of a transfer, and the total
 /// must not change.
 #[test]
-fn a_bank_is_checked() {
+fn transfers_between_bank_accounts_are_checked() {
     let history = |last: &str| {
         format!(
             r#"{{"client":1,"op":"read","value":{{"a":90,"b":10}},"call":1,"return":2}}
@@ -283,10 +293,16 @@ fn a_bank_is_checked() {
         assert_eq!(found, Some(code), "{last}: {printed}{complaints}");
     }
     let (_, printed, _, _) = check(history(r#"{"a":85,"b":10}"#), &["--model", "bank"]);
-    contains(&printed, &["line 4, client 2, called at 4, returned at 8: read() -> {a: 85, b: 10}"]);
+    assert_contains_all(
+        &printed,
+        &["line 4, client 2, called at 4, returned at 8: read() -> {a: 85, b: 10}"],
+    );
     let (code, _, complaints, _) = check(history("5"), &["--model", "bank"]);
     assert_eq!(code, Some(2));
-    contains(&complaints, &["line 4: the `value` of a read must be {\"account\":balance, …}"]);
+    assert_contains_all(
+        &complaints,
+        &["line 4: the `value` of a read must be {\"account\":balance, …}"],
+    );
 }
 
 /// Goal: a history that cannot be decided within the limits exits with status 5 and names the
@@ -302,15 +318,18 @@ fn an_undecided_history_reports_the_limit_that_was_reached() {
     );
     let (code, printed, _, _) = check(lines.join("\n"), &["--model", "cas", "--memory", "1"]);
     assert_eq!(code, Some(5), "{printed}");
-    contains(&printed, &["undecided: 31 operations on 1 keys: the memory limit is reached"]);
+    assert_contains_all(
+        &printed,
+        &["undecided: 31 operations on 1 keys: the memory limit is reached"],
+    );
 }
 
 /// Goal: the help shows what a line looks like. Method: its example must be a valid line.
 #[test]
-fn the_help_shows_a_line() {
+fn the_help_contains_a_valid_example_line() {
     let help = Lab::new().run(&["check", "--help"]);
     let text = String::from_utf8_lossy(&help.stdout).into_owned();
-    contains(&text, &["--model", "--out", "Exit codes: 0 linearizable, 1 not"]);
+    assert_contains_all(&text, &["--model", "--out", "Exit codes: 0 linearizable, 1 not"]);
     let example =
         text.lines().map(str::trim).find(|line| line.starts_with('{')).expect("an example");
     let (code, printed, complaints, _) = check(example, &[]);

@@ -88,7 +88,7 @@ fn the_report_names_the_line_of_the_answer() {
 }
 
 #[test]
-fn a_failed_operation_has_no_effect_and_an_unfinished_one_may_have() {
+fn failed_operations_have_no_effect_but_unfinished_operations_may_take_effect() {
     for (end, code_if_seen, code_if_not) in [
         ("| 0 ok write 7", 0, 1),
         ("| 0 fail write 7", 1, 0),
@@ -186,8 +186,10 @@ fn independent_keys_are_checked_separately() {
     );
 }
 
+/// Jepsen writes a key and its value as a pair, such as `[1 5]`. A pair counts as a single value if
+/// the rest of the history requires that, or if `--independent=false` is given.
 #[test]
-fn pairs_can_be_plain_values() {
+fn a_pair_is_either_one_value_or_a_key_with_a_value() {
     let write = "0 invoke write [1 5] | 0 ok write [1 5]";
     check(
         expand_to_edn(&format!("{write} | 0 invoke read nil | 0 ok read [1 5]")),
@@ -212,7 +214,7 @@ fn a_key_value_history_has_its_keys_in_a_field() {
 }
 
 #[test]
-fn a_bank_is_recognized() {
+fn a_history_with_transfers_selects_the_bank_model() {
     let transfer =
         "0 invoke transfer {:from 0, :to 1, :amount 3} | 0 ok transfer {:from 0, :to 1, :amount 3}";
     let read = |balances: &str| format!("1 invoke read nil | 1 ok read {balances}");

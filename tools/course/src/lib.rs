@@ -281,7 +281,7 @@ pub const LABS: [Lab; 10] = [
 
 impl Lab {
     /// Returns whether the workspace at `root` contains this lab's tests.
-    pub fn is_in(&self, root: &Path) -> bool {
+    pub fn has_tests_in_workspace(&self, root: &Path) -> bool {
         root.join(self.suite_folder).is_dir()
     }
 
@@ -293,7 +293,7 @@ impl Lab {
     }
 
     /// Returns whether `name` selects any part of this lab.
-    pub fn is_named(&self, name: &str) -> bool {
+    pub fn has_part_selected_by(&self, name: &str) -> bool {
         self.parts.iter().any(|part| self.selects(name, part))
     }
 
@@ -342,8 +342,9 @@ pub fn lab_of_crate(name: &str) -> Option<&'static Lab> {
     all().find(|lab| lab.suite == name || (lab.solution == name && !name.is_empty()))
 }
 
-/// Returns the part that a target of the course's own Makefile runs.
-pub fn part_of_target(target: &str) -> Option<&'static str> {
+/// Returns the part whose tests are run by `target`, which is a target in the course's own
+/// Makefile.
+pub fn part_of_make_target(target: &str) -> Option<&'static str> {
     let mut pairs = LABS.iter().flat_map(|lab| lab.course_targets.iter().zip(lab.parts));
     pairs.find(|(name, _)| **name == target).map(|(_, part)| *part)
 }
@@ -385,13 +386,14 @@ mod tests {
 
     #[test]
     fn a_lab_number_selects_only_labs_of_2022() {
-        let named = |name| all().filter(|lab| lab.is_named(name)).map(|lab| lab.name).collect();
+        let named =
+            |name| all().filter(|lab| lab.has_part_selected_by(name)).map(|lab| lab.name).collect();
         let labs: [Vec<_>; 5] = ["2", "4", "5", "0", "LOCK1"].map(named);
         assert_eq!(labs, [&["2"][..], &["4A", "4B"], &[], &[], &["kvsrv1"]]);
     }
 
     #[test]
-    fn prerequisites_follow_the_graph() {
+    fn prerequisites_include_direct_and_indirect_dependencies() {
         let names = |name| lab_named(name).expect("a lab").prerequisites().map(|lab| lab.name);
         assert_eq!(names("kvsrv1").count(), 0);
         assert!(names("shardkv1").eq(["kvsrv1", "raft1", "kvraft1"]));
@@ -412,7 +414,7 @@ mod tests {
 
     /// `make test-sim` ends with `ok` and the name of a folder that exists.
     #[test]
-    fn the_package_of_the_foundation_is_its_folder() {
+    fn the_package_name_printed_for_simulator_tests_is_an_existing_folder() {
         let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         assert!(
             workspace.join(go_package_of_part("sim")).join("Cargo.toml").is_file(),

@@ -162,7 +162,7 @@ impl Builder<'_> {
         Ok(if status?.success() {
             Ok(executables(&messages))
         } else {
-            Err(build_error(&messages, &errors_text?))
+            Err(classify_build_failure(&messages, &errors_text?))
         })
     }
 
@@ -200,7 +200,7 @@ impl Builder<'_> {
             env_var_entry("CARGO_BUILD_BUILD_DIR", &self.scratch.target),
         ]);
         let mut sandbox = self.sandbox(&toolchain);
-        sandbox.drop_broken_landlock()?;
+        sandbox.disable_landlock_if_broken()?;
         sandbox.command(&cargo_path_in_toolchain(&toolchain), &environment)
     }
 
@@ -221,7 +221,8 @@ impl Builder<'_> {
     /// Returns a note for staff if the Landlock sandbox works for the test runs, but must be turned
     /// off for the build.
     pub(super) fn missing_landlock_note(&self) -> io::Result<Option<String>> {
-        let is_dropped = self.sandbox(&self.find_toolchain_folder()?).drop_broken_landlock()?;
+        let is_dropped =
+            self.sandbox(&self.find_toolchain_folder()?).disable_landlock_if_broken()?;
         Ok(is_dropped.then(|| {
             format!(
                 "{ISOLATION_NOTE_PREFIX}Landlock does not work on the file system of the build, so a submission can read your files \
@@ -328,7 +329,7 @@ fn executables(messages: &[Value]) -> Vec<PathBuf> {
 
 /// Decides whether the submission or the machine made the build fail. Cargo's `stderr` is shown as
 /// a compile error only if the compiler reported none.
-fn build_error(messages: &[Value], stderr: &str) -> BuildError {
+fn classify_build_failure(messages: &[Value], stderr: &str) -> BuildError {
     // Ignore messages that point to a source line, because they can quote any text from the code.
     let about_nothing =
         |message: &&Value| message["message"]["spans"].as_array().is_some_and(Vec::is_empty);
@@ -426,23 +427,32 @@ mod tests {
         let error = |text: &str, spans: Value| serde_json::json!({ "message": { "level": "error", "rendered": text, "spans": spans } });
         let full = "error: failed to write lib.rmeta: No space left on device (os error 28)\n";
         assert!(matches!(
-            build_error(&[error(full, serde_json::json!([]))], ""),
+            classify_build_failure(&[error(full, serde_json::json!([]))], ""),
             BuildError::Lacking(BuildResource::Room, _)
         ));
-        assert!(matches!(build_error(&[], full), BuildError::Lacking(BuildResource::Room, _)));
-        let denied = "error: failed to read `/mnt/c/Cargo.toml`\nCaused by:\n  Permission denied (os error 13)\n";
-        assert!(matches!(build_error(&[], denied), BuildError::Lacking(BuildResource::Access, _)));
         assert!(matches!(
-            build_error(&[error(denied, serde_json::json!([{}]))], ""),
+            classify_build_failure(&[], full),
+            BuildError::Lacking(BuildResource::Room, _)
+        ));
+        let denied = "error: failed to read `/mnt/c/Cargo.toml`\nCaused by:\n  Permission denied (os error 13)\n";
+        assert!(matches!(
+            classify_build_failure(&[], denied),
+            BuildError::Lacking(BuildResource::Access, _)
+        ));
+        assert!(matches!(
+            classify_build_failure(&[error(denied, serde_json::json!([{}]))], ""),
             BuildError::Broken(_)
         ));
         let linker = error("error: linker `cc` not found\n", serde_json::json!([]));
         assert!(matches!(
-            build_error(&[linker], ""),
+            classify_build_failure(&[linker], ""),
             BuildError::Lacking(BuildResource::Linker, _)
         ));
         assert!(matches!(
-            build_error(&[error(full, serde_json::json!([{}]))], "error: could not compile"),
+            classify_build_failure(
+                &[error(full, serde_json::json!([{}]))],
+                "error: could not compile"
+            ),
             BuildError::Broken(_)
         ));
     }
@@ -450,7 +460,7 @@ mod tests {
     #[test]
     fn a_resource_limit_that_kills_the_compiler_is_explained() {
         let output = "error: could not compile `raft`\nCaused by: `rustc` (signal: 25, SIGXFSZ: file size limit exceeded)";
-        let BuildError::Broken(text) = build_error(&[], output) else {
+        let BuildError::Broken(text) = classify_build_failure(&[], output) else {
             panic!("it is the code's fault")
         };
         assert!(

@@ -49,7 +49,7 @@ impl Grader {
     /// Shrinks the failure of every test that has lost points, as time permits, and records the
     /// remaining faults and events as the test's smallest cause.
     pub(super) async fn add_failure_causes(&self, sheet: &RefCell<ScoreSheet>, deadline: Instant) {
-        let program = self.programs_folder().join(SHRINKER_PROGRAM);
+        let program = self.submission_programs_folder().join(SHRINKER_PROGRAM);
         let built = std::env::current_exe().map(|program| program.with_file_name(SHRINKER_PROGRAM));
         if built.and_then(|built| fs::copy(built, &program)).is_err() {
             return;
@@ -83,7 +83,7 @@ impl Grader {
             let shrunk = async {
                 shrink(
                     self.sandboxed_command(own.path(), planned, slot, program)?,
-                    &self.programs_folder(),
+                    &self.submission_programs_folder(),
                     planned,
                     seed,
                 )

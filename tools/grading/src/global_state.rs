@@ -108,7 +108,7 @@ mod tests {
     #[test]
     fn the_reference_of_lab_2_has_no_global_state() {
         let root = handout::find().expect("the tests run in the workspace");
-        let student_files = super::super::student_files::StudentFiles::load();
+        let student_files = super::super::student_files::StudentFileRules::load();
         let pristine = super::super::scratch::read_original_files(&root).expect("it can be read");
         let is_students = |path: &Path| student_files.includes(Lab::RAFT, path);
         let mut files: Files = pristine.into_iter().filter(|(path, _)| is_students(path)).collect();

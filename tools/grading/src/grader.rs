@@ -178,7 +178,7 @@ impl Grader {
     }
 
     /// Returns the folder of the programs that contain the submission's code.
-    pub(super) fn programs_folder(&self) -> PathBuf {
+    pub(super) fn submission_programs_folder(&self) -> PathBuf {
         self.folder.path().join("programs")
     }
 
@@ -222,7 +222,7 @@ impl Grader {
     }
 
     pub(super) fn kill_leftover_processes(&self) {
-        if self.capabilities.can_leave_processes() {
+        if self.capabilities.can_leave_orphaned_processes() {
             strays::kill_orphaned_processes();
         }
     }
@@ -251,7 +251,10 @@ impl Grader {
             }
         }
         let run = self.run(planned, planned.seeds[index], slot, *last).await;
-        if *last == RunMode::Isolated && self.may_have_threads() && failed_to_start_thread(&run) {
+        if *last == RunMode::Isolated
+            && self.can_fall_back_to_unisolated_runs()
+            && failed_to_start_thread(&run)
+        {
             // An isolated server is limited to one thread. That is our limitation, not the
             // student's bug.
             self.has_threads.set(true);
@@ -262,8 +265,8 @@ impl Grader {
 
     /// Returns whether a submission that starts threads may fall back to runs without isolation. It
     /// may, unless staff have required isolation for all runs.
-    fn may_have_threads(&self) -> bool {
-        self.isolation.as_ref().is_some_and(|isolation| !isolation.isolates_always())
+    fn can_fall_back_to_unisolated_runs(&self) -> bool {
+        self.isolation.as_ref().is_some_and(|isolation| !isolation.is_required_for_all_runs())
     }
 
     /// Performs one run. For a bounded scenario (a search of all schedules up to a number of
@@ -334,7 +337,7 @@ impl Grader {
         let folder = if mode == RunMode::Isolated {
             self.test_programs_folder()
         } else {
-            self.programs_folder()
+            self.submission_programs_folder()
         };
         let is_mine = is_my_test(planned.case.name);
         let suite =
@@ -363,7 +366,7 @@ impl Grader {
             env_var_entry("TMPDIR", own),
             env_var_entry("RUST_BACKTRACE", "0"),
         ]);
-        let (programs, tests) = (self.programs_folder(), self.test_programs_folder());
+        let (programs, tests) = (self.submission_programs_folder(), self.test_programs_folder());
         environment.push(env_var_entry(isolation::HOST_PROGRAMS_ENV_VAR, &programs));
         let mut sandbox = Sandbox::new(&self.capabilities, own).allow_reading([&programs, &tests]);
         if let Some(corpus) = corpus_folder() {

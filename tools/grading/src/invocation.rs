@@ -13,7 +13,7 @@ use handout::Lab;
 use protocol::course::Edition;
 use runner::{
     exit::{FAILED, HARNESS_FAULT, PASSED},
-    machine::Lack,
+    machine::MachineResource,
     output::{line, note},
     signals::Signals,
 };
@@ -35,7 +35,7 @@ use crate::{
     sandbox::ISOLATION_NOTE_PREFIX,
     score_sheet::ScoreSheet,
     scratch,
-    student_files::{StudentFiles, source_folder},
+    student_files::{StudentFileRules, source_folder},
     submission::{self, Files, Submission, archive},
 };
 
@@ -53,7 +53,7 @@ pub(super) struct Invocation<'a> {
     workspace: PathBuf,
     out: PathBuf,
     upload: Upload,
-    student_files: StudentFiles,
+    student_files: StudentFileRules,
 }
 
 /// A submission as it was given: a folder, or an archive.
@@ -94,7 +94,7 @@ impl Upload {
         match archive::unpack(packed) {
             // A problem with the machine is not held against the submission. No report is written,
             // so it will be graded again.
-            Err(why) if Lack::from_error_message(&why.to_string()).is_some() => Err(why),
+            Err(why) if MachineResource::from_error_message(&why.to_string()).is_some() => Err(why),
             folder => {
                 let dir = folder.as_ref().map_or(given, TempDir::path).to_owned();
                 Ok(Self { name: name.to_owned(), dir, unpacked: Some(folder) })
@@ -108,7 +108,7 @@ fn prepare_output_folder(out: &Path) -> Result<()> {
     if out.is_file() {
         bail!("this is a file, but a folder is needed");
     }
-    if let Some(file) = report::unrelated_file_in_the_way(out) {
+    if let Some(file) = report::unrelated_file_that_would_be_overwritten(out) {
         bail!("it contains a {file} that lab grade did not write; choose another folder");
     }
     let trial = fs::create_dir_all(out).and_then(|()| tempfile::tempfile_in(out));
@@ -125,7 +125,7 @@ impl<'a> Invocation<'a> {
             bail!("--workspace {}: this is not a workspace of the labs", workspace.display());
         }
         let (given, student_files) =
-            (options.submission.as_ref().unwrap_or(&workspace), StudentFiles::load());
+            (options.submission.as_ref().unwrap_or(&workspace), StudentFileRules::load());
         let upload = Upload::open(given)
             .map_err(|why| anyhow!("--submission {}: {why}", given.display()))?;
         let found = Submission::find(&upload.dir).default_labs();

@@ -62,7 +62,7 @@ impl Isolation {
     }
 
     /// Returns whether all runs must be isolated, even if the submission does not need it.
-    pub(super) fn isolates_always(&self) -> bool {
+    pub(super) fn is_required_for_all_runs(&self) -> bool {
         self.setting == IsolationSetting::Always
     }
 

@@ -78,7 +78,7 @@ use tokio::runtime::{Builder, Runtime};
 use invocation::Invocation;
 use policy::{HIDDEN_SEEDS_ENV_VAR, Policy};
 use sandbox::{INNER_HELPER_ARGUMENT, OUTER_HELPER_ARGUMENT};
-use student_files::StudentFiles;
+use student_files::StudentFileRules;
 use submission::Submission;
 
 /// If this program was started as the sandbox helper, drops privileges and runs the program named
@@ -128,7 +128,7 @@ pub struct PreparedSubmission {
 /// # Errors
 /// Fails if the workspace cannot be read, or the submission would be refused.
 pub fn prepare(submission: &Path, workspace: &Path) -> io::Result<PreparedSubmission> {
-    let (rules, pristine) = (StudentFiles::load(), scratch::read_original_files(workspace)?);
+    let (rules, pristine) = (StudentFileRules::load(), scratch::read_original_files(workspace)?);
     let mut submission = Submission::find(submission);
     let labs = submission.default_labs();
     submission.read_graded_files(&labs, &rules, &pristine, workspace).map_err(io::Error::other)?;

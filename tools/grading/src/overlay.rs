@@ -12,7 +12,7 @@ use xtask::old_layouts;
 
 use crate::{
     scratch::{parse_toml_file, workspace_members},
-    student_files::{StudentFiles, source_folder},
+    student_files::{StudentFileRules, source_folder},
     submission::Files,
 };
 
@@ -42,7 +42,7 @@ pub(super) fn overlay(
     pristine: &Files,
     labs: &[Lab],
     submitted: &Files,
-    rules: &StudentFiles,
+    rules: &StudentFileRules,
 ) -> io::Result<Files> {
     let mut files = pristine.clone();
     files.retain(|path, _| !labs.iter().any(|&lab| rules.includes(lab, path)));
@@ -86,13 +86,13 @@ fn is_from_guided_handout(
     lab: Lab,
     files: &Files,
     pristine: &Files,
-    rules: &StudentFiles,
+    rules: &StudentFileRules,
 ) -> io::Result<bool> {
     let has_all = |sources: Vec<PathBuf>| sources.iter().all(|path| files.contains_key(path));
     if rules.files_of_older_guided_handout(lab).is_some_and(has_all) {
         return Ok(true);
     }
-    white_box::guided_sources(pristine, lab).map(has_all).map_err(io::Error::other)
+    white_box::guided_handout_source_files(pristine, lab).map(has_all).map_err(io::Error::other)
 }
 
 /// Copies our modules to the folders `given` and `server`, where a MapReduce from an older handout
@@ -175,7 +175,7 @@ mod tests {
 
     /// Returns the files that are built if a student submits this handout unchanged.
     fn overlay_of_handout((root, pristine): &(PathBuf, Files), scope: Scope) -> Files {
-        let (lab, rules) = (scope.lab(), StudentFiles::load());
+        let (lab, rules) = (scope.lab(), StudentFileRules::load());
         let handout = Handout::lab_folder_only(root, &scope).expect("the handout can be made");
         let sources = handout.files().filter(|(path, _)| rules.includes(lab, path));
         let submitted = sources.map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect();
@@ -202,7 +202,7 @@ mod tests {
     /// The reference `kvraft1` gets its `Rsm` from `kvraft`. A student must write it.
     #[test]
     fn only_the_reference_of_kvraft1_can_use_kvraft() {
-        let (workspace, rules) = (workspace(), StudentFiles::load());
+        let (workspace, rules) = (workspace(), StudentFileRules::load());
         let lab = Lab::named("kvraft1").expect("the lab exists");
         let has_kvraft = |files: &Files| !files[Path::new("kvraft/src/rsm.rs")].is_empty();
         assert!(!has_kvraft(&overlay_of_handout(&workspace, Scope::blank(lab))));

@@ -21,7 +21,7 @@ const LINE_LENGTH_MIN: usize = 20;
 /// The minimum number of shared lines that counts as evidence of copying.
 pub(super) const COPIED_LINES_MIN: usize = 20;
 /// The percentage of a student's own lines that must be shared to count as copying.
-pub(super) const COPIED_PERCENT: usize = 50;
+pub(super) const COPIED_LINES_PERCENT_MIN: usize = 50;
 
 /// Returns the sorted hashes of the student's own lines, ignoring comments and indentation.
 pub(super) fn student_line_hashes(files: &Files, pristine: &Files) -> Vec<u64> {
@@ -54,7 +54,7 @@ pub(super) fn copied_solution_note(
     }
     let mut own: HashSet<u64> = line_hashes(files, lab.folder()).collect();
     let looks_copied = |common: usize, own: usize| {
-        common >= COPIED_LINES_MIN && common * 100 >= own * COPIED_PERCENT
+        common >= COPIED_LINES_MIN && common * 100 >= own * COPIED_LINES_PERCENT_MIN
     };
     // Drop the solutions that share too few lines before subtracting the handout's lines, because
     // generating handouts is slow.

@@ -14,13 +14,13 @@ const BYTE_COUNT_TESTS_AND_MINIMUM: ([&str; 2], u64) =
 const PARTS_WITH_CLERK_REQUESTS: [&str; 3] = ["3A", "3B", "kvraft1"];
 
 /// Returns a sentence for each test that passed with implausibly little traffic.
-pub(super) fn implausible_results(tests: &[TestGrade]) -> Vec<String> {
-    tests.iter().filter_map(implausible_result).collect()
+pub(super) fn implausible_traffic_notes(tests: &[TestGrade]) -> Vec<String> {
+    tests.iter().filter_map(implausible_traffic_note).collect()
 }
 
 /// Returns a sentence for staff if a run of this test passed with fewer bytes or requests than an
 /// honest solution must send.
-fn implausible_result(test: &TestGrade) -> Option<String> {
+fn implausible_traffic_note(test: &TestGrade) -> Option<String> {
     let passed = test.runs.iter().filter(|run| run.failure.is_none());
     passed.flat_map(|run| &run.sections).find_map(|section| {
         let (what, there, needed) = if BYTE_COUNT_TESTS_AND_MINIMUM.0.contains(&test.name.as_str())
@@ -54,7 +54,7 @@ mod tests {
             let section = &mut test.runs[0].sections[0];
             (section.rpcs, section.bytes, section.operations) = (rpcs, bytes, operations);
             test.runs.truncate(1);
-            implausible_results(&[test]).pop().unwrap_or_default()
+            implausible_traffic_notes(&[test]).pop().unwrap_or_default()
         };
         assert!(
             noted("2B", "TestRPCBytes2B", 48, 308, 11)

@@ -40,7 +40,7 @@ impl Grader {
         }
         let builder = self.builder(&scratch, &scratch.workspace);
         sheet.borrow_mut().grade.notes.extend(builder.missing_landlock_note()?);
-        let mut built = builder.build(&wanted, &self.programs_folder()).await?;
+        let mut built = builder.build(&wanted, &self.submission_programs_folder()).await?;
         if built.is_ok() {
             built = self.build_tests(&scratch).await?;
         }
@@ -94,7 +94,7 @@ impl Grader {
     ) -> io::Result<()> {
         let built = self
             .builder(scratch, &scratch.workspace)
-            .build(&[MY_TESTS_SUITE], &self.programs_folder())
+            .build(&[MY_TESTS_SUITE], &self.submission_programs_folder())
             .await?;
         if let Err(BuildError::Broken(errors)) = built {
             let first = first_error(&errors);

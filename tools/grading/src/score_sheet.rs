@@ -157,7 +157,7 @@ impl ScoreSheet {
     /// Completes the grade and writes the reports. Ungraded tests must be run again.
     pub(super) fn finish(&mut self) -> io::Result<()> {
         self.grade.finished = self.grade.ungraded_points_and_reason().is_none();
-        self.grade.look_at = plausible::implausible_results(&self.grade.tests);
+        self.grade.look_at = plausible::implausible_traffic_notes(&self.grade.tests);
         self.grade.look_at.extend(self.grade.findings.iter().cloned());
         let complete = self.grade.tests.iter().all(|test| test.status == Status::Passed);
         if self.leaderboard && complete && !self.grade.tests.is_empty() {

@@ -158,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_workspace_has_exactly_the_placed_files() {
+    fn syncing_leaves_exactly_the_given_files_in_the_workspace() {
         let dir = tempfile::tempdir().expect("a temporary folder can be made");
         let scratch = ScratchWorkspace::open(dir.path()).expect("it is free");
         let files = |list: &[(&str, &str)]| -> Files {

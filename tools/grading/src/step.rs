@@ -52,7 +52,8 @@ pub struct Options {
     result: Option<PathBuf>,
 }
 
-/// Prints the part that is asked for, and returns the exit code.
+/// Runs `lab grade-step`, which is one step of a CI workflow. Prints the result of the requested
+/// part of the lab, and returns the exit code.
 ///
 /// # Errors
 /// If standard output is closed, or a file cannot be written.

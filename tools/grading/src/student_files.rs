@@ -11,7 +11,7 @@ use serde::Deserialize;
 /// The rules for which files of a submission are graded.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct StudentFiles {
+pub(super) struct StudentFileRules {
     given: Vec<PathBuf>,
     earlier_guided: BTreeMap<String, Vec<PathBuf>>,
     pub(super) limits: Limits,
@@ -31,7 +31,7 @@ pub(super) fn source_folder(lab: Lab) -> PathBuf {
     Path::new(lab.folder()).join("src")
 }
 
-impl StudentFiles {
+impl StudentFileRules {
     /// Returns the rules that are compiled into this program.
     pub(super) fn load() -> Self {
         toml::from_str(include_str!("../policy/student-files.toml")).expect("the file is valid")
@@ -67,8 +67,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_rust_files_in_src_count() {
-        let rules = StudentFiles::load();
+    fn only_rust_files_in_src_are_graded() {
+        let rules = StudentFileRules::load();
         for lab in Lab::ALL {
             let includes = |name: &str| rules.includes(lab, &Path::new(lab.folder()).join(name));
             assert!(includes("src/lib.rs") && includes("src/deep/er.rs"));

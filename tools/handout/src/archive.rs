@@ -8,8 +8,8 @@ use tar::{Builder, Header};
 
 use crate::Files;
 
-/// The archive's path in a handout.
-pub const ORIGINAL_FILES: &str = "tools/grading/given.tar.gz";
+/// The path, within a handout, of the archive that contains the handout's original files.
+pub const ORIGINAL_FILES_ARCHIVE: &str = "tools/grading/given.tar.gz";
 
 /// Builds the archive. The documentation is omitted, because it does not affect grading.
 pub(crate) fn pack(files: &Files) -> io::Result<Vec<u8>> {

@@ -12,7 +12,7 @@ use syn::{
 use crate::{
     edits::Edits,
     mark::{self, BodyReplacement, LabComment},
-    modules::{GatedItems, Module, is_cfg},
+    modules::{GatedItems, Module, is_cfg_requiring_one_of},
     scope::Scope,
 };
 
@@ -72,7 +72,7 @@ pub(crate) fn stub_out_solution(
         );
         return Err(syn::Error::new(Span::call_site(), problem));
     }
-    let is_test = |attribute: &Attribute| is_cfg(attribute, &["test"]);
+    let is_test = |attribute: &Attribute| is_cfg_requiring_one_of(attribute, &["test"]);
     let tests = GatedItems::find_in_file(&file, &is_test);
     let inline = tests.items.iter().map(|range| text[range.clone()].to_owned());
     let mut texts = inline.chain(tests.modules.iter().map(module_text));

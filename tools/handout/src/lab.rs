@@ -53,7 +53,7 @@ impl Lab {
         Lab::ALL.into_iter().find(|lab| lab.parts().contains(&part))
     }
 
-    /// Returns the lab's row in the table.
+    /// Returns the lab's entry in the table `course::LABS`.
     pub fn row(self) -> &'static course::Lab {
         &LABS[self.0]
     }

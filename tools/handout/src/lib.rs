@@ -55,7 +55,7 @@ use std::{
 
 use protocol::{course::Edition, shell};
 
-pub use archive::ORIGINAL_FILES;
+pub use archive::ORIGINAL_FILES_ARCHIVE;
 pub use cut::Stub;
 pub use error::Error;
 pub use examples::remove_examples;
@@ -72,7 +72,7 @@ use links::OmittedContent;
 use workspace::{CRATES_WITH_OMITTED_TESTS, TASK_PAGE};
 
 /// The crates whose unit tests need the reference solutions.
-const TESTED_WITH_REFERENCE: [&str; 2] = ["tools/grading", "tools/handout"];
+const CRATES_NEEDING_REFERENCE_SOLUTIONS: [&str; 2] = ["tools/grading", "tools/handout"];
 
 /// A handout in memory, not yet written to disk.
 #[derive(Debug)]
@@ -124,7 +124,7 @@ impl Handout {
         let mut files = files.map_err(|error| Error::Io(workspace.to_path_buf(), error))?;
         files.retain(|path, _| is_wanted(path));
         real_servers::remove(&mut files)?;
-        for tool in TESTED_WITH_REFERENCE {
+        for tool in CRATES_NEEDING_REFERENCE_SOLUTIONS {
             features::remove(&mut files, Path::new(tool), &[features::TEST_PSEUDO_FEATURE])?;
         }
         let mut handout = Handout { files, stubs: Vec::new(), removed: Vec::new() };
@@ -160,7 +160,7 @@ impl Handout {
     }
 
     /// Writes the handout into a folder, which must be empty or not exist yet. Also writes a packed
-    /// copy as [`ORIGINAL_FILES`], for `make hand-in`.
+    /// copy as [`ORIGINAL_FILES_ARCHIVE`], for `make hand-in`.
     ///
     /// # Errors
     /// Fails if the folder is not empty, or cannot be written.
@@ -170,7 +170,7 @@ impl Handout {
             let path = dir.join(path);
             write_file(&path, bytes).map_err(|error| Error::Io(path, error))?;
         }
-        let path = dir.join(ORIGINAL_FILES);
+        let path = dir.join(ORIGINAL_FILES_ARCHIVE);
         let written = archive::pack(&self.files).and_then(|packed| write_file(&path, &packed));
         written.map_err(|error| Error::Io(path, error))
     }
@@ -198,7 +198,8 @@ impl Handout {
         Ok(())
     }
 
-    /// Adapts the manifests, the lock file and the example tests, and generates the first pages.
+    /// Adapts the manifests, the lock file and the example tests, and generates `README.md` and
+    /// `HANDOUT.md`.
     fn adapt_workspace_files(&mut self, scope: &Scope) -> Result<(), Error> {
         let Some(root) = self.text(Path::new("Cargo.toml"))? else { return Ok(()) };
         let omitted = manifest::omitted_crates(&root, scope)
@@ -239,7 +240,7 @@ impl Handout {
             Some(target) => targets.contains(&target),
             None => !tests.contains(word),
         };
-        let names = scope.omitted_names();
+        let names = scope.omitted_test_target_suffixes();
         for path in self.files.keys().filter(is_page).cloned().collect::<Vec<_>>() {
             let Some(text) = self.text(&path)? else { continue };
             let text = pages::adapt_page_to_scope(&text, scope);

@@ -7,7 +7,7 @@ use syn::{Attribute, Expr, Lit, Meta};
 
 use crate::Lab;
 
-/// The text that every mark starts with.
+/// The prefix of every comment that marks a function for students to write.
 const LAB_COMMENT_PREFIX: &str = "// lab:";
 
 /// A parsed comment that marks a function for students to write: `// lab: 2A`, `// lab: 2A, helper`

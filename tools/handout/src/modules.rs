@@ -15,7 +15,7 @@ pub(crate) struct Module {
 }
 
 /// Returns whether this is a `cfg` that requires one of `conditions`, alone or inside `all(…)`.
-pub(crate) fn is_cfg(attribute: &Attribute, conditions: &[&str]) -> bool {
+pub(crate) fn is_cfg_requiring_one_of(attribute: &Attribute, conditions: &[&str]) -> bool {
     let tokens = match &attribute.meta {
         syn::Meta::List(list) if list.path.is_ident("cfg") => list.tokens.to_string(),
         _ => return false,

@@ -153,7 +153,7 @@ impl Scope {
 
     /// Returns the names of the omitted parts and the numbers of the omitted labs, as they would
     /// follow `make test-`.
-    pub fn omitted_names(&self) -> Vec<String> {
+    pub fn omitted_test_target_suffixes(&self) -> Vec<String> {
         let mut names = Vec::new();
         for lab in self.omitted_labs() {
             names.extend(lab.parts().iter().map(|part| (*part).to_owned()));

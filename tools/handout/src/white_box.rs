@@ -37,7 +37,7 @@ pub(crate) fn remove(files: &mut Files, lab: Lab) -> Result<(), Error> {
 ///
 /// # Errors
 /// Fails if one of the lab's files in `workspace` is invalid.
-pub fn guided_sources(workspace: &Files, lab: Lab) -> Result<Vec<PathBuf>, Error> {
+pub fn guided_handout_source_files(workspace: &Files, lab: Lab) -> Result<Vec<PathBuf>, Error> {
     let folder = Path::new(lab.folder());
     let mut files = workspace.clone();
     files.retain(|path, _| {

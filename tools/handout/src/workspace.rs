@@ -10,7 +10,7 @@ use runner::workspace::list_source_entries;
 
 use crate::{Lab, Scope, chapters, modules::Module};
 
-/// The page that only a handout has.
+/// The page that lists the student's commands and the functions to write. Only a handout has it.
 pub(crate) const TASK_PAGE: &str = "HANDOUT.md";
 
 /// The general files of the workspace, such as its build configuration, that are handed out. The
@@ -33,7 +33,7 @@ const GENERAL_WORKSPACE_FILES: &[&str] = &[
 const CRATE_ENTRIES: [&str; 5] = ["Cargo.toml", "README.md", "benches", "examples", "src"];
 
 /// The folder of the in-memory log that replaces Raft in `make test-3A RAFT=stand-in`.
-const IN_MEMORY_LOG: &str = "tests/solutions/stand-in-raft";
+const IN_MEMORY_LOG_FOLDER: &str = "tests/solutions/stand-in-raft";
 
 /// The folder of the crates that replace the lab solutions in the test programs when each server
 /// has its own process, as in `make test-2A ISOLATE=1`.
@@ -105,7 +105,7 @@ pub(crate) fn read(workspace: &Path, scope: &Scope) -> io::Result<Files> {
         read_all(workspace, page, &mut files)?;
     }
     if scope.builds_on(Lab::RAFT) {
-        read_all(workspace, IN_MEMORY_LOG.into(), &mut files)?;
+        read_all(workspace, IN_MEMORY_LOG_FOLDER.into(), &mut files)?;
     }
     for lab in Lab::ALL.into_iter().filter(|lab| lab.supports_isolation() && scope.contains(*lab)) {
         read_all(workspace, Path::new(REPLACEMENT_CRATES_FOLDER).join(lab.folder()), &mut files)?;

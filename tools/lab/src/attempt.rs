@@ -2,7 +2,7 @@
 //! determinism is being checked, or if it fails and is repeated to record a trace.
 
 use protocol::{Clock, TraceMode};
-use runner::child::StepCallback;
+use runner::child::SectionEventCallback;
 
 use super::{determinism, plan::Job, replay, report::Outcome, session::Session};
 
@@ -10,18 +10,18 @@ use super::{determinism, plan::Job, replay, report::Outcome, session::Session};
 pub(crate) async fn execute_job(
     session: &Session,
     job: &Job,
-    live: Option<&StepCallback>,
+    live: Option<&SectionEventCallback>,
 ) -> Outcome {
     // Runs on the real clock always differ, so only runs on the virtual clock can be compared.
     let comparable = job.case.clock(session.plan.clock) == Clock::Virtual;
     if let Some(scratch) = session.scratch.as_ref().filter(|_| comparable) {
         let outcome = determinism::run_twice_and_compare(session, job, scratch.path(), live).await;
-        session.hangs.count_if_hung(job, &outcome.record);
+        session.hangs.record_if_hung(job, &outcome.record);
         return outcome;
     }
     let mode = session.plan.trace.clone().map_or(TraceMode::Off, TraceMode::File);
     let mut outcome = Outcome::from(session.run(job, mode, live).await);
-    let hangs = session.hangs.count_if_hung(job, &outcome.record);
+    let hangs = session.hangs.record_if_hung(job, &outcome.record);
     match &session.plan.trace {
         Some(file) => outcome.trace = Some(file.clone()),
         None if hangs > 1 => {

@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use protocol::{Clock, Failure, FailureKind, Kind, TestCase, shell::make_variables_of_this_run};
+use protocol::{Clock, Failure, FailureKind, Kind, TestCase, shell::variables_for_make_command};
 use runner::{select, suites};
 use trace::{Trace, history::diagnose};
 
@@ -32,11 +32,11 @@ pub(super) fn quick_extra_tests(plan: &Plan) -> Vec<TestCase> {
     if !asked_plainly {
         return Vec::new();
     }
-    unrequested_tests_of_whole_parts(plan).filter(|case| case.early).collect()
+    unrequested_tests_of_fully_selected_parts(plan).filter(|case| case.early).collect()
 }
 
 /// For each part whose official tests are all in `plan`, returns its tests that are not in `plan`.
-fn unrequested_tests_of_whole_parts(plan: &Plan) -> impl Iterator<Item = TestCase> {
+fn unrequested_tests_of_fully_selected_parts(plan: &Plan) -> impl Iterator<Item = TestCase> {
     let parts = fully_selected_parts(plan);
     let all = plan.suites().into_iter().flat_map(|suite| &suite.listing.tests);
     all.filter(move |case| parts.contains(case.part) && !plan.cases.contains(case)).copied()
@@ -128,7 +128,7 @@ impl ExtraTestResults {
 
     /// Returns whether each of the extra tests has finished at least one run. `planned` is the
     /// number of these tests.
-    pub(super) fn has_every_test_run(&self, planned: usize) -> bool {
+    pub(super) fn each_test_ran_at_least_once(&self, planned: usize) -> bool {
         self.tried.len() >= planned
     }
 
@@ -144,7 +144,7 @@ impl ExtraTestResults {
         let (tests, pass) =
             if played == 1 { ("extra test", "passes") } else { ("extra tests", "pass") };
         if self.failed.is_empty() {
-            let slow = unrequested_tests_of_whole_parts(plan)
+            let slow = unrequested_tests_of_fully_selected_parts(plan)
                 .filter(|case| case.kind == Kind::Extra && !case.early)
                 .count();
             let slow = (slow > 0)
@@ -179,7 +179,7 @@ impl ExtraTestResults {
             text += &format!(
                 "    make test-{} TEST={name} SEED={seed}{}\n",
                 case.part,
-                make_variables_of_this_run()
+                variables_for_make_command()
             );
         }
         if !others.is_empty() {

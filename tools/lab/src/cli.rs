@@ -15,7 +15,7 @@ use help::{
 };
 use protocol::{Clock, TestCase};
 use runner::{
-    select::{Unmatched, filter_by_name, select},
+    select::{SelectionError, filter_by_name, select},
     usage::{self, InvalidSeconds},
 };
 use trace::TOPICS;
@@ -91,7 +91,11 @@ pub(super) struct TestSelectionArgs {
 impl TestSelectionArgs {
     /// Returns the tests in `all` that the options select. The caller passes `extra`, which is used
     /// instead of `self.extra`.
-    pub(super) fn select(&self, all: &[TestCase], extra: bool) -> Result<Vec<TestCase>, Unmatched> {
+    pub(super) fn select(
+        &self,
+        all: &[TestCase],
+        extra: bool,
+    ) -> Result<Vec<TestCase>, SelectionError> {
         let cases = select(all, &self.patterns, extra)?;
         match &self.run {
             Some(expression) => filter_by_name(&cases, expression),

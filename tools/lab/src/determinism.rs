@@ -7,7 +7,7 @@ use std::{
 };
 
 use protocol::{Failure, FailureKind, RunRecord, TraceMode};
-use runner::child::StepCallback;
+use runner::child::SectionEventCallback;
 
 use super::{plan::Job, replay::is_hang, report::Outcome, session::Session};
 
@@ -23,7 +23,7 @@ pub(super) async fn run_twice_and_compare(
     session: &Session,
     job: &Job,
     scratch: &Path,
-    live: Option<&StepCallback>,
+    live: Option<&SectionEventCallback>,
 ) -> Outcome {
     let files = ["-1st", "-2nd"].map(|which| scratch.join(format!("{}{which}.jsonl", job.index)));
     let first = session.run(job, TraceMode::File(files[0].clone()), live).await;
@@ -38,7 +38,7 @@ pub(super) async fn run_twice_and_compare(
         outcome
             .notes
             .extend(kept.map(|file| format!("events of the second run: {}", file.display())));
-        let place = first_difference(&files[0], &files[1]);
+        let place = describe_first_trace_difference(&files[0], &files[1]);
         outcome.notes.push(NONDETERMINISM_CAUSES_NOTE.to_owned());
         outcome.record.failure = Some(nondeterminism_failure(&difference, &place, &outcome.record));
     }
@@ -129,7 +129,7 @@ pub(crate) fn reports_nondeterminism(failure: &Failure) -> bool {
 }
 
 /// Compares two trace files, and describes the first line in which they differ.
-fn first_difference(first: &Path, second: &Path) -> String {
+fn describe_first_trace_difference(first: &Path, second: &Path) -> String {
     let open = |file: &Path| File::open(file).map(BufReader::new);
     let found = open(first).and_then(|first| differing_line(first, open(second)?));
     match found {
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn long_events_are_cut_off_between_characters() {
+    fn long_events_are_truncated_at_a_character_boundary() {
         let line = "é".repeat(EVENT_CHARS_MAX + 1);
         assert_eq!(format_trace_line(Some(line.into_bytes())).chars().count(), EVENT_CHARS_MAX + 1);
     }

@@ -5,7 +5,7 @@ use std::{fs, path::PathBuf};
 
 use protocol::{Failure, FailureKind, shell};
 use runner::{
-    failure::{fail_line, format_failure_report, is_to_be_written, name},
+    failure::{fail_line, format_failure_report, is_handout_todo_panic, name},
     output::indented,
     replace::check_may_overwrite,
 };
@@ -18,7 +18,7 @@ use trace::{
 use super::{last_events, plan::Job, replay, report::Outcome};
 
 /// The number of lines that the report of a failure should not exceed.
-const SCREEN_LINES: usize = 25;
+const REPORT_LINES_MAX: usize = 25;
 /// The number of lines that a failure message may have on the screen.
 const MESSAGE_LINES_MAX: usize = 7;
 /// The maximum number of characters in one line of a failure message. It is high because one line
@@ -50,7 +50,7 @@ pub(super) struct Report {
 /// report if the run passed.
 pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
     let notes: String = outcome.notes.iter().map(|note| indented(note, 4)).collect();
-    let replay = format!("    replay: {}\n", replay_line(job, outcome));
+    let replay = format!("    replay: {}\n", replay_command_for_outcome(job, outcome));
     let events = outcome.trace.as_ref().map(|file| format!("    events: {}\n", file.display()));
     let events = events.unwrap_or_default();
     let Some(failure) = &outcome.record.failure else {
@@ -61,13 +61,13 @@ pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
         let screen = format!("{heading}{notes}{events}{replay}");
         return Report { screen, heading, message: notes, cause: None };
     };
-    let file = outcome.trace.as_deref().filter(|_| !is_to_be_written(failure));
+    let file = outcome.trace.as_deref().filter(|_| !is_handout_todo_panic(failure));
     let trace = file.and_then(|file| Some((file, Trace::read(file).ok()?)));
     let diagnosis = trace.as_ref().and_then(|(_, trace)| diagnose(trace));
     let whole = format_failure_report(job.case.name, failure) + &notes;
-    let mut evidence = trace
-        .as_ref()
-        .map_or_else(String::new, |(_, trace)| last_events::first_violation(trace, &whole));
+    let mut evidence = trace.as_ref().map_or_else(String::new, |(_, trace)| {
+        last_events::describe_first_violation(trace, &whole)
+    });
     evidence += &diagnosis.as_ref().map_or_else(String::new, diagnosis_text);
     let why = trace
         .as_ref()
@@ -80,14 +80,14 @@ pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
     let list: String =
         commands.iter().map(|(name, line)| format!("    {name}: {line}\n")).collect();
     let full = format!("{whole}{evidence}{details}{events}{replay}{list}");
-    let saved = (!is_to_be_written(failure)).then(|| save_full_report(job, &full)).flatten();
+    let saved = (!is_handout_todo_panic(failure)).then(|| save_full_report(job, &full)).flatten();
 
     let mut ending =
         saved.map_or_else(String::new, |file| format!("    full report: {}\n", file.display()));
     ending += &(events + &replay);
     ending.extend(commands.first().map(|(_, line)| format!("    next: {line}\n")));
     let lines = |text: &str| text.lines().count();
-    let room = SCREEN_LINES.saturating_sub(lines(&notes) + lines(&evidence) + lines(&ending));
+    let room = REPORT_LINES_MAX.saturating_sub(lines(&notes) + lines(&evidence) + lines(&ending));
     let mut screen = format_failure_report(
         job.case.name,
         &shorten_for_screen(failure, diagnosis.as_ref(), room),
@@ -96,7 +96,7 @@ pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
     if let (Some((_, trace)), None) = (&trace, &diagnosis) {
         screen += &last_events::last_server_events(
             trace,
-            SCREEN_LINES.saturating_sub(lines(&screen) + lines(&ending)),
+            REPORT_LINES_MAX.saturating_sub(lines(&screen) + lines(&ending)),
         );
     }
     let heading: String =
@@ -120,7 +120,7 @@ fn suggested_commands(
     is_diagnosed: bool,
 ) -> Vec<(&'static str, String)> {
     let clock = outcome.record.clock;
-    let file = outcome.trace.as_deref().filter(|_| !is_to_be_written(failure));
+    let file = outcome.trace.as_deref().filter(|_| !is_handout_todo_panic(failure));
     let look = (
         "look",
         file.map(|file| format!("make logs FILE={} ARGS=--first-bad", shell::quote_path(file))),
@@ -159,7 +159,7 @@ pub(super) fn diagnosis_text(diagnosis: &Diagnosis) -> String {
     let text = diagnosis.to_string();
     let facts: Vec<&str> = text.lines().take(1 + diagnosis.evidence.len()).collect();
     indented(&facts.join("\n"), 4)
-        + &cause_text(diagnosis.cause.as_deref().unwrap_or(Diagnosis::UNKNOWN))
+        + &cause_text(diagnosis.cause.as_deref().unwrap_or(Diagnosis::UNKNOWN_CAUSE_TEXT))
 }
 
 /// Formats the cause of a failure as a `cause:` paragraph, indented and wrapped.
@@ -185,7 +185,7 @@ fn shorten_for_screen(failure: &Failure, diagnosis: Option<&Diagnosis>, room: us
             diagnosis.cause.is_none() || !line.starts_with(Failure::POSSIBLE_CAUSE_PREFIX)
         });
         short.message = lines.take(room.saturating_sub(2).max(4)).collect::<Vec<_>>().join("\n");
-        short.places.retain(|line| is_blocked_at(line, &diagnosis.blocked));
+        short.places.retain(|line| shows_server_blocked_in_student_code(line, &diagnosis.blocked));
         short.places.truncate(SOURCE_LOCATIONS_MAX);
         short.servers.clear();
     }
@@ -201,7 +201,7 @@ fn shorten_for_screen(failure: &Failure, diagnosis: Option<&Diagnosis>, room: us
 /// Returns whether a line such as `server 1 waits at kvraft/src/server.rs:7` shows where one of the
 /// `blocked` servers waits in the student's code. If many servers wait at the same source line, the
 /// result is false, because that line is probably an idle loop.
-fn is_blocked_at(line: &str, blocked: &[String]) -> bool {
+fn shows_server_blocked_in_student_code(line: &str, blocked: &[String]) -> bool {
     let Some((owners, place)) =
         line.split_once(" waits at ").or_else(|| line.split_once(" wait at "))
     else {
@@ -270,7 +270,7 @@ pub(super) fn one_line_report(job: &Job, outcome: &Outcome) -> String {
 }
 
 /// Returns the command that replays this run.
-pub(super) fn replay_line(job: &Job, outcome: &Outcome) -> String {
+pub(super) fn replay_command_for_outcome(job: &Job, outcome: &Outcome) -> String {
     let harness =
         outcome.record.failure.as_ref().is_some_and(|failure| failure.kind == FailureKind::Harness);
     replay::replay_command(job, outcome.record.clock, harness)
@@ -316,7 +316,7 @@ mod tests {
             ("server-100-1 waits at labrpc/src/end.rs:7", false),
             ("server-100-0, server-100-1, server-100-2 wait at shardkv/src/poll.rs:7", false),
         ] {
-            assert_eq!(is_blocked_at(line, &blocked), is_shown, "{line}");
+            assert_eq!(shows_server_blocked_in_student_code(line, &blocked), is_shown, "{line}");
         }
     }
 }

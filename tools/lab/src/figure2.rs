@@ -12,7 +12,7 @@ use protocol::Sentence;
 use runner::bar::Bar;
 
 use super::{
-    failure::replay_line,
+    failure::replay_command_for_outcome,
     plan::{Job, Plan},
     progress, replay,
     report::{Outcome, Reporter, Totals},
@@ -85,7 +85,7 @@ impl<W: Write> Reporter for Figure2Reporter<W> {
         progress::advance(&self.bar, totals);
         let sentences = std::mem::take(&mut outcome.record.sentences);
         if outcome.record.failure.is_some() && !sentences.iter().any(|sentence| sentence.broken) {
-            self.unexplained.get_or_insert_with(|| replay_line(job, &outcome));
+            self.unexplained.get_or_insert_with(|| replay_command_for_outcome(job, &outcome));
         }
         if self.rows.is_empty() {
             let unseen = |sentence: &Sentence| RuleResults {
@@ -107,7 +107,7 @@ impl<W: Write> Reporter for Figure2Reporter<W> {
                         .unwrap_or_default()
                         .to_owned(),
                     is_guess: guess.is_some(),
-                    replay: replay_line(job, &outcome),
+                    replay: replay_command_for_outcome(job, &outcome),
                     stage: replay::play_command(job, outcome.record.clock, failure),
                 });
             }
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn a_guess_is_not_counted_as_a_broken_rule() {
+    fn a_suspected_violation_is_not_counted_as_a_broken_rule() {
         let mut rows = sample_rules();
         rows[1].broken.as_mut().expect("this row has a failed run").is_guess = true;
         let table = format_rule_table(&rows);

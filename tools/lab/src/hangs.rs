@@ -20,7 +20,7 @@ pub(crate) struct HangCounts(Mutex<BTreeMap<(&'static str, &'static str), u32>>)
 impl HangCounts {
     /// Records a finished run. If it hung, returns how often its test has hung. Otherwise
     /// returns 0.
-    pub(crate) fn count_if_hung(&self, job: &Job, record: &RunRecord) -> u32 {
+    pub(crate) fn record_if_hung(&self, job: &Job, record: &RunRecord) -> u32 {
         if !is_hang(record) {
             return 0;
         }

@@ -13,7 +13,7 @@ use super::{
     progress,
     report::{Outcome, Reporter, Totals, print_closing_lines},
 };
-use crate::failure::replay_line;
+use crate::failure::replay_command_for_outcome;
 
 /// Writes JSON lines.
 pub(super) struct JsonlReporter<W> {
@@ -100,7 +100,7 @@ impl<W: Write> Reporter for JsonlReporter<W> {
             skipped: outcome.skip_reason(),
             title: job.case.title,
             kind: job.case.kind.name(),
-            replay: replay_line(job, &outcome),
+            replay: replay_command_for_outcome(job, &outcome),
             record: &outcome.record,
             trace: outcome.trace.as_ref().map(|file| file.display().to_string()),
             notes: &outcome.notes,

@@ -69,7 +69,7 @@ fn key_history(trace: &Trace) -> Option<String> {
 }
 
 /// Describes the first event that violates an invariant. The test may have failed much later.
-pub(super) fn first_violation(trace: &Trace, report: &str) -> String {
+pub(super) fn describe_first_violation(trace: &Trace, report: &str) -> String {
     let found = suspect::find_first_bad_event(trace)
         .filter(|found| trace.events[found.event].topic() != "TEST");
     // Skip a client's result that is not linearizable, because the failure message already

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 
 use protocol::{Failure, Message, TestCase};
 use runner::{
-    child::Step,
+    child::SectionEvent,
     words::{
         clock_name, clock_option, package_summary_lines, passed_line, title_line,
         untitled_test_pass_line,
@@ -21,7 +21,7 @@ use crate::failure::{Report, report};
 /// The number of lines that the results of a part should not exceed, however many tests fail.
 const OUTPUT_LINES_MAX: usize = 120;
 /// The number of lines that are reserved for the warnings, the extra tests and the totals.
-const CLOSING_LINES: usize = 24;
+const LINES_RESERVED_FOR_SUMMARY: usize = 24;
 
 /// Writes runs in the order of the plan, whatever order they finish in. The first unfinished run is
 /// written as it progresses, and later runs are buffered. Only the first failure gets a whole
@@ -109,8 +109,10 @@ impl<W: Write> GoTestReporter<W> {
         if let Some(Report { screen, heading, message, cause }) = self.slots[index].report.take() {
             // Count the lines that the whole output needs at least. Each remaining test takes two:
             // its title and its result.
-            let needed =
-                self.lines + text.lines().count() + 2 * (self.slots.len() - index) + CLOSING_LINES;
+            let needed = self.lines
+                + text.lines().count()
+                + 2 * (self.slots.len() - index)
+                + LINES_RESERVED_FOR_SUMMARY;
             let is_first_cause = !self.has_cause && cause.is_some();
             if self.failures == 0 {
                 text += &screen;
@@ -164,12 +166,12 @@ impl<W: Write> Reporter for GoTestReporter<W> {
         self.out.flush()
     }
 
-    fn needs_step_events(&self) -> bool {
+    fn needs_progress_events(&self) -> bool {
         true
     }
 
-    fn on_run_progress(&mut self, index: u64, step: Step) -> io::Result<()> {
-        let text = step.printed.text() + &step_line(&step.message);
+    fn on_run_progress(&mut self, index: u64, step: SectionEvent) -> io::Result<()> {
+        let text = step.printed.text() + &section_progress_line(&step.message);
         self.buffered_run(index).text += &text;
         self.write_ready_output()
     }
@@ -220,7 +222,7 @@ fn without_panics(printed: &str, failure: Option<&Failure>) -> String {
 
 /// Returns the line to print when a section of a test begins or passes. Other messages give an
 /// empty string.
-fn step_line(message: &Message) -> String {
+fn section_progress_line(message: &Message) -> String {
     match message {
         Message::Begin(title) => title_line(title),
         Message::Passed(section) => passed_line(section),

@@ -17,7 +17,7 @@ use runner::{
     output::note,
     replace::{TRACE_MARKER, check_may_overwrite},
     seed,
-    select::Unmatched,
+    select::SelectionError,
     suites::{self, Suite},
 };
 
@@ -30,7 +30,7 @@ use super::{
 #[derive(Debug)]
 pub(super) enum RequestError {
     /// A pattern is invalid or matches no test.
-    Unmatched(Unmatched),
+    Unmatched(SelectionError),
     /// The options do not fit together, or the trace file cannot be written.
     Usage(String),
 }
@@ -39,10 +39,10 @@ impl RequestError {
     /// Returns the exit status for this refusal.
     fn exit_code(&self) -> u8 {
         match self {
-            Self::Unmatched(Unmatched::Nothing { .. } | Unmatched::Filtered { .. }) => {
+            Self::Unmatched(SelectionError::Nothing { .. } | SelectionError::Filtered { .. }) => {
                 NOTHING_MATCHED
             }
-            Self::Unmatched(Unmatched::BadExpression { .. }) | Self::Usage(_) => USAGE,
+            Self::Unmatched(SelectionError::BadExpression { .. }) | Self::Usage(_) => USAGE,
         }
     }
 }
@@ -179,9 +179,9 @@ impl Plan {
             && job.case.kind == Kind::Threaded
     }
 
-    /// Returns whether this is a soak run: each test runs with many seeds, and the results are
-    /// written as text.
-    pub(super) fn is_soak(&self) -> bool {
+    /// Returns whether each test runs with many seeds and the results are written as text, without
+    /// a determinism check. This is also called a soak run.
+    pub(super) fn is_text_report_of_many_runs(&self) -> bool {
         self.runs.get() > 1 && self.format == Format::Text && !self.check_determinism
     }
 

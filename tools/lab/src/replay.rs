@@ -4,9 +4,9 @@
 use protocol::{
     Clock, Failure, FailureKind, Kind, TestCase, TraceMode,
     course::{self, Edition},
-    shell::{self, make_variables_of_this_run},
+    shell::{self, variables_for_make_command},
 };
-use runner::{child::FinishedRun, failure::is_to_be_written};
+use runner::{child::FinishedRun, failure::is_handout_todo_panic};
 
 use super::{determinism, hints, plan::Job, report::Outcome, session::Session, view};
 
@@ -16,7 +16,7 @@ pub(super) fn replay_command(job: &Job, clock: Clock, twice: bool) -> String {
     let clock = if clock == Clock::Real && !job.case.real_clock { " CLOCK=real" } else { "" };
     let check = if twice { " CHECK=1" } else { "" };
     let (part, pattern, raft) =
-        (job.case.part, hints::unique_pattern(&job.case), make_variables_of_this_run());
+        (job.case.part, hints::unique_pattern(&job.case), variables_for_make_command());
     let arguments = match job.schedule {
         Some(file) => format!(" ARGS='--schedule {}'", shell::quote_path(file)),
         None if job.strict && !job.case.kind.is_strict() => " ARGS=--strict".to_owned(),
@@ -32,9 +32,9 @@ pub(super) fn debug_command(job: &Job, clock: Clock, failure: &Failure) -> Optio
         matches!(failure.kind, FailureKind::Hang | FailureKind::Deadlock | FailureKind::Panic);
     let same = clock == Clock::Virtual
         && job.schedule.is_none()
-        && make_variables_of_this_run().is_empty();
+        && variables_for_make_command().is_empty();
     let (part, name) = (job.case.part, job.case.name);
-    (is_stuck && same && !is_to_be_written(failure))
+    (is_stuck && same && !is_handout_todo_panic(failure))
         .then(|| format!("make debug TEST={part}/{name} SEED={}", job.seed))
 }
 
@@ -46,7 +46,7 @@ pub(super) fn play_command(job: &Job, clock: Clock, failure: &Failure) -> Option
             "make play TEST={} SEED={}{}",
             hints::unique_pattern(&job.case),
             job.seed,
-            make_variables_of_this_run()
+            variables_for_make_command()
         )
     })
 }
@@ -57,9 +57,9 @@ pub(super) fn play_command(job: &Job, clock: Clock, failure: &Failure) -> Option
 pub(super) fn explore_command(job: &Job, failure: &Failure) -> Option<String> {
     let is_relevant = job.case.part == "4B"
         && !failure.kind.is_framework_or_machine_fault()
-        && !is_to_be_written(failure);
+        && !is_handout_todo_panic(failure);
     (is_relevant && job.case.kind != Kind::World)
-        .then(|| format!("make explore-4B{}", make_variables_of_this_run()))
+        .then(|| format!("make explore-4B{}", variables_for_make_command()))
 }
 
 /// Returns the command that shrinks the run, if it can be shrunk.
@@ -69,7 +69,7 @@ pub(super) fn shrink_command(job: &Job, clock: Clock, failure: &Failure) -> Opti
             "make shrink TEST={} SEED={}{}",
             hints::unique_pattern(&job.case),
             job.seed,
-            make_variables_of_this_run()
+            variables_for_make_command()
         )
     })
 }
@@ -82,7 +82,7 @@ pub(super) fn can_be_shrunk(job: &Job, clock: Clock, failure: &Failure) -> bool 
     let has_random_faults = clock == Clock::Virtual && job.schedule.is_none();
     let is_quick = !failure.kind.is_framework_or_machine_fault()
         && !is_hang(failure)
-        && !is_to_be_written(failure);
+        && !is_handout_todo_panic(failure);
     has_network && has_random_faults && is_quick
 }
 

@@ -9,9 +9,9 @@ use std::{
 
 use protocol::{RunRecord, Section};
 use runner::{
-    child::{FinishedRun, Step},
+    child::{FinishedRun, SectionEvent},
     exit::{FAILED, HARNESS_FAULT, PASSED},
-    failure::is_to_be_written,
+    failure::is_handout_todo_panic,
     output::note,
     source::Output,
 };
@@ -27,8 +27,8 @@ use super::{
 /// What the workers report.
 pub(super) enum WorkerEvent {
     /// A section of the run with this index began or ended. Sent only if
-    /// [`Reporter::needs_step_events`] returns true.
-    Step(u64, Box<Step>),
+    /// [`Reporter::needs_progress_events`] returns true.
+    Step(u64, Box<SectionEvent>),
     /// A run was left out because its test has hung too often.
     LeftOut(Job),
     /// A run finished.
@@ -154,14 +154,14 @@ impl Totals {
         self.differences += u64::from(
             outcome.record.failure.as_ref().is_some_and(crate::determinism::reports_nondeterminism),
         );
-        self.is_unwritten |= outcome.record.failure.as_ref().is_some_and(is_to_be_written);
+        self.is_unwritten |= outcome.record.failure.as_ref().is_some_and(is_handout_todo_panic);
         self.table.add(passed, &outcome.record);
         self.warnings.add(job, outcome);
         self.stop_timer_if_complete();
     }
 
-    /// Records that this run is left out.
-    pub(super) fn leave_out(&mut self, job: &Job) {
+    /// Records that this run is left out, because its test has hung too often.
+    pub(super) fn record_left_out_run(&mut self, job: &Job) {
         *self.left_out.entry((job.case.part, job.case.name)).or_default() += 1;
         self.stop_timer_if_complete();
     }
@@ -255,11 +255,11 @@ pub(super) trait Reporter {
     /// Called before the first run.
     fn start(&mut self, plan: &Plan) -> io::Result<()>;
     /// Returns whether [`Reporter::on_run_progress`] should be called.
-    fn needs_step_events(&self) -> bool {
+    fn needs_progress_events(&self) -> bool {
         false
     }
     /// Called when run number `index` makes progress.
-    fn on_run_progress(&mut self, _index: u64, _step: Step) -> io::Result<()> {
+    fn on_run_progress(&mut self, _index: u64, _step: SectionEvent) -> io::Result<()> {
         Ok(())
     }
     /// Called when a run is left out. `totals` already includes it.

@@ -8,7 +8,7 @@ use std::{
 
 use protocol::TraceMode;
 use runner::{
-    child::{self, FinishedRun, StepCallback},
+    child::{self, FinishedRun, SectionEventCallback},
     suites,
 };
 
@@ -64,7 +64,7 @@ impl Session {
         &self,
         job: &Job,
         trace: TraceMode,
-        live: Option<&StepCallback>,
+        live: Option<&SectionEventCallback>,
     ) -> FinishedRun {
         let suite =
             suites::suite_containing(&job.case).expect("every test in the plan belongs to a suite");

@@ -11,7 +11,7 @@ use std::{
 
 use protocol::Clock;
 use runner::{
-    child::StepCallback,
+    child::SectionEventCallback,
     exit::{FAILED, PASSED},
     output::note,
     signals::Signals,
@@ -76,7 +76,7 @@ async fn run_plan(plan: Plan) -> io::Result<u8> {
     let mut reporter = reporter(&session.plan);
     reporter.start(&session.plan)?;
     let (events, receiver) = mpsc::channel(EVENT_CHANNEL_CAPACITY);
-    let mut workers = start_workers(&session, &events, reporter.needs_step_events());
+    let mut workers = start_workers(&session, &events, reporter.needs_progress_events());
     drop(events);
     let collected =
         collect_results(receiver, &session.plan, &mut signals, reporter.as_mut(), &mut totals)
@@ -85,7 +85,9 @@ async fn run_plan(plan: Plan) -> io::Result<u8> {
     workers.shutdown().await;
     let beyond = collected?;
     totals.beyond = beyond.report(&session.plan, totals.exit_code() == PASSED);
-    let first = totals.first.filter(|_| session.plan.is_soak() && totals.interrupted.is_none());
+    let first = totals
+        .first
+        .filter(|_| session.plan.is_text_report_of_many_runs() && totals.interrupted.is_none());
     if let Some(job) = first {
         totals.beyond =
             smallest::shrink_failed_run(&job, session.plan.jobs.get(), &mut signals).await?;
@@ -154,7 +156,10 @@ impl Worker {
 }
 
 /// Returns a callback that forwards a run's steps.
-fn step_forwarding_callback(index: u64, events: mpsc::Sender<WorkerEvent>) -> Box<StepCallback> {
+fn step_forwarding_callback(
+    index: u64,
+    events: mpsc::Sender<WorkerEvent>,
+) -> Box<SectionEventCallback> {
     Box::new(move |step| {
         let events = events.clone();
         // Ignore a send error, because a closed channel means that the run is about to be killed.
@@ -182,7 +187,7 @@ async fn collect_results(
                 Some(Instant::now() + beyond::extra_tests_time_limit(totals.exit_code() == PASSED));
         }
         if extra_deadline.is_some_and(|extra_deadline| extra_deadline <= Instant::now())
-            && beyond.has_every_test_run(plan.beyond.len())
+            && beyond.each_test_ran_at_least_once(plan.beyond.len())
         {
             break;
         }
@@ -196,7 +201,7 @@ async fn collect_results(
                 None => break,
                 Some(WorkerEvent::Step(index, step)) => reporter.on_run_progress(index, *step)?,
                 Some(WorkerEvent::LeftOut(job)) => {
-                    totals.leave_out(&job);
+                    totals.record_left_out_run(&job);
                     reporter.on_run_left_out(totals);
                 }
                 Some(WorkerEvent::Finished(job, outcome)) if plan.is_requested(&job) => {

@@ -102,7 +102,7 @@ fn extra_tests_that_did_not_run_are_named() {
 /// the cause. Part 2B is used because its tests on real threads last long enough for all extra
 /// tests to finish. The part is run with and without a failing extra test.
 #[test]
-fn a_part_that_has_failed_is_explained_by_the_extra_tests() {
+fn failed_extra_tests_are_also_reported_when_official_tests_fail() {
     let (code, printed) = run_part_with_unrunnable_tests(&["TestBasicAgree2B"], "2B");
     assert!(
         code == Some(1) && printed.contains("FAIL") && !printed.contains("beyond the course"),

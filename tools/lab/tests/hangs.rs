@@ -36,7 +36,7 @@ fn a_test_that_has_hung_twice_is_not_run_again() {
 }
 
 #[test]
-fn json_output_also_reports_the_runs_left_out() {
+fn json_output_also_reports_the_omitted_runs() {
     let text = run_lab_expecting_code(
         1,
         &[

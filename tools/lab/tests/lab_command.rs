@@ -278,7 +278,7 @@ fn a_trace_is_json_lines() {
 }
 
 #[test]
-fn the_events_of_a_failure_are_kept_and_their_file_is_named() {
+fn a_failed_run_saves_its_trace_and_prints_the_path() {
     let lab = Lab::new();
     let text = output_to_string(&lab.run(&["test", "TestFixtureCheck", "--seed", "3"]).stdout);
     let named = text.lines().find_map(|line| line.trim().strip_prefix("events: "));
@@ -355,7 +355,7 @@ fn json_has_one_line_per_run_and_a_summary() {
 }
 
 #[test]
-fn many_runs_end_in_a_table() {
+fn repeated_runs_print_a_summary_table() {
     let text = run_lab_expecting_code(
         1,
         &["test", "TestFixtureCheck", "TestCarelessCode", "--runs", "12", "--seed", "100"],
@@ -376,7 +376,7 @@ fn many_runs_end_in_a_table() {
 }
 
 #[test]
-fn seeds_come_from_the_system_unless_given() {
+fn the_seed_is_random_unless_the_user_sets_it() {
     let seed = || {
         run_lab_expecting_code(0, &["test", "TestCarelessCode"]).lines().next().map(str::to_owned)
     };
@@ -413,7 +413,7 @@ fn environment_variables_set_defaults_unless_empty() {
 }
 
 #[test]
-fn run_filters_names_like_go_test() {
+fn the_run_option_filters_test_names_as_go_test_does() {
     let listed = run_lab_expecting_code(0, &["list", "labgob", "--run", "GOB|^TestDef"]);
     let names: Vec<_> = listed.lines().filter_map(|line| line.split_whitespace().nth(1)).collect();
     assert_eq!(names, ["TestGOB", "TestDefault"]);

@@ -64,7 +64,7 @@ fn the_hint_of_an_extra_test_is_its_goal() {
         &[
             "3A TestHealedGetStrict3A (an extra test",
             "Goal: an operation that was stuck",
-            "fn healed_get_3a",
+            "fn get_completes_after_partition_heals_3a",
         ],
     );
 }

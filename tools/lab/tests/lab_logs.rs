@@ -235,7 +235,7 @@ fn a_failed_check_is_found_in_its_trace() {
 /// Checks that `--first-bad` works even if the servers' columns do not fit. A trace of Lab 4B has
 /// twelve servers, which is too many for any terminal.
 #[test]
-fn first_bad_works_even_if_the_columns_do_not_fit() {
+fn the_first_bad_option_works_even_if_the_columns_do_not_fit() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
     let run = Command::new(test_support::lab_program_path())
@@ -303,7 +303,7 @@ fn the_reason_why_a_leader_steps_down_is_shown() {
 /// Checks that the history of a key, shard or client covers all groups in time order. The test uses
 /// a real run in which all shards move.
 #[test]
-fn a_key_a_shard_and_a_client_have_their_histories() {
+fn lab_logs_shows_the_history_of_a_key_shard_or_client() {
     let lab = test_support::Lab::new();
     assert!(
         lab.run(&["test", "4B/TestJoinLeave", "--seed=1", "--trace=run.jsonl"]).status.success()

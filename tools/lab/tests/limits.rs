@@ -18,7 +18,7 @@ use test_support::{Lab, assert_contains_all, output_to_string, run_lab_expecting
 const UNPRIVILEGED_UID: &str = "64117";
 
 #[test]
-fn a_storm_of_messages_names_its_sender_and_its_request() {
+fn a_message_storm_is_reported_with_its_sender_and_request_type() {
     let lab = Lab::new();
     let output = lab.run(&["test", "TestFixtureStorm", "--seed", "1"]);
     let printed = output_to_string(&output.stdout);
@@ -64,7 +64,7 @@ fn a_busy_loop_is_distinguished_from_a_blocking_call() {
 /// Blocking calls are also detected in a graded submission, which cannot read `/proc`.
 #[test]
 fn a_blocking_call_is_detected_without_proc() {
-    let limited = LimitedLab::new();
+    let limited = UlimitFixture::new();
     let suite = limited.lab.folder.path().join("ground-suite");
     let real = suite.with_extension("real");
     fs::rename(&suite, &real).expect("it is ours");
@@ -137,12 +137,12 @@ fn a_slow_history_check_is_not_reported_as_a_hang() {
 }
 
 /// A copy of `lab` and of one suite that any user can execute, for tests under a `ulimit`.
-struct LimitedLab {
+struct UlimitFixture {
     lab: Lab,
     program: PathBuf,
 }
 
-impl LimitedLab {
+impl UlimitFixture {
     fn new() -> Self {
         let lab = Lab::new();
         let folder = lab.folder.path();
@@ -196,7 +196,7 @@ impl LimitedLab {
 #[test]
 fn too_few_open_files_are_the_machines_fault() {
     let limits: Vec<String> = (6..24).map(|count| format!("ulimit -n {count}")).collect();
-    LimitedLab::new().assert_pass_or_reported_shortage(
+    UlimitFixture::new().assert_pass_or_reported_shortage(
         &limits,
         "open files",
         ["fix: ulimit -n 1024", "fix: sudo prlimit --pid $$ --nofile=1024"],
@@ -215,7 +215,7 @@ fn too_few_processes_are_the_machines_fault() {
         format!("ulimit -u {count}; set -- bash -c 'exec \"$@\"' bash \"$@\"; {other} \"$@\"")
     };
     let limits: Vec<String> = (1..12).map(limit).collect();
-    LimitedLab::new().assert_pass_or_reported_shortage(
+    UlimitFixture::new().assert_pass_or_reported_shortage(
         &limits,
         "processes and threads",
         ["fix: ulimit -u 1024", "fix: sudo prlimit --pid $$ --nproc=1024"],
@@ -224,7 +224,7 @@ fn too_few_processes_are_the_machines_fault() {
 
 #[test]
 fn too_little_memory_is_the_machines_fault() {
-    let limited = LimitedLab::new();
+    let limited = UlimitFixture::new();
     let output = limited
         .run("ulimit -v 20000", &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"]);
     let printed = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
@@ -265,7 +265,7 @@ fn an_oom_kill_is_reported_as_a_lack_of_memory() {
         return eprintln!("SKIPPED: no control group can be made here");
     };
     let enter = format!("echo $$ > '{}/cgroup.procs'", room.0.display());
-    let output = LimitedLab::new().run(&enter, &["test", "TestFixtureHoard", "--seed", "1"]);
+    let output = UlimitFixture::new().run(&enter, &["test", "TestFixtureHoard", "--seed", "1"]);
     let printed = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
     assert_eq!(output.status.code(), Some(5), "{printed}");
     assert_contains_all(

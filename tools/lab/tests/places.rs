@@ -109,7 +109,7 @@ fn a_task_is_found_however_it_was_started() {
 }
 
 #[test]
-fn a_wait_that_nothing_can_wake_is_reported_as_such() {
+fn the_report_says_when_a_future_will_never_wake_its_task() {
     assert_contains_all(
         &run_lab_expecting_code(1, &["test", "TestFixtureHang"]),
         &["    the test waits for a future that will never wake its task\n"],

@@ -181,7 +181,7 @@ fn the_debugger_is_started_with_the_test_and_seed() {
 
 /// `--build-only` prints how to start each suite. A mock cargo reports the existing programs.
 #[test]
-fn suites_for_a_debugger_are_listed() {
+fn the_build_only_option_prints_how_to_start_each_suite() {
     let folder = temporary_folder();
     let (cargo, suite) =
         (folder.path().join("cargo"), test_support::programs_folder().join("ground-suite"));

@@ -10,7 +10,7 @@ use protocol::Start;
 use search::{Search, SearchOptions, cores};
 use serde::Serialize;
 
-use crate::program::{Program, RunRequest, failure_message};
+use crate::program::{RunRequest, TestProgram, failure_message};
 
 /// The maximum number of faults that the search adds to the schedule.
 const FAULTS_MAX: usize = 2;
@@ -34,7 +34,7 @@ enum SearchUpdate {
 
 /// Searches from the requested time onward. Dropping the stream stops the search.
 pub(crate) fn stream_fault_search(
-    program: Arc<Program>,
+    program: Arc<TestProgram>,
     order: RunRequest,
 ) -> impl Stream<Item = Result<Frame<Bytes>, Infallible>> + Send {
     let (sender, receiver) = mpsc::unbounded();
@@ -54,7 +54,7 @@ pub(crate) fn stream_fault_search(
 }
 
 async fn search(
-    program: &Program,
+    program: &TestProgram,
     order: &RunRequest,
     send: impl Fn(String) + Send,
 ) -> io::Result<SearchUpdate> {

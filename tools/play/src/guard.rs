@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_our_own_page_is_answered() {
+    fn requests_with_a_wrong_secret_host_or_origin_are_rejected() {
         let guard = RequestGuard { host: "127.0.0.1:7".to_owned(), secret: "abc".to_owned() };
         let route = |path: &'static str, host: &str, origin: Option<&str>| {
             let mut headers = HeaderMap::new();

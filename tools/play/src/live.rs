@@ -3,12 +3,12 @@
 use std::{io, path::Path, sync::Arc};
 
 use ::watch::SourceWatcher;
-use protocol::shell::make_variables_of_this_run;
+use protocol::shell::variables_for_make_command;
 use runner::{build, output::note, workspace};
 use serde::Serialize;
 use tokio::{sync::watch, task::spawn_blocking};
 
-use crate::program::Program;
+use crate::program::TestProgram;
 
 /// The build status that the page receives.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -25,12 +25,12 @@ pub(crate) struct BuildStatus {
 
 /// The most recently built program and the build status.
 pub(crate) struct ProgramRebuilder {
-    program: watch::Sender<Arc<Program>>,
+    program: watch::Sender<Arc<TestProgram>>,
     status: watch::Sender<BuildStatus>,
 }
 
 impl ProgramRebuilder {
-    pub(crate) fn new(program: Program) -> Self {
+    pub(crate) fn new(program: TestProgram) -> Self {
         ProgramRebuilder {
             program: watch::Sender::new(Arc::new(program)),
             status: watch::Sender::default(),
@@ -38,7 +38,7 @@ impl ProgramRebuilder {
     }
 
     /// Returns the program to use for new runs.
-    pub(crate) fn program(&self) -> Arc<Program> {
+    pub(crate) fn program(&self) -> Arc<TestProgram> {
         self.program.borrow().clone()
     }
 
@@ -53,7 +53,7 @@ impl ProgramRebuilder {
     /// workspace, or if a variable such as `RAFT=` selects another solution, which is built in a
     /// copy.
     pub(crate) async fn rebuild_on_every_save(&self) {
-        let Some(root) = workspace::find().filter(|_| make_variables_of_this_run().is_empty())
+        let Some(root) = workspace::find().filter(|_| variables_for_make_command().is_empty())
         else {
             return std::future::pending().await;
         };

@@ -59,7 +59,7 @@ fn play(args: &cli::PlayArgs) -> io::Result<u8> {
             return Ok(refusal.code);
         }
     };
-    let Some(mut program) = program::Program::find_for_test(&first.case) else {
+    let Some(mut program) = program::TestProgram::find_for_test(&first.case) else {
         note(&format!("error: no suite contains {}", first.case.name));
         return Ok(NOTHING_MATCHED);
     };

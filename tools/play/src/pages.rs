@@ -34,7 +34,7 @@ use trace::{Trace, diagram::Said};
 use crate::{
     faults::{Fault, faults_to_offer},
     page,
-    program::{Answer, InitialRun, Program, RunRequest},
+    program::{Answer, InitialRun, RunRequest, TestProgram},
     steps::Step,
 };
 
@@ -69,7 +69,7 @@ const PLAY_PAGE_MARKER: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Play
 /// Fails if the schedule is invalid, a run cannot be executed, or the path holds something other
 /// than such a page.
 pub(crate) async fn save(
-    program: &Program,
+    program: &TestProgram,
     first: &InitialRun,
     faults_max: usize,
     file: &Path,
@@ -91,7 +91,7 @@ pub(crate) async fn save(
 /// # Errors
 /// Fails if a run cannot be executed.
 pub(crate) async fn execute_all_reachable_runs(
-    program: &Program,
+    program: &TestProgram,
     order: &RunRequest,
     outline: &Step,
 ) -> io::Result<String> {

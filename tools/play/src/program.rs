@@ -159,7 +159,7 @@ fn find_suite_containing(case: &TestCase, folder: &Path) -> Option<Suite> {
 }
 
 /// The compiled suite that contains the selected test, together with that test.
-pub(crate) struct Program {
+pub(crate) struct TestProgram {
     pub(crate) suite: Suite,
     pub(crate) case: TestCase,
     /// The random decisions of the requested run, as a schedule. Every run follows them, and the
@@ -167,10 +167,10 @@ pub(crate) struct Program {
     random_decisions: String,
 }
 
-impl Program {
+impl TestProgram {
     /// Finds the suite next to this executable that contains the test.
-    pub(crate) fn find_for_test(case: &TestCase) -> Option<Program> {
-        Some(Program {
+    pub(crate) fn find_for_test(case: &TestCase) -> Option<TestProgram> {
+        Some(TestProgram {
             suite: find_suite_containing(case, &suites::folder().ok()?)?,
             case: *case,
             random_decisions: String::new(),
@@ -179,8 +179,8 @@ impl Program {
 
     /// Returns this program as it was rebuilt in `folder`, or `None` if the new build lacks the
     /// test.
-    pub(crate) fn reload_after_rebuild(&self, folder: &Path) -> Option<Program> {
-        Some(Program {
+    pub(crate) fn reload_after_rebuild(&self, folder: &Path) -> Option<TestProgram> {
+        Some(TestProgram {
             suite: find_suite_containing(&self.case, folder)?,
             case: self.case,
             random_decisions: self.random_decisions.clone(),

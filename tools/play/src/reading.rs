@@ -10,7 +10,7 @@ use nix::{sys::stat::Mode, unistd::mkfifo};
 use tokio::task::{JoinHandle, spawn_blocking};
 use trace::{Trace, TraceReadError};
 
-/// A trace that is still being written.
+/// Reads a trace from a named pipe while the run is still writing it.
 pub(crate) struct TraceReader {
     /// The named pipe to which the run writes.
     pub(crate) file: PathBuf,

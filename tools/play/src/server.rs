@@ -22,7 +22,7 @@ use crate::{
     keep,
     live::ProgramRebuilder,
     page, pages,
-    program::{InitialRun, Program, RunRequest, SCHEDULE_BYTES_MAX},
+    program::{InitialRun, RunRequest, SCHEDULE_BYTES_MAX, TestProgram},
     steps::Step,
 };
 
@@ -50,7 +50,11 @@ struct SharedServerState {
 
 impl Server {
     /// Listens on this port of the loopback address. Port 0 picks a free port.
-    pub(crate) async fn bind(port: u16, program: Program, first: InitialRun) -> io::Result<Server> {
+    pub(crate) async fn bind(
+        port: u16,
+        program: TestProgram,
+        first: InitialRun,
+    ) -> io::Result<Server> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await?;
         let guard = RequestGuard::new(listener.local_addr()?.port());
         Ok(Server {

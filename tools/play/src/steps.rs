@@ -14,7 +14,8 @@
 use protocol::schedule::Schedule;
 use serde::Serialize;
 
-/// One step and the steps that can follow it.
+/// One step of a schedule file (a description and the schedule lines that it adds), together with
+/// the steps that can follow it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct Step {
     /// The step's description. Its first sentence is the title.

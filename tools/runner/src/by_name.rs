@@ -43,7 +43,7 @@ pub fn run(program: &str, part: &str, identifier: &str) {
     let name = test_name_from_identifier(identifier);
     let case = cases.iter().find(|case| case.part == part && case.name == name);
     let case = case.unwrap_or_else(|| panic!("there is no test {part}/{name}"));
-    let (seed, clock) = (seed_of_environment(), clock_of_environment());
+    let (seed, clock) = (seed_from_environment(), clock_from_environment());
     let spec = new_run_spec(case, seed, clock, TraceMode::Off, None);
     let mut command = tokio::process::Command::new(program);
     // Run from the workspace root, as `make` does, because file names are relative to it.
@@ -95,7 +95,9 @@ fn cases(program: &str) -> Vec<TestCase> {
         .tests
 }
 
-fn seed_of_environment() -> u64 {
+/// Returns the seed in the environment variable `LAB_SEED`, or a random seed if it is unset or
+/// empty.
+fn seed_from_environment() -> u64 {
     match env::var("LAB_SEED") {
         Ok(text) if !text.is_empty() => {
             text.parse().unwrap_or_else(|_| panic!("LAB_SEED={text}: expected a number"))
@@ -104,7 +106,9 @@ fn seed_of_environment() -> u64 {
     }
 }
 
-fn clock_of_environment() -> Clock {
+/// Returns the clock that the environment variable `LAB_CLOCK` selects. The default is the virtual
+/// clock.
+fn clock_from_environment() -> Clock {
     let asked = env::var("LAB_CLOCK").unwrap_or_default();
     match Clock::ALL.into_iter().find(|clock| clock.name() == asked) {
         Some(clock) => clock,

@@ -18,9 +18,9 @@ use tokio::{
 
 use crate::{
     activity::Activity,
-    family::{self, Group},
+    family::{self, ProcessGroup},
     machine::{oom_kill_count, peak_child_memory},
-    source::{Output, Source},
+    source::{Output, StreamReader},
     verdict::{Exit, ReceivedMessages, final_run_record, start_failure_record},
 };
 
@@ -38,13 +38,13 @@ const EXIT_TIME_MAX: Duration = Duration::from_secs(5);
 pub struct FinishedRun {
     /// The verified result.
     pub record: RunRecord,
-    /// What the run printed, apart from what was passed on in [`Step`]s.
+    /// What the run printed, apart from what was passed on in [`SectionEvent`]s.
     pub output: Output,
 }
 
 /// Reports that a section of a test has begun or ended. A section is a part of a test that has its
 /// own title line.
-pub struct Step {
+pub struct SectionEvent {
     /// The output since the previous step.
     pub printed: Output,
     /// The run's message, which names the section and states whether it began or passed.
@@ -53,12 +53,17 @@ pub struct Step {
 
 /// A callback that is told whenever a section of a run begins or ends. It returns no error, because
 /// if nobody listens any more, the run is about to be killed anyway.
-pub type StepCallback = dyn Fn(Step) -> Pin<Box<dyn Future<Output = ()> + Send>> + Send + Sync;
+pub type SectionEventCallback =
+    dyn Fn(SectionEvent) -> Pin<Box<dyn Future<Output = ()> + Send>> + Send + Sync;
 
 /// Performs one run. If the future is dropped, the process and all its descendants are killed.
 ///
 /// `command` starts either the suite's program, or a sandbox helper with that program as argument.
-pub async fn run(command: Command, spec: &RunSpec, live: Option<&StepCallback>) -> FinishedRun {
+pub async fn run(
+    command: Command,
+    spec: &RunSpec,
+    live: Option<&SectionEventCallback>,
+) -> FinishedRun {
     let started = Instant::now();
     let killed = oom_kill_count();
     let mut process = match Process::start(command, spec) {
@@ -86,14 +91,14 @@ struct Process {
     child: Child,
     // Keep this socket open until the run ends, because if it closes, the child assumes that its
     // parent has died.
-    socket: Source<UnixStream>,
-    stdout: Source<ChildStdout>,
-    stderr: Source<ChildStderr>,
+    socket: StreamReader<UnixStream>,
+    stdout: StreamReader<ChildStdout>,
+    stderr: StreamReader<ChildStderr>,
     inbox: ReceivedMessages,
     /// Whether the result has arrived, so that the process only has to exit.
     reported: bool,
     output: Output,
-    group: Group,
+    group: ProcessGroup,
 }
 
 impl Process {
@@ -123,9 +128,9 @@ impl Process {
         let stderr = child.stderr.take().ok_or_else(missing)?;
         ours.set_nonblocking(true)?;
         Ok(Self {
-            socket: Source::new(UnixStream::from_std(ours)?),
-            stdout: Source::new(stdout),
-            stderr: Source::new(stderr),
+            socket: StreamReader::new(UnixStream::from_std(ours)?),
+            stdout: StreamReader::new(stdout),
+            stderr: StreamReader::new(stderr),
             inbox: ReceivedMessages::default(),
             reported: false,
             output: Output::default(),
@@ -135,7 +140,7 @@ impl Process {
     }
 
     /// Reads the process's messages and output until it exits or is killed.
-    async fn watch(&mut self, spec: &RunSpec, live: Option<&StepCallback>) -> Exit {
+    async fn watch(&mut self, spec: &RunSpec, live: Option<&SectionEventCallback>) -> Exit {
         let limit = Duration::from_secs_f64(spec.wall_limit_seconds) + KILL_DELAY_AFTER_TIME_LIMIT;
         let last = Instant::now() + limit * TIME_LIMIT_EXTENSION_FACTOR_MAX;
         let deadline = sleep(limit);
@@ -191,7 +196,7 @@ impl Process {
     }
 
     /// Parses bytes from the socket, and forwards each message together with the output before it.
-    async fn receive(&mut self, bytes: &[u8], spec: &RunSpec, live: Option<&StepCallback>) {
+    async fn receive(&mut self, bytes: &[u8], spec: &RunSpec, live: Option<&SectionEventCallback>) {
         for message in self.inbox.receive(bytes, spec) {
             let Some(live) = live else { continue };
             // Output arrives through separate pipes. When a section ends, the pending output
@@ -201,7 +206,7 @@ impl Process {
                 Message::Passed(_) => self.take_output(),
                 _ => Output::default(),
             };
-            live(Step { printed, message }).await;
+            live(SectionEvent { printed, message }).await;
         }
     }
 

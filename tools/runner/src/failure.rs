@@ -24,7 +24,7 @@ pub fn format_failure_report(name: &str, failure: &Failure) -> String {
     if !failure.step.is_empty() {
         text += &format!("    during: {}\n", shorten_step_list(&failure.step));
     }
-    if is_to_be_written(failure) {
+    if is_handout_todo_panic(failure) {
         // The servers' state is irrelevant to an unimplemented function.
         return text;
     }
@@ -44,7 +44,7 @@ fn shorten_step_list(steps: &str) -> String {
 }
 
 /// Returns whether the test reached a function that the handout leaves for the student to write.
-pub fn is_to_be_written(failure: &Failure) -> bool {
+pub fn is_handout_todo_panic(failure: &Failure) -> bool {
     failure.kind == FailureKind::Panic && failure.message.starts_with(TODO_PREFIX)
 }
 
@@ -84,7 +84,7 @@ pub fn name(kind: FailureKind) -> &'static str {
 /// Returns the name of the failure's kind, followed by an explanation in parentheses.
 fn describe_failure_kind(failure: &Failure) -> String {
     let meaning = match failure.kind {
-        FailureKind::Panic if is_to_be_written(failure) => {
+        FailureKind::Panic if is_handout_todo_panic(failure) => {
             "you have not written this function yet; HANDOUT.md lists all such functions"
         }
         FailureKind::Check => "a check of the test failed",

@@ -25,21 +25,21 @@ pub fn lock_child_pids() -> MutexGuard<'static, BTreeSet<i32>> {
 /// Starts a process as the leader of a new process group, and records its PID. A lock is held
 /// across both steps, so that the grader's search for stray processes cannot mistake the new
 /// process for a stray one.
-pub fn start(command: &mut Command) -> io::Result<(Child, Group)> {
+pub fn start(command: &mut Command) -> io::Result<(Child, ProcessGroup)> {
     let mut started = lock_child_pids();
     let child = command.process_group(0).spawn()?;
     let pid = child.id().and_then(|id| i32::try_from(id).ok());
     started.extend(pid);
-    Ok((child, Group(pid.map(Pid::from_raw))))
+    Ok((child, ProcessGroup(pid.map(Pid::from_raw))))
 }
 
 /// A process group that we have started, killed when dropped.
 ///
 /// If the leader has been reaped and no other member remains, there is nothing to kill. The ID
 /// cannot have been reused in that instant, because PIDs are assigned sequentially.
-pub struct Group(Option<Pid>);
+pub struct ProcessGroup(Option<Pid>);
 
-impl Group {
+impl ProcessGroup {
     /// Samples the activity of the group's processes.
     pub(crate) fn activity(&self) -> Activity {
         self.0.map(activity::process_group_activity).unwrap_or_default()
@@ -55,7 +55,7 @@ impl Group {
     }
 }
 
-impl Drop for Group {
+impl Drop for ProcessGroup {
     fn drop(&mut self) {
         self.kill();
     }

@@ -26,9 +26,9 @@ pub(crate) const MEMORY_MIN: u64 = 1 << 30;
 /// The free disk space, in bytes, that the machine must provide wherever runs create files.
 const DISK_MIN: u64 = 64 << 20;
 
-/// A resource that the machine can lack.
+/// A kind of resource that the machine can run out of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Lack {
+pub enum MachineResource {
     /// Processes and threads, which are counted together.
     Processes,
     /// Open files, including sockets and pipes.
@@ -41,7 +41,7 @@ pub enum Lack {
 
 /// A resource limit that the system imposes on a process.
 pub struct Limit {
-    lack: Lack,
+    lack: MachineResource,
     resource: Resource,
     /// The lowest value of this limit that is sufficient for every run.
     pub needed: u64,
@@ -55,12 +55,12 @@ pub struct Limit {
 /// concurrent runs need more. The process limit also counts the user's other programs.
 #[rustfmt::skip]
 static LIMITS: &[Limit] = &[
-    Limit { lack: Lack::Files, resource: Resource::RLIMIT_NOFILE, needed: 256, proposed: Some(1024), options: ["-n", "nofile"] },
+    Limit { lack: MachineResource::Files, resource: Resource::RLIMIT_NOFILE, needed: 256, proposed: Some(1024), options: ["-n", "nofile"] },
     #[cfg(target_os = "linux")]
-    Limit { lack: Lack::Processes, resource: Resource::RLIMIT_NPROC, needed: 128, proposed: Some(1024), options: ["-u", "nproc"] },
-    Limit { lack: Lack::Memory, resource: Resource::RLIMIT_AS, needed: MEMORY_MIN, proposed: None, options: ["-v", "as"] },
-    Limit { lack: Lack::Memory, resource: Resource::RLIMIT_DATA, needed: MEMORY_MIN, proposed: None, options: ["-d", "data"] },
-    Limit { lack: Lack::Disk, resource: Resource::RLIMIT_FSIZE, needed: 64 << 20, proposed: None, options: ["-f", "fsize"] },
+    Limit { lack: MachineResource::Processes, resource: Resource::RLIMIT_NPROC, needed: 128, proposed: Some(1024), options: ["-u", "nproc"] },
+    Limit { lack: MachineResource::Memory, resource: Resource::RLIMIT_AS, needed: MEMORY_MIN, proposed: None, options: ["-v", "as"] },
+    Limit { lack: MachineResource::Memory, resource: Resource::RLIMIT_DATA, needed: MEMORY_MIN, proposed: None, options: ["-d", "data"] },
+    Limit { lack: MachineResource::Disk, resource: Resource::RLIMIT_FSIZE, needed: 64 << 20, proposed: None, options: ["-f", "fsize"] },
 ];
 
 impl Limit {
@@ -86,29 +86,29 @@ impl Limit {
 
 /// The OS error codes that indicate a lack of resources, as they appear in the standard library's
 /// messages.
-const SHORTAGE_ERROR_CODES: [(Errno, Lack); 7] = [
-    (Errno::EAGAIN, Lack::Processes),
-    (Errno::EMFILE, Lack::Files),
-    (Errno::ENFILE, Lack::Files),
-    (Errno::ENOMEM, Lack::Memory),
-    (Errno::ENOSPC, Lack::Disk),
-    (Errno::EDQUOT, Lack::Disk),
-    (Errno::EFBIG, Lack::Disk),
+const SHORTAGE_ERROR_CODES: [(Errno, MachineResource); 7] = [
+    (Errno::EAGAIN, MachineResource::Processes),
+    (Errno::EMFILE, MachineResource::Files),
+    (Errno::ENFILE, MachineResource::Files),
+    (Errno::ENOMEM, MachineResource::Memory),
+    (Errno::ENOSPC, MachineResource::Disk),
+    (Errno::EDQUOT, MachineResource::Disk),
+    (Errno::EFBIG, MachineResource::Disk),
 ];
 
 /// Our message for a process killed by the kernel's OOM killer, which prints nothing itself.
 pub(crate) const KILLED_FOR_MEMORY: &str = "the kernel killed the process because memory ran out";
 
 /// Messages without an error code, from the standard library, the dynamic loader and the kernel.
-const SHORTAGE_MESSAGES: [(&str, Lack); 5] = [
-    (KILLED_FOR_MEMORY, Lack::Memory),
-    ("memory allocation of ", Lack::Memory),
-    ("cannot allocate memory", Lack::Memory),
-    ("failed to map segment from shared object", Lack::Memory),
-    ("(SIGXFSZ)", Lack::Disk),
+const SHORTAGE_MESSAGES: [(&str, MachineResource); 5] = [
+    (KILLED_FOR_MEMORY, MachineResource::Memory),
+    ("memory allocation of ", MachineResource::Memory),
+    ("cannot allocate memory", MachineResource::Memory),
+    ("failed to map segment from shared object", MachineResource::Memory),
+    ("(SIGXFSZ)", MachineResource::Disk),
 ];
 
-impl Lack {
+impl MachineResource {
     /// Returns the missing resource that an error message indicates, if any.
     pub fn from_error_message(text: &str) -> Option<Self> {
         // Match both the `Display` form of an error and the `Debug` form that `unwrap` prints.
@@ -219,14 +219,14 @@ pub(crate) fn peak_child_memory() -> u64 {
 /// If an error is caused by a lack of resources, describes the lack and its fix.
 pub fn describe_resource_shortage(error: &io::Error) -> Option<String> {
     let text = error.to_string();
-    Lack::from_error_message(&text).map(|lack| lack.describe_with_fix(&text))
+    MachineResource::from_error_message(&text).map(|lack| lack.describe_with_fix(&text))
 }
 
 /// Like `describe_resource_shortage`, for the text of a run's failure. `before_test_started` means
 /// that none of the code under test had run yet.
 pub(crate) fn describe_shortage_in_output(text: &str, before_test_started: bool) -> Option<String> {
-    let lack = Lack::from_error_message(text)?;
-    let is_line = |line: &&str| Lack::from_error_message(line).is_some();
+    let lack = MachineResource::from_error_message(text)?;
+    let is_line = |line: &&str| MachineResource::from_error_message(line).is_some();
     let line = text.lines().find(is_line).unwrap_or_default().trim();
     (before_test_started || lack.is_scarce()).then(|| lack.describe_with_fix(line))
 }
@@ -237,7 +237,7 @@ pub fn explain_panics() {
     let usual = panic::take_hook();
     panic::set_hook(Box::new(move |info: &PanicHookInfo<'_>| {
         let text = info.payload_as_str().unwrap_or_default();
-        match Lack::from_error_message(text) {
+        match MachineResource::from_error_message(text) {
             Some(lack) => {
                 note(&format!("error: {}", lack.describe_with_fix(text)));
                 std::process::exit(HARNESS_FAULT.into());
@@ -256,28 +256,32 @@ mod tests {
         for (error, lack) in SHORTAGE_ERROR_CODES {
             let error = io::Error::from_raw_os_error(error as i32);
             assert_eq!(
-                Lack::from_error_message(&format!("cannot do it: {error}; sorry")),
+                MachineResource::from_error_message(&format!("cannot do it: {error}; sorry")),
                 Some(lack),
                 "{error}"
             );
-            assert_eq!(Lack::from_error_message(&format!("{error:?}")), Some(lack), "{error:?}");
+            assert_eq!(
+                MachineResource::from_error_message(&format!("{error:?}")),
+                Some(lack),
+                "{error:?}"
+            );
             assert!(
                 describe_resource_shortage(&error).is_some_and(|lack| lack.contains("\nfix: ")),
                 "{error}"
             );
         }
         assert_eq!(
-            Lack::from_error_message("memory allocation of 8 bytes failed"),
-            Some(Lack::Memory)
+            MachineResource::from_error_message("memory allocation of 8 bytes failed"),
+            Some(MachineResource::Memory)
         );
-        assert_eq!(Lack::from_error_message("no such file (os error 2)"), None);
-        assert_eq!(Lack::from_error_message("index 11 of 12"), None);
+        assert_eq!(MachineResource::from_error_message("no such file (os error 2)"), None);
+        assert_eq!(MachineResource::from_error_message("index 11 of 12"), None);
     }
 
     /// The suggested command works as typed, and uses sudo only if that is necessary.
     #[test]
     fn the_suggested_fix_uses_sudo_only_if_the_hard_limit_is_too_low() {
-        let files = Lack::Files.limits().next().expect("there is one");
+        let files = MachineResource::Files.limits().next().expect("there is one");
         let fixes = [
             "ulimit -n 1024",
             "ulimit -n 512",
@@ -296,7 +300,7 @@ mod tests {
     fn a_shortage_during_a_test_is_blamed_on_the_machine_only_if_its_limit_is_low() {
         let text = "panicked\n  accept: Too many open files (os error 24)\n";
         assert!(
-            !Lack::Files.is_scarce(),
+            !MachineResource::Files.is_scarce(),
             "this machine's limit on open files is too low for this test"
         );
         assert_eq!(describe_shortage_in_output(text, false), None);

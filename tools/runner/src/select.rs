@@ -17,7 +17,7 @@ const SIMILARITY_GAP_MAX: f64 = 0.1;
 
 /// Why a pattern matches no test.
 #[derive(Debug, PartialEq)]
-pub enum Unmatched {
+pub enum SelectionError {
     /// No test in this build matches.
     Nothing {
         /// The pattern that the user gave.
@@ -43,7 +43,7 @@ pub enum Unmatched {
     },
 }
 
-impl fmt::Display for Unmatched {
+impl fmt::Display for SelectionError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::BadExpression { pattern, reason } => {
@@ -83,9 +83,9 @@ pub fn select(
     all: &[TestCase],
     patterns: &[String],
     extra: bool,
-) -> Result<Vec<TestCase>, Unmatched> {
+) -> Result<Vec<TestCase>, SelectionError> {
     if patterns.is_empty() {
-        let of_labs = all.iter().filter(|case| !tests_provided_code(case));
+        let of_labs = all.iter().filter(|case| !is_test_of_provided_code(case));
         let edition = of_labs.map(|case| edition_of(case.part)).min().unwrap_or_default();
         let found = match_by_part(all, edition.year(), extra);
         return Ok(found.into_iter().map(|index| all[index]).collect());
@@ -103,10 +103,16 @@ pub fn select(
 ///
 /// # Errors
 /// If the expression is invalid or matches none of the tests.
-pub fn filter_by_name(cases: &[TestCase], expression: &str) -> Result<Vec<TestCase>, Unmatched> {
+pub fn filter_by_name(
+    cases: &[TestCase],
+    expression: &str,
+) -> Result<Vec<TestCase>, SelectionError> {
     let found = match_by_regex(cases, expression)?;
     if found.is_empty() {
-        return Err(Unmatched::Filtered { expression: expression.to_owned(), parts: parts(cases) });
+        return Err(SelectionError::Filtered {
+            expression: expression.to_owned(),
+            parts: parts(cases),
+        });
     }
     Ok(found.into_iter().map(|index| cases[index]).collect())
 }
@@ -129,7 +135,7 @@ fn indices_matching_pattern(
     all: &[TestCase],
     pattern: &str,
     extra: bool,
-) -> Result<Vec<usize>, Unmatched> {
+) -> Result<Vec<usize>, SelectionError> {
     let found = match_by_part(all, pattern, extra);
     if !found.is_empty() {
         return Ok(found);
@@ -146,7 +152,7 @@ fn indices_matching_pattern(
 
 /// Returns whether the test belongs to the provided code that all labs build on, such as labgob and
 /// labrpc.
-fn tests_provided_code(case: &TestCase) -> bool {
+fn is_test_of_provided_code(case: &TestCase) -> bool {
     *course::lab_of_part(case.part) == FOUNDATION
 }
 
@@ -173,12 +179,17 @@ fn belongs_to(case: &TestCase, name: &str) -> bool {
 fn match_by_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize> {
     // A pattern that names an edition also selects the tests of the provided code, such as labrpc.
     let is_edition = Edition::ALL.map(Edition::year).contains(&pattern);
-    let is_named =
-        |case: &TestCase| belongs_to(case, pattern) || (is_edition && tests_provided_code(case));
-    let found = indices_where(all, |case| is_named(case) && is_selected_with_its_part(case, extra));
+    let has_part_selected_by = |case: &TestCase| {
+        belongs_to(case, pattern) || (is_edition && is_test_of_provided_code(case))
+    };
+    let found = indices_where(all, |case| {
+        has_part_selected_by(case) && is_selected_with_its_part(case, extra)
+    });
     // If a part has only extra tests, its name selects those tests.
     if found.is_empty() {
-        indices_where(all, |case| is_named(case) && is_selected_with_its_part(case, true))
+        indices_where(all, |case| {
+            has_part_selected_by(case) && is_selected_with_its_part(case, true)
+        })
     } else {
         found
     }
@@ -210,8 +221,8 @@ fn match_by_function_name(all: &[TestCase], pattern: &str, _extra: bool) -> Vec<
 
 /// Matches a regular expression. As with `go test -run` and Cargo, the expression may match
 /// anywhere in a name.
-fn match_by_regex(all: &[TestCase], pattern: &str) -> Result<Vec<usize>, Unmatched> {
-    let bad = |error: regex_lite::Error| Unmatched::BadExpression {
+fn match_by_regex(all: &[TestCase], pattern: &str) -> Result<Vec<usize>, SelectionError> {
+    let bad = |error: regex_lite::Error| SelectionError::BadExpression {
         pattern: pattern.to_owned(),
         reason: error.to_string(),
     };
@@ -220,10 +231,10 @@ fn match_by_regex(all: &[TestCase], pattern: &str) -> Result<Vec<usize>, Unmatch
 }
 
 /// Builds the error for a pattern that matches no test, with suggestions of similar names.
-fn no_match_error(all: &[TestCase], pattern: &str) -> Unmatched {
+fn no_match_error(all: &[TestCase], pattern: &str) -> SelectionError {
     // Suggest names from all parts, because the test may be in another part than the one given.
     let name = pattern.split_once('/').map_or(pattern, |(_, rest)| rest);
-    Unmatched::Nothing {
+    SelectionError::Nothing {
         pattern: pattern.to_owned(),
         nearest: most_similar_names(all, name),
         parts: parts(all),
@@ -334,7 +345,7 @@ mod tests {
     ];
 
     /// Returns the names of the sample tests that `patterns` select.
-    fn selected_names(patterns: &[&str], extra: bool) -> Result<Vec<&'static str>, Unmatched> {
+    fn selected_names(patterns: &[&str], extra: bool) -> Result<Vec<&'static str>, SelectionError> {
         let patterns: Vec<String> = patterns.iter().map(|&pattern| pattern.to_owned()).collect();
         Ok(select(&SAMPLE_TESTS, &patterns, extra)?.iter().map(|case| case.name).collect())
     }
@@ -461,7 +472,7 @@ mod tests {
     /// Returns the names that are suggested for a pattern that matches no test.
     fn suggestions(pattern: &str) -> Vec<String> {
         match selected_names(&[pattern], false) {
-            Err(Unmatched::Nothing { nearest, .. }) => nearest,
+            Err(SelectionError::Nothing { nearest, .. }) => nearest,
             other => panic!("{pattern}: {other:?}"),
         }
     }
@@ -480,7 +491,7 @@ mod tests {
     fn an_invalid_regular_expression_is_reported() {
         for pattern in ["Test(", "a)|(b"] {
             let error = selected_names(&[pattern], false).expect_err("it does not parse");
-            assert!(matches!(&error, Unmatched::BadExpression { .. }), "{error}");
+            assert!(matches!(&error, SelectionError::BadExpression { .. }), "{error}");
         }
     }
 }

@@ -14,12 +14,12 @@ const CHUNK_BYTES: usize = 16 << 10;
 const DRAINED_BYTES_MAX: usize = 1 << 20;
 
 /// The reading end of a pipe or socket.
-pub struct Source<T> {
+pub struct StreamReader<T> {
     stream: T,
     open: bool,
 }
 
-impl<T: AsyncRead + AsFd + Unpin> Source<T> {
+impl<T: AsyncRead + AsFd + Unpin> StreamReader<T> {
     /// Wraps a stream that tokio has already made non-blocking.
     pub fn new(stream: T) -> Self {
         Self { stream, open: true }

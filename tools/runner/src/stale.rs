@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_may_contain_spaces() {
+    fn paths_in_a_dep_info_file_may_contain_spaces() {
         let list = "/t/x-suite: /a/b.rs /c\\ d/e.rs\n";
         assert_eq!(
             parse_dep_info_sources(list),

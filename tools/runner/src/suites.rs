@@ -45,7 +45,7 @@ pub fn crates_for_pattern(pattern: &str) -> Vec<&'static str> {
 /// Returns the crates with the tests of the current workspace, in the course's order.
 pub fn all_crates() -> impl Iterator<Item = &'static str> {
     let root = workspace_root();
-    crates_of(course::all().filter(|lab| lab.is_in(&root))).into_iter()
+    crates_of(course::all().filter(|lab| lab.has_tests_in_workspace(&root))).into_iter()
 }
 
 /// Returns the current workspace, or else the one that this program was built from.

@@ -22,15 +22,15 @@ struct Cli {
 pub(crate) enum Command {
     /// Try every schedule with a few faults in small scenarios, starting with the fewest faults
     #[command(after_help = EXPLORE_HELP)]
-    Explore(Explore),
+    Explore(ExploreArgs),
     /// Reduce a failed run to the fewest faults that cause the same failure, and summarize it
     #[command(after_help = SHRINK_HELP)]
-    Shrink(Shrink),
+    Shrink(ShrinkArgs),
 }
 
 /// `lab explore`.
 #[derive(Args)]
-pub(crate) struct Explore {
+pub(crate) struct ExploreArgs {
     /// A part (2C), a lab (2), or the name of a scenario
     #[arg(value_name = "PART", required = true)]
     pub(crate) patterns: Vec<String>,
@@ -56,7 +56,7 @@ pub(crate) struct Explore {
 
 /// `lab shrink`.
 #[derive(Args)]
-pub(crate) struct Shrink {
+pub(crate) struct ShrinkArgs {
     /// The failed test's name, with its part if the name is ambiguous: 4A/TestBasic
     #[arg(value_name = "TEST")]
     pub(crate) test: String,
@@ -74,13 +74,13 @@ pub(crate) struct Shrink {
     pub(crate) json: bool,
 }
 
-impl Explore {
+impl ExploreArgs {
     pub(crate) fn jobs(&self) -> usize {
         self.jobs.map_or_else(cores, NonZeroUsize::get)
     }
 }
 
-impl Shrink {
+impl ShrinkArgs {
     pub(crate) fn jobs(&self) -> usize {
         self.jobs.map_or_else(cores, NonZeroUsize::get)
     }

@@ -13,7 +13,7 @@ use search::{Search, SearchOptions};
 use crate::{answer::Answer, cli, found::replay_and_save};
 
 /// Explores, reports, and returns the exit code.
-pub(crate) async fn explore(args: &cli::Explore) -> io::Result<u8> {
+pub(crate) async fn explore(args: &cli::ExploreArgs) -> io::Result<u8> {
     let scenarios = matching_scenarios(&args.patterns);
     let name = args.patterns.join(" ");
     if scenarios.is_empty() {

@@ -8,7 +8,7 @@ use std::{
 use protocol::{
     FailureKind, Play, TestCase, TraceMode, course,
     schedule::{Decision, Schedule, Verb},
-    shell::{self, make_variables_of_this_run},
+    shell::{self, variables_for_make_command},
 };
 use runner::{
     child::FinishedRun,
@@ -196,7 +196,7 @@ impl FailureReport {
             let (part, test, seed) = (self.part, self.test, self.seed);
             text += &format!(
                 "    to shrink it further: make shrink TEST={part}/{test} SEED={seed} SECONDS=300{}",
-                make_variables_of_this_run()
+                variables_for_make_command()
             );
             if course::lab_of_part(part).is_playable() {
                 text += &format!(
@@ -280,7 +280,7 @@ fn replay_command(case: &TestCase, seed: u64, schedule: &Path) -> String {
     format!(
         "make test-{} TEST={pattern} SEED={seed} ARGS='--schedule {schedule}'{}",
         case.part,
-        make_variables_of_this_run()
+        variables_for_make_command()
     )
 }
 

@@ -232,6 +232,7 @@ fn format_fault_count(faults: usize) -> String {
     if faults == 1 { "1 fault".to_owned() } else { format!("{faults} faults") }
 }
 
+/// Returns a phrase such as `with 1 fault` or `with 2 faults`.
 fn format_with_faults_phrase(faults: usize) -> String {
     format!("with {}", format_fault_count(faults))
 }

@@ -28,7 +28,7 @@ use crate::{
 };
 
 /// Shrinks, reports, and returns the exit code.
-pub(crate) async fn shrink(args: &cli::Shrink) -> io::Result<u8> {
+pub(crate) async fn shrink(args: &cli::ShrinkArgs) -> io::Result<u8> {
     let cases = match select(&suites::cases(), std::slice::from_ref(&args.test), true) {
         Ok(cases) => cases,
         Err(unmatched) => {
@@ -112,7 +112,7 @@ struct Shrinker<'a> {
 
 impl<'a> Shrinker<'a> {
     fn new(
-        args: &cli::Shrink,
+        args: &cli::ShrinkArgs,
         case: TestCase,
         folder: &'a Path,
         (recorded, failure): (&'a Schedule, Failure),

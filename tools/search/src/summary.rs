@@ -15,7 +15,7 @@ use trace::{
 const LINES_MAX: usize = 25;
 /// In a run with shards, the maximum number of lines about the affected key. `FAULT_LINES_MAX`
 /// limits the lines about faults.
-const KEY_LINES_MAX: usize = 10;
+const AFFECTED_KEY_LINES_MAX: usize = 10;
 const FAULT_LINES_MAX: usize = 6;
 /// Events within about a millisecond count as simultaneous.
 const SIMULTANEOUS_WITHIN_MICROS: u64 = 1_500;
@@ -37,7 +37,7 @@ struct SummaryLine<'a> {
 /// history replaces Raft's events.
 pub(crate) fn summary(trace: &Trace) -> Vec<String> {
     let mut lines = candidate_lines(trace);
-    let (mut texts, most) = match history::way(trace, KEY_LINES_MAX) {
+    let (mut texts, most) = match history::way(trace, AFFECTED_KEY_LINES_MAX) {
         None => (Vec::new(), LINES_MAX),
         Some(way) => {
             lines.retain(|line| line.sentence.weight >= Weight::Fault);

@@ -186,7 +186,7 @@ fn a_skipped_scenario_is_reported() {
 /// unless `--unreduced` is given. The scenario has three equal calls, and one that is marked as
 /// redundant.
 #[test]
-fn repeated_messages_get_faults_only_with_unreduced() {
+fn repeated_messages_get_faults_only_with_the_unreduced_option() {
     let explore = ["explore", "TestWorldRepetitions", "--faults=1"];
     let few = output_of(&Lab::new(), 0, &explore);
     assert_contains_all(
@@ -263,7 +263,7 @@ fn a_random_failure_shrinks_to_its_cause() {
 
 /// Shrinking keeps the schedule's number of servers. The fixture fails only with five.
 #[test]
-fn a_saved_test_keeps_its_servers_while_it_shrinks() {
+fn shrinking_keeps_the_server_count_of_a_saved_test() {
     let lab = Lab::new();
     let report = output_of(&lab, 1, &["shrink", "TestFixtureSaved", "--seed=1"]);
     assert_contains_all(
@@ -278,7 +278,7 @@ fn a_saved_test_keeps_its_servers_while_it_shrinks() {
 /// If a test fails in repeated runs (a soak), the report ends with the shrunk schedule of the first
 /// failure, not just its seed.
 #[test]
-fn a_soak_ends_with_the_smallest_cause_of_its_first_failure() {
+fn repeated_runs_report_the_shrunk_schedule_of_the_first_failure() {
     let soaked = output_of(
         &Lab::new(),
         1,

@@ -29,10 +29,10 @@ pub(crate) enum Command {
     Handout(hand_out::Options),
     /// Run the mutation tests, which put typical bugs into the reference and find a test for each
     #[command(after_help = ZOO_HELP)]
-    Zoo(Zoo),
+    Zoo(ZooArgs),
     /// Compare the figures of the official tests with those that the course has published
     #[command(after_help = STATISTICS_HELP)]
-    Statistics(Statistics),
+    Statistics(StatisticsArgs),
     /// Grade a submission or this workspace, and write the reports
     #[command(after_help = grading::HELP)]
     Grade(grading::Options),
@@ -52,7 +52,7 @@ pub(crate) enum Command {
 
 /// `lab zoo`.
 #[derive(Args)]
-pub(crate) struct Zoo {
+pub(crate) struct ZooArgs {
     /// The mutants to run, or folders of mutants [default: all]
     #[arg(value_name = "NAME")]
     pub(crate) names: Vec<String>,
@@ -91,7 +91,7 @@ pub(crate) struct Zoo {
 
 /// `lab statistics`.
 #[derive(Args)]
-pub(crate) struct Statistics {
+pub(crate) struct StatisticsArgs {
     /// The number of runs per test. The median is compared
     #[arg(long, value_name = "N", default_value = "20")]
     pub(crate) runs: NonZeroU64,

@@ -35,7 +35,7 @@ use tokio::runtime::Builder;
 
 use watch::SourceWatcher;
 
-use self::{keyboard::Keyboard, round::FailureMemory};
+use self::{keyboard::Keyboard, round::FailedRunTracker};
 
 fn main() -> ExitCode {
     runner::machine::explain_panics();
@@ -58,8 +58,13 @@ async fn watch_until_signal(args: cli::WatchArgs, root: PathBuf) -> io::Result<u
     let programs = build::programs(
         args.patterns.iter().flat_map(|pattern| suites::crates_for_pattern(pattern)),
     );
-    let mut watch =
-        Watch { args, root, programs, memory: FailureMemory::default(), keyboard: Keyboard::new() };
+    let mut watch = Watch {
+        args,
+        root,
+        programs,
+        memory: FailedRunTracker::default(),
+        keyboard: Keyboard::new(),
+    };
     tokio::select! {
         // When a signal arrives, `build_and_test_after_each_save` is dropped, which kills the
         // processes that it has started.
@@ -73,7 +78,7 @@ struct Watch {
     args: cli::WatchArgs,
     root: PathBuf,
     programs: Vec<&'static str>,
-    memory: FailureMemory,
+    memory: FailedRunTracker,
     keyboard: Keyboard,
 }
 

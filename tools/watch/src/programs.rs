@@ -75,8 +75,9 @@ pub(super) async fn explore(
 ) -> io::Result<Option<String>> {
     // Explore only when whole parts are watched. A user who watches single tests is interested only
     // in those tests.
-    let has_scenarios =
-        |name: &&String| course::LABS.iter().any(|lab| lab.is_playable() && lab.is_named(name));
+    let has_scenarios = |name: &&String| {
+        course::LABS.iter().any(|lab| lab.is_playable() && lab.has_part_selected_by(name))
+    };
     let parts: Vec<&String> = args.patterns.iter().filter(has_scenarios).collect();
     if parts.is_empty() || args.run.is_some() {
         return Ok(None);

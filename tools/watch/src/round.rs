@@ -10,11 +10,11 @@ pub(super) struct Run {
 
 /// Remembers the run that failed after an earlier build.
 #[derive(Default)]
-pub(super) struct FailureMemory {
+pub(super) struct FailedRunTracker {
     failing: Option<Run>,
 }
 
-impl FailureMemory {
+impl FailedRunTracker {
     /// Returns the runs to perform after a build. The run that failed comes first, with its old
     /// seed, to show whether it is fixed. All tests follow in the course's order.
     pub(super) fn plan_runs(&self, tests: &[String], seed: u64) -> Vec<Run> {
@@ -58,13 +58,13 @@ mod tests {
 
     #[test]
     fn without_an_earlier_failure_all_tests_run_in_order() {
-        let runs = FailureMemory::default().plan_runs(&tests(), 7);
+        let runs = FailedRunTracker::default().plan_runs(&tests(), 7);
         assert_eq!(runs, [run("2A/A", 7), run("2A/B", 7), run("2A/C", 7)]);
     }
 
     #[test]
     fn the_failed_run_comes_first_with_its_seed() {
-        let mut memory = FailureMemory::default();
+        let mut memory = FailedRunTracker::default();
         assert!(memory.record_result(&run("2A/A", 7), true));
         assert!(!memory.record_result(&run("2A/B", 7), false), "no run may follow a failure");
         assert_eq!(
@@ -76,7 +76,7 @@ mod tests {
 
     #[test]
     fn a_failure_is_remembered_until_its_own_seed_passes() {
-        let mut memory = FailureMemory::default();
+        let mut memory = FailedRunTracker::default();
         memory.record_result(&run("2A/B", 7), false);
         memory.record_result(&run("2A/B", 8), true);
         assert_eq!(memory.plan_runs(&tests(), 8)[0], run("2A/B", 7));
@@ -86,7 +86,7 @@ mod tests {
 
     #[test]
     fn a_failed_test_that_no_longer_exists_is_not_run_again() {
-        let mut memory = FailureMemory::default();
+        let mut memory = FailedRunTracker::default();
         memory.record_result(&run("2A/Old", 7), false);
         assert_eq!(memory.plan_runs(&tests(), 8)[0], run("2A/A", 8));
     }

@@ -13,12 +13,13 @@ use xtask::{
     cargo::{self, Metadata},
     copy::{Replacement, WorkspaceCopy},
     files::WORKSPACE_RECORD_FILE,
-    targets::REAL_SERVERS,
+    targets::REAL_SERVER_TESTS_FOLDER,
 };
 
 use crate::{
     process::{
-        BUILD_FAILED_EXIT_CODE, Failure, MACHINE_FAULT_EXIT_CODE, Result, Run, print_to_stderr,
+        BUILD_FAILED_EXIT_CODE, CommandRunExt, Failure, MACHINE_FAULT_EXIT_CODE, Result,
+        print_to_stderr,
     },
     request::{Request, format_option},
 };
@@ -69,7 +70,7 @@ impl Build {
     pub(crate) fn new(request: &Request) -> Result<Self> {
         let replacements = replacements(request)?;
         let on_disk = request.is_on("DISK");
-        if on_disk && !Path::new(REAL_SERVERS).is_dir() {
+        if on_disk && !Path::new(REAL_SERVER_TESTS_FOLDER).is_dir() {
             return Err(Failure::usage(
                 "DISK=1 needs the real servers, which are not part of a handout",
             ));

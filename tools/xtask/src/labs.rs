@@ -10,7 +10,7 @@ use crate::files;
 /// `course::FOUNDATION`, which stands for the tests of `labgob`, `labrpc` and the simulator. A
 /// handout has only some labs.
 pub fn in_current_workspace() -> impl Iterator<Item = &'static Lab> {
-    course::all().filter(|lab| lab.is_in(Path::new(".")))
+    course::all().filter(|lab| lab.has_tests_in_workspace(Path::new(".")))
 }
 
 /// Returns the names that can replace `PART` in `make test-PART` for these labs. Each lab's parts
@@ -21,8 +21,8 @@ pub fn part_names(labs: impl Iterator<Item = &'static Lab>) -> Vec<String> {
     for (index, lab) in labs.iter().enumerate() {
         names.extend(lab.parts.iter().map(|part| (*part).to_owned()));
         let number = lab.number.to_string();
-        let is_last = !labs[index + 1..].iter().any(|later| later.is_named(&number));
-        if lab.is_named(&number) && is_last && !names.contains(&number) {
+        let is_last = !labs[index + 1..].iter().any(|later| later.has_part_selected_by(&number));
+        if lab.has_part_selected_by(&number) && is_last && !names.contains(&number) {
             names.push(number);
         }
     }
@@ -35,10 +35,10 @@ pub fn part_names(labs: impl Iterator<Item = &'static Lab>) -> Vec<String> {
 /// is looked up in the sources of the suites, because its ending can mislead: `TestBasic4A` is a
 /// test of 2026 that has nothing to do with part 4A of 2022. Any other pattern needs all suites.
 pub fn needed_for_pattern(root: &Path, pattern: &str) -> Vec<&'static Lab> {
-    let present = || course::all().filter(|lab| lab.is_in(root));
+    let present = || course::all().filter(|lab| lab.has_tests_in_workspace(root));
     let prefix = pattern.split('/').next().unwrap_or_default();
     let is_selected = |lab: &&Lab| {
-        lab.is_named(prefix)
+        lab.has_part_selected_by(prefix)
             || lab.edition.year() == prefix
             // `course::FOUNDATION`, whose name is empty, belongs to every edition.
             || (lab.name.is_empty() && Edition::ALL.map(Edition::year).contains(&prefix))

@@ -91,7 +91,7 @@ fn find_target(name: &str) -> Result<(&'static targets::Target, &str)> {
                 "`make {name}` is not part of this handout; see `make help`"
             )));
         }
-        return Ok((target, course::part_of_target(name).unwrap_or_default()));
+        return Ok((target, course::part_of_make_target(name).unwrap_or_default()));
     }
     let (verb, part) = name.split_once('-').unwrap_or_default();
     let Some(target) = targets::all().find(|target| target.name == format!("{verb}-PART")) else {

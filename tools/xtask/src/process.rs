@@ -79,7 +79,7 @@ pub(crate) fn is_installed(program: &str) -> bool {
 }
 
 /// The ways in which the driver runs a command.
-pub(crate) trait Run {
+pub(crate) trait CommandRunExt {
     /// Runs the command and waits for it.
     fn run(&mut self) -> Result;
     /// Replaces this process with the command. Returns only if the command cannot be started.
@@ -88,7 +88,7 @@ pub(crate) trait Run {
     fn build_output(&mut self) -> Result<Vec<u8>>;
 }
 
-impl Run for Command {
+impl CommandRunExt for Command {
     fn run(&mut self) -> Result {
         require_success(self.status().map_err(|error| start_failure(self, &error))?)
     }

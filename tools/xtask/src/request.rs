@@ -9,7 +9,7 @@ use std::{
     process::Command,
 };
 
-use crate::process::{Failure, MACHINE_FAULT_EXIT_CODE, Result, Run};
+use crate::process::{CommandRunExt, Failure, MACHINE_FAULT_EXIT_CODE, Result};
 
 /// One invocation of `make`: its target, its variables and its `ARGS`.
 #[derive(Clone)]

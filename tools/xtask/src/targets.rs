@@ -49,9 +49,9 @@ pub fn groups() -> [(&'static str, &'static [Target]); 5] {
     [
         ("Do a lab", STUDENT_TARGETS),
         ("Test a lab of Spring 2026 with the course's own commands", &COURSE_TARGETS),
-        ("When a test fails", WHEN_A_TEST_FAILS),
+        ("When a test fails", DEBUGGING_TARGETS),
         ("Teach", TEACHING_TARGETS),
-        ("Work on this project", WORK_ON_THIS_PROJECT),
+        ("Work on this project", MAINTAINER_TARGETS),
     ]
 }
 
@@ -73,6 +73,7 @@ static COURSE_TARGETS: LazyLock<Vec<Target>> = LazyLock::new(|| {
     targets
 });
 
+/// The variables of the targets that have the same names as the course's own make targets.
 const COURSE_VARIABLES: Variables = &[
     ("RUN=\"-run 3A\"", "only the tests whose names match this regular expression"),
     ("SEED=12345", "replay this seed"),
@@ -85,11 +86,11 @@ pub const SLOW_CHECKS: [&str; 5] =
     ["check-grade", "check-zoo", "test-cluster", "check-disks", "check-explore"];
 
 /// The folder of the tests of the real servers. Handouts have no real servers.
-pub const REAL_SERVERS: &str = "tests/real-servers";
+pub const REAL_SERVER_TESTS_FOLDER: &str = "tests/real-servers";
 /// The folder of the tools for course staff. Handouts do not have it.
 const STAFF_TOOLS_FOLDER: &str = "tools/staff";
 /// A folder that exists only if the workspace has the alternative solutions.
-const OTHER_SOLUTIONS: &str = "tests/solutions/classic-raft";
+const CLASSIC_RAFT_FOLDER: &str = "tests/solutions/classic-raft";
 
 /// The variables of the targets that run tests.
 const RUN_VARIABLES: Variables = &[
@@ -144,7 +145,7 @@ const STUDENT_TARGETS: &[Target] = &[
         .with_required_path("mapreduce")
         .with_variables(&[("CORPUS=folder", "count your own *.txt files (default: sample texts)")]),
     Target::new("cluster", "Start real servers on this machine, for redis-cli and kvctl")
-        .with_required_path(REAL_SERVERS)
+        .with_required_path(REAL_SERVER_TESTS_FOLDER)
         .with_variables(&[
             ("LAB=3", "3 or 4"),
             ("DATA=folder", "where the servers store their data"),
@@ -163,7 +164,7 @@ const STUDENT_TARGETS: &[Target] = &[
 
 /// The targets that `make help` lists under "When a test fails".
 #[rustfmt::skip]
-const WHEN_A_TEST_FAILS: &[Target] = &[
+const DEBUGGING_TARGETS: &[Target] = &[
     Target::new("hint", "Explain what a test checks and what is usually wrong, without showing code")
         .with_variables(&[
             ("TEST=TestBackup2B", "the test (required)"),
@@ -270,7 +271,7 @@ const TEACHING_TARGETS: &[Target] = &[
 
 /// The targets that `make help` lists under "Work on this project".
 #[rustfmt::skip]
-const WORK_ON_THIS_PROJECT: &[Target] = &[
+const MAINTAINER_TARGETS: &[Target] = &[
     Target::new("test", "Run the unit tests, then the official and quick extra tests of both editions")
         .with_variables(RUN_VARIABLES),
     Target::new("test-all", "Run check-workspace and the slow checks of grading, mutants, real servers and disks")
@@ -284,15 +285,15 @@ const WORK_ON_THIS_PROJECT: &[Target] = &[
         .with_required_path("shardctrler")
         .with_variables(RUN_VARIABLES),
     Target::new("test-cluster", "Test the real servers and their storage, with half a minute of random faults per lab")
-        .with_required_path(REAL_SERVERS)
+        .with_required_path(REAL_SERVER_TESTS_FOLDER)
         .with_variables(&[("TEST=clients", "only the tests whose names contain this text")]),
     Target::new("test-disk", "Test storage on disk against truncated logs and power failures")
-        .with_required_path(REAL_SERVERS),
+        .with_required_path(REAL_SERVER_TESTS_FOLDER),
     Target::new("test-fixtures", "Run the labs' tests on the alternative solutions in tests/solutions")
-        .with_required_path(OTHER_SOLUTIONS)
+        .with_required_path(CLASSIC_RAFT_FOLDER)
         .with_variables(&[("RUNS=2", "runs per test")]),
     Target::new("lint-others", "Check formatting, lints and unit tests of the alternative solutions")
-        .with_required_path(OTHER_SOLUTIONS)
+        .with_required_path(CLASSIC_RAFT_FOLDER)
         .with_variables(&[
             ("RAFT=folder", "check this crate instead; also KVRAFT, SHARDCTRLER, SHARDKV"),
         ]),
@@ -303,18 +304,18 @@ const WORK_ON_THIS_PROJECT: &[Target] = &[
     Target::new("check-zoo", "Test that the trace tools find the first wrong event in some mutants")
         .with_required_path(STAFF_TOOLS_FOLDER),
     Target::new("check-disks", "Run the tests of Labs 2 to 4 on simulated disks that lose unsynced data")
-        .with_required_path(REAL_SERVERS)
+        .with_required_path(REAL_SERVER_TESTS_FOLDER)
         .with_variables(&[("RUNS=3", "runs per test")]),
     Target::new("check-explore", "Run the small scenarios of Labs 2 to 4 with every possible single fault")
-        .with_required_path(OTHER_SOLUTIONS),
+        .with_required_path(CLASSIC_RAFT_FOLDER),
     Target::new("check-handout", "Build every handout, and check that its tests fail with a helpful message")
         .with_required_path(STAFF_TOOLS_FOLDER)
         .with_variables(&[("PARTS='2A blank-3'", "only these handouts")]),
     Target::new("check-compat", "Compare the public interfaces with an earlier commit, using cargo-semver-checks")
-        .with_required_path(REAL_SERVERS)
+        .with_required_path(REAL_SERVER_TESTS_FOLDER)
         .with_variables(&[("BASE=commit", "the commit (default: the latest release)")]),
     Target::new("torture", "Kill and disconnect real servers, then check that all answers were linearizable")
-        .with_required_path(REAL_SERVERS)
+        .with_required_path(REAL_SERVER_TESTS_FOLDER)
         .with_variables(&[
             ("LAB=3", "3 or 4"),
             ("MINUTES=5", "how long to run"),
@@ -330,11 +331,11 @@ const WORK_ON_THIS_PROJECT: &[Target] = &[
             ("ROUNDS=3", "how often to measure"),
         ]),
     Target::new("bench-cluster", "Compare the real servers with etcd on the same disk (needs etcd)")
-        .with_required_path(REAL_SERVERS),
+        .with_required_path(REAL_SERVER_TESTS_FOLDER),
     Target::new("bench-peers", "Compare puts per second with openraft")
-        .with_required_path(REAL_SERVERS)
+        .with_required_path(REAL_SERVER_TESTS_FOLDER)
         .with_variables(&[("ARGS='64 256'", "the numbers of clients")]),
     Target::new("bench-engines", "Compare our log with general-purpose storage engines")
-        .with_required_path(REAL_SERVERS)
+        .with_required_path(REAL_SERVER_TESTS_FOLDER)
         .with_variables(&[("ARGS=folder", "a folder on the disk to measure")]),
 ];

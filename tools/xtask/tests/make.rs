@@ -207,7 +207,7 @@ fn a_moved_or_copied_workspace_is_rebuilt_once() {
 }
 
 #[test]
-fn another_crate_is_found_by_folder_or_by_name() {
+fn a_replacement_crate_is_found_by_folder_or_by_name() {
     let workspace = Workspace::new();
     workspace.add_raft("tests/solutions/minimal-raft", "by name");
     workspace.add_raft("mine", "first");
@@ -230,7 +230,7 @@ fn another_crate_is_found_by_folder_or_by_name() {
 
 /// The replacements have the reference's version, so only the marker crate distinguishes them.
 #[test]
-fn a_copy_compiles_only_the_replaced_crate_and_those_above_it() {
+fn a_workspace_copy_compiles_only_the_replaced_crate_and_its_dependents() {
     for layout in ["", NEW_BUILD_LAYOUT_ENV] {
         let workspace = Workspace::new();
         workspace.write("Cargo.toml", &format!("{MANIFEST}labrpc = {{ path = \"labrpc\" }}\n"));
@@ -310,7 +310,7 @@ fn unreadable_files_are_left_out_with_a_note() {
 
 /// The third-party crate comes from a local folder, so the test needs no network.
 #[test]
-fn reuse_copies_only_third_party_crates_in_both_layouts() {
+fn make_reuse_copies_only_third_party_crates_in_both_build_layouts() {
     let workspace = Workspace::new();
     workspace.write(
         "../vendor/third-party/Cargo.toml",

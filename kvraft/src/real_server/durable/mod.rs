@@ -20,12 +20,12 @@ use redis_front_end::block_if_large;
 use tokio::{sync::oneshot, task::JoinHandle};
 
 use crate::{
-    backend::{Append, ApplyLoop, Backend, report_size},
+    backend::{AppendToLogFn, ApplyLoop, Backend, report_size},
     machine::StateMachine,
     replica::Replica,
     rsm::{NotLeader, Shared},
     session::{ClientId, Serial},
-    waiting::{AnswerReceiver, Waiting},
+    waiting::{AnswerReceiver, WaitingCallers},
 };
 
 /// The fraction of the log's size limit at which a snapshot is due. It is chosen at random for each
@@ -99,7 +99,7 @@ impl<S: StateMachine> Backend<S> for Durable {
         &self,
         server: &Shared<S>,
         command: S::Command,
-        append: Append<S>,
+        append: AppendToLogFn<S>,
     ) -> Result<AnswerReceiver<S::Output>, NotLeader> {
         let Some((client, serial)) = S::call(&command) else {
             return append(server, command).map(|(_, answer)| answer);
@@ -160,7 +160,7 @@ impl PendingCalls {
     }
 }
 
-impl<C, T> Waiting<C, T> {
+impl<C, T> WaitingCallers<C, T> {
     /// Redirects the result of an entry to a retry of the same request, because the client has
     /// given up on its first attempt. Returns the channel on which the retry receives the result,
     /// or `None` if no caller is waiting for that entry.
@@ -195,19 +195,19 @@ impl<S: StateMachine> Shared<S> {
         let (Some(copy), ApplyMsg::Snapshot { index, snapshot, .. }) = (copy, &message) else {
             return self.backend.apply(self, message);
         };
-        let mut replica = Replica::restored(copy, Persister::new(), None);
+        let mut replica = Replica::from_stored_snapshot(copy, Persister::new(), None);
         replica.install(snapshot);
         // Freeing a large state takes a while, so do it after the lock has been released.
         let old_state = self.replica().replace(replica);
         drop(old_state);
-        self.waiting().skipped(*index);
+        self.waiting().fail_callers_up_to(*index);
         #[cfg(feature = "read-index")]
         self.backend.applied_index().send_replace(*index);
     }
 }
 
 impl<S: StateMachine> Replica<S> {
-    /// If the state machine can be copied cheaply, stops [`Replica::snapshot_after`] from making
+    /// If the state machine can be copied cheaply, stops [`Replica::record_entry_and_snapshot_if_due`] from making
     /// snapshots, and returns the limit on the log's size in bytes. Returns `None` if the state
     /// machine cannot be copied or the log has no limit.
     fn switch_to_background_snapshots(&mut self) -> Option<usize> {

@@ -224,7 +224,7 @@ async fn a_read_waits_until_its_index_is_applied() {
 #[tokio::test(start_paused = true)]
 async fn a_caller_gets_an_error_if_a_snapshot_covers_its_entry() {
     let server = start_counter_leader(&Persister::new()).await;
-    let waiter = server.shared.waiting().wait((5, 1), "entry".into(), None);
+    let waiter = server.shared.waiting().register_caller((5, 1), "entry".into(), None);
     let snapshot = labgob::encode(&9_u64).expect("a number can be encoded").into();
     server.shared.install(ApplyMsg::Snapshot { index: 7, term: 1, snapshot });
     assert_eq!(waiter.now_or_never(), Some(Ok(Err(NotLeader))));
@@ -244,7 +244,7 @@ async fn a_killed_server_answers_all_callers() {
     let folder = tempfile::tempdir().expect("a folder");
     let server =
         start_counter_leader(&Persister::open(folder.path(), "me").expect("a new folder")).await;
-    let waiter = server.shared.waiting().wait((5, 1), "entry".into(), None);
+    let waiter = server.shared.waiting().register_caller((5, 1), "entry".into(), None);
     server.kill();
     let answer = timeout(Duration::from_secs(20), waiter).await.expect("the answer arrives");
     assert_eq!(answer, Ok(Err(NotLeader)));
@@ -431,21 +431,21 @@ async fn the_applied_index_is_published_after_the_entry_is_applied() {
 
 #[test]
 fn a_retry_receives_the_result_of_the_first_attempt() {
-    let (mut waiting, entry) = (Waiting::<(), _>::new(), Bytes::from("entry"));
-    let mut first = waiting.wait((5, 2), entry.clone(), None);
+    let (mut waiting, entry) = (WaitingCallers::<(), _>::new(), Bytes::from("entry"));
+    let mut first = waiting.register_caller((5, 2), entry.clone(), None);
     assert!(
         waiting.redirect_result_to_retry((5, 3)).is_none()
             && waiting.redirect_result_to_retry((6, 2)).is_none()
     );
     let mut retry =
         waiting.redirect_result_to_retry((5, 2)).expect("the entry has not been applied");
-    waiting.applied(5, &entry, "five");
+    waiting.answer_caller_at(5, &entry, "five");
     assert_eq!((first.try_recv().ok(), retry.try_recv()), (None, Ok(Ok("five"))));
     assert!(waiting.redirect_result_to_retry((5, 2)).is_none());
 }
 
 #[test]
-fn applying_an_older_call_keeps_the_clients_newer_one() {
+fn a_newer_call_stays_pending_when_an_older_call_is_applied() {
     let mut calls = PendingCalls::default();
     calls.insert(7, 1, (4, 1));
     calls.insert(7, 2, (5, 1));

@@ -86,9 +86,9 @@ impl Bucket {
         )
     }
 
-    /// Appends to a value and returns `true` if the value is stored separately. Otherwise, returns
-    /// `false` without appending.
-    pub(super) fn append_to_long(&mut self, key: &str, more: &str) -> bool {
+    /// If the key's value is stored separately rather than inline, appends to it and returns
+    /// `true`. Otherwise, returns `false` without appending.
+    pub(super) fn append_if_stored_separately(&mut self, key: &str, more: &str) -> bool {
         let value = self.long.get_mut(key);
         value.map(|value| Arc::make_mut(value).append(more)).is_some()
     }
@@ -205,7 +205,7 @@ mod tests {
                 + rng.random_range(0..40);
             let (ours, theirs) = if rng.random_ratio(1, 3) {
                 (bucket.remove(hash, &key), map.remove(&key))
-            } else if rng.random_ratio(1, 2) && bucket.append_to_long(&key, "ü") {
+            } else if rng.random_ratio(1, 2) && bucket.append_if_stored_separately(&key, "ü") {
                 map.get_mut(&key).expect("it is there, too").push('ü');
                 continue;
             } else {

@@ -66,7 +66,7 @@ impl Values {
     pub(crate) fn append(&mut self, key: &str, more: &str) {
         let hash = hash_of(key);
         let bucket = Arc::make_mut(self.buckets.entry(hash % BUCKETS).or_default());
-        if bucket.append_to_long(key, more) {
+        if bucket.append_if_stored_separately(key, more) {
             self.bytes += more.len();
         } else {
             let value = [bucket.get(hash, key).unwrap_or_default(), more].concat();

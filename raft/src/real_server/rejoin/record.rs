@@ -27,12 +27,15 @@ pub(super) enum Membership {
 }
 
 impl Membership {
-    /// Whether the server knows that its group has been founded.
-    pub(super) fn is_founded(self) -> bool {
+    /// Returns whether the server knows that its group has been founded, which means that the group
+    /// has formed for the first time.
+    pub(super) fn knows_group_is_founded(self) -> bool {
         matches!(self, Membership::Recovering | Membership::Member)
     }
 
-    pub(super) fn may_have_forgotten(self) -> bool {
+    /// Returns whether the server may have lost a vote or an entry that it had saved. This includes
+    /// a server with an empty directory that does not know yet whether its group is new.
+    pub(super) fn may_have_lost_data(self) -> bool {
         matches!(self, Membership::Empty | Membership::Recovering)
     }
 }
@@ -48,7 +51,8 @@ pub(super) struct Identity {
 
 impl Identity {
     /// Fails if so many peers belong to other groups that the remaining servers are not a majority.
-    pub(super) fn check(&self, foreign: &[Identity]) -> Result<(), Mismatch> {
+    /// `foreign` contains the identities of those peers.
+    pub(super) fn check_foreign_peers(&self, foreign: &[Identity]) -> Result<(), Mismatch> {
         let Some(other) = foreign.first().filter(|_| 2 * foreign.len() >= self.servers) else {
             return Ok(());
         };
@@ -136,8 +140,9 @@ impl Record {
         Err(Mismatch::DirectorySize { listed, recorded })
     }
 
-    /// Returns the group id, or `None` if the server is empty and has only proposed an id.
-    pub(super) fn saved_group(&self) -> Option<GroupId> {
+    /// Returns the group id, or `None` if the server's directory is empty and the server has only
+    /// proposed an id.
+    pub(super) fn saved_group_id(&self) -> Option<GroupId> {
         self.identity.group.filter(|_| self.membership != Membership::Empty)
     }
 
@@ -147,7 +152,7 @@ impl Record {
 
     /// Returns this record, marked as that of a server that may have lost data.
     pub(super) fn marked_as_recovering(self) -> Record {
-        let identity = Identity { group: self.saved_group(), ..self.identity };
+        let identity = Identity { group: self.saved_group_id(), ..self.identity };
         Record { membership: Membership::Recovering, identity }
     }
 
@@ -155,8 +160,9 @@ impl Record {
     /// group id of a server that is still founding its group is ignored, because it can still
     /// change.
     pub(super) fn conflicts_with(&self, other: &Record) -> bool {
-        let final_id =
-            |record: &Record| record.identity.group.filter(|_| record.membership.is_founded());
+        let final_id = |record: &Record| {
+            record.identity.group.filter(|_| record.membership.knows_group_is_founded())
+        };
         let ids_differ =
             final_id(self).zip(final_id(other)).is_some_and(|(own, other)| own != other);
         ids_differ || self.identity.servers != other.identity.servers

@@ -73,7 +73,7 @@ use crate::{
 /// The term and index of a log's last entry. The greater value is more up-to-date (§5.4.1).
 pub(super) type LogEnd = (Term, Index);
 
-/// A request for another server's [`Answer`].
+/// A request that asks another server of the group for its state. The reply is an `Answer`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Question {
     /// The server that asks.
@@ -81,7 +81,8 @@ pub(super) struct Question {
     pub(super) record: Record,
 }
 
-/// The state of a server at the moment when it is asked.
+/// The reply to a `Question`. It contains the state of the replying server at the moment when it is
+/// asked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Answer {
     pub(super) record: Record,
@@ -193,7 +194,11 @@ impl Recovery {
     /// part.
     pub(super) fn mismatch(&self) -> Option<Mismatch> {
         let foreign: Vec<_> = self.peers.iter().filter_map(|peer| peer.foreign).collect();
-        self.record.identity.check(&foreign).err().filter(|_| !self.may_follow_leader())
+        self.record
+            .identity
+            .check_foreign_peers(&foreign)
+            .err()
+            .filter(|_| !self.may_follow_leader())
     }
 
     pub(super) fn record(&self) -> Record {
@@ -274,11 +279,17 @@ impl Recovery {
         peer.answer = Some(answer);
         let Record { membership, identity } = answer.record;
         match self.record.membership {
-            Membership::Empty if membership.is_founded() => self.begin_recovery(core, now),
-            Membership::Founder if membership.is_founded() && identity == self.record.identity => {
+            Membership::Empty if membership.knows_group_is_founded() => {
+                self.begin_recovery(core, now)
+            }
+            Membership::Founder
+                if membership.knows_group_is_founded() && identity == self.record.identity =>
+            {
                 self.unsaved = Some(Record { membership: Membership::Member, identity });
             }
-            Membership::Founder if membership.is_founded() && identity.group.is_some() => {
+            Membership::Founder
+                if membership.knows_group_is_founded() && identity.group.is_some() =>
+            {
                 self.record.identity.group = None;
                 self.begin_recovery(core, now);
             }
@@ -384,7 +395,7 @@ impl Recovery {
         let is_recovering = self.record.membership == Membership::Recovering;
         let forgetful = 1 + second
             .iter()
-            .filter(|answer| answer.record.membership.may_have_forgotten())
+            .filter(|answer| answer.record.membership.may_have_lost_data())
             .count();
         if is_recovering && forgetful >= self.majority() && !self.accepts_loss {
             self.is_lost = !self.may_follow_leader() || leader.is_none();
@@ -408,7 +419,8 @@ impl Recovery {
         if self.record.identity.group.is_some() {
             return true;
         }
-        let mut ids = first.iter().chain(second).filter_map(|answer| answer.record.saved_group());
+        let mut ids =
+            first.iter().chain(second).filter_map(|answer| answer.record.saved_group_id());
         let known = ids.next();
         if ids.any(|id| Some(id) != known) {
             return false;
@@ -437,7 +449,7 @@ impl Recovery {
             // saved, because it may have chosen that id before a crash or on an earlier disk.
             None => answers
                 .iter()
-                .find_map(|answer| answer.record.saved_group())
+                .find_map(|answer| answer.record.saved_group_id())
                 .or(Some(self.proposal)),
         };
         let is_second_round = self.previous.replace(answers).is_some();
@@ -450,7 +462,7 @@ impl Recovery {
     /// Becomes a member if all servers are founders with the same group ID. Otherwise forgets the
     /// answers that differ, so that those servers are asked again.
     fn become_member(&mut self) {
-        let first_server = self.peers[0].answer.and_then(|answer| answer.record.saved_group());
+        let first_server = self.peers[0].answer.and_then(|answer| answer.record.saved_group_id());
         if let Some(id) = first_server.filter(|id| Some(*id) != self.record.identity.group) {
             self.unsaved = Some(self.record.with_group_id(id));
             return;

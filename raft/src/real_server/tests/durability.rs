@@ -58,11 +58,11 @@ async fn poll_once<F: Future + Unpin>(answer: &mut F) -> Poll<F::Output> {
 
 /// Checks that `answer` does not complete while `gate` blocks the disk's syncs. Then unblocks the
 /// disk, and returns the answer.
-async fn must_wait_for_the_disk<T>(gate: &Gate, answer: impl Future<Output = T>) -> T {
+async fn assert_waits_for_the_disk<T>(gate: &Gate, answer: impl Future<Output = T>) -> T {
     let mut answer = std::pin::pin!(answer);
     gate.set_open(false);
     assert!(poll_once(&mut answer).await.is_pending(), "an answer came before the save");
-    gate.wait_for_one();
+    gate.wait_for_blocked_sync();
     assert!(poll_once(&mut answer).await.is_pending(), "an answer came before the sync was over");
     gate.set_open(true);
     answer.await
@@ -88,10 +88,10 @@ async fn answers_wait_for_the_disk() {
     let (raft, _applied, gate) = start_server(folder.path(), 3);
     let vote = RequestVoteArgs { term: 10, candidate_id: 1, last_log_index: 0, last_log_term: 0 };
     let asked = raft.clone().request_vote(context::current(), vote);
-    assert!(must_wait_for_the_disk(&gate, asked).await.vote_granted);
+    assert!(assert_waits_for_the_disk(&gate, asked).await.vote_granted);
 
     let asked = raft.clone().append_entries(context::current(), first_append_request());
-    assert!(must_wait_for_the_disk(&gate, asked).await.success);
+    assert!(assert_waits_for_the_disk(&gate, asked).await.success);
 
     let install = InstallSnapshotArgs {
         term: 11,
@@ -101,13 +101,13 @@ async fn answers_wait_for_the_disk() {
         data: "snapshot".into(),
     };
     let asked = raft.clone().install_snapshot(context::current(), install);
-    assert_eq!(must_wait_for_the_disk(&gate, asked).await.term, 11);
+    assert_eq!(assert_waits_for_the_disk(&gate, asked).await.term, 11);
     raft.kill();
 }
 
 /// A duplicate request changes nothing, but its reply must still wait for the original's save.
 #[tokio::test]
-async fn a_repeated_request_waits_too() {
+async fn the_reply_to_a_duplicate_vote_request_waits_for_the_disk() {
     let folder = folder();
     let (raft, _applied, gate) = start_server(folder.path(), 3);
     let vote = RequestVoteArgs { term: 10, candidate_id: 1, last_log_index: 0, last_log_term: 0 };
@@ -143,7 +143,7 @@ async fn repeated_entries_wait_for_the_disk() {
 
 /// A request that arrives in pieces may duplicate an entry that is not durable yet.
 #[tokio::test]
-async fn a_duplicate_sent_in_pieces_waits_for_the_disk() {
+async fn the_reply_to_a_duplicate_request_in_pieces_waits_for_the_disk() {
     let folder = folder();
     let (raft, _applied, gate) = start_server(folder.path(), 3);
     let args = first_append_request();
@@ -163,7 +163,7 @@ async fn the_answer_to_the_last_piece_waits_for_the_disk() {
     let folder = folder();
     let (raft, _applied, gate) = start_server(folder.path(), 3);
     let asked = Box::pin(raft.receive_as_single_piece(first_append_request()));
-    assert!(must_wait_for_the_disk(&gate, asked).await.success);
+    assert!(assert_waits_for_the_disk(&gate, asked).await.success);
     raft.kill();
 }
 
@@ -174,7 +174,7 @@ async fn a_candidate_requests_votes_only_after_its_own_is_durable() {
     let (raft, _applied, gate) = start_server_on_network(&net, folder.path(), 3);
     gate.set_open(false);
     let waiting = Arc::clone(&gate);
-    tokio::task::spawn_blocking(move || waiting.wait_for_one())
+    tokio::task::spawn_blocking(move || waiting.wait_for_blocked_sync())
         .await
         .expect("the task does not panic");
     // Give every task the chance to send its request.
@@ -205,7 +205,7 @@ async fn a_lone_leader_commits_what_is_on_its_disk() {
     raft.start("command");
     tokio::task::spawn_blocking({
         let gate = Arc::clone(&gate);
-        move || gate.wait_for_one()
+        move || gate.wait_for_blocked_sync()
     })
     .await
     .expect("the task does not panic");
@@ -232,9 +232,9 @@ async fn a_lone_leader_commits_no_more_than_was_synced() {
         while persister.saves() == saves {
             tokio::task::yield_now().await;
         }
-        gate.wait_for_one();
+        gate.wait_for_blocked_sync();
     }
-    gate.let_one_pass();
+    gate.let_one_sync_pass();
     assert_eq!(applied.recv().await, Some(ApplyMsg::Command { index: 1, command: "first".into() }));
     assert_eq!(
         raft.status().expect("the server's lock is free").commit_index,
@@ -264,7 +264,7 @@ async fn an_older_snapshot_does_not_replace_the_newest() {
     gate.set_open(false);
     raft.start("keeps the disk busy");
     let waiting = Arc::clone(&gate);
-    tokio::task::spawn_blocking(move || waiting.wait_for_one())
+    tokio::task::spawn_blocking(move || waiting.wait_for_blocked_sync())
         .await
         .expect("the task does not panic");
     let save = |index: u64| {
@@ -300,7 +300,7 @@ async fn the_log_stays_until_its_snapshot_is_on_the_disk() {
     gate.set_open(false);
     raft.snapshot(1, "state");
     let waiting = Arc::clone(&gate);
-    tokio::task::spawn_blocking(move || waiting.wait_for_one())
+    tokio::task::spawn_blocking(move || waiting.wait_for_blocked_sync())
         .await
         .expect("the task does not panic");
     assert_eq!(first_index(), Some(1));

@@ -111,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_command_type_is_the_labs_type_plus_register() {
+    fn the_command_enum_adds_only_register_to_the_lab_commands() {
         let added = "  Register: fields\n    gid: u64\n    id: u64\n";
         assert_eq!(layout::<Command>(), layout::<LabCommand>() + added);
     }

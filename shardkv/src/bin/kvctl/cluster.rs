@@ -124,7 +124,7 @@ impl Group {
 
 /// Runs the cluster until Ctrl-C. `connection` supplies the cluster's name and certificates.
 pub(crate) async fn run(arguments: Arguments, connection: ConnectionArgs) -> anyhow::Result<()> {
-    let party = connection.party()?;
+    let party = connection.client_identity()?;
     let groups: &[Group] = if arguments.lab == 3 { &LAB_3_GROUPS } else { &LAB_4_GROUPS };
     let mut terminate = signal(SignalKind::terminate())?;
     let shutdown = CancellationToken::new();

@@ -56,7 +56,7 @@ pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow
 }
 
 fn clerk(connection: &ConnectionArgs) -> anyhow::Result<AnyClerk> {
-    let party = connection.party()?;
+    let party = connection.client_identity()?;
     if !connection.controller.is_empty() {
         let make_end = Directory::new(party).make_end();
         return Ok(AnyClerk::Lab4(Box::new(shardkv::Clerk::new(

@@ -7,7 +7,7 @@ use kvraft::real_server::{self, Usage};
 use shardctrler::{Clerk, Config, Gid, NEWEST};
 use shardkv::real_server::Directory;
 
-use crate::{ConnectionArgs, history::History, preflight, probe, recover};
+use crate::{ConnectionArgs, history::ConfigCache, preflight, probe, recover};
 
 #[derive(Subcommand)]
 pub(crate) enum Command {
@@ -43,8 +43,13 @@ pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow
     let mut clerk = Clerk::new(&connection.controller()?);
     let config = match command {
         Command::Join { gid, addresses } => {
-            preflight::check_group(&connection.party()?, gid, &addresses, connection.time_limit())
-                .await?;
+            preflight::check_group(
+                &connection.client_identity()?,
+                gid,
+                &addresses,
+                connection.time_limit(),
+            )
+            .await?;
             connection
                 .with_timeout(async { Ok(clerk.join(BTreeMap::from([(gid, addresses)])).await?) })
                 .await?
@@ -69,7 +74,13 @@ async fn check_destinations(
     receives_shards: impl Fn(Gid) -> bool,
 ) -> anyhow::Result<()> {
     for (&gid, servers) in config.groups.iter().filter(|(gid, _)| receives_shards(**gid)) {
-        preflight::check_group(&connection.party()?, gid, servers, connection.time_limit()).await?;
+        preflight::check_group(
+            &connection.client_identity()?,
+            gid,
+            servers,
+            connection.time_limit(),
+        )
+        .await?;
     }
     Ok(())
 }
@@ -80,10 +91,10 @@ async fn leave(
     gids: &[Gid],
     abandon: bool,
 ) -> anyhow::Result<Config> {
-    let party = connection.party()?;
+    let party = connection.client_identity()?;
     let mut config = connection.with_timeout(async { Ok(clerk.newest().await) }).await?;
     check_destinations(connection, &config, |destination| !gids.contains(&destination)).await?;
-    let mut history = History::new(Clerk::new(&connection.controller()?));
+    let mut history = ConfigCache::new(Clerk::new(&connection.controller()?));
     let (mut gone, mut silent) = (Vec::new(), Vec::new());
     for &gid in gids {
         let servers = connection
@@ -132,7 +143,7 @@ fn has_only_invalid_addresses(servers: &[String]) -> bool {
 }
 
 /// Returns the most recent addresses of a group, even if it has left.
-async fn last_known_addresses(history: &mut History, newest: &Config, gid: Gid) -> Vec<String> {
+async fn last_known_addresses(history: &mut ConfigCache, newest: &Config, gid: Gid) -> Vec<String> {
     for num in (1..=newest.num).rev() {
         if let Some(servers) = history.fetch_config(num).await.groups.get(&gid) {
             return servers.clone();
@@ -180,7 +191,7 @@ mod tests {
             Config { num, groups, ..Config::default() }
         };
         let configs = [(1, &["old:1"][..]), (2, &[]), (3, &["new:1"]), (4, &[])].map(config);
-        let mut history = History::from_configs(configs.clone());
+        let mut history = ConfigCache::from_configs(configs.clone());
         assert_eq!(last_known_addresses(&mut history, &configs[3], 1).await, ["new:1"]);
     }
 }

@@ -13,14 +13,14 @@ pub(crate) struct Ownership {
 }
 
 /// A cache of the controller's configurations.
-pub(crate) struct History {
+pub(crate) struct ConfigCache {
     clerk: Clerk,
     configs: BTreeMap<ConfigNum, Config>,
 }
 
-impl History {
-    pub(crate) fn new(clerk: Clerk) -> History {
-        History { clerk, configs: BTreeMap::new() }
+impl ConfigCache {
+    pub(crate) fn new(clerk: Clerk) -> ConfigCache {
+        ConfigCache { clerk, configs: BTreeMap::new() }
     }
 
     /// Returns configuration `num`, and fetches it from the controller if it is not cached.
@@ -53,11 +53,11 @@ impl History {
 }
 
 #[cfg(test)]
-impl History {
+impl ConfigCache {
     /// Creates a cache that contains these configurations and has no controller.
-    pub(crate) fn from_configs(configs: impl IntoIterator<Item = Config>) -> History {
+    pub(crate) fn from_configs(configs: impl IntoIterator<Item = Config>) -> ConfigCache {
         let configs = configs.into_iter().map(|config| (config.num, config)).collect();
-        History { clerk: Clerk::new(&[]), configs }
+        ConfigCache { clerk: Clerk::new(&[]), configs }
     }
 }
 
@@ -71,7 +71,7 @@ mod tests {
     #[tokio::test]
     async fn a_period_without_an_owner_is_skipped() {
         let owners = [NO_GROUP, 1, 1, NO_GROUP, 1, 2, NO_GROUP].into_iter();
-        let mut history = History::from_configs(owners.zip(0..).map(|(gid, num)| Config {
+        let mut history = ConfigCache::from_configs(owners.zip(0..).map(|(gid, num)| Config {
             num,
             shards: [gid; N_SHARDS],
             ..Config::default()

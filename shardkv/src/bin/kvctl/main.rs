@@ -136,7 +136,7 @@ impl ConnectionArgs {
     }
 
     /// Returns the identity with which `kvctl` connects: the cluster's name, and any certificates.
-    fn party(&self) -> anyhow::Result<Party> {
+    fn client_identity(&self) -> anyhow::Result<Party> {
         let party = Party::new(&self.cluster, "kvctl").map_err(|error| Usage(error.to_string()))?;
         Ok(match &self.tls {
             Some(folder) => {
@@ -148,7 +148,7 @@ impl ConnectionArgs {
 
     /// Returns the endpoints of the controller's servers.
     fn controller(&self) -> anyhow::Result<Vec<End>> {
-        let party = self.party()?;
+        let party = self.client_identity()?;
         anyhow::ensure!(
             !self.controller.is_empty(),
             Usage("no controller given; pass --controller HOST:PORT,…".into())
@@ -157,7 +157,7 @@ impl ConnectionArgs {
     }
 
     /// Returns the addresses that `kvctl` contacts first.
-    fn entry_addresses(&self) -> &[String] {
+    fn first_contact_addresses(&self) -> &[String] {
         if self.controller.is_empty() { &self.servers } else { &self.controller }
     }
 
@@ -172,8 +172,8 @@ impl ConnectionArgs {
         &self,
         work: impl Future<Output = anyhow::Result<T>>,
     ) -> anyhow::Result<T> {
-        let party = self.party()?;
-        let addresses = self.entry_addresses();
+        let party = self.client_identity()?;
+        let addresses = self.first_contact_addresses();
         let done = tokio::select! {
             done = idle_timeout(self.time_limit(), work) => done,
             problem = probe::wait_for_permanent_failure(&party, addresses) => anyhow::bail!("none of the addresses can be used:{problem}"),

@@ -12,13 +12,13 @@ use shardkv::{
 };
 use tarpc::{client::RpcError, context};
 
-use crate::history::{History, Ownership};
+use crate::history::{ConfigCache, Ownership};
 
 /// Completes all transfers that are waiting for group `gone`, and returns one message per shard. If
 /// a shard's previous owner still has its data, that data is used. Otherwise the shard starts
 /// empty. Configuration `newest` must not contain the group.
 pub(crate) async fn recover_shards(
-    history: &mut History,
+    history: &mut ConfigCache,
     directory: &Directory,
     gone: Gid,
     newest: ConfigNum,
@@ -79,7 +79,7 @@ struct GroupClient {
 impl GroupClient {
     /// Creates the clients for the group that `ownership` describes.
     async fn for_owner(
-        history: &mut History,
+        history: &mut ConfigCache,
         directory: &Directory,
         ownership: Ownership,
     ) -> GroupClient {

@@ -14,7 +14,7 @@ use shardkv::real_server::Directory;
 
 use crate::{
     ConnectionArgs,
-    history::History,
+    history::ConfigCache,
     probe,
     waiting::{self, UnservedShard},
 };
@@ -50,7 +50,7 @@ struct Status {
 }
 
 pub(crate) async fn run(connection: &ConnectionArgs, watch: bool) -> anyhow::Result<()> {
-    let directory = Directory::new(connection.party()?);
+    let directory = Directory::new(connection.client_identity()?);
     let mut before = Vec::new();
     loop {
         let (lines, waiting) = collect_status(connection, &directory).await?;
@@ -74,8 +74,8 @@ pub(crate) async fn run(connection: &ConnectionArgs, watch: bool) -> anyhow::Res
                 if let Some(problem) = servers.find_map(data_loss_problem) {
                     anyhow::bail!(problem);
                 }
-                let addresses = connection.entry_addresses();
-                let found = probe::probe_all(&connection.party()?, addresses).await;
+                let addresses = connection.first_contact_addresses();
+                let found = probe::probe_all(&connection.client_identity()?, addresses).await;
                 anyhow::bail!("there is no leader{}", probe::describe(addresses, &found));
             }
             let problems =
@@ -120,7 +120,7 @@ async fn collect_status(
         owners.extend(group.iter().map(|_| gid));
         lines.extend(group);
     }
-    let mut history = History::new(clerk);
+    let mut history = ConfigCache::new(clerk);
     let waiting = waiting::find_unserved_shards(&mut history, directory, &newest, &leading);
     let waiting = tokio::time::timeout(connection.time_limit(), waiting).await.unwrap_or_default();
     for (line, owner) in lines.iter_mut().zip(owners) {

@@ -13,7 +13,7 @@ use shardkv::{
 };
 use tarpc::context;
 
-use crate::{history::History, probe};
+use crate::{history::ConfigCache, probe};
 
 /// A shard that is not being served.
 #[derive(Clone, PartialEq, Eq, Serialize)]
@@ -51,7 +51,7 @@ impl UnservedShard {
 
 /// Returns all shards that are not being served. `leading` holds the groups that have a leader.
 pub(crate) async fn find_unserved_shards(
-    history: &mut History,
+    history: &mut ConfigCache,
     directory: &Directory,
     newest: &Config,
     leading: &BTreeSet<Gid>,
@@ -99,7 +99,7 @@ async fn unfinished_transfer_ages(servers: &[End]) -> BTreeMap<HandOver, u64> {
 /// Returns the group that a transfer is waiting for, and whether that group has a leader. The group
 /// is the source if only the source has no leader, and the destination otherwise.
 async fn group_blocking_transfer(
-    history: &mut History,
+    history: &mut ConfigCache,
     directory: &Directory,
     leading: &BTreeSet<Gid>,
     id: HandOver,

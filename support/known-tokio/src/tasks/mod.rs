@@ -79,7 +79,7 @@ pub fn know_all() {
     IS_TRACKING.store(true, Ordering::Relaxed);
 }
 
-/// Where one task waits.
+/// A report on one waiting task: its owner, and the backtraces that show where it waits.
 #[derive(Debug)]
 pub struct Waiting {
     /// The name of the server or client that owns the task, if it is known.
@@ -104,8 +104,8 @@ pub fn current() -> Option<Arc<str>> {
     owner()
 }
 
-/// Runs `act` on this thread, but tracks it as if it were outside the current task and belonged to
-/// no server or client.
+/// Runs `act` on this thread with no owner. For tracking, `act` counts as being outside the current
+/// task, and belongs to no server or client.
 pub fn apart<T>(act: impl FnOnce() -> T) -> T {
     if !IS_TRACKING.load(Ordering::Relaxed) {
         return act();
@@ -280,7 +280,8 @@ pub fn sender() -> Option<Arc<Backtrace>> {
     RECORDS_SENDERS.load(Ordering::Relaxed).then(|| Arc::new(Backtrace::force_capture()))
 }
 
-/// Runs `act`, which delivers a request to its handler, with the sender's backtrace available.
+/// Runs `act`, which delivers a request to its handler. While `act` runs, the function `sent_at`
+/// returns the given backtrace of the request's sender.
 pub fn hand_over<T>(sent_at: Option<Arc<Backtrace>>, act: impl FnOnce() -> T) -> T {
     struct ClearOnDrop;
     impl Drop for ClearOnDrop {
@@ -299,7 +300,8 @@ pub fn sent_at() -> Option<Arc<Backtrace>> {
     SENT_AT.with_borrow(Clone::clone)
 }
 
-/// Returns whether tasks are currently being asked where they wait.
+/// Returns whether a call of `waits` is in progress, which wakes the tracked tasks to find out
+/// where they wait.
 pub fn are_asked() -> bool {
     IS_QUERYING.load(Ordering::Relaxed)
 }

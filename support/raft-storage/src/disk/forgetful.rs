@@ -48,7 +48,7 @@ pub(super) struct ForgetfulFolder {
 pub(super) struct PowerFailureCountdown(Arc<AtomicU64>);
 
 impl PowerFailureCountdown {
-    /// Returns a power supply that fails after `calls` disk operations.
+    /// Returns a countdown that makes the power fail after `calls` disk operations.
     pub(super) fn after_operations(calls: u64) -> PowerFailureCountdown {
         PowerFailureCountdown(Arc::new(AtomicU64::new(calls)))
     }

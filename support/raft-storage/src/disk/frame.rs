@@ -39,7 +39,7 @@ const fn magic(version: u8) -> [u8; 12] {
 
 const MAGIC: [u8; 12] = magic(FORMAT);
 /// The size of the magic bytes and the salt at the start of a log file.
-const HEAD_BYTES: usize = MAGIC.len() + 8;
+const MAGIC_AND_SALT_BYTES: usize = MAGIC.len() + 8;
 /// The size of a frame's header: the salt, the length and the checksum.
 const FRAME_HEADER_BYTES: usize = 8 + 4 + 4;
 
@@ -88,7 +88,7 @@ pub(super) struct LogContents {
     pub(super) length: usize,
 }
 
-/// Appends the start of a log file: the format version, the salt and the label.
+/// Appends the start of a log file: the format version, the salt and the metadata in `label`.
 pub(super) fn put_metadata(out: &mut Vec<u8>, salt: u64, label: &LogMetadata) {
     out.put_slice(&MAGIC);
     out.put_u64_le(salt);
@@ -101,7 +101,7 @@ pub(super) fn put_metadata(out: &mut Vec<u8>, salt: u64, label: &LogMetadata) {
     });
 }
 
-/// The value that the label stores if there is no snapshot. Real file numbers start at 1.
+/// The value that a log's metadata stores if there is no snapshot. Real file numbers start at 1.
 const NO_SNAPSHOT: SnapshotFile = SnapshotFile { number: 0, bytes: 0, crc: 0 };
 
 /// Appends one frame with all these changes. A frame without changes marks the end of the head.
@@ -138,12 +138,13 @@ fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
 pub(super) fn read(file: &Bytes) -> Result<LogContents, LogCorruption> {
     let damage = |offset, what| LogCorruption { offset, what };
     let is_known = (1..=FORMAT).any(|version| file.starts_with(&magic(version)));
-    if file.len() < HEAD_BYTES || !is_known {
+    if file.len() < MAGIC_AND_SALT_BYTES || !is_known {
         return Err(damage(0, "does not start like a Raft log"));
     }
     let salt = (&file[MAGIC.len()..]).get_u64_le();
-    let label = read_frame_at(file, HEAD_BYTES, salt).ok_or(damage(MAGIC.len(), "is damaged"))?;
-    let mut at = HEAD_BYTES + FRAME_HEADER_BYTES + label.len();
+    let label =
+        read_frame_at(file, MAGIC_AND_SALT_BYTES, salt).ok_or(damage(MAGIC.len(), "is damaged"))?;
+    let mut at = MAGIC_AND_SALT_BYTES + FRAME_HEADER_BYTES + label.len();
     let label = get_metadata(label).map_err(|_| damage(MAGIC.len(), "is damaged"))?;
     let (mut changes, mut has_head) = (Vec::new(), false);
     while let Some(mut content) = read_frame_at(file, at, salt) {

@@ -46,7 +46,7 @@ impl Gate {
     }
 
     /// Lets one blocked sync pass, and waits until the next one is blocked.
-    pub fn let_one_pass(&self) {
+    pub fn let_one_sync_pass(&self) {
         self.state.lock().expect("the lock is not poisoned").0 = 1;
         self.changed.notify_all();
         drop(
@@ -55,14 +55,14 @@ impl Gate {
                     state.0 == 1
                 }),
         );
-        self.wait_for_one();
+        self.wait_for_blocked_sync();
     }
 
     /// Waits until a sync is blocked.
     ///
     /// # Panics
     /// If no sync starts within [`TIMEOUT`].
-    pub fn wait_for_one(&self) {
+    pub fn wait_for_blocked_sync(&self) {
         let state = self.state.lock().expect("the lock is not poisoned");
         let (_state, waited) = self
             .changed

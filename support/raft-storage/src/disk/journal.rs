@@ -21,7 +21,7 @@ use super::{
 
 /// A log is rewritten when it exceeds twice its initial size plus this many bytes. On average, each
 /// saved byte is therefore rewritten at most once.
-const HISTORY_BYTES_MAX: u64 = 64 << 20;
+const LOG_REWRITE_MARGIN_BYTES: u64 = 64 << 20;
 /// The state is written in pieces of about this size.
 const PIECE_BYTES: usize = 1 << 20;
 /// An open log is extended in steps of this size. A sync that changes a file's length must also
@@ -341,7 +341,7 @@ impl Drop for Journal {
 
 /// Returns whether a log of this length is worth rewriting, given its initial length `first`.
 pub(super) fn is_worth_rewriting(length: u64, first: u64) -> bool {
-    length > 2 * first + HISTORY_BYTES_MAX
+    length > 2 * first + LOG_REWRITE_MARGIN_BYTES
 }
 
 /// Splits a state into changes that rebuild it from empty storage.

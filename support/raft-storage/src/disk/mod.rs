@@ -32,6 +32,6 @@ mod writer;
 use crate::persister::{Change, Persister, RaftState, StoredData};
 
 pub use frame::FORMAT;
-pub(crate) use note::Note;
+pub(crate) use note::NoteAndRecoverySettings;
 pub use open::{OpenError, Reason};
 pub(crate) use writer::Disk;

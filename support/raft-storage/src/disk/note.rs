@@ -12,9 +12,10 @@ use super::{
     journal,
 };
 
-/// The note, and the settings that control recovery from a loss of data.
+/// The note, which is a small value that is stored beside the log, and the settings that control
+/// recovery from a loss of data.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Note {
+pub(crate) struct NoteAndRecoverySettings {
     pub(super) bytes: Bytes,
     is_replaceable: bool,
     accepts_loss: bool,

@@ -8,7 +8,7 @@ use tokio::{
 };
 
 use super::*;
-use crate::{Batch, ClientOptions, Group, Node, ShutdownLock, Term};
+use crate::{Batch, ClientOptions, Group, NodeStatus, ShutdownLock, Term};
 
 const SECOND: Duration = Duration::from_secs(1);
 /// The time limit for a write in these tests.
@@ -69,8 +69,8 @@ impl<const SHARDED: bool> Store for SlowStore<SHARDED> {
         self.groups.lock().expect("not poisoned").pop_front().unwrap_or_default()
     }
 
-    async fn status(&self) -> Node {
-        Node::default()
+    async fn status(&self) -> NodeStatus {
+        NodeStatus::default()
     }
 
     fn size_limit(&self) -> Option<usize> {
@@ -363,10 +363,10 @@ async fn a_shutdown_waits_for_replies_and_blocks_new_commands() {
 /// With redirects enabled, a follower executes nothing. Tests three cases: the key's group has no
 /// leader until the second query, there are no groups, and this server is the leader.
 #[tokio::test(start_paused = true)]
-async fn a_client_is_sent_to_the_leader_of_its_key() {
+async fn a_client_is_redirected_to_the_leader_for_its_key() {
     let group = |slots, role, port| Group {
         slots: vec![slots],
-        servers: vec![Node::for_test("a", role, &format!("10.0.0.7:{port}"))],
+        servers: vec![NodeStatus::for_test("a", role, &format!("10.0.0.7:{port}"))],
     };
     let groups_with = |role| vec![group(0..=7628, "leader", 1), group(7629..=16383, role, 2)];
     let store = SlowStore::<true> {

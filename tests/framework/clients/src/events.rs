@@ -4,12 +4,13 @@ use std::fmt::{Debug, Display};
 
 use linearizability::kv::Op;
 
-/// Records a client's call. If the value is long, the trace keeps only its end.
+/// Records a key/value client's call in the trace. If the value is long, the trace keeps only its
+/// end.
 pub fn client_calls(client: impl Display, op: Op, key: &str, value: &str) {
     tracing::trace!(target: "tests", topic = "CLIENT", %client, ?op, key, value, "call");
 }
 
-/// Records that a client's call returned.
+/// Records in the trace that a key/value client's call returned.
 pub fn client_returns(client: impl Display, op: Op, key: &str, output: &str) {
     tracing::trace!(target: "tests", topic = "CLIENT", %client, ?op, key, output, "return");
 }
@@ -19,7 +20,7 @@ pub fn client_submits(client: impl Display, command: &str) {
     tracing::trace!(target: "tests", topic = "CLIENT", %client, op = command, key = "", value = "", "call");
 }
 
-/// Records that a call recorded by [`client_submits`] returned.
+/// Records that a call recorded by `trace_command_call` returned.
 pub fn client_is_answered(client: impl Display, command: &str, output: &impl Debug) {
     tracing::trace!(target: "tests", topic = "CLIENT", %client, op = command, key = "", ?output, "return");
 }

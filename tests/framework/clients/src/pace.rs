@@ -43,7 +43,7 @@ mod tests {
     /// A clerk that never contacts a server fails its run, but a merely fast one does not. The test
     /// completes the maximum number of calls at each of two instants, and then one more call.
     #[tokio::test(start_paused = true)]
-    async fn too_many_answers_at_once_fail_the_run() {
+    async fn the_run_fails_if_too_many_calls_return_in_one_instant() {
         let (sim, mut pace) = (Sim::new_without_watchdog(1), Pace::default());
         for _ in 0..2 {
             tokio::time::advance(std::time::Duration::from_millis(1)).await;

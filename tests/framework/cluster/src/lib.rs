@@ -53,7 +53,7 @@ pub struct Cluster<R> {
     slots: Arc<Lock<ServerSlots<R>>>,
     sim: Sim,
     /// Detects which of the paper's rules a server violates.
-    referee: watched::Referee,
+    referee: watched::RefereeHandle,
     /// Records log entries and snapshots, if the run is traced.
     payloads: Option<payloads::PayloadRecorder>,
 }
@@ -116,7 +116,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         let rng = sim.rng(&format!("ends{prefix}"));
         let slots = Arc::new(Lock::new(ServerSlots { list, rng, reviver: None }));
         let names = (0..servers).map(|i| format!("{prefix}{i}"));
-        let referee = watched::Referee::new(sim, names);
+        let referee = watched::RefereeHandle::new(sim, names);
         let payloads = payloads::PayloadRecorder::new(sim, &referee, prefix);
         let cluster =
             Cluster { net, prefix: prefix.into(), slots, sim: sim.clone(), referee, payloads };
@@ -384,7 +384,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                     if is_confirmed {
                         checks.state(&name, term, is_leader);
                     } else {
-                        checks.reported_state(&name, term, is_leader);
+                        checks.check_watch_state_update(&name, term, is_leader);
                     }
                     if is_leader {
                         referee.observe_leader_claim(i, term);

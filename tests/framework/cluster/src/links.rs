@@ -55,7 +55,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     pub fn connect_all(&self) {
         for i in 0..self.len() {
             self.set_connected(i, true);
-            (0..self.len()).for_each(|j| self.link_both(i, j, true));
+            (0..self.len()).for_each(|j| self.set_link_enabled_both_ways(i, j, true));
         }
     }
 
@@ -64,14 +64,14 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         tracing::trace!(target: "tests", topic = "NET", ?one, ?other, "partition");
         for (side, opposite) in [(one, other), (other, one)] {
             for &i in side {
-                opposite.iter().for_each(|&j| self.link_both(i, j, false));
-                side.iter().for_each(|&j| self.link_both(i, j, true));
+                opposite.iter().for_each(|&j| self.set_link_enabled_both_ways(i, j, false));
+                side.iter().for_each(|&j| self.set_link_enabled_both_ways(i, j, true));
             }
         }
     }
 
     /// Enables or disables the link between servers `i` and `j` in both directions.
-    fn link_both(&self, i: usize, j: usize, enabled: bool) {
+    fn set_link_enabled_both_ways(&self, i: usize, j: usize, enabled: bool) {
         self.link(i, j, enabled);
         self.link(j, i, enabled);
     }

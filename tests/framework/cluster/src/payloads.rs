@@ -11,14 +11,14 @@ use raft::Persister;
 use referee::SentLogEntries;
 use simulator::{Lock, Payload, Sim};
 
-use crate::watched::Referee;
+use crate::watched::RefereeHandle;
 
 /// Adds the bytes of one group's log entries and snapshots to the trace. Clones share the same
 /// state.
 #[derive(Clone)]
 pub(crate) struct PayloadRecorder {
     sim: Sim,
-    referee: Referee,
+    referee: RefereeHandle,
     prefix: String,
     recorded: Arc<Lock<RecordedPayloads>>,
 }
@@ -48,7 +48,7 @@ struct ObservedStorage {
 impl PayloadRecorder {
     /// Creates the recorder for one group, or returns `None` if the run does not record payloads.
     /// Runs with simulated disks record none, because reading such a disk would change the run.
-    pub(crate) fn new(sim: &Sim, referee: &Referee, prefix: &str) -> Option<Self> {
+    pub(crate) fn new(sim: &Sim, referee: &RefereeHandle, prefix: &str) -> Option<Self> {
         (sim.records_payloads() && !cfg!(feature = "disk")).then(|| PayloadRecorder {
             sim: sim.clone(),
             referee: referee.clone(),

@@ -195,7 +195,7 @@ fn alive_and_connected_flags<const N: usize>(group: &Group) -> [(bool, bool); N]
 /// The test tries the actions one after another. Its schedule also names one message that must be
 /// lost.
 #[tokio::test(start_paused = true)]
-async fn a_schedule_crashes_cuts_and_recovers() {
+async fn each_scheduled_action_affects_its_server_or_link() {
     let servers =
         "0 at 10 ms: crash\n0 at 20 ms: restart\n1 at 10 ms: cut\n1 at 20 ms: reconnect\n";
     let links =
@@ -218,7 +218,7 @@ async fn a_schedule_crashes_cuts_and_recovers() {
 /// If several groups share a network, a name in a schedule refers to just one server. Here one of
 /// two groups is cut off.
 #[tokio::test(start_paused = true)]
-async fn a_schedule_names_servers_of_one_group() {
+async fn a_scheduled_fault_affects_only_the_named_group() {
     let sim = Sim::new_with_schedule("b0 at 10 ms: cut\n");
     let net = sim.network();
     let groups = ["a", "b"].map(|prefix| {

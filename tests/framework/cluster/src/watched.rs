@@ -15,7 +15,7 @@ use crate::changes;
 /// Connects one group to the referee, which checks the rules of the Raft paper. Clones share the
 /// same state.
 #[derive(Clone)]
-pub(crate) struct Referee {
+pub(crate) struct RefereeHandle {
     pure: Arc<Lock<referee::Referee>>,
     sim: Sim,
     states: Arc<Lock<Vec<ObservedServer>>>,
@@ -32,7 +32,7 @@ struct ObservedServer {
     inferred: Option<(&'static str, u64)>,
 }
 
-impl Referee {
+impl RefereeHandle {
     pub(crate) fn new(sim: &Sim, names: impl IntoIterator<Item = String>) -> Self {
         let names: Vec<String> = names.into_iter().collect();
         let state = |name: &String| ObservedServer {
@@ -55,7 +55,7 @@ impl Referee {
         sim.checks().advise_by(move || asked.try_lock()?.unrecognized_messages_advice());
         let counted = pure.clone();
         sim.checks().count_by(move || rule_statistics(&counted.lock()));
-        Referee { pure, sim: sim.clone(), states }
+        RefereeHandle { pure, sim: sim.clone(), states }
     }
 
     /// Returns a listener for the requests that the current incarnation of server `from` sends to
@@ -163,7 +163,7 @@ fn rule_statistics(referee: &referee::Referee) -> Vec<Sentence> {
 
 /// Reports the requests from one server to another, and their replies, to the referee.
 struct LinkListener {
-    referee: Referee,
+    referee: RefereeHandle,
     from: usize,
     to: usize,
     incarnation: u64,

@@ -6,7 +6,8 @@ use rand::{RngExt, SeedableRng, rngs::SmallRng};
 use super::history::Operation;
 use super::kv::{Input, Op, Output};
 
-/// The parameters of a generated history.
+/// The parameters for generating a random history, such as its numbers of clients, operations and
+/// keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shape {
     /// The number of clients. Each runs one operation at a time.

@@ -164,7 +164,8 @@ impl List {
         }
     }
 
-    /// Undoes [`lift`](Self::lift). Must be done in the reverse order of lifting.
+    /// Puts an operation back into the lists from which `lift` removed it. Operations must be put
+    /// back in the reverse order of their removal.
     pub fn unlift(&mut self, operation: u32) {
         let Traits { is_pending, reads, forgets } = self.traits(operation);
         if is_pending {

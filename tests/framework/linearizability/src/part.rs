@@ -15,7 +15,8 @@ use super::model::Model;
 /// pending operation.
 pub const NEVER: u32 = u32::MAX;
 
-/// The operations of one part, in call order. An operation's number is its position in this order.
+/// The operations of one independent part of a history, such as those on one key, in call order. An
+/// operation's number is its position in this order.
 pub struct Part<'a, M: Model> {
     /// The part's key; `None` if the model does not partition.
     pub key: Option<&'a str>,
@@ -173,7 +174,7 @@ mod tests {
     /// Goal: calls come before returns of the same stamp, operations are numbered in call order,
     /// and a pending operation has no rank for its return.
     #[test]
-    fn ranks_order_the_moments() {
+    fn calls_and_returns_are_ranked_in_time_order() {
         let history = history_of_reads(&[(5, 9), (0, 5), (5, 5), (7, PENDING), (9, 9)]);
         let part: Part<'_, RegisterModel> = Part::new(&history, None, vec![0, 1, 2, 3, 4]);
         assert_eq!(part.indices, [1, 0, 2, 3, 4]);

@@ -196,8 +196,8 @@ impl<'a, M: Model> Search<'a, M> {
                 return;
             }
             match self.phase {
-                SearchPhase::Reads | SearchPhase::Changes => self.try_next_returned(),
-                SearchPhase::Pending => self.try_next_pending(),
+                SearchPhase::Reads | SearchPhase::Changes => self.try_next_completed_operation(),
+                SearchPhase::Pending => self.try_next_pending_operation(),
             }
         }
     }
@@ -205,7 +205,7 @@ impl<'a, M: Model> Search<'a, M> {
     /// Examines the call or return at the cursor, among the operations that returned. The cursor
     /// always reaches a return before the end of the list, because at least one of these operations
     /// is not linearized yet.
-    fn try_next_returned(&mut self) {
+    fn try_next_completed_operation(&mut self) {
         match (self.list.event(self.cursor), self.phase) {
             (Event::Return(_), SearchPhase::Reads) => self.begin_phase(SearchPhase::Changes),
             (Event::Return(_), _) => {
@@ -233,7 +233,7 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     /// Tries the pending change at the cursor, or backtracks if no candidate is left.
-    fn try_next_pending(&mut self) {
+    fn try_next_pending_operation(&mut self) {
         if self.cursor == self.list.pending.end()
             || self.part.call[self.cursor as usize] > self.first_return
         {

@@ -193,7 +193,7 @@ mod tests {
     /// Goal: equality, hash and text depend on the characters only. Method: all ways to cut a text
     /// into three pieces.
     #[test]
-    fn equal_characters_are_equal_values() {
+    fn values_with_the_same_characters_are_equal() {
         let text = "xyxxyyxé";
         let whole = Value::from(text);
         let cuts: Vec<_> = (0..=text.len()).filter(|&at| text.is_char_boundary(at)).collect();
@@ -215,7 +215,7 @@ mod tests {
     /// Goal: a difference in any one character is detected, even if the hashes collide. Method:
     /// call `has_same_characters` directly, which ignores the hashes.
     #[test]
-    fn different_characters_are_different_values() {
+    fn values_with_different_characters_are_not_equal() {
         let text = "abcdef";
         for at in 0..text.len() {
             let changed: String =

@@ -3,7 +3,7 @@
 
 use crate::{Message, RunSpec, Searched};
 
-/// A value that is serialized as one line.
+/// A value that is serialized as one line of JSON.
 pub trait Line: Sized {
     /// Returns the line, including its newline.
     fn to_line(&self) -> Vec<u8>;

@@ -122,7 +122,8 @@ pub struct SearchOrder {
     pub start: Option<Start>,
 }
 
-/// A point in time in a run that follows a schedule.
+/// The starting point of a search: a schedule to follow, and the time in that run at which the
+/// search starts to inject faults.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Start {
     /// The file with the schedule.
@@ -131,7 +132,8 @@ pub struct Start {
     pub at_ms: u64,
 }
 
-/// What a search reports.
+/// One report from a search through schedules: either a failing schedule was found, or the search
+/// has ended.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Searched {
@@ -302,7 +304,8 @@ impl Failure {
     }
 }
 
-/// What a run showed about one rule in the paper's figures.
+/// One rule in the paper's figures, with how often the servers of a run obeyed it and whether a
+/// server violated it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Sentence {
     /// Where the rule appears in the paper.

@@ -27,7 +27,7 @@ pub fn quote_path(path: &Path) -> String {
 /// isolated processes or simulated disks. Otherwise returns an empty string. `make` passes
 /// `RAFT=folder` and the other variables to its programs in the environment.
 #[must_use]
-pub fn make_variables_of_this_run() -> String {
+pub fn variables_for_make_command() -> String {
     format_make_variables(|name| env::var(name).ok())
 }
 

@@ -104,7 +104,7 @@ pub(crate) fn check_applied_entry(
     let before_first = group
         .indices
         .index_before_first_entry()
-        .filter(|_| group.indices.commit_indices_agree())?;
+        .filter(|_| group.indices.commit_and_entries_use_same_numbering())?;
     let entry = group.to_log_index(index)?;
     let (majority, servers) = (group.majority(), group.servers.len());
     let server = &mut group.servers[number];
@@ -168,7 +168,7 @@ pub(crate) fn check_applied_command(
 pub(crate) fn find_unapplied_entries(group: &mut Group, at: Duration) {
     if !group.is_applying
         || group.has_entries_without_commands
-        || !group.indices.commit_indices_agree()
+        || !group.indices.commit_and_entries_use_same_numbering()
     {
         return;
     }

@@ -78,12 +78,12 @@ impl IndexConvention {
     }
 
     /// Returns whether RequestVote and AppendEntries number entries in the same way.
-    pub(crate) fn vote_indices_agree(&self) -> bool {
+    pub(crate) fn vote_and_append_use_same_numbering(&self) -> bool {
         self.append.is_some() && self.append == self.vote
     }
 
     /// Returns whether commit indexes and entry indexes are numbered in the same way.
-    pub(crate) fn commit_indices_agree(&self) -> bool {
+    pub(crate) fn commit_and_entries_use_same_numbering(&self) -> bool {
         self.append.is_some() && self.append == self.commit
     }
 }

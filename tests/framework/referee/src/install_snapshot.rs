@@ -129,7 +129,10 @@ fn check_snapshot_from_old_leader(group: &Group, number: usize, last: i64) -> Op
         server.stale.filter(|request| request.rule == Rule::OldSnapshot && request.last == last)?;
     // In these cases the snapshot may also have come from a valid leader, or this server may have
     // taken the snapshot itself.
-    if last <= server.commit_max || server.campaign.leads || !group.indices.commit_indices_agree() {
+    if last <= server.commit_max
+        || server.campaign.leads
+        || !group.indices.commit_and_entries_use_same_numbering()
+    {
         return None;
     }
     let why = format!(

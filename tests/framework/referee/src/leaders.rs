@@ -238,7 +238,7 @@ fn check_commit_index(
     let before_first = group
         .indices
         .index_before_first_entry()
-        .filter(|_| group.indices.commit_indices_agree())?;
+        .filter(|_| group.indices.commit_and_entries_use_same_numbering())?;
     let server = &mut group.servers[leader];
     let known = server.commit_max.max(before_first);
     server.commit_max = known.max(commit);

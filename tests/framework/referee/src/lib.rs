@@ -227,7 +227,11 @@ impl Referee {
 
     /// Returns how often servers obeyed `rule` in a situation where it applied.
     pub fn times_obeyed(&self, rule: Rule) -> u32 {
-        if self.coverage.may_miss_requests() { 0 } else { self.group.obeyed.count(rule) }
+        if self.coverage.may_have_unrecognized_messages() {
+            0
+        } else {
+            self.group.obeyed.count(rule)
+        }
     }
 
     /// Returns a message for the student if requests or fields were not recognized. In that case
@@ -316,7 +320,7 @@ impl Referee {
                 })
             }
         }
-        .filter(|_| !self.coverage.may_miss_requests())?;
+        .filter(|_| !self.coverage.may_have_unrecognized_messages())?;
         self.broken.get_or_insert(rule);
         Some(Finding { rule, alternative, why, at })
     }

@@ -31,7 +31,7 @@ pub(crate) fn check_request(
         install_snapshot::check_conflict_discarded(group, call.from, last, at);
     }
     let servers = group.servers.len();
-    let agree = group.indices.vote_indices_agree();
+    let agree = group.indices.vote_and_append_use_same_numbering();
     let candidate = &mut group.servers[call.from];
     candidate.record_term(term, at);
     candidate.asks_itself |= call.from == call.to;
@@ -90,7 +90,8 @@ fn check_entries_persisted(
 ) -> Option<Violation> {
     let server = &group.servers[candidate];
     let known = server.log.last_known_entry()?;
-    if !group.indices.vote_indices_agree() || term <= server.log.by || last >= known {
+    if !group.indices.vote_and_append_use_same_numbering() || term <= server.log.by || last >= known
+    {
         return None;
     }
     if last.term == 0 && Some(last.index) > group.indices.index_before_first_entry() {
@@ -252,7 +253,8 @@ pub(crate) fn why_refused(group: &Group, call: &Call) -> Option<(Rule, String)> 
     }
     let (last, known) = ((*last)?, before.last?);
     let is_certain = before.cuts == voter.log.cuts
-        && (last.term < known.term || group.indices.vote_indices_agree() && last < known);
+        && (last.term < known.term
+            || group.indices.vote_and_append_use_same_numbering() && last < known);
     let why = || {
         format!(
             "it had {}, and the log of server {candidate} {}",
@@ -321,8 +323,8 @@ fn check_candidate_up_to_date(
     before: StateBeforeRequest,
 ) -> Option<Violation> {
     let known = before.last?;
-    let is_certain =
-        group.indices.vote_indices_agree() && before.cuts == group.servers[call.to].log.cuts;
+    let is_certain = group.indices.vote_and_append_use_same_numbering()
+        && before.cuts == group.servers[call.to].log.cuts;
     if !is_certain || last >= known {
         return None;
     }

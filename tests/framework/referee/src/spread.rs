@@ -52,16 +52,18 @@ impl Referee {
     /// entry indexes are comparable, or if no leader has sent anything yet.
     pub fn can_infer_commits(&self) -> bool {
         let indices = &self.group.indices;
-        let is_comparable =
-            indices.commit_indices_agree() && !self.group.has_entries_without_commands;
+        let is_comparable = indices.commit_and_entries_use_same_numbering()
+            && !self.group.has_entries_without_commands;
         is_comparable || self.group.servers.iter().all(|server| server.leads.is_none())
     }
 
     /// Returns the last entry that a server has certainly committed since it started. The index is
     /// the service's, which starts at 1.
     pub fn last_committed_index(&self, server: usize) -> Option<u64> {
-        let before_first =
-            self.group.to_log_index(0).filter(|_| self.group.indices.commit_indices_agree())?;
+        let before_first = self
+            .group
+            .to_log_index(0)
+            .filter(|_| self.group.indices.commit_and_entries_use_same_numbering())?;
         let committed = self.group.servers[server].applied.commit_index()?;
         u64::try_from(committed - before_first).ok()
     }

@@ -51,7 +51,7 @@ pub enum Standing {
     Stands,
 }
 
-/// A request for a vote.
+/// A RequestVote request, and whether the vote was granted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ballot {
     /// The sender.
@@ -96,7 +96,7 @@ impl Referee {
         let known = &self.group.servers[server];
         let term = known.term.term.max(known.answered_term);
         match self.standing(server) {
-            _ if self.coverage.may_miss_requests() => None,
+            _ if self.coverage.may_have_unrecognized_messages() => None,
             Standing::Down | Standing::Started { .. } => None,
             Standing::Leads { term, .. } => Some(("leader", term)),
             Standing::Deposed { .. } => Some(("unknown", term)),

@@ -146,25 +146,25 @@ impl MessageCoverage {
     /// Returns whether the solution may send RequestVote or AppendEntries, or the replies to them,
     /// in a form that the referee does not recognize. Once both requests have been recognized, an
     /// unknown request is assumed to be an additional kind.
-    pub(crate) fn may_miss_requests(&self) -> bool {
-        self.may_miss_replies()
+    pub(crate) fn may_have_unrecognized_messages(&self) -> bool {
+        self.may_have_unrecognized_replies()
             || !(self.unknown.is_empty() || (self.has_votes && self.has_appends))
     }
 
     /// Returns whether the solution seems to send its replies as separate requests.
-    fn may_miss_replies(&self) -> bool {
+    fn may_have_unrecognized_replies(&self) -> bool {
         self.has_one_way_replies
             || [self.vote_replies, self.append_replies].contains(&ReplyReadability::Blank)
     }
 
     /// Returns whether Figure 2's two requests and their replies are fully readable.
     pub(crate) fn is_fully_readable(&self) -> bool {
-        !self.may_miss_requests() && self.unread.is_empty()
+        !self.may_have_unrecognized_messages() && self.unread.is_empty()
     }
 
     /// Describes what could not be read and what the student can do about it.
     pub(crate) fn advice(&self) -> Option<String> {
-        let matters = self.may_miss_requests() || self.has_lost_logs;
+        let matters = self.may_have_unrecognized_messages() || self.has_lost_logs;
         let unknown =
             self.unknown.iter().filter(|_| matters).map(|method| format!("the request {method}"));
         let unread = self.unread.iter().map(|(message, fields)| format!("{fields} in {message}"));
@@ -172,9 +172,12 @@ impl MessageCoverage {
         let blank = replies.iter().filter(|(replies, _)| *replies == ReplyReadability::Blank);
         let blank = blank.map(|(_, request)| format!("the reply to {request}"));
         let all = unknown.chain(blank).chain(unread).collect::<Vec<_>>().join("; ");
-        let remedy =
-            if self.may_miss_replies() { ONE_WAY_REPLIES_ADVICE } else { RENAME_FIELDS_ADVICE };
-        let rules = if self.may_miss_requests() { "the rules" } else { "some rules" };
+        let remedy = if self.may_have_unrecognized_replies() {
+            ONE_WAY_REPLIES_ADVICE
+        } else {
+            RENAME_FIELDS_ADVICE
+        };
+        let rules = if self.may_have_unrecognized_messages() { "the rules" } else { "some rules" };
         (!all.is_empty())
             .then(|| format!("{rules} {RULES_NOT_CHECKED_PHRASE}. Not recognised: {all}. {remedy}"))
     }

@@ -104,11 +104,11 @@ impl Checks {
         if let Some(found) = second_leader.flatten() {
             self.fail(found.into());
         }
-        self.reported_state(server, term, is_leader);
+        self.check_watch_state_update(server, term, is_leader);
     }
 
     /// Checks a state that the optional method `watch_state` has reported.
-    pub fn reported_state(&self, server: &str, term: u64, is_leader: bool) {
+    pub fn check_watch_state_update(&self, server: &str, term: u64, is_leader: bool) {
         let found = lock(&self.shared.invariants).check_reported_state(server, term, is_leader);
         if let Some(found) = found {
             self.warn(found.into());
@@ -185,7 +185,7 @@ impl Checks {
     }
 
     /// Returns a possible cause of a failure at time `now`, from the first function added by
-    /// [`Checks::explain_by`] that suggests one.
+    /// `Checks::add_failure_explainer` that suggests one.
     pub(crate) fn possible_cause(&self, now: Duration) -> Option<String> {
         let explainers = lock(&self.shared.explainers).clone();
         explainers.iter().find_map(|explain| explain(now))
@@ -270,10 +270,14 @@ mod tests {
     fn a_warning_fails_only_a_strict_run() {
         let causes: [fn(&Checks); 4] = [
             |checks| checks.report_warning("RequestVote 2", "server 0 voted twice".to_owned()),
-            |checks| ["0", "1"].iter().for_each(|server| checks.reported_state(server, 1, true)),
+            |checks| {
+                ["0", "1"]
+                    .iter()
+                    .for_each(|server| checks.check_watch_state_update(server, 1, true))
+            },
             |checks| [3, 2].iter().for_each(|term| checks.state("0", *term, false)),
             |checks| {
-                checks.reported_state("0", 1, true);
+                checks.check_watch_state_update("0", 1, true);
                 checks.state("1", 1, true);
             },
         ];

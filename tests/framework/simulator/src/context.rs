@@ -248,7 +248,7 @@ impl Sim {
     /// Returns the CPU time that the run has used so far. CPU time does not advance the virtual
     /// clock.
     pub fn processor_time(&self) -> Duration {
-        cpu::run_cpu_time()
+        cpu::total_cpu_time_of_run()
     }
 
     /// Declares that the test framework is doing lengthy work, such as checking a history, until

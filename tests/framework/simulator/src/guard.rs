@@ -119,8 +119,9 @@ fn are_tasks_yielding(sim: &Sim, runtime: &Handle) -> bool {
     let came = Arc::new(AtomicBool::new(false));
     let come = Arc::clone(&came);
     runtime.spawn(async move { come.store(true, Ordering::Release) });
-    let asked = cpu::run_cpu_time();
-    while !came.load(Ordering::Acquire) && cpu::run_cpu_time() - asked < PROBE_CPU_TIME_MAX {
+    let asked = cpu::total_cpu_time_of_run();
+    while !came.load(Ordering::Acquire) && cpu::total_cpu_time_of_run() - asked < PROBE_CPU_TIME_MAX
+    {
         std::thread::sleep(PROBE_CPU_TIME_MAX / 10);
         sim.run_output().send(&Message::Alive);
     }
@@ -137,7 +138,7 @@ fn locate_test_thread(sim: &Sim, kind: FailureKind) -> StallReport {
         FailureKind::Slow => waits::most_sampled_line((0..STACK_SAMPLES).filter_map(|_| look())),
         _ => {
             sim.run_output().send(&Message::Alive);
-            waits::thread_location()
+            waits::describe_test_thread_location()
         }
     }
 }
@@ -182,7 +183,7 @@ fn wait_for_wall_time_limit(sim: &Sim, limit: Duration) -> (FailureKind, String)
         std::thread::sleep(left.min(SAMPLE_INTERVAL * SAMPLES_PER_HEARTBEAT));
         sim.run_output().send(&Message::Alive);
     }
-    let (limit, cpu) = (limit.as_secs_f64(), cpu::run_cpu_time().as_secs_f64());
+    let (limit, cpu) = (limit.as_secs_f64(), cpu::total_cpu_time_of_run().as_secs_f64());
     let done = sim.describe_work_done();
     let label = if done.is_empty() { "" } else { "; work completed: " };
     let message = format!(

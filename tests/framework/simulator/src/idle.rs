@@ -49,7 +49,7 @@ mod tests {
     /// A deadlocked run, whose only remaining timer is its time limit, is distinguished from an
     /// active run. The test records one old clock jump and a varying number of recent ones.
     #[tokio::test(start_paused = true)]
-    async fn a_few_jumps_in_five_seconds_are_a_standstill() {
+    async fn a_deadlock_is_detected_if_the_clock_rarely_jumps() {
         for (recent, is_still) in
             [(0, true), (TIMER_WHEEL_STOPS_MAX, true), (TIMER_WHEEL_STOPS_MAX + 1, false)]
         {

@@ -17,7 +17,7 @@ impl Sim {
     pub fn replay_line(&self) -> String {
         let RunSpec { part, test, seed, clock, .. } = &self.shared.spec;
         let clock = if *clock == Clock::Real { " CLOCK=real" } else { "" };
-        let raft = shell::make_variables_of_this_run();
+        let raft = shell::variables_for_make_command();
         format!("make test-{part} TEST={part}/{} SEED={seed}{clock}{raft}", test.replace(' ', "."))
     }
 

@@ -368,7 +368,7 @@ mod tests {
     /// `find_mutex` does not mistake another kind of lock for a mutex. Preemption writes to the
     /// mutex's memory, which would corrupt such a lock.
     #[tokio::test]
-    async fn other_locks_are_not_found() {
+    async fn find_mutex_ignores_other_kinds_of_lock() {
         let lock = RwLock::new(0);
         assert!(find_mutex(&|| ()).is_none());
         assert!(find_mutex(&|| drop(lock.write())).is_none());

@@ -85,7 +85,7 @@ mod tests {
     /// A failure is reported even if it occurs just before the run ends, and the first of several
     /// failures is the one reported. The test uses runs whose body has already succeeded.
     #[test]
-    fn the_last_events_of_a_run_are_reported() {
+    fn a_failure_at_the_end_of_a_run_is_reported() {
         let leaders: fn(&Sim) =
             |sim| ["0", "1"].iter().for_each(|server| sim.checks().state(server, 7, true));
         let storm: fn(&Sim) = |sim| {

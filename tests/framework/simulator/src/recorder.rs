@@ -137,7 +137,7 @@ impl Recorder {
         // A crashed Raft instance may still emit events. Check a Raft event only if it has an
         // incarnation number, which distinguishes the crashed instance from the restarted one.
         let is_vouched_for = krate != "raft" || row.number(Name::Incarnation).is_some();
-        if krate != UNCHECKED_CRATE && is_vouched_for && row.is_checked() {
+        if krate != UNCHECKED_CRATE && is_vouched_for && row.is_accepted_by_filter() {
             self.checks.observe(row);
         }
         if let Some(tape) = &self.tape {

@@ -116,7 +116,7 @@ impl EventFields {
     }
 
     /// Returns whether the filter accepted the event.
-    pub(crate) fn is_checked(&self) -> bool {
+    pub(crate) fn is_accepted_by_filter(&self) -> bool {
         self.filter.wants_event()
     }
 

@@ -132,7 +132,7 @@ impl Sim {
     /// Returns the number of servers, if the schedule sets it. It applies to tests that do not fix
     /// the number.
     pub fn servers(&self) -> Option<usize> {
-        self.shared.scheduler.as_ref()?.followed_schedule()?.servers()
+        self.shared.scheduler.as_ref()?.followed_schedule()?.server_count()
     }
 
     /// Returns whether the test may inject this fault, e.g. `crash`, into the server. A schedule

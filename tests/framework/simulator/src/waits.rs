@@ -52,7 +52,7 @@ pub(crate) async fn locate_waiting_tasks(body: impl Future) -> StallReport {
 }
 
 /// Returns where the test's thread is running or blocked.
-pub(crate) fn thread_location() -> StallReport {
+pub(crate) fn describe_test_thread_location() -> StallReport {
     let Some(stack) = stuck::test_thread_backtrace() else { return StallReport::default() };
     let RelevantFrames { places, test } = places::relevant_frames_of(&stack);
     let verbs = iter::once("the test's thread was at").chain(iter::repeat("called from"));

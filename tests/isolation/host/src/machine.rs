@@ -24,7 +24,7 @@ const CALENDAR_START_UNIX_SECONDS: i64 = 1_642_000_000;
 /// The current time in nanoseconds, as the test process last sent it.
 static NOW: AtomicU64 = AtomicU64::new(0);
 
-/// Sets the current time.
+/// Sets the current time, in nanoseconds.
 pub(crate) fn set_clock(now: u64) {
     NOW.store(now, Ordering::Relaxed);
 }

@@ -27,7 +27,7 @@ pub struct ForkServer(UnixStream);
 
 /// The test process's handle to a newly forked process, which is a child of the test process.
 #[derive(Debug)]
-pub struct Forked {
+pub struct ForkedProcess {
     /// Its process ID.
     pub process: u32,
     /// The pipe from the process.
@@ -61,7 +61,7 @@ impl ForkServer {
     ///
     /// # Errors
     /// If the program has exited, or there are too many open files or processes.
-    pub fn fork(&mut self, seed: u64) -> io::Result<Forked> {
+    pub fn fork(&mut self, seed: u64) -> io::Result<ForkedProcess> {
         let ((from, its_out), (its_in, to)) = (io::pipe()?, io::pipe()?);
         let ends = [its_in.as_raw_fd(), its_out.as_raw_fd()];
         let seed = seed.to_le_bytes();
@@ -72,7 +72,7 @@ impl ForkServer {
         self.0.read_exact(&mut process)?;
         match i32::from_le_bytes(process) {
             error @ ..0 => Err(io::Error::from_raw_os_error(-error)),
-            process => Ok(Forked { process: process.cast_unsigned(), from, to }),
+            process => Ok(ForkedProcess { process: process.cast_unsigned(), from, to }),
         }
     }
 }

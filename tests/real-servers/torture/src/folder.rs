@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn make_empty_deletes_only_the_output_of_an_earlier_run() {
+    fn clearing_a_folder_deletes_only_the_output_of_an_earlier_run() {
         let above = std::env::temp_dir().join(format!("make-empty-{}", std::process::id()));
         let (folder, old) = (above.join("run"), above.join("run/old"));
         fs::create_dir_all(&folder).unwrap();

@@ -159,7 +159,7 @@ impl Peer {
     }
 
     pub(crate) fn on_request_vote(&mut self, args: &VoteArgs) -> VoteReply {
-        let vote_granted = self.is_current(args.term)
+        let vote_granted = self.adopt_term_and_check_is_current(args.term)
             && self.durable.voted_for.is_none_or(|candidate| candidate == args.candidate_id)
             && (args.last_log_term, args.last_log_index) >= (self.last_term(), self.last_index());
         if vote_granted {
@@ -170,7 +170,7 @@ impl Peer {
     }
 
     pub(crate) fn on_vote_reply(&mut self, sent_in: Term, reply: &VoteReply) {
-        if self.is_current(reply.term) && sent_in == reply.term && reply.vote_granted {
+        if self.adopt_term_and_check_is_current(reply.term) && sent_in == reply.term && reply.vote_granted {
             self.count_vote();
         }
     }
@@ -213,7 +213,7 @@ impl Peer {
     }
 
     pub(crate) fn on_append_reply(&mut self, from: ServerId, sent_in: Term, reply: &AppendReply) {
-        if !self.is_current(reply.term) || sent_in != reply.term {
+        if !self.adopt_term_and_check_is_current(reply.term) || sent_in != reply.term {
             return;
         }
         let Role::Leader { followers } = &mut self.role else { return };
@@ -236,7 +236,7 @@ impl Peer {
     }
 
     /// Adopts `term` if it is newer (§5.1), and returns whether it is the current term.
-    fn is_current(&mut self, term: Term) -> bool {
+    fn adopt_term_and_check_is_current(&mut self, term: Term) -> bool {
         if self.is_killed() {
             return false;
         }
@@ -254,7 +254,7 @@ impl Peer {
     /// Becomes a follower of `leader` and returns `true`. Returns `false` instead if `term` is
     /// outdated or this server has been killed.
     fn follow(&mut self, term: Term, leader: ServerId) -> bool {
-        if !self.is_current(term) {
+        if !self.adopt_term_and_check_is_current(term) {
             return false;
         }
         if self.durable.voted_for != Some(leader) {

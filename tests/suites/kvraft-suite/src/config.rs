@@ -66,8 +66,9 @@ impl<S: Server> Harness<S> {
         Self::start_on_network(sim, net, servers, unreliable, raft_state_bytes_max)
     }
 
-    /// Like `make`, but for a single client. With at most a millisecond per hop, it completes as
-    /// many operations as in the course. Several clients would complete ten times as many.
+    /// Like `make`, but for a single client. Each network hop takes at most a millisecond, so the
+    /// client completes as many operations as in the course. Several clients would complete ten
+    /// times as many.
     pub fn make_for_one(
         sim: &Sim,
         servers: usize,

@@ -8,14 +8,14 @@ use super::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Fixture "TestFixtureRestart3A" restart "Test (3A): living servers are started";
-    "3A" Fixture "TestFixtureStale3A" stale "Test: a client that writes down what was there before (3A)";
-    "3A" Fixture "TestFixtureTwice3A" twice "Test: an append that is carried out twice (3A)";
+    "3A" Fixture "TestFixtureStale3A" stale_read "Test: a client that writes down what was there before (3A)";
+    "3A" Fixture "TestFixtureTwice3A" append_executed_twice "Test: an append that is carried out twice (3A)";
     "3A" Fixture "TestFixtureNoMajority3A" no_majority "Test: a Put that no majority can ever commit (3A)";
 };
 
 /// Produces a history that is not linearizable. A reader records the old value instead of the value
 /// that it received.
-async fn stale(sim: Sim) {
+async fn stale_read(sim: Sim) {
     let cfg = Config::make(&sim, 3, false, None).begun();
     let log = cfg.log().clone();
     let mut writer = cfg.make_client(&cfg.all()).with_operation_log(&log, 0);
@@ -33,7 +33,7 @@ async fn stale(sim: Sim) {
 
 /// Produces an append that is executed twice. The second call goes directly to the clerk, so the
 /// test does not record it.
-async fn twice(sim: Sim) {
+async fn append_executed_twice(sim: Sim) {
     let cfg = Config::make(&sim, 3, false, None).begun();
     let mut client = cfg.make_client(&cfg.all());
     client.append("k", "x 0 0 y").await;

@@ -12,9 +12,9 @@ use simulator::{Case, Sim, cases};
 use super::generic::run_speed_test_with_work;
 
 /// The CPU time per operation. It is too much even if each of three servers has its own CPU.
-const WORK: Duration = Duration::from_millis(110);
+const CPU_TIME_PER_OPERATION: Duration = Duration::from_millis(110);
 /// The checker's limit on states. Reaching it takes a few megabytes and half a second.
-const STATES: u64 = 200_000;
+const CHECKER_STATES_MAX: u64 = 200_000;
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Fixture "TestFixtureSlowOperations3A" slow_operations_3a "Test: slow operations (3A)";
@@ -26,7 +26,7 @@ async fn slow_operations_3a(sim: Sim) {
     let clock = sim.clone();
     let work = move || {
         let begin = clock.processor_time();
-        while clock.processor_time() - begin < WORK {
+        while clock.processor_time() - begin < CPU_TIME_PER_OPERATION {
             std::hint::spin_loop();
         }
     };
@@ -45,6 +45,6 @@ async fn hard_history_3a(sim: Sim) {
     let call = log.stamp();
     log.write_down(24, call, SetInput::Read, Some(vec![-1; 24]));
     // Limit the check by the number of states, so that the machine's load does not matter.
-    let budget = Budget { states: STATES, wall: Duration::MAX, ..Budget::default() };
+    let budget = Budget { states: CHECKER_STATES_MAX, wall: Duration::MAX, ..Budget::default() };
     log.must_be_linearizable_within(&sim, "a fixture", &budget);
 }

@@ -30,7 +30,8 @@ const SPEED_TEST_SERVERS: usize = 3;
 /// The mean CPU time is not meaningful for fewer operations than this.
 const CPU_CHECK_OPERATIONS_MIN: usize = 20;
 
-/// The parameters of a generic test.
+/// The parameters of the course's generic test, in which clients run operations under the
+/// configured faults.
 #[derive(Clone, Copy)]
 pub struct Generic {
     /// The number of clients.

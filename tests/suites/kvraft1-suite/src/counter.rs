@@ -152,7 +152,11 @@ impl CounterCluster {
 
     /// Waits until at least `servers` servers have this value, and fails after about 30 seconds.
     #[track_caller]
-    pub(crate) fn check(&self, value: u64, servers: usize) -> impl Future<Output = ()> {
+    pub(crate) fn wait_for_value_on_servers(
+        &self,
+        value: u64,
+        servers: usize,
+    ) -> impl Future<Output = ()> {
         let caller = Location::caller();
         async move {
             let (mut pause, mut count, mut values) = (Duration::from_millis(10), 0, Vec::new());

@@ -38,29 +38,29 @@ async fn increment_and_check_up_to(counters: &CounterCluster, last: u64) {
                  an increment should have returned the counter value {expected}"
             ),
         );
-        counters.check(expected, SERVERS).await;
+        counters.wait_for_value_on_servers(expected, SERVERS).await;
     }
 }
 
 async fn concurrent_4a(sim: Sim) {
     let counters = CounterCluster::start(&sim, None);
     counters.tester.run_all((0..50).map(|_| counters.increment())).await;
-    counters.check(50, SERVERS).await;
+    counters.wait_for_value_on_servers(50, SERVERS).await;
     counters.tester.end();
 }
 
 async fn leader_failure_4a(sim: Sim) {
     let counters = CounterCluster::start(&sim, None);
     let value = counters.increment().await;
-    counters.check(value, SERVERS).await;
+    counters.wait_for_value_on_servers(value, SERVERS).await;
 
     let leader = counters.leader();
     counters.group.cluster.disconnect(leader);
     let value = counters.increment().await;
-    counters.check(value, SERVERS - 1).await;
+    counters.wait_for_value_on_servers(value, SERVERS - 1).await;
 
     counters.group.cluster.connect(leader);
-    counters.check(value, SERVERS).await;
+    counters.wait_for_value_on_servers(value, SERVERS).await;
     counters.tester.end();
 }
 
@@ -70,7 +70,7 @@ async fn leader_failure_4a(sim: Sim) {
 async fn leader_partition_4a(sim: Sim) {
     let counters = CounterCluster::start(&sim, None);
     let value = counters.increment().await;
-    counters.check(value, SERVERS).await;
+    counters.wait_for_value_on_servers(value, SERVERS).await;
 
     let leader = counters.leader();
     let (majority, _) = counters.group.put_leader_in_minority(leader);
@@ -99,14 +99,14 @@ async fn leader_partition_4a(sim: Sim) {
     );
     counters.group.cluster.connect(leader);
     sim.check(timeout(SECOND, decrements).await.is_ok(), "Submit after healing didn't return");
-    counters.check(value, SERVERS).await;
+    counters.wait_for_value_on_servers(value, SERVERS).await;
     counters.tester.end();
 }
 
 async fn restart_replay_4a(sim: Sim) {
     let counters = CounterCluster::start(&sim, None);
     check_counter_survives_restart(&counters).await;
-    counters.check(101, SERVERS).await;
+    counters.wait_for_value_on_servers(101, SERVERS).await;
     counters.tester.end();
 }
 
@@ -153,7 +153,7 @@ async fn restart_submit_4a(sim: Sim) {
     shutdown_while_submitting(&counters).await;
     counters.group.start_all();
     let value = counters.increment().await;
-    counters.check(value, SERVERS).await;
+    counters.wait_for_value_on_servers(value, SERVERS).await;
     counters.tester.end();
 }
 
@@ -163,7 +163,7 @@ async fn snapshot_4c(sim: Sim) {
     for _ in 0..100 {
         counters.increment().await;
     }
-    counters.check(100, SERVERS).await;
+    counters.wait_for_value_on_servers(100, SERVERS).await;
     let size = counters.group.largest_raft_state_bytes();
     sim.check(
         size <= 2 * MAXRAFTSTATE,
@@ -176,6 +176,6 @@ async fn snapshot_4c(sim: Sim) {
     counters.group.shutdown();
     counters.group.start_all();
     counters.increment().await;
-    counters.check(101, SERVERS).await;
+    counters.wait_for_value_on_servers(101, SERVERS).await;
     counters.tester.end();
 }

@@ -17,7 +17,7 @@ use super::{
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "bad arguments" bad_arguments "*** Starting bad arguments test.";
-    "1" Extra "bad places" bad_places "*** Starting bad places test.";
+    "1" Extra "bad places" bad_sockets_and_directories "*** Starting bad places test.";
     "1" Extra "bad checkpoints" bad_checkpoints "*** Starting bad checkpoints test.";
     "1" Extra "changed input" changed_input "*** Starting changed input test.";
     "1" Extra "job fails" job_fails "*** Starting job fails test.";
@@ -98,7 +98,7 @@ async fn bad_arguments(sim: Sim) {
 
 /// Goal: two coordinators do not interfere with each other, and the files left by a dead
 /// coordinator do not block a new job. Method: the test tries every kind of socket and directory.
-async fn bad_places(sim: Sim) {
+async fn bad_sockets_and_directories(sim: Sim) {
     let rig = Rig::new(&sim, "bad places");
     let socket = SOCKET;
     let live = rig.coordinator(&[]);

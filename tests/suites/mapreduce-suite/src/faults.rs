@@ -17,9 +17,9 @@ use super::{interface::SOCKET, process::Process, rig::Rig};
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "kill workers" kill_workers "*** Starting kill workers test.";
     "1" Extra "kill coordinator" kill_coordinator "*** Starting kill coordinator test.";
-    "1" Extra "checkpoint spares work" checkpoint_spares_work "*** Starting checkpoint spares work test.";
+    "1" Extra "checkpoint spares work" checkpointed_tasks_do_not_run_again "*** Starting checkpoint spares work test.";
     "1" Extra "stopped worker" stopped_worker "*** Starting stopped worker test.";
-    "1" Extra "no half output" no_half_output "*** Starting no half output test.";
+    "1" Extra "no half output" no_partial_output_files "*** Starting no half output test.";
     "1" Extra "straggler" straggler "*** Starting straggler test.";
     "1" Extra "crash before rename" crash_before_rename "*** Starting crash before rename test.";
     "1" Extra "reported twice" reported_twice "*** Starting reported twice test.";
@@ -97,7 +97,7 @@ fn is_job_finished(rig: &Rig) -> bool {
 /// Goal: tasks that are recorded in the checkpoint do not run again. Method: each map call leaves a
 /// file, and the coordinator is killed when three are done. At most the two calls in progress may
 /// be repeated.
-async fn checkpoint_spares_work(sim: Sim) {
+async fn checkpointed_tasks_do_not_run_again(sim: Sim) {
     let rig = Rig::new(&sim, "checkpoint spares work");
     let workers = [(); 2].map(|()| rig.early_worker("jobcount", &["--threads=1"]));
     let coordinator = rig.coordinator(&["--checkpoint=save"]);
@@ -133,7 +133,7 @@ async fn stopped_worker(sim: Sim) {
 /// worker is still writing it. Method: some reduce calls take three seconds. Meanwhile the test
 /// reads the results repeatedly, and a file that it has seen must not change. Error: results are
 /// written directly to their final name instead of being renamed when they are complete.
-async fn no_half_output(sim: Sim) {
+async fn no_partial_output_files(sim: Sim) {
     let rig = Rig::new(&sim, "no half output");
     let mut coordinator = rig.coordinator(&["--workers=3"]);
     let workers = [(); 3].map(|()| rig.early_worker("early_exit", &["--threads=1"]));

@@ -16,8 +16,8 @@ use super::{
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "few descriptors" few_descriptors "*** Starting few descriptors test.";
     "1" Extra "full disk" full_disk "*** Starting full disk test.";
-    "1" Extra "names of bytes" names_of_bytes "*** Starting names of bytes test.";
-    "1" Extra "strangers" strangers "*** Starting strangers test.";
+    "1" Extra "names of bytes" non_utf8_file_names "*** Starting names of bytes test.";
+    "1" Extra "strangers" wrong_addresses_and_protocols "*** Starting strangers test.";
     "1" Extra "signals" signals "*** Starting signals test.";
     "1" Extra "workers counted" workers_counted "*** Starting workers counted test.";
 };
@@ -90,7 +90,7 @@ async fn full_disk(sim: Sim) {
 /// Goal: a file name may contain any bytes, and invalid UTF-8 is shown escaped. Method: two input
 /// files have names that differ only in such a byte. The socket and the checkpoint have such names
 /// too.
-async fn names_of_bytes(sim: Sim) {
+async fn non_utf8_file_names(sim: Sim) {
     let rig = Rig::new(&sim, "names of bytes");
     let name = |start: &[u8], byte: u8| OsString::from_vec([start, &[byte], b".txt"].concat());
     let files = [name(b"../a", 0xFE), name(b"../a", 0xFF)];
@@ -131,7 +131,7 @@ fn worker_arguments(place: &str) -> Vec<String> {
 /// Goal: a worker that is given the wrong address says so at once, or after ten seconds if the peer
 /// is silent. A coordinator is not disturbed by such a peer either. Method: the test tries a file,
 /// a directory, and sockets whose owners speak another protocol, say nothing, or hang up.
-async fn strangers(sim: Sim) {
+async fn wrong_addresses_and_protocols(sim: Sim) {
     let rig = Rig::new(&sim, "strangers");
     fs::write(rig.folder().join("file"), "text").expect("the file can be written");
     for place in ["file", ".."] {

@@ -12,15 +12,15 @@ use simulator::{Case, Sim, cases};
 use super::rig::Rig;
 
 pub(super) const CASES: &[Case] = cases! {
-    "1" Extra "options agree" options_agree "*** Starting options agree test.";
+    "1" Extra "options agree" options_do_not_change_results "*** Starting options agree test.";
     "1" Extra "tcp" tcp "*** Starting tcp test.";
     "1" Extra "summary" summary "*** Starting summary test.";
     "1" Extra "large file" large_file "*** Starting large file test.";
-    "1" Extra "ends when all know" ends_when_all_know "*** Starting ends when all know test.";
+    "1" Extra "ends when all know" coordinator_exits_once_workers_are_notified "*** Starting ends when all know test.";
 };
 
 /// Goal: no option changes the result. Method: the test processes the same books with each option.
-async fn options_agree(sim: Sim) {
+async fn options_do_not_change_results(sim: Sim) {
     let rig = Rig::new(&sim, "options agree");
     for app in ["wc", "grep:[Tt]he"] {
         let correct = rig.sequential(app).await;
@@ -140,7 +140,7 @@ const TIMED_JOBS: usize = 5;
 /// only for an expected worker that does not come. Method: the test runs jobs with two workers, one
 /// of which has idle threads, and then a job that expects a third worker. Workers may poll, in
 /// which case they learn of the end late; the test is then skipped and says so.
-async fn ends_when_all_know(sim: Sim) {
+async fn coordinator_exits_once_workers_are_notified(sim: Sim) {
     let rig = Rig::new(&sim, "ends when all know");
     let mut stays = Vec::new();
     for job in 0..TIMED_JOBS {

@@ -17,7 +17,7 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Extra "chained jobs" chained_jobs "*** Starting chained jobs test.";
     "1" Extra "earlier results" earlier_results "*** Starting earlier results test.";
     "1" Extra "kept results" kept_results "*** Starting kept results test.";
-    "1" Extra "killed among files" killed_among_files "*** Starting killed among files test.";
+    "1" Extra "killed among files" killed_job_leaves_only_results_and_user_files "*** Starting killed among files test.";
     "1" Extra "other directory" other_directory "*** Starting other directory test.";
     "1" Extra "older checkpoint" older_checkpoint "*** Starting older checkpoint test.";
 };
@@ -227,7 +227,7 @@ const JOB_MILLIS: u64 = 120;
 /// that were already there. Method: the test runs forty jobs in a directory full of files. Each job
 /// and its workers are interrupted twice at a random moment, by `kill -9` or as by Ctrl-C, and the
 /// job then runs to completion.
-async fn killed_among_files(sim: Sim) {
+async fn killed_job_leaves_only_results_and_user_files(sim: Sim) {
     let rig = Rig::new(&sim, "killed among files");
     let inputs: Vec<String> = (0..4)
         .map(|number| {

@@ -99,11 +99,11 @@ impl Rig {
     ) -> Process {
         // Make the coordinator record its events in a journal file, unless the test passes its own
         // `--journal` option.
-        let is_named = |argument: &&_| {
+        let has_part_selected_by = |argument: &&_| {
             AsRef::<OsStr>::as_ref(*argument).to_string_lossy().starts_with("--journal")
         };
-        let has_journal =
-            program == COORDINATOR && !arguments.iter().any(|argument| is_named(&argument));
+        let has_journal = program == COORDINATOR
+            && !arguments.iter().any(|argument| has_part_selected_by(&argument));
         self.start_with_log_file(
             &programs_directory().join(program),
             folder,
@@ -364,9 +364,9 @@ impl Rig {
         self.check(left.is_empty(), &format!("--- left behind: {left:?}"));
     }
 
-    /// Waits for all of `workers` to exit. The course ignores exit statuses, and its own skeleton
-    /// exits with 1 once the coordinator is gone, so an official test only warns of a failure
-    /// status.
+    /// Waits for all of `workers` to exit, and checks their exit statuses. The course ignores exit
+    /// statuses, and its own skeleton exits with status 1 once the coordinator is gone, so an
+    /// official test only warns of a failure status.
     pub async fn end_well(&self, workers: impl IntoIterator<Item = Process>) {
         for mut worker in workers {
             let status = worker.exit().await;

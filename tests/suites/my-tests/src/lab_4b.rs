@@ -10,7 +10,7 @@ pub(crate) const CASES: &[Case] = cases! {
 };
 
 /// How long the groups may take until all shards are where they belong.
-const SETTLED_WITHIN: Duration = Duration::from_secs(10);
+const SHARD_TRANSFER_TIME_MAX: Duration = Duration::from_secs(10);
 
 /// Goal: data that passes through many groups arrives intact, and a clerk that missed every change
 /// still finds it.
@@ -39,7 +39,8 @@ async fn mine_4b(sim: Sim) {
     let found = pending_get.await.expect("the clerk does not panic");
     sim.check(found == values.0[0], format!("the clerk found {found}, not {}", values.0[0]));
     // Wait until no shard is in transit in any group. The last group must then serve all shards.
-    cfg.settle(&cfg.all(), SETTLED_WITHIN).await;
-    cfg.must_serve(&cfg.newest().await, &[0, 1, 2, 3, 4, 5, 6, 7, 8, 9], SETTLED_WITHIN).await;
+    cfg.settle(&cfg.all(), SHARD_TRANSFER_TIME_MAX).await;
+    cfg.must_serve(&cfg.newest().await, &[0, 1, 2, 3, 4, 5, 6, 7, 8, 9], SHARD_TRANSFER_TIME_MAX)
+        .await;
     cfg.end();
 }

@@ -39,11 +39,10 @@ fn code_on_the_pages_is_compiled() {
     }
 }
 
-/// Goal: the page points to an example for each lab.
-/// Method: the test checks that every lab has a test here, and that the page has a row for every
-/// test.
+/// Goal: the guide `your-own-test.md` points to an example for each lab. Method: the test checks
+/// that every lab has a test in this crate, and that the guide has a table row for every test.
 #[test]
-fn the_page_names_a_test_of_each_lab() {
+fn the_guide_lists_an_example_test_for_each_lab() {
     let page = read_page("your-own-test.md");
     let cases = own_suite::cases();
     for lab in ["1", "2", "3", "4A", "4B"] {

@@ -15,8 +15,8 @@ use super::{
     logs::{Logs, Value},
 };
 
-/// When the service on top of one Raft server takes snapshots (2D), and how slow it is. Times are
-/// in milliseconds.
+/// The snapshot interval (2D) and the delays of the service on top of one Raft server. Times are in
+/// milliseconds.
 #[derive(Clone, Copy, Debug)]
 pub struct Pace {
     /// The service takes a snapshot when `index + 1` is a multiple of this.
@@ -37,7 +37,7 @@ impl Pace {
         Pace { interval: 10, before_message: 0, before_snapshot: 0, twice: 0 };
 }
 
-/// A function that returns the [`Pace`] of the service on the server with the given ID.
+/// A function that returns the `ServiceTiming` of the service on the server with the given ID.
 pub type Paces = fn(usize) -> Pace;
 
 /// What a snapshot holds: its index, and the commands at 0..=index.

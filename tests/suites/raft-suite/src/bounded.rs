@@ -19,10 +19,10 @@ use super::{
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" World "TestWorldElection2A" election_2a "Test (2A): a short scenario for fault search: the first election";
-    "2A" World "TestWorldPair2A" pair_2a "Test (2A): a short scenario for fault search: only two of three servers are up";
+    "2A" World "TestWorldPair2A" election_with_two_servers_2a "Test (2A): a short scenario for fault search: only two of three servers are up";
     "2B" World "TestWorldAppend2B" append_2b "Test (2B): a short scenario for fault search: a few commands";
     "2B" World "TestWorldDivergent2B" divergent_2b "Test (2B): a short scenario for fault search: two logs have diverged";
-    "2B" World "TestWorldPair2B" pair_2b "Test (2B): a short scenario for fault search: only two of three servers are up";
+    "2B" World "TestWorldPair2B" replication_with_two_servers_2b "Test (2B): a short scenario for fault search: only two of three servers are up";
     "2C" World "TestWorldVotes2C" votes_2c "Test (2C): a short scenario for fault search: voters crash";
     "2C" World "TestWorldCrashes2C" crashes_2c "Test (2C): a short scenario for fault search: all servers crash";
     "2D" World "TestWorldSnapshots2D" snapshots_2d "Test (2D): a short scenario for fault search: a reconnected server needs a snapshot";
@@ -30,7 +30,7 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// Tests for hand-written schedules. `lab explore` does not search them.
 pub(super) const HAND_WRITTEN_SCHEDULE_CASES: &[Case] = cases! {
-    "2C" Extra slow "TestFigure8Stage2C" figure8_stage_2c "Test (2C): five servers for replaying Figure 8 from a schedule";
+    "2C" Extra slow "TestFigure8Stage2C" figure8_from_schedule_2c "Test (2C): five servers for replaying Figure 8 from a schedule";
 };
 
 pub(super) const SERVERS: usize = 3;
@@ -53,7 +53,7 @@ async fn election_2a(sim: Sim) {
 
 /// Goal: a vote counts once, for one candidate, and only in its own term (§5.2).
 /// Method: one of three servers is disconnected, so that every message matters.
-async fn pair_2a(sim: Sim) {
+async fn election_with_two_servers_2a(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     cfg.disconnect(2);
     sim.allow_faults(AllowedFaults::Network);
@@ -65,7 +65,7 @@ async fn pair_2a(sim: Sim) {
 /// Goal: a reply acknowledges only the entries of its own request (§5.3).
 /// Method: one of three servers is disconnected while some commands are submitted, and then
 /// reconnects.
-async fn pair_2b(sim: Sim) {
+async fn replication_with_two_servers_2b(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     cfg.one(cfg.big(), SERVERS, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
@@ -135,7 +135,7 @@ async fn crashes_2c(sim: Sim) {
 async fn snapshots_2d(sim: Sim) {
     let pace: Paces =
         |i| Pace { interval: 2, before_snapshot: if i == 2 { 1500 } else { 0 }, ..Pace::OFFICIAL };
-    let cfg = Config::make_with_pace(&sim, SERVERS, true, pace).begun();
+    let cfg = Config::make_with_service_timing(&sim, SERVERS, true, pace).begun();
     cfg.one(cfg.big(), SERVERS, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
@@ -151,7 +151,7 @@ async fn snapshots_2d(sim: Sim) {
 /// Goal: Figure 8 can be replayed exactly as it is drawn (§5.4.2).
 /// Method: five servers run, and each new leader gets one command. A schedule decides which servers
 /// crash and which messages are lost (`docs/examples/figure-8.schedule`).
-async fn figure8_stage_2c(sim: Sim) {
+async fn figure8_from_schedule_2c(sim: Sim) {
     const STEP_MS: u64 = 100;
     let cfg = Config::make(&sim, 5, true, false).begun();
     let all = [0, 1, 2, 3, 4];

@@ -19,7 +19,7 @@ use super::{
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" World "TestWorldDeposed2A" deposed_2a "Test (2A): a short scenario for fault search: a new leader gets late messages";
-    "2B" World "TestWorldBusy2B" busy_2b "Test (2B): a short scenario for fault search: a busy leader must stay in office";
+    "2B" World "TestWorldBusy2B" catch_up_and_busy_leader_2b "Test (2B): a short scenario for fault search: a busy leader must stay in office";
     "2D" World "TestWorldLag2D" lag_2d "Test (2D): a short scenario for fault search: replies refer to an old snapshot";
 };
 
@@ -63,7 +63,7 @@ fn has_leader_reached_newer_term(cfg: &Config, leader: usize, term: Term) -> boo
 /// Method: a follower reconnects after missing many entries, and no further command is submitted.
 /// Then a follower's replies are delayed, first while the group is idle and then while commands
 /// arrive. If the leader keeps its role the first time, it must keep it the second time.
-async fn busy_2b(sim: Sim) {
+async fn catch_up_and_busy_leader_2b(sim: Sim) {
     /// The number of entries that the disconnected follower misses.
     const MISSED_ENTRIES: usize = 200;
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
@@ -134,7 +134,7 @@ fn submit_commands(cfg: &Config, server: usize, commands: usize) {
 async fn lag_2d(sim: Sim) {
     const SNAPSHOT_INTERVAL: usize = 12;
     let pace: Paces = |_| Pace { interval: SNAPSHOT_INTERVAL as u64, ..Pace::OFFICIAL };
-    let cfg = Config::make_with_pace(&sim, SERVERS, true, pace).begun();
+    let cfg = Config::make_with_service_timing(&sim, SERVERS, true, pace).begun();
     cfg.one(cfg.big(), SERVERS, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);

@@ -16,7 +16,7 @@ use super::{config::Config, logs::Value};
 
 type SourceLocation = &'static Location<'static>;
 
-/// The result of [`Config::wait`].
+/// The result of `Config::wait`, which waits for an index to be committed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Waited {
     /// The command that was committed.
@@ -115,10 +115,15 @@ impl Config {
     /// Returns how many servers have delivered `index`, including crashed ones, and the command.
     #[track_caller]
     pub fn n_committed(&self, index: Index) -> (usize, Option<Value>) {
-        self.n_committed_at(index, Location::caller())
+        self.n_committed_with_location(index, Location::caller())
     }
 
-    fn n_committed_at(&self, index: Index, at: SourceLocation) -> (usize, Option<Value>) {
+    /// Like `n_committed`, but reports a failure at the source location `at`.
+    fn n_committed_with_location(
+        &self,
+        index: Index,
+        at: SourceLocation,
+    ) -> (usize, Option<Value>) {
         let committed = self.logs().commit_count_and_command(index);
         committed.unwrap_or_else(|error| self.fail_at(at, error))
     }
@@ -139,7 +144,7 @@ impl Config {
                 .step_at(format!("waiting for {servers} servers to commit index {index}"), at);
             let mut pause = 10;
             for _ in 0..30 {
-                if config.n_committed_at(index, at).0 >= servers {
+                if config.n_committed_with_location(index, at).0 >= servers {
                     break;
                 }
                 config.sleep_ms(pause).await;
@@ -150,7 +155,7 @@ impl Config {
                     return Waited::MovedOn;
                 }
             }
-            let (count, value) = config.n_committed_at(index, at);
+            let (count, value) = config.n_committed_with_location(index, at);
             if count < servers {
                 let details = config.logs().describe_deliveries_at(index);
                 config.fail_at(
@@ -258,7 +263,7 @@ async fn one(
         accepted.push(AcceptedCommand { by: server, index, term });
         let submitted = Instant::now();
         while submitted.elapsed() < Duration::from_secs(2) {
-            let (count, value) = config.n_committed_at(index, at);
+            let (count, value) = config.n_committed_with_location(index, at);
             if count > 0 && count >= expected && value.as_ref() == Some(&command) {
                 config.shared.agreements.fetch_add(1, Ordering::Relaxed);
                 return index;

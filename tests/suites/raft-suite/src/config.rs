@@ -67,16 +67,21 @@ impl Config {
         Self::start_on_network(sim, net, servers, reliable, snapshots.then_some(|_| Pace::OFFICIAL))
     }
 
-    /// Like `make`, but `pace` sets each service's snapshot interval and delays, instead of
-    /// `Pace::OFFICIAL`.
-    pub fn make_with_pace(sim: &Sim, servers: usize, reliable: bool, pace: Paces) -> Config {
+    /// Like `make`, but `pace` sets each service's snapshot interval and delays, instead of those
+    /// of the official tests.
+    pub fn make_with_service_timing(
+        sim: &Sim,
+        servers: usize,
+        reliable: bool,
+        pace: Paces,
+    ) -> Config {
         Self::start_on_network(sim, sim.network(), servers, reliable, Some(pace))
     }
 
-    /// An alias of [`Self::make_with_pace`], kept for compatibility.
+    /// An alias of [`Self::make_with_service_timing`], kept for compatibility.
     #[doc(hidden)]
     pub fn paced(sim: &Sim, servers: usize, reliable: bool, pace: Paces) -> Config {
-        Self::make_with_pace(sim, servers, reliable, pace)
+        Self::make_with_service_timing(sim, servers, reliable, pace)
     }
 
     /// Creates a second group in the same run, on its own network. Each server's name is `prefix`

@@ -33,7 +33,12 @@ fn ends(net: &Network, name: &str, count: usize) -> Vec<End> {
 }
 
 /// Starts a Raft server without the harness, and returns it with its apply channel.
-fn alone(net: &Network, name: &str, me: usize, count: usize) -> (Raft, ApplyReceiver) {
+fn start_raft_without_harness(
+    net: &Network,
+    name: &str,
+    me: usize,
+    count: usize,
+) -> (Raft, ApplyReceiver) {
     let (sender, receiver) = apply_channel();
     let peers = ends(net, name, count).iter().map(End::client).collect();
     (tasks::on_behalf_of(name, || Raft::make(peers, me, Persister::new(), sender)), receiver)
@@ -44,7 +49,7 @@ fn alone(net: &Network, name: &str, me: usize, count: usize) -> (Raft, ApplyRece
 async fn no_service_2a(sim: Sim) {
     sim.begin(sim.title());
     let net = sim.network();
-    let (_raft, _receiver) = alone(&net, "0", 0, 2);
+    let (_raft, _receiver) = start_raft_without_harness(&net, "0", 0, 2);
     net.add_server("1", Server::new());
     future::pending::<()>().await;
 }
@@ -61,7 +66,7 @@ async fn nobody_applies_2b(sim: Sim) {
     sim.begin(sim.title());
     let net = sim.network();
     let servers: Vec<(Raft, ApplyReceiver)> =
-        (0..3).map(|i| alone(&net, &i.to_string(), i, 3)).collect();
+        (0..3).map(|i| start_raft_without_harness(&net, &i.to_string(), i, 3)).collect();
     for (i, (raft, _)) in servers.iter().enumerate() {
         net.add_server(i, Server::new().with(raft.service()));
     }
@@ -80,12 +85,12 @@ async fn nobody_applies_2b(sim: Sim) {
 /// A test that needs `status()`, and is skipped because the server reports no status.
 async fn skipped_2a(sim: Sim) {
     sim.begin(sim.title());
-    silent(&sim).needs_status(&sim);
+    cluster_without_status(&sim).needs_status(&sim);
     sim.fail("it was not skipped");
 }
 
-/// A group of one server, whose `status()` is not written yet.
-fn silent(sim: &Sim) -> Cluster<()> {
+/// Returns a group of one server, whose `status()` is not implemented yet.
+fn cluster_without_status(sim: &Sim) -> Cluster<()> {
     let servers = Cluster::new(sim, 1);
     let controls = Controls {
         kill: Box::new(|| ()),
@@ -102,7 +107,7 @@ fn silent(sim: &Sim) -> Cluster<()> {
 /// Fails a check while a server reports no status, because its `status()` is not written yet.
 async fn no_status_2a(sim: Sim) {
     sim.begin(sim.title());
-    let servers = silent(&sim);
+    let servers = cluster_without_status(&sim);
     let asked = servers.clone();
     sim.report_servers_by(move || asked.status());
     sim.check(servers.leader().is_some(), "nobody leads");

@@ -6,14 +6,14 @@ use simulator::{Case, Sim, cases};
 use super::Config;
 
 pub(super) const CASES: &[Case] = cases! {
-    "2B" Fixture "TestFixtureLeader2B" leader "Test (2B): a leader where there can be none";
-    "2B" Fixture "TestFixtureAgreement2B" agreement "Test (2B): agreement without a majority";
-    "2B" Fixture "TestFixtureIndex2B" index "Test (2B): an index that is not the next one";
+    "2B" Fixture "TestFixtureLeader2B" no_leader_is_elected "Test (2B): a leader where there can be none";
+    "2B" Fixture "TestFixtureAgreement2B" command_is_not_committed "Test (2B): agreement without a majority";
+    "2B" Fixture "TestFixtureIndex2B" unexpected_command_index "Test (2B): an index that is not the next one";
 };
 
 /// Waits for a leader among two disconnected followers. As in other tests, their IDs are given as
 /// offsets from the leader's ID.
-async fn leader(sim: Sim) {
+async fn no_leader_is_elected(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     let leader = cfg.check_one_leader().await;
     (0..3).for_each(|i| cfg.disconnect(i));
@@ -21,7 +21,7 @@ async fn leader(sim: Sim) {
 }
 
 /// Submits a command to a leader that cannot reach its followers.
-async fn agreement(sim: Sim) {
+async fn command_is_not_committed(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     let leader = cfg.check_one_leader().await;
     [leader + 1, leader + 2].into_iter().for_each(|i| cfg.disconnect(i));
@@ -29,7 +29,7 @@ async fn agreement(sim: Sim) {
 }
 
 /// Expects the first command at index 5.
-async fn index(sim: Sim) {
+async fn unexpected_command_index(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     let got = cfg.one(7, 3, false).await;
     cfg.check_index(7, got, 5);

@@ -45,9 +45,9 @@ pub trait Clerk: Send + 'static {
     fn move_shard(&mut self, shard: usize, gid: Gid) -> impl Future<Output = Answer> + Send;
 }
 
-/// The course's Join, Leave and Move return nothing, and yours may do the same. If they return
-/// `Result<Config, E>`, the tests check the result, which is the new configuration or the reason
-/// why the request was rejected.
+/// The result of a Join, Leave or Move. The course's Join, Leave and Move return nothing, and yours
+/// may do the same. If they return `Result<Config, E>`, the tests check the result, which is the
+/// new configuration or the reason why the request was rejected.
 pub type Answer = Result<Option<Config>, String>;
 
 impl Server for ShardCtrlerServer {

@@ -21,7 +21,7 @@ pub struct Appenders {
     clients: Vec<JoinHandle<String>>,
 }
 
-/// What the clients of one test do.
+/// The settings of the clients that append in the background during one test.
 #[derive(Clone, Copy)]
 pub struct Appending {
     /// The length of each appended string.

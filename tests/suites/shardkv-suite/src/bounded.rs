@@ -10,7 +10,7 @@ use super::{config::Config, script::Script};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" World "TestWorldHandOver4B" transfer_4b "Test: a short run for lab explore, in which a shard moves (4B)";
-    "4B" World "TestWorldReturn4B" return_4b "Test: a short run for lab explore, in which a shard comes back (4B)";
+    "4B" World "TestWorldReturn4B" shards_move_back_and_forth_4b "Test: a short run for lab explore, in which a shard comes back (4B)";
     "4B" World "TestWorldPassThrough4B" pass_through_4b "Test: a short run for lab explore, in which a shard passes through (4B)";
 };
 
@@ -40,7 +40,7 @@ async fn transfer_4b(sim: Sim) {
 /// Goal: successive transfers of the same shard are kept apart, even across snapshots.
 /// Method: all shards move to the other group, move back (possibly before they have arrived), and
 /// move once more. Logs are trimmed constantly.
-async fn return_4b(sim: Sim) {
+async fn shards_move_back_and_forth_4b(sim: Sim) {
     let (cfg, script) = Script::with_groups(&sim, 2, false, Some(100));
     script.next(&cfg, "0000000000");
     let mut client = cfg.make_client().with_operation_log();

@@ -140,7 +140,7 @@ pub async fn ten_keys(config: &Config) -> (Client, Values) {
     (client, values)
 }
 
-/// The keys of a test, `0` upwards, and the value each should have.
+/// The expected value of each key of a test. The keys are `0`, `1`, `2` and so on.
 #[derive(Clone, Debug)]
 pub struct Values(pub Vec<String>);
 

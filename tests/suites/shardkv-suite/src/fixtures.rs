@@ -16,7 +16,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Produces a Get that is never answered although the service is correct. A group loses its
 /// majority just when its shards must move to the other group, so it never commits the handover.
 async fn stuck(sim: Sim) {
-    const PATIENCE: Duration = Duration::from_secs(3);
+    const GET_TIMEOUT: Duration = Duration::from_secs(3);
     let (cfg, script) = Script::with_groups(&sim, 2, false, None);
     script.next(&cfg, "0000000000");
     let mut client = cfg.make_client().with_operation_log();
@@ -25,8 +25,8 @@ async fn stuck(sim: Sim) {
     let leader = source.leader();
     (0..source.len()).filter(|&i| Some(i) != leader).for_each(|i| source.disconnect(i));
     script.next(&cfg, "1111111111");
-    let answer = timeout(PATIENCE, client.get("0")).await;
-    sim.check(answer.is_ok(), format!("get('0') has no answer after {} s", PATIENCE.as_secs()));
+    let answer = timeout(GET_TIMEOUT, client.get("0")).await;
+    sim.check(answer.is_ok(), format!("get('0') has no answer after {} s", GET_TIMEOUT.as_secs()));
     cfg.end();
 }
 

@@ -9,7 +9,7 @@ use tokio::task::JoinHandle;
 
 use super::config::Config;
 
-/// Ten clients on ten keys.
+/// Ten clients that run random operations on ten keys.
 pub struct RandomOps {
     done: Arc<AtomicBool>,
     clients: Vec<JoinHandle<()>>,

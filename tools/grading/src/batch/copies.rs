@@ -3,7 +3,7 @@
 use itertools::Itertools;
 
 use super::row::SubmissionRow;
-use crate::own_lines::{COPIED_LINES_MIN, COPIED_PERCENT};
+use crate::own_lines::{COPIED_LINES_MIN, COPIED_LINES_PERCENT_MIN};
 
 /// A line is ignored if more than this many submissions, and more than half of the class, contain
 /// it. Such a line comes from the lecture or an older handout.
@@ -30,7 +30,7 @@ pub(super) fn suspected_copy_notes(rows: &[SubmissionRow]) -> Vec<Vec<String>> {
     {
         for (here, there) in [(one, other), (other, one)] {
             let percent = lines * 100 / own[&here];
-            if percent >= COPIED_PERCENT {
+            if percent >= COPIED_LINES_PERCENT_MIN {
                 notes[here].push(format!(
                     "{percent} % of the lines that the student wrote are also in {}",
                     rows[there].name

@@ -346,7 +346,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_setting_selects_the_real_clock() {
+    fn the_real_clock_is_detected_in_settings_but_not_in_comments() {
         for (policy, expected) in [
             ("# not the real clock\n[defaults]\nclock = \"virtual\"", false),
             ("[defaults]\nclock = \"real\"", true),

@@ -6,7 +6,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use super::{
     class::{Class, LISTED_NAMES_MAX},
     columns, outliers,
-    row::{GRADED, NOT_GRADED, NOT_YET_GRADED, SubmissionRow, count_in_state, graded_rows},
+    row::{GRADED, GRADING_FAILED, NOT_YET_GRADED, SubmissionRow, count_in_state, graded_rows},
     table::{Cell, Table, text},
 };
 use crate::text::clean;
@@ -22,7 +22,7 @@ pub(super) fn render_class_page(rows: &[SubmissionRow], class: Option<&Class>) -
             head { meta charset="utf-8"; title { "Grades" } style { (PreEscaped(include_str!("page.css"))) } }
             body {
                 h1 { "Grades" }
-                p { (count_in_state(rows, GRADED)) " graded, " (count_in_state(rows, NOT_GRADED)) " not graded, " (count_in_state(rows, NOT_YET_GRADED)) " not yet" }
+                p { (count_in_state(rows, GRADED)) " graded, " (count_in_state(rows, GRADING_FAILED)) " not graded, " (count_in_state(rows, NOT_YET_GRADED)) " not yet" }
                 p { (mixed_versions_warning(rows).unwrap_or_default()) }
                 @if let Some(class) = class { (render_class_notices(class, rows)) }
                 (columns::submission_table(rows, true).html(|index| Some(rows[index].state.replace(' ', "-"))))

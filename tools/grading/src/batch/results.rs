@@ -9,7 +9,7 @@ use super::{
     columns,
     options::Batch,
     page,
-    row::{GRADED, NOT_GRADED, SubmissionRow, count_in_state},
+    row::{GRADED, GRADING_FAILED, SubmissionRow, count_in_state},
 };
 use crate::{
     files::replace,
@@ -21,7 +21,7 @@ pub(super) fn describe_progress(rows: &[SubmissionRow]) -> String {
     format!(
         "{} graded, {} not graded",
         count_in_state(rows, GRADED),
-        count_in_state(rows, NOT_GRADED)
+        count_in_state(rows, GRADING_FAILED)
     )
 }
 

@@ -13,7 +13,7 @@ use crate::{
 /// The state of a submission whose grading has finished.
 pub(super) const GRADED: &str = "graded";
 /// The state of a submission that this invocation tried to grade, but could not.
-pub(super) const NOT_GRADED: &str = "not graded";
+pub(super) const GRADING_FAILED: &str = "not graded";
 /// The state of a submission whose grading has not started, was interrupted, or is left to another
 /// machine.
 pub(super) const NOT_YET_GRADED: &str = "not yet";
@@ -22,7 +22,7 @@ pub(super) const NOT_YET_GRADED: &str = "not yet";
 #[derive(Clone, Debug, Default)]
 pub(super) struct SubmissionRow {
     pub(super) name: String,
-    /// `GRADED`, `NOT_GRADED` or `NOT_YET_GRADED`.
+    /// `GRADED`, `GRADING_FAILED` or `NOT_YET_GRADED`.
     pub(super) state: &'static str,
     /// Why the submission was not graded, was refused, or does not compile.
     pub(super) reason: String,

@@ -180,7 +180,7 @@ fn an_earlier_build_is_reused() {
 
 /// A failing `lab grade` affects only its own submission, and is tried once per invocation.
 #[test]
-fn failures_are_reported_and_tried_again_by_the_next_call() {
+fn a_failed_grading_is_reported_and_the_next_invocation_retries_it() {
     let stage = Fixture::new(&["ada", "half", "killed", "refused", "silent"]);
     assert_eq!((stage.grade("1/1"), stage.take_graded_names().len()), (FAILED, 5));
     let csv = stage.csv();
@@ -233,7 +233,7 @@ fn results_of_several_machines_are_merged() {
 
 /// Each submission is graded by exactly one shard, and the summary includes all of them.
 #[test]
-fn shards_share_the_work() {
+fn each_submission_is_graded_by_exactly_one_shard() {
     let names = ["a", "b", "c", "d", "e", "f", "g"];
     let stage = Fixture::new(&names);
     let mut called = Vec::new();
@@ -285,7 +285,7 @@ fn bad_options_are_refused() {
 
 /// Uploaded archives are graded as they are, and moving the policy causes no regrading.
 #[test]
-fn archives_are_submissions() {
+fn archives_are_graded_as_submissions() {
     let stage = Fixture::new(&["ada"]);
     fs::write(stage.path("in/Bob B.zip"), "packed").expect("written");
     fs::write(stage.path("in/notes.txt"), "no submission").expect("written");
@@ -338,7 +338,7 @@ fn a_shard_is_locked_while_it_is_graded() {
 
 /// The summaries for spreadsheets, people and programs agree with the grades.
 #[test]
-fn the_summary_has_the_points() {
+fn the_summary_files_agree_with_the_grades() {
     let stage = Fixture::new(&["ada"]);
     assert_eq!(stage.grade("1/1"), PASSED);
     let grade = report::tests::grade_with_mixed_results();

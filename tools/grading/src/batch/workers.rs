@@ -23,7 +23,7 @@ use super::{
     child::{self, Outcome},
     options::Batch,
     results,
-    row::{NOT_GRADED, SubmissionRow},
+    row::{GRADING_FAILED, SubmissionRow},
     slot::BuildSlot,
 };
 use crate::scratch;
@@ -150,7 +150,7 @@ impl SharedWorkerState<'_> {
             Outcome::Graded => row.score(),
             Outcome::Interrupted => "interrupted".to_owned(),
             Outcome::NotGraded(why) => {
-                (row.state, row.reason) = (NOT_GRADED, why);
+                (row.state, row.reason) = (GRADING_FAILED, why);
                 format!("not graded: {}", row.reason)
             }
         };

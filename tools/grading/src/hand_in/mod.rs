@@ -32,7 +32,7 @@ use super::{
     policy::Policy,
     report::{GRADE_JSON, STUDENT_PAGE_PATH},
     report_usage_error, scratch,
-    student_files::StudentFiles,
+    student_files::StudentFileRules,
     submission::{Files, Submission},
 };
 use original::OriginalWorkspace;
@@ -84,7 +84,7 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         ));
     };
     let given = OriginalWorkspace::open(&workspace)?;
-    let student_files = StudentFiles::load();
+    let student_files = StudentFileRules::load();
     let mut submission = Submission::find(&workspace);
     let policy = options
         .policy

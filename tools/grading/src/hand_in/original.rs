@@ -6,7 +6,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use handout::ORIGINAL_FILES;
+use handout::ORIGINAL_FILES_ARCHIVE;
 use tempfile::TempDir;
 
 use crate::submission::archive;
@@ -25,7 +25,7 @@ impl OriginalWorkspace {
     /// # Errors
     /// If they can no longer be read.
     pub(super) fn open(workspace: &Path) -> io::Result<Self> {
-        let packed = workspace.join(ORIGINAL_FILES);
+        let packed = workspace.join(ORIGINAL_FILES_ARCHIVE);
         if !packed.is_file() {
             return Ok(Self::Here(workspace.to_owned()));
         }

@@ -21,17 +21,17 @@ pub(super) struct File {
     #[serde(default)]
     pub(super) limits: Limits,
     #[serde(default)]
-    pub(super) late: Late,
+    pub(super) late: LatePenalty,
     #[serde(default)]
-    pub(super) defaults: Entry,
+    pub(super) defaults: TestSettings,
     #[serde(default)]
-    pub(super) threaded: Entry,
+    pub(super) threaded: TestSettings,
     #[serde(default)]
-    pub(super) worlds: Entry,
+    pub(super) worlds: TestSettings,
     #[serde(default)]
-    pub(super) part: BTreeMap<Spanned<String>, Entry>,
+    pub(super) part: BTreeMap<Spanned<String>, TestSettings>,
     #[serde(default)]
-    pub(super) test: BTreeMap<Spanned<String>, Entry>,
+    pub(super) test: BTreeMap<Spanned<String>, TestSettings>,
 }
 
 /// The `[seeds]` section of a policy file.
@@ -57,14 +57,14 @@ pub(super) struct Limits {
 /// The late penalty, which `lab grade-all` deducts from the points of the tests.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Late {
+pub(super) struct LatePenalty {
     pub(super) percent: Option<Spanned<f64>>,
 }
 
 /// Settings for all tests, for a part, or for one test.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Entry {
+pub(super) struct TestSettings {
     pub(super) runs: Option<Spanned<u64>>,
     pub(super) hidden_runs: Option<Spanned<u64>>,
     pub(super) rule: Option<Spanned<String>>,
@@ -81,7 +81,7 @@ pub(super) struct Entry {
     pub(super) faults: Option<Spanned<u64>>,
 }
 
-impl Entry {
+impl TestSettings {
     /// Returns these settings, with missing ones taken from `general`. Points are not inherited,
     /// because a part's points are not those of each test.
     pub(super) fn with_defaults_from(&self, general: &Self) -> Self {

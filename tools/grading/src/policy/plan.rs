@@ -13,7 +13,7 @@ use toml::Spanned;
 
 use super::{
     DEFAULT_POLICY_TOML, Policy, PolicySource, ScoringRule,
-    file::{Entry, File},
+    file::{File, TestSettings},
     seeds::Seeds,
 };
 use crate::{
@@ -28,7 +28,7 @@ use handout::Lab;
 const SECONDS_MAX: f64 = 1e6;
 const RUNS_MAX: u64 = 100_000;
 /// The largest value that a policy may set for `memory_mb`, `file_mb` and `processes`.
-const SIZE_MAX: u64 = 1 << 24;
+const RESOURCE_LIMIT_MAX: u64 = 1 << 24;
 /// Extra CPU time for a run that has exceeded its wall time limit. Such a run still has to find out
 /// where its code is stuck, and that code keeps using the CPU meanwhile. A busy loop reaches both
 /// the wall time limit and the CPU time limit, and the verdict must not depend on which comes
@@ -225,7 +225,7 @@ impl Planner<'_> {
     }
 
     /// Returns the policy's `[test.NAME]` section for this test, if there is one.
-    fn section_for_test(&self, case: &TestCase) -> Option<&Entry> {
+    fn section_for_test(&self, case: &TestCase) -> Option<&TestSettings> {
         self.file
             .test
             .iter()
@@ -239,8 +239,8 @@ impl Planner<'_> {
     }
 
     /// Merges all settings that apply to this test. The most specific setting wins.
-    fn merged_settings(&self, case: &TestCase) -> Entry {
-        let nothing = Entry::default();
+    fn merged_settings(&self, case: &TestCase) -> TestSettings {
+        let nothing = TestSettings::default();
         let part = self.file.part.get(case.part).unwrap_or(&nothing);
         let shipped = self.default_policy.part.get(case.part).unwrap_or(&nothing);
         let entry = self
@@ -256,7 +256,7 @@ impl Planner<'_> {
         if let Some((here, shipped)) = of_kind {
             // Do not inherit the part's rule. A rule such as `18 of 20` is meant for the part's
             // other tests, which have a different number of runs.
-            let part = Entry { rule: None, ..part.clone() };
+            let part = TestSettings { rule: None, ..part.clone() };
             let own = self
                 .section_for_test(case)
                 .unwrap_or(&nothing)
@@ -343,7 +343,7 @@ impl Planner<'_> {
 
     /// Returns the `faults` setting. Setting it is an error unless the test is a bounded scenario
     /// (a search of schedules), because it has no effect on other tests.
-    fn faults_setting(&self, case: &TestCase, entry: &Entry) -> Result<usize> {
+    fn faults_setting(&self, case: &TestCase, entry: &TestSettings) -> Result<usize> {
         match &entry.faults {
             None => Ok(0),
             Some(faults) if case.kind == Kind::World => {
@@ -360,7 +360,7 @@ impl Planner<'_> {
     }
 
     /// Returns the hidden seeds of a test with these settings.
-    fn hidden_seeds(&self, entry: &Entry) -> Result<&[u64]> {
+    fn hidden_seeds(&self, entry: &TestSettings) -> Result<&[u64]> {
         let there = self.seeds.hidden.as_slice();
         let Some(wanted) = &entry.hidden_runs else { return Ok(there) };
         let count = self.validate_count("hidden_runs", wanted)?;
@@ -425,8 +425,8 @@ impl Planner<'_> {
 
     /// Validates the setting `key`, which is a limit in megabytes or processes.
     fn validate_size(&self, key: &str, value: &Spanned<u64>) -> Result<u64> {
-        let rule = format!("{key} must be at least 1 and at most {SIZE_MAX}");
-        self.validate_setting(value, |size| (1..=SIZE_MAX).contains(&size), &rule)
+        let rule = format!("{key} must be at least 1 and at most {RESOURCE_LIMIT_MAX}");
+        self.validate_setting(value, |size| (1..=RESOURCE_LIMIT_MAX).contains(&size), &rule)
     }
 
     fn validate_seconds(&self, key: &str, value: &Spanned<f64>) -> Result<Duration> {

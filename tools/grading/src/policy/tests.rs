@@ -28,7 +28,7 @@ fn points(tests: &[PlannedTest], part: &str) -> Vec<f64> {
 }
 
 #[test]
-fn the_default_grades_every_official_and_every_threaded_test_once() {
+fn the_default_policy_includes_each_official_or_threaded_test_once() {
     let tests = planned_tests(DEFAULT_POLICY_TOML, None);
     let official = test_support::all_test_cases().into_iter().filter(|case| {
         matches!(case.kind, Kind::Official | Kind::Threaded)
@@ -49,7 +49,7 @@ fn the_default_grades_every_official_and_every_threaded_test_once() {
 }
 
 #[test]
-fn spring_2026_is_planned_only_if_the_policy_names_one_of_its_labs() {
+fn tests_of_spring_2026_are_graded_only_if_the_policy_lists_a_lab_of_that_edition() {
     let tests = planned_tests("labs = [\"mr\", \"kvsrv1\"]\n[part.lock1]\npoints = 12\n", None);
     assert_eq!(points(&tests, "lock1"), [2.0; 6]);
     let runs = |part| tests.iter().find(|test| test.case.part == part).map(|test| test.seeds.len());

@@ -37,13 +37,13 @@ pub(super) fn verdict_line(test: &TestGrade) -> String {
 
 /// Describes a test completely: the verdict, the first failures in full, and the smallest cause.
 pub(super) fn test_report(test: &TestGrade) -> String {
-    verdict_and_failed_runs(test) + &failure_cause(test, usize::MAX)
+    verdict_and_failed_runs(test) + &describe_shrunk_failure(test, usize::MAX)
 }
 
-/// Describes the smallest cause of the first failure, which is the faults and events that remain
-/// after shrinking the run. If there are more than `lines_max` lines, the first ones are omitted,
-/// because the failure is at the end.
-pub(super) fn failure_cause(test: &TestGrade, lines_max: usize) -> String {
+/// Describes the faults and events that remain after shrinking the test's first failed run. Reports
+/// call them the smallest cause. If there are more than `lines_max` lines, the first ones are
+/// omitted, because the failure is at the end.
+pub(super) fn describe_shrunk_failure(test: &TestGrade, lines_max: usize) -> String {
     let more = test.cause.len().saturating_sub(lines_max);
     let left_out = if more > 0 {
         format!("        [{more} earlier lines not shown]\n")

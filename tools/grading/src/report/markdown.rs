@@ -64,7 +64,8 @@ fn format_totals_row(
 fn format_failed_test(test: &TestGrade) -> String {
     let (got, of) = (points(test.points), points(test.points_max));
     let runs = shorten(&describe::verdict_and_failed_runs(test), PartToKeep::Lines(LINES_MAX));
-    let text = format!("{}\n{}", runs.trim_end(), describe::failure_cause(test, LINES_MAX));
+    let text =
+        format!("{}\n{}", runs.trim_end(), describe::describe_shrunk_failure(test, LINES_MAX));
     format!(
         "\n## {} ({}): {got} of {of} points\n\n{}",
         escape_markdown(&test.name),

@@ -82,7 +82,7 @@ pub(super) fn write_page(grade: &Grade, standings: &[FinalScore], out: &Path) ->
 }
 
 /// Returns a file in `out` that would be overwritten although it is not an earlier report.
-pub(super) fn unrelated_file_in_the_way(out: &Path) -> Option<&'static str> {
+pub(super) fn unrelated_file_that_would_be_overwritten(out: &Path) -> Option<&'static str> {
     let has_results = || {
         fs::read_to_string(out.join("results.json"))
             .is_ok_and(|text| text.contains("test_name_format"))

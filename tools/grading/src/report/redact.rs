@@ -81,7 +81,7 @@ fn redact_seeds_in_text(text: &str, hidden: &HashSet<u64>) -> String {
         kept.push_str(before);
         let seed = digits.parse().ok().filter(|number| hidden.contains(number));
         let is_seed = seed
-            .is_some_and(|seed| seed >= ALWAYS_REDACTED_SEED_MIN || has_trailing_word_seed(&kept));
+            .is_some_and(|seed| seed >= ALWAYS_REDACTED_SEED_MIN || ends_with_the_word_seed(&kept));
         kept.push_str(if is_seed { HIDDEN_SEED_PLACEHOLDER } else { digits });
         rest = after;
     }
@@ -89,7 +89,7 @@ fn redact_seeds_in_text(text: &str, hidden: &HashSet<u64>) -> String {
 }
 
 /// Returns whether the text before a number ends with the word "seed".
-fn has_trailing_word_seed(before: &str) -> bool {
+fn ends_with_the_word_seed(before: &str) -> bool {
     let word = before.trim_end_matches(|letter: char| !letter.is_alphanumeric());
     word.get(word.len().saturating_sub(4)..).is_some_and(|end| end.eq_ignore_ascii_case("seed"))
 }

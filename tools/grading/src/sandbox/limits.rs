@@ -32,7 +32,7 @@ impl Limits {
         allow(unused_variables, reason = "only Linux counts processes")
     )]
     pub(super) fn set(self, alone: bool) -> io::Result<()> {
-        lower_limit(Resource::RLIMIT_CPU, self.cpu_seconds, self.cpu_seconds + 1)?;
+        set_capped_limit(Resource::RLIMIT_CPU, self.cpu_seconds, self.cpu_seconds + 1)?;
         set_soft_and_hard_limit(Resource::RLIMIT_FSIZE, self.file_mb * MB)?;
         set_soft_and_hard_limit(Resource::RLIMIT_NOFILE, OPEN_FILES_MAX)?;
         // macOS rejects a limit on the data segment, and cannot count the processes of one run.
@@ -55,11 +55,11 @@ pub(super) fn disable_core_dumps() -> io::Result<()> {
 
 /// Sets both the soft and the hard limit of a resource to `value`.
 fn set_soft_and_hard_limit(resource: Resource, value: u64) -> io::Result<()> {
-    lower_limit(resource, value, value)
+    set_capped_limit(resource, value, value)
 }
 
 /// Sets a limit, capped at the current hard limit.
-fn lower_limit(resource: Resource, soft: u64, hard: u64) -> io::Result<()> {
+fn set_capped_limit(resource: Resource, soft: u64, hard: u64) -> io::Result<()> {
     let (_, most) = getrlimit(resource)?;
     Ok(setrlimit(resource, soft.min(most), hard.min(most))?)
 }

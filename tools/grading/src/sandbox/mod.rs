@@ -19,7 +19,7 @@
 //!
 //! * Landlock: `files_of_others_can_be_neither_read_nor_deleted`,
 //!   `the_build_reads_no_files_of_others` and `grading_as_root_without_namespaces`.
-//! * Namespaces: `whatever_a_run_starts_ends_with_the_run`.
+//! * Namespaces: `detached_processes_are_killed_when_their_run_ends`.
 //! * A separate UID: `the_number_of_processes_is_limited`.
 //! * Limits: `the_number_of_processes_is_limited`, `an_endlessly_growing_file_ends_the_run`,
 //!   `core_dumps_are_disabled_and_open_files_are_limited` and `cpu_time_is_limited`.
@@ -51,7 +51,7 @@ pub(crate) const OUTER_HELPER_ARGUMENT: &str = "__confine";
 pub(crate) const INNER_HELPER_ARGUMENT: &str = "__confined";
 
 /// The first UID used for runs.
-const UID_FIRST: u32 = 65_000;
+const FIRST_RUN_UID: u32 = 65_000;
 
 /// The restrictions under which a program runs: the files that it may access, its UID and its
 /// resource limits.

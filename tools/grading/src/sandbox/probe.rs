@@ -11,8 +11,8 @@ use std::{
 use nix::unistd::geteuid;
 
 use super::{
-    ISOLATION_NOTE_PREFIX, OUTER_HELPER_ARGUMENT, READABLE_SYSTEM_PATHS, ReservedUids, Sandbox,
-    UID_FIRST, current_executable, helper::PROBE_ARGUMENT,
+    FIRST_RUN_UID, ISOLATION_NOTE_PREFIX, OUTER_HELPER_ARGUMENT, READABLE_SYSTEM_PATHS,
+    ReservedUids, Sandbox, current_executable, helper::PROBE_ARGUMENT,
 };
 
 /// The text that the sandbox helper prints if it cannot access a path that its sandbox should
@@ -49,7 +49,8 @@ impl Capabilities {
             landlock = None;
         }
         let namespaces = with(|sandbox| sandbox.namespaces = true)?.is_some();
-        let users = geteuid().is_root() && with(|sandbox| sandbox.uid = Some(UID_FIRST))?.is_some();
+        let users =
+            geteuid().is_root() && with(|sandbox| sandbox.uid = Some(FIRST_RUN_UID))?.is_some();
         Ok(Self {
             namespaces,
             counted: users || namespaces && !geteuid().is_root(),
@@ -68,7 +69,7 @@ impl Capabilities {
     }
 
     /// Returns whether a run can leave processes behind, which must then be found and killed.
-    pub(crate) fn can_leave_processes(&self) -> bool {
+    pub(crate) fn can_leave_orphaned_processes(&self) -> bool {
         !self.namespaces
     }
 
@@ -113,7 +114,7 @@ impl Sandbox {
     /// Turns Landlock off if it denies access to paths that this sandbox allows, and returns
     /// whether it was turned off. Such denials happen on folders shared with a host, such as
     /// `/mnt/c` in WSL and the bind mounts of Docker Desktop.
-    pub(crate) fn drop_broken_landlock(&mut self) -> io::Result<bool> {
+    pub(crate) fn disable_landlock_if_broken(&mut self) -> io::Result<bool> {
         let without = Self { landlock: false, ..self.clone() };
         let is_broken = self.landlock
             && probe_reports_denied_access(self)?

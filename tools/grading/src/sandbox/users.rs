@@ -9,10 +9,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::UID_FIRST;
+use super::FIRST_RUN_UID;
 use crate::lock::Lock;
 
-/// The number of UIDs, starting at `UID_FIRST`, that runs may use. Debian leaves this many
+/// The number of UIDs, starting at `FIRST_RUN_UID`, that runs may use. Debian leaves this many
 /// unassigned.
 const UID_COUNT: u32 = 500;
 /// The name of the folder that has a lock file for each UID.
@@ -36,7 +36,7 @@ impl ReservedUids {
     /// Reserves `count` free UIDs by locking their files in `folder`.
     fn reserve_in_folder(folder: &Path, count: usize) -> io::Result<Self> {
         let mut taken = Vec::new();
-        for uid in UID_FIRST..UID_FIRST + UID_COUNT {
+        for uid in FIRST_RUN_UID..FIRST_RUN_UID + UID_COUNT {
             if taken.len() == count {
                 break;
             }

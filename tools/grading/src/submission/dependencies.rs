@@ -104,7 +104,7 @@ mod tests {
     /// only crates that are available. The test tries crates that are used, only listed in the
     /// manifest, optional, or named like something else in the code.
     #[test]
-    fn only_crates_that_the_sources_use_are_refused() {
+    fn an_unavailable_crate_is_an_error_only_if_the_code_uses_it() {
         let wants = "[dependencies]\ntime = \"1\"\nfast-map = \"1\"\n";
         for source in [
             "",

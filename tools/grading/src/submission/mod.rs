@@ -23,11 +23,11 @@ use protocol::course::Edition;
 pub(super) use walk::read_regular_file as file_in;
 use xtask::old_layouts;
 
-use super::student_files::{Limits, StudentFiles, source_folder};
+use super::student_files::{Limits, StudentFileRules, source_folder};
 
 /// How many levels of enclosing folders are searched for a workspace. `FOLDERS_MAX` limits the
 /// number of folders per level.
-const NESTING_MAX: usize = 3;
+const WORKSPACE_SEARCH_DEPTH_MAX: usize = 3;
 const FOLDERS_MAX: usize = 1000;
 const MANIFEST_BYTES_MAX: u64 = 1 << 20;
 
@@ -101,7 +101,7 @@ impl Submission {
     pub(super) fn read_graded_files(
         &mut self,
         labs: &[Lab],
-        student_files: &StudentFiles,
+        student_files: &StudentFileRules,
         pristine: &Files,
         workspace: &Path,
     ) -> Result<()> {
@@ -128,7 +128,7 @@ impl Submission {
             // An older manifest may list crates that ours no longer needs.
             crates.extend(note.filter(|_| !self.is_from_older_handout()));
         }
-        let mut protected = self.ignored_changes(&labs, student_files, pristine, workspace);
+        let mut protected = self.ignored_change_notes(&labs, student_files, pristine, workspace);
         // A note about added crates replaces the less specific note that the manifest was edited.
         let is_mentioned = |file: &str| crates.iter().any(|output| output.starts_with(file));
         protected.retain(|note| {
@@ -178,7 +178,7 @@ impl Submission {
         )
     }
 
-    fn read_lab_sources(&mut self, lab: Lab, student_files: &StudentFiles) -> Result<()> {
+    fn read_lab_sources(&mut self, lab: Lab, student_files: &StudentFileRules) -> Result<()> {
         let folder = &source_folder(lab);
         let limits = &student_files.limits;
         let walk = walk::walk(&self.root, folder, limits.files * 4)
@@ -296,7 +296,7 @@ fn check_size(
     taken: &[(PathBuf, u64)],
     truncated: bool,
     folder: &Path,
-    student_files: &StudentFiles,
+    student_files: &StudentFileRules,
 ) -> Result<()> {
     let (Limits { files, file_kb, total_kb }, folder) = (&student_files.limits, folder.display());
     if truncated || taken.len() > *files {
@@ -325,7 +325,7 @@ fn find_workspaces(dir: &Path) -> Vec<PathBuf> {
         !labs_present_in(folder).is_empty() || folder.join("labrpc/Cargo.toml").is_file()
     };
     let mut level = vec![dir.to_owned()];
-    for _ in 0..=NESTING_MAX {
+    for _ in 0..=WORKSPACE_SEARCH_DEPTH_MAX {
         let (found, others): (Vec<_>, Vec<_>) = level.into_iter().partition(is_workspace);
         if !found.is_empty() {
             return found;
@@ -349,7 +349,7 @@ pub(super) fn find_sole_archive(dir: &Path) -> Option<PathBuf> {
         })
     };
     let only = found.files.iter().map(|(path, _)| path).filter(is_archive).exactly_one().ok()?;
-    (only.components().count() <= NESTING_MAX + 1).then(|| dir.join(only))
+    (only.components().count() <= WORKSPACE_SEARCH_DEPTH_MAX + 1).then(|| dir.join(only))
 }
 
 /// Returns the labs whose `src` folder exists below `root`.

@@ -7,7 +7,7 @@ use handout::{Handout, Lab, Scope};
 use itertools::Itertools;
 
 use super::{Files, Submission, walk, without_real_servers};
-use crate::student_files::{StudentFiles, source_folder};
+use crate::student_files::{StudentFileRules, source_folder};
 
 /// The maximum number of files that are named individually.
 const LISTED_FILES_MAX: usize = 20;
@@ -42,11 +42,12 @@ impl Submission {
             || self.given.iter().any(|path| path.starts_with(&raft))
     }
 
-    /// Returns a note for each ignored change.
-    pub(super) fn ignored_changes(
+    /// Returns a note for each change by the student that grading ignores, such as an edit to a
+    /// provided file.
+    pub(super) fn ignored_change_notes(
         &self,
         labs: &[Lab],
-        rules: &StudentFiles,
+        rules: &StudentFileRules,
         pristine: &Files,
         workspace: &Path,
     ) -> Vec<String> {
@@ -55,7 +56,7 @@ impl Submission {
         } else {
             self.edited_file_notes(rules, pristine, workspace)
         };
-        notes.extend(self.ungraded_labs(labs, rules, pristine));
+        notes.extend(self.ungraded_lab_notes(labs, rules, pristine));
         let scripts = labs.iter().map(|lab| Path::new(lab.folder()).join("build.rs"));
         for path in BUILD_FILES.iter().map(PathBuf::from).chain(scripts) {
             if !pristine.contains_key(&path) && self.root.join(&path).symlink_metadata().is_ok() {
@@ -71,7 +72,7 @@ impl Submission {
     /// Returns a note for each file that the course provides and the student has edited.
     fn edited_file_notes(
         &self,
-        rules: &StudentFiles,
+        rules: &StudentFileRules,
         pristine: &Files,
         workspace: &Path,
     ) -> Vec<String> {
@@ -110,7 +111,12 @@ impl Submission {
     }
 
     /// Returns a note for each lab that differs from our solution but is not graded.
-    fn ungraded_labs(&self, labs: &[Lab], rules: &StudentFiles, pristine: &Files) -> Vec<String> {
+    fn ungraded_lab_notes(
+        &self,
+        labs: &[Lab],
+        rules: &StudentFileRules,
+        pristine: &Files,
+    ) -> Vec<String> {
         let is_graded = |lab: &Lab| labs.iter().any(|graded| graded.folder() == lab.folder());
         let others = self.present.iter().copied().filter(|lab| !is_graded(lab));
         let is_ours = |&lab: &Lab| {

@@ -35,7 +35,7 @@ fn example_original_files() -> Files {
 
 /// Reads the submission in `dir` as `lab grade` does.
 fn read_submission(dir: &Path) -> Result<Submission> {
-    let student_files = StudentFiles::load();
+    let student_files = StudentFileRules::load();
     let mut found = Submission::find(dir);
     let labs = found.default_labs();
     found
@@ -84,7 +84,7 @@ fn submitted_storage_is_replaced_by_the_provided_one() {
     let found = read_submission(dir.path()).expect("it is good");
     assert_eq!(found.files.len(), 1, "{:?}", found.files);
     assert_eq!(found.given, [Path::new("raft/src/persister.rs")]);
-    let student_files = StudentFiles::load();
+    let student_files = StudentFileRules::load();
     let built = crate::overlay::overlay(
         &example_original_files(),
         &[Lab::RAFT],
@@ -129,7 +129,8 @@ fn the_reference_solutions_are_accepted_without_notes() {
     let pristine =
         crate::scratch::read_original_files(&workspace).expect("the workspace is readable");
     let mut found = Submission::find(&workspace);
-    let taken = found.read_graded_files(&Lab::ALL, &StudentFiles::load(), &pristine, &workspace);
+    let taken =
+        found.read_graded_files(&Lab::ALL, &StudentFileRules::load(), &pristine, &workspace);
     taken.expect("the reference can be graded");
     assert_eq!(found.notes, [""; 0]);
 }
@@ -153,7 +154,7 @@ fn the_folders_or_the_manifest_decide_the_edition() {
 #[test]
 fn our_solution_is_used_for_a_lab_that_is_not_graded() {
     let dir = folder(&[("raft/src/lib.rs", "mine"), ("kvraft/src/lib.rs", "mine")]);
-    let student_files = StudentFiles::load();
+    let student_files = StudentFileRules::load();
     let mut found = Submission::find(dir.path());
     found
         .read_graded_files(
@@ -252,7 +253,7 @@ fn oversized_submissions_are_refused() {
 /// An oddly packaged submission is either graded, or refused with an explanation.
 #[test]
 fn oddly_packaged_submissions_are_graded_or_refused_with_a_reason() {
-    let student_files = StudentFiles::load();
+    let student_files = StudentFileRules::load();
     for (file, output) in [
         ("raft/src/lib.rs", ""),
         ("ada/lab2/raft/src/lib.rs", ""),
@@ -312,7 +313,7 @@ fn a_src_folder_copied_into_itself_is_accepted() {
 }
 
 #[test]
-fn archives_that_were_not_unpacked_are_named() {
+fn a_refusal_lists_the_archives_that_were_not_unpacked() {
     let text = refusal_message(folder(&[("new.zip", ""), ("old.tar.gz", "")]).path());
     assert!(
         text.contains("several archives, so hand in only one of them: new.zip, old.tar.gz"),

@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use runner::machine::{Lack, free_bytes};
+use runner::machine::{MachineResource, free_bytes};
 
 use super::Finding;
 
@@ -21,8 +21,8 @@ pub(super) fn check_machine() -> Vec<Finding> {
     vec![
         check_disk_space(),
         check_temporary_folder(),
-        check_resource_limit("open files", Lack::Files),
-        check_resource_limit("processes", Lack::Processes),
+        check_resource_limit("open files", MachineResource::Files),
+        check_resource_limit("processes", MachineResource::Processes),
         check_clock(),
     ]
 }
@@ -80,7 +80,7 @@ fn check_temporary_folder() -> Finding {
 }
 
 /// Checks that the system's limit on a resource is high enough. `what` labels the result.
-fn check_resource_limit(what: &'static str, lack: Lack) -> Finding {
+fn check_resource_limit(what: &'static str, lack: MachineResource) -> Finding {
     match lack
         .limits()
         .next()

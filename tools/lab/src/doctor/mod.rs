@@ -46,6 +46,7 @@ impl Finding {
         Self { state: CheckStatus::Missing, what, note: note.into(), fix: Some(fix.into()) }
     }
 
+    /// Returns the result for an item that is missing, but not required.
     fn optional(what: &'static str, note: impl Into<String>, fix: impl Into<String>) -> Self {
         Self { state: CheckStatus::Optional, what, note: note.into(), fix: Some(fix.into()) }
     }
@@ -109,9 +110,9 @@ fn first_make_target() -> String {
     let mut targets =
         page.lines().filter_map(|line| line.strip_prefix("make ")?.split_whitespace().next());
     let of_lab = |target: &&str| {
-        let is_part = |part| course::LABS.iter().any(|lab| lab.is_named(part));
+        let is_part = |part| course::LABS.iter().any(|lab| lab.has_part_selected_by(part));
         target.strip_prefix("test-").is_some_and(is_part)
-            || course::part_of_target(target).is_some()
+            || course::part_of_make_target(target).is_some()
     };
     targets.find(of_lab).unwrap_or("test-2A").to_owned()
 }

@@ -54,7 +54,7 @@ fn check_rustc() -> Finding {
             RUSTUP_INSTALL_COMMAND,
         );
     };
-    if is_at_least(&version, RUST_VERSION_MIN) {
+    if is_version_at_least(&version, RUST_VERSION_MIN) {
         return Finding::ok("rust", format!("{version} ({RUST_VERSION_MIN} or later is needed)"));
     }
     Finding::missing(
@@ -141,7 +141,7 @@ pub(super) fn install_command(package: &str) -> String {
 }
 
 /// Returns whether `version_line` ("rustc 1.93.0 (…)") names a version of at least `min` ("1.93").
-fn is_at_least(version_line: &str, min: &str) -> bool {
+fn is_version_at_least(version_line: &str, min: &str) -> bool {
     let numbers = |text: &str| -> Vec<u32> {
         text.split(['.', '-']).map_while(|part| part.parse().ok()).collect()
     };

@@ -20,7 +20,7 @@ use protocol::{Kind, TestCase, course};
 use runner::{
     exit::{NOTHING_MATCHED, PASSED, USAGE},
     output::note,
-    select::{self, Unmatched, select},
+    select::{self, SelectionError, select},
     suites, workspace,
 };
 
@@ -157,7 +157,7 @@ pub(super) fn show(args: &cli::HintArgs) -> io::Result<u8> {
     };
     let mut text: String =
         found.iter().filter_map(find).map(|hint| format_hint(hint, args.level)).collect();
-    text += &text::next_command_line(&found, &args.patterns, args.level);
+    text += &text::suggest_next_command(&found, &args.patterns, args.level);
     match io::stdout().write_all(text.as_bytes()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error),
         _ => Ok(PASSED),
@@ -182,8 +182,8 @@ fn format_hint(hint: &Hint, level: Level) -> String {
 }
 
 /// Prints why there is no hint, and returns the exit status.
-fn report_missing_hint(unmatched: &Unmatched) -> u8 {
-    let Unmatched::Nothing { pattern, nearest, parts } = unmatched else {
+fn report_missing_hint(unmatched: &SelectionError) -> u8 {
+    let SelectionError::Nothing { pattern, nearest, parts } = unmatched else {
         note(&format!("error: {unmatched}"));
         return USAGE;
     };
@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shared_hint_uses_the_names_of_its_own_edition() {
+    fn a_hint_adapted_from_another_edition_uses_the_new_test_and_lab_names() {
         let hint = HINTS.iter().find(|hint| hint.name == "TestSnapshotInstallUnreliable3D");
         let text = hint.expect("it has a hint").levels.join(" ");
         assert!(text.contains("TestSnapshotInstall3D") && text.contains("Lab 3 page"), "{text}");

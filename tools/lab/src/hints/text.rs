@@ -29,7 +29,11 @@ pub(super) fn wrap_and_indent(words: &str) -> String {
 
 /// Returns the `next:` line after a hint. It suggests the command that shows the next level or,
 /// after the last level, `make explore`.
-pub(super) fn next_command_line(found: &[TestCase], patterns: &[String], level: Level) -> String {
+pub(super) fn suggest_next_command(
+    found: &[TestCase],
+    patterns: &[String],
+    level: Level,
+) -> String {
     let Some(next) = level.next() else { return explore_command(found) };
     let wanted = match found {
         [case] => super::unique_pattern(case),

@@ -15,7 +15,7 @@ const TIME_WIDTH: usize = 12;
 const COLUMN_WIDTH_MIN: usize = 20;
 
 /// The width to use if the output is not a terminal.
-const WIDTH_PIPED: usize = 160;
+const PIPED_OUTPUT_WIDTH: usize = 160;
 
 /// How events are laid out.
 pub(super) struct Layout<'a> {
@@ -60,7 +60,7 @@ impl<'a> Layout<'a> {
         question: &cli::LogsArgs,
     ) -> Result<Self, TooNarrow> {
         let piped = !Term::stdout().features().is_attended();
-        let terminal = if piped { WIDTH_PIPED } else { Term::stdout().size().1.into() };
+        let terminal = if piped { PIPED_OUTPUT_WIDTH } else { Term::stdout().size().1.into() };
         let width = question.width.unwrap_or(terminal);
         let column = width.saturating_sub(TIME_WIDTH) / servers.len().max(1);
         let fits = column >= COLUMN_WIDTH_MIN;

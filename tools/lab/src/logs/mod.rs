@@ -103,7 +103,8 @@ fn is_relevant_to_bad_event(trace: &Trace, row: &Row, bad: &Event) -> bool {
     !are_clients || event.text(Name::Key) == bad.text(Name::Key)
 }
 
-/// Shows the first bad event and the events that led to it.
+/// Shows the first bad event and the events that led to it. A bad event is an invariant violation,
+/// a non-linearizable answer, or the test's failure.
 fn show_first_bad_event(
     trace: &Trace,
     filter: &Filter,

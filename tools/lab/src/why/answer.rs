@@ -5,13 +5,13 @@ use std::time::Duration;
 use referee::Standing;
 use trace::format_micros_as_seconds;
 
-use super::replay::{Election, Reachability, Replay, VoteRequestOutcome};
+use super::replay::{Election, ReplayedGroupState, UnreachableSince, VoteRequestOutcome};
 
 /// The clause for a server that has never been a candidate.
 const NEVER_A_CANDIDATE_TEXT: &str = "it has never stood for election";
 
 /// Explains why the server is not the leader at time `at`, in microseconds, or says that it is.
-pub(super) fn explain_why_not_leader(replay: &Replay, at: u64) -> String {
+pub(super) fn explain_why_not_leader(replay: &ReplayedGroupState, at: u64) -> String {
     let standing = replay.server_state();
     let verb =
         if matches!(standing, Standing::Leads { .. }) { "does lead" } else { "is not the leader" };
@@ -22,11 +22,15 @@ pub(super) fn explain_why_not_leader(replay: &Replay, at: u64) -> String {
     lines.extend(describe_disconnection(replay));
     lines.extend(describe_newer_leader(replay, standing));
     lines.extend(describe_lost_election(replay, standing, at).unwrap_or_default());
-    join_lines(replay, lines)
+    join_lines_with_warning(replay, lines)
 }
 
 /// Lists the servers that did not vote for this server, if it is a candidate or recently was one.
-fn describe_lost_election(replay: &Replay, standing: Standing, at: u64) -> Option<Vec<String>> {
+fn describe_lost_election(
+    replay: &ReplayedGroupState,
+    standing: Standing,
+    at: u64,
+) -> Option<Vec<String>> {
     /// How long after a lost election, in microseconds, the answer still mentions it.
     const RECENT_ELECTION_MICROS: u64 = 1_000_000;
     let election = replay.election.as_ref().filter(|election| !is_won(replay, election))?;
@@ -49,7 +53,7 @@ fn describe_lost_election(replay: &Replay, standing: Standing, at: u64) -> Optio
 
 /// Returns a line about the votes that the server has refused since it last started, granted a vote
 /// or heard from a leader. Returns `None` if it has refused none.
-fn describe_refused_votes(replay: &Replay, standing: Standing) -> Option<String> {
+fn describe_refused_votes(replay: &ReplayedGroupState, standing: Standing) -> Option<String> {
     let (Standing::Follows { last: since, .. }
     | Standing::Voted { at: since, .. }
     | Standing::Started { at: since }) = standing
@@ -67,15 +71,16 @@ fn describe_refused_votes(replay: &Replay, standing: Standing) -> Option<String>
 
 /// Returns a line that states since when the server has been disconnected, or `None` if it is
 /// connected or down.
-pub(super) fn describe_disconnection(replay: &Replay) -> Option<String> {
-    let Reachability { down: None, cut: Some(cut) } = replay.reachability(replay.server) else {
+pub(super) fn describe_disconnection(replay: &ReplayedGroupState) -> Option<String> {
+    let UnreachableSince { down: None, cut: Some(cut) } = replay.reachability(replay.server) else {
         return None;
     };
     Some(format!("  it has been cut off since {}", format_micros_as_seconds(cut)))
 }
 
-/// Joins the lines into the whole answer.
-pub(super) fn join_lines(replay: &Replay, lines: Vec<String>) -> String {
+/// Joins the lines into the whole answer, and appends a warning if some requests could not be
+/// understood.
+pub(super) fn join_lines_with_warning(replay: &ReplayedGroupState, lines: Vec<String>) -> String {
     let lines = lines.into_iter().chain(unreadable_requests_warning(replay.unknown.len()));
     lines.map(|line| line + "\n").collect()
 }
@@ -93,7 +98,7 @@ fn unreadable_requests_warning(requests: usize) -> Option<String> {
 }
 
 /// Describes what the server is doing instead of leading.
-pub(super) fn describe_server_state(replay: &Replay, standing: Standing) -> String {
+pub(super) fn describe_server_state(replay: &ReplayedGroupState, standing: Standing) -> String {
     let not_stood = if replay.election.is_some() {
         "it has not stood for election since"
     } else {
@@ -137,7 +142,7 @@ pub(super) fn describe_server_state(replay: &Replay, standing: Standing) -> Stri
 }
 
 /// Describes the server's last election and its outcome.
-fn describe_last_election(replay: &Replay) -> String {
+fn describe_last_election(replay: &ReplayedGroupState) -> String {
     let Some(election) = &replay.election else { return NEVER_A_CANDIDATE_TEXT.to_owned() };
     let (term, began) = (election.term, format_micros_as_seconds(election.began));
     if is_won(replay, election) {
@@ -147,13 +152,13 @@ fn describe_last_election(replay: &Replay) -> String {
     format!("it stood for election in term {term} at {began}, and had {votes} of {servers} votes")
 }
 
-fn is_won(replay: &Replay, election: &Election) -> bool {
+fn is_won(replay: &ReplayedGroupState, election: &Election) -> bool {
     election.votes() > replay.server_count() / 2
 }
 
 /// If this server still acts as the leader, but another server leads a newer term, returns a line
 /// about that other server.
-fn describe_newer_leader(replay: &Replay, standing: Standing) -> Option<String> {
+fn describe_newer_leader(replay: &ReplayedGroupState, standing: Standing) -> Option<String> {
     let Standing::Leads { term, .. } = standing else { return None };
     let (leader, newer, since) = replay.newer_leader(term)?;
     let name = replay.name(leader);
@@ -164,7 +169,7 @@ fn describe_newer_leader(replay: &Replay, standing: Standing) -> Option<String> 
 }
 
 /// Returns a line for each server whose vote is missing.
-fn describe_missing_votes(replay: &Replay, election: &Election) -> Vec<String> {
+fn describe_missing_votes(replay: &ReplayedGroupState, election: &Election) -> Vec<String> {
     let others = (0..replay.server_count()).filter(|&other| other != replay.server);
     let line = |other| {
         let said = describe_missing_vote(replay, election.voters.get(&other))?;
@@ -175,7 +180,10 @@ fn describe_missing_votes(replay: &Replay, election: &Election) -> Vec<String> {
 
 /// Describes what happened to the vote request that was sent to one server. Returns `None` if that
 /// server's vote was counted.
-fn describe_missing_vote(replay: &Replay, outcome: Option<&VoteRequestOutcome>) -> Option<String> {
+fn describe_missing_vote(
+    replay: &ReplayedGroupState,
+    outcome: Option<&VoteRequestOutcome>,
+) -> Option<String> {
     Some(match outcome {
         Some(VoteRequestOutcome::Counted) => return None,
         Some(VoteRequestOutcome::Granted(at)) => {
@@ -212,7 +220,7 @@ fn describe_missing_vote(replay: &Replay, outcome: Option<&VoteRequestOutcome>) 
 }
 
 /// Returns a clause, to follow a server's name, that states since when it was down or disconnected.
-pub(super) fn describe_unreachability(Reachability { down, cut }: Reachability) -> String {
+pub(super) fn describe_unreachability(UnreachableSince { down, cut }: UnreachableSince) -> String {
     match down {
         Some(down) => format!("was down from {} on", format_micros_as_seconds(down)),
         None => format!("was cut off from {} on", format_micros_as_seconds(cut.unwrap_or(0))),

@@ -6,26 +6,30 @@ use trace::format_micros_as_seconds;
 use super::{
     answer::{
         describe_disconnection, describe_server_state, describe_unreachability, format_seconds,
-        join_lines,
+        join_lines_with_warning,
     },
-    replay::{Reachability, Replay},
+    replay::{ReplayedGroupState, UnreachableSince},
 };
 
 /// Explains why, at time `at` (in microseconds), the server does not know that the entry at `index`
 /// is committed. If the server does know, the answer states that.
-pub(super) fn explain_why_not_committed(replay: &Replay, index: u64, at: u64) -> String {
+pub(super) fn explain_why_not_committed(
+    replay: &ReplayedGroupState,
+    index: u64,
+    at: u64,
+) -> String {
     let is_committed =
         |server| replay.referee.last_committed_index(server).is_some_and(|last| last >= index);
     let (server, at) = (replay.name(replay.server), format_micros_as_seconds(at));
     if is_committed(replay.server) {
-        return join_lines(
+        return join_lines_with_warning(
             replay,
             vec![format!("entry {index} is committed on server {server} at {at}")],
         );
     }
     if !replay.referee.can_infer_commits() {
         let why = "the leaders' commit indices cannot be compared with their entry indices";
-        return join_lines(
+        return join_lines_with_warning(
             replay,
             vec![format!(
                 "nothing shows whether entry {index} is committed on server {server}: {why}"
@@ -58,12 +62,12 @@ pub(super) fn explain_why_not_committed(replay: &Replay, index: u64, at: u64) ->
     let suspects =
         (0..replay.server_count()).filter(|other| leader.is_some() || *other == replay.server);
     lines.extend(suspects.filter_map(|other| describe_follower_refusals(replay, other)));
-    join_lines(replay, lines)
+    join_lines_with_warning(replay, lines)
 }
 
 /// Describes a follower's refusals of the leader's requests. The leader is the server in question,
 /// or the server that it follows.
-fn describe_follower_refusals(replay: &Replay, follower: usize) -> Option<String> {
+fn describe_follower_refusals(replay: &ReplayedGroupState, follower: usize) -> Option<String> {
     let leader = match replay.server_state() {
         Standing::Follows { leader, .. } => leader,
         _ => replay.server,
@@ -78,7 +82,11 @@ fn describe_follower_refusals(replay: &Replay, follower: usize) -> Option<String
 
 /// Explains why the leader has not committed the entry: how many servers may have accepted it, and
 /// why the others have not.
-fn describe_entry_replication(replay: &Replay, leader: usize, index: u64) -> Vec<String> {
+fn describe_entry_replication(
+    replay: &ReplayedGroupState,
+    leader: usize,
+    index: u64,
+) -> Vec<String> {
     let name = replay.name(leader);
     let Standing::Leads { term, .. } = replay.referee.standing(leader) else {
         let reach = replay.reachability(leader);
@@ -114,9 +122,9 @@ fn describe_entry_replication(replay: &Replay, leader: usize, index: u64) -> Vec
 
 /// Returns a clause, to follow a follower's name, that states why the leader has no acknowledgement
 /// from it.
-fn describe_missing_acknowledgement(reach: Reachability) -> String {
+fn describe_missing_acknowledgement(reach: UnreachableSince) -> String {
     match reach {
-        Reachability { down: None, cut: None } => "has not acknowledged the entry".to_owned(),
+        UnreachableSince { down: None, cut: None } => "has not acknowledged the entry".to_owned(),
         away => describe_unreachability(away),
     }
 }

@@ -17,7 +17,7 @@ use std::{
 };
 
 use protocol::shell;
-use replay::Replay;
+use replay::ReplayedGroupState;
 use runner::exit;
 use trace::format_micros_as_seconds;
 
@@ -48,7 +48,7 @@ pub(super) fn show(question: &cli::WhyArgs) -> io::Result<u8> {
         );
         return Ok(logs::report_usage_error(&message));
     }
-    let Some(replay) = Replay::replay_up_to_time(&trace, &question.server, at) else {
+    let Some(replay) = ReplayedGroupState::replay_up_to_time(&trace, &question.server, at) else {
         let (server, all) = (&question.server, trace.servers().join(", "));
         let message = if all.is_empty() {
             "there are no servers in this run".to_owned()

@@ -10,14 +10,15 @@ use trace::{Event, EventKind, Name, Trace};
 
 use super::refusals::AppendRefusalsByFollower;
 
-/// The state of a group, and of the server in question, at the time that the user asks about.
-pub(super) struct Replay {
+/// The state of a Raft group, and of the server that the user asks about, at the time that the user
+/// asks about. It is rebuilt by replaying the trace.
+pub(super) struct ReplayedGroupState {
     pub(super) referee: Referee,
     /// The names of all servers in the group.
     names: Vec<String>,
     /// The server that the user asks about, as an index into `names`.
     pub(super) server: usize,
-    reach: Vec<Reachability>,
+    reach: Vec<UnreachableSince>,
     /// The sender and receiver of each request within the group.
     asked: BTreeMap<u64, [usize; 2]>,
     /// The last election in which the server was a candidate.
@@ -30,9 +31,9 @@ pub(super) struct Replay {
     pub(super) unknown: BTreeSet<u64>,
 }
 
-/// Since when a server has been unreachable, in microseconds.
+/// The times, in microseconds, since which a server has been crashed or disconnected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Reachability {
+pub(super) struct UnreachableSince {
     /// When the server crashed, or `None` if it has not crashed since its last start.
     pub(super) down: Option<u64>,
     /// When the test disconnected the server, or `None` if it is connected.
@@ -40,7 +41,7 @@ pub(super) struct Reachability {
 }
 
 /// A server that could not be reached, and since when.
-pub(super) type UnreachableServer = (usize, Reachability);
+pub(super) type UnreachableServer = (usize, UnreachableSince);
 
 /// An election in which the server in question was a candidate.
 pub(super) struct Election {
@@ -74,7 +75,7 @@ pub(super) enum VoteRequestOutcome {
     Counted,
 }
 
-impl Replay {
+impl ReplayedGroupState {
     /// Replays the events of this server's group up to time `at`. Returns `None` if there is no
     /// such server.
     pub(super) fn replay_up_to_time(trace: &Trace, server: &str, at: u64) -> Option<Self> {
@@ -82,10 +83,10 @@ impl Replay {
         let mut names = trace.servers();
         names.retain(|name| group(name) == group(server));
         let number = names.iter().position(|name| name == server)?;
-        let mut replay = Replay {
+        let mut replay = ReplayedGroupState {
             referee: Referee::new(names.clone()),
             server: number,
-            reach: vec![Reachability::default(); names.len()],
+            reach: vec![UnreachableSince::default(); names.len()],
             asked: BTreeMap::new(),
             names,
             election: None,
@@ -127,7 +128,7 @@ impl Replay {
     }
 
     /// Returns whether and since when a server is unreachable.
-    pub(super) fn reachability(&self, server: usize) -> Reachability {
+    pub(super) fn reachability(&self, server: usize) -> UnreachableSince {
         self.reach[server]
     }
 

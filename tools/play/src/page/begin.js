@@ -19,7 +19,7 @@ element("call").value = EXAMPLE_REQUESTS[played.part] ?? EXAMPLE_REQUESTS[played
 
 // Gives the diagram the height that remains below the stage (the picture of the servers).
 function fitDiagramBelowStage() {
-  measureLogs();
+  updateLogCellsPerRow();
   document.body.dataset.room = String(Math.max(150, window.innerHeight - element("ring").offsetHeight - 250));
   layOutLanes();
 }
@@ -29,12 +29,12 @@ indexRunEvents();
 buildStage();
 fitDiagramBelowStage();
 // A link such as `#t=1.2&span=0.5` chooses its own zoom level.
-if (location.hash.includes("span=")) followLink(); else showWholeRun();
+if (location.hash.includes("span=")) showMomentFromUrl(); else showWholeRun();
 if (answer.error) element("outcome").textContent = answer.error[1];
 else recordTriedSchedule(played.chance ? `random faults of seed ${played.seed}` : order.lines.length ? "the initial schedule" : "no faults", data, null);
 if (played.chance) element("empty").textContent = `This run repeats the ${played.chance} random decisions that the test made, such as which messages are lost. To add a fault, click a server or a message.`;
 showTitleAndDescription();
-showLines();
+showSchedule();
 goToMoment(firstMoment());
 // When this page is embedded in the documentation, only the picture of the servers fits, so offer a
 // link to the full page.

@@ -14,7 +14,7 @@ async function findFault() {
   const begun = current, begin = performance.now(), from = `From ${formatSeconds(stage.now)} on`;
   const passed = () => `${Math.round((performance.now() - begin) / 1000)} s`;
   const tick = () => { finder.textContent = `stop (${passed()})`; };
-  const clock = setInterval(tick, 250), body = requestBodyOf(order.lines, { at_ms: nextMoment() });
+  const clock = setInterval(tick, 250), body = requestBodyOf(order.lines, { at_ms: nextMillisecond() });
   setPlaying(false);
   finding = new AbortController();
   searched.textContent = "";
@@ -29,7 +29,7 @@ async function findFault() {
   clearInterval(clock);
   finding = null;
   finder.textContent = FIND_BUTTON_LABEL;
-  showLines();
+  showSchedule();
 }
 
 /** Yields the update in each line of the response. @type {(response: Response) => AsyncGenerator<News>} */

@@ -5,8 +5,8 @@ let actor = null;
 
 // Returns the next millisecond of the run's clock. An action takes effect at that time, so that
 // earlier events stay the same.
-const nextMoment = () => Math.floor(stage.now / CLOCK_TICK_MICROS) + 1;
-const momentText = () => `${nextMoment()} ms`;
+const nextMillisecond = () => Math.floor(stage.now / CLOCK_TICK_MICROS) + 1;
+const momentText = () => `${nextMillisecond()} ms`;
 
 function nameOfMessage(m, isReply) {
   const name = `${strings[messages.method[m]].split(".").pop()} ${messages.number[m]} ${strings[messages.way[m]]}`;
@@ -22,7 +22,7 @@ const messageActions = (m, isReply) => [
 ];
 
 function serverActions(lane) {
-  const name = data.lanes[lane].name, known = serverAt(lane, stage.now), at = `${name} at ${momentText()}`;
+  const name = data.lanes[lane].name, known = serverStateAt(lane, stage.now), at = `${name} at ${momentText()}`;
   if (known.isDown) return [["start it again", `${at}: restart`]];
   return [
     ["crash it", `${at}: crash`],

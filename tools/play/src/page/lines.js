@@ -38,7 +38,7 @@ async function run(lines, about, at = () => stage.now) {
     answer = news.answer;
     shownRun = news.number ?? 0;
     if (news.data) showRun(news.data, about, at);
-    showLines();
+    showSchedule();
     document.addEventListener("drawn", () => { document.body.dataset.latency = String(Math.round(performance.now() - begin)); }, { once: true });
   } catch (error) {
     element("outcome").textContent = `The run failed to start: ${error.message || "lab play has exited"}`;
@@ -58,8 +58,8 @@ function showRun(page, about, at) {
   const parted = firstDifference(before);
   view.parted = parted === null ? null : plain[parted] ?? end.plain;
   recordTriedSchedule(about, page, before);
-  makeHeader();
-  makeFilters();
+  updatePageHeader();
+  updateFilterCheckboxes();
   layOutLanes();
   // If the servers are the same, keep their elements, so that the keyboard focus stays where it is.
   if (areSameLanes(before.lanes, data.lanes)) clearStage(); else buildStage();
@@ -114,13 +114,13 @@ async function changeServerCount(by) {
 element("fewer").addEventListener("click", () => changeServerCount(-1));
 element("more").addEventListener("click", () => changeServerCount(1));
 
-function showLines() {
+function showSchedule() {
   const size = serverLanes().length;
   element("size").hidden = !hasSize || isSaved;
   element("count").textContent = `${size} server${size === 1 ? "" : "s"}`;
   element("fewer").disabled = size <= 1;
   element("more").disabled = size >= SERVERS_MAX;
-  element("lines").replaceChildren(...order.lines.map(lineItem));
+  element("lines").replaceChildren(...order.lines.map(createScheduleLineElement));
   element("empty").hidden = order.lines.length > 0;
   // A search would only find the failure that the run already has.
   finder.disabled = !finding && answer.failure !== null;
@@ -129,7 +129,7 @@ function showLines() {
   element("redo").disabled = !hasRedo();
 }
 
-function lineItem({ text, isOn }, place) {
+function createScheduleLineElement({ text, isOn }, place) {
   const item = document.createElement("li"), box = document.createElement("input"), words = document.createElement("input"), away = createTextElement("button", "✕");
   Object.assign(box, { type: "checkbox", checked: isOn, title: "enable or disable this line" });
   Object.assign(words, { type: "text", value: text, spellcheck: false, title: "Enter runs the edited schedule; Alt+↑ and Alt+↓ move this line" });

@@ -25,7 +25,7 @@ function indexEvent(at) {
   if (lane < 0 && name === "partition") notePartition(at);
   if (lane < 0) return;
   // Reconnecting a server restores all of its links.
-  if (name === "connect") for (const other of data.lanes) noteLinks(at, data.lanes[lane].name, other.name, false);
+  if (name === "connect") for (const other of data.lanes) noteLinkInBothDirections(at, data.lanes[lane].name, other.name, false);
   if (ev.state[at] >= 0) recordLogTail(lane, at);
   if (topic === "APPLY") applied[lane].push({ at, index: Number(fieldsOf(at)[name === "commands" ? "to" : "index"]) });
   if (topic === "SNAP") recordSnapshot(lane, at);
@@ -67,7 +67,7 @@ function termAt(lane, moment, index) {
 const lastIndexUpTo = (list, moment) => firstIndexWhereFalse(list.length, (one) => plain[list[one].at] <= moment) - 1;
 
 // Returns the state of the server in this lane at the time `moment`.
-function serverAt(lane, moment) {
+function serverStateAt(lane, moment) {
   const list = stated[lane], state = data.states[ev.state[list[firstIndexWhereFalse(list.length, (one) => plain[list[one]] <= moment) - 1]]];
   const isLasting = (kind) => spans.some((span) => span.kind === kind && span.lane === lane && plain[span.from] <= moment
     && (span.to === null || plain[span.to] > moment));
@@ -84,7 +84,7 @@ function noteLink(at, from, to, isCut) {
   const known = cutLinks.get(`${from} ${to}`) ?? [];
   if ((lastItem(known)?.isCut ?? false) !== isCut) cutLinks.set(`${from} ${to}`, [...known, { at, isCut }]);
 }
-const noteLinks = (at, one, other, isCut) => { noteLink(at, one, other, isCut); noteLink(at, other, one, isCut); };
+const noteLinkInBothDirections = (at, one, other, isCut) => { noteLink(at, one, other, isCut); noteLink(at, other, one, isCut); };
 
 // Records the links that a partition cuts. A partition event identifies servers by number, which is
 // ambiguous if there are several groups, so the event is then ignored.
@@ -92,7 +92,7 @@ function notePartition(at) {
   const groups = groupsOfServers(), { one, other } = fieldsOf(at);
   if (groups.length !== 1) return;
   const sides = [one, other].map((side) => JSON.parse(side).map((server) => data.lanes[groups[0][server]]?.name));
-  for (const here of sides) for (const name of here) for (const peer of sides.flat()) noteLinks(at, name, peer, !here.includes(peer));
+  for (const here of sides) for (const name of here) for (const peer of sides.flat()) noteLinkInBothDirections(at, name, peer, !here.includes(peer));
 }
 
 const isLinkCut = (from, to, moment) => {

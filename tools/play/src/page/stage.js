@@ -211,7 +211,7 @@ function showStage() {
   const moment = stage.now, now = firstEventAfter(moment);
   element("now").textContent = formatSeconds(moment);
   showMessages(moment);
-  const known = data.lanes.map((lane, at) => (lane.kind === "server" ? serverAt(at, moment) : null));
+  const known = data.lanes.map((lane, at) => (lane.kind === "server" ? serverStateAt(at, moment) : null));
   known.forEach((server, lane) => { if (server) showServer(lane, server); });
   // The tables change only when another event has passed.
   const key = `${now} ${COUNT}`;
@@ -224,7 +224,7 @@ function showStage() {
   showLogs(known);
   showShards(now);
   showClients(now);
-  showRecent(now);
+  showRecentEvents(now);
 }
 
 // Returns the scenario's latest narration before the event `now`. A narration is shown until the
@@ -239,7 +239,7 @@ const NOTABLE_TOPICS = new Set(["LEADER", "VOTE", "TIMER", "COMMIT", "LOG", "CRA
 // Returns the description of an event, preceded by the name of its lane.
 const describeEvent = (at) => `${ev.lane[at] >= 0 ? `${laneTitle(data.lanes[ev.lane[at]])} ` : ""}${strings[ev.label[at]]}`;
 // Lists the latest notable events, newest first. Clicking an event jumps to it.
-function showRecent(now) {
+function showRecentEvents(now) {
   const recent = [];
   for (let at = now - 1; at >= 0 && recent.length < RECENT_MAX; at--) {
     if (!isHop[at] && (NOTABLE_TOPICS.has(topicOf(at)) || /connect|link|partition/.test(strings[ev.name[at]])) && ev.t[at] > 0) recent.push(at);
@@ -259,15 +259,15 @@ const LOG_CELL_PIXELS = 26, OTHER_COLUMNS_PIXELS = 245;
 // The number of log entries that fit into a table row. It is cached, because measuring forces the
 // browser to lay out the page.
 let cells = 4;
-const measureLogs = () => { cells = Math.max(4, Math.floor((element("inside").clientWidth - OTHER_COLUMNS_PIXELS) / LOG_CELL_PIXELS)); };
+const updateLogCellsPerRow = () => { cells = Math.max(4, Math.floor((element("inside").clientWidth - OTHER_COLUMNS_PIXELS) / LOG_CELL_PIXELS)); };
 function showLogs(known) {
   const hasEntries = known.some((server) => server?.length);
-  element("logs").replaceChildren(...groupsOfServers().flatMap((lanes, place) => logOfGroup(lanes, known, place === 0)));
+  element("logs").replaceChildren(...groupsOfServers().flatMap((lanes, place) => logTableRowsOfGroup(lanes, known, place === 0)));
   element("logs-legend").textContent = hasEntries ? "A number is the term of an entry. A thick bottom border means that this server knows it is committed, and a dot that it is applied." : "";
 }
 
 // Returns the table rows of one group, with its own header of log indexes.
-function logOfGroup(lanes, known, isFirst) {
+function logTableRowsOfGroup(lanes, known, isFirst) {
   const longest = Math.max(...lanes.map((lane) => known[lane].length)), first = Math.max(1, longest - cells + 1);
   const indices = Array.from({ length: Math.min(longest, cells) }, (_, place) => first + place), head = document.createElement("tr");
   const names = ["server", "role", "term", "voted for", longest ? "" : "log"].map((name) => (isFirst ? name : ""));

@@ -35,7 +35,7 @@ function timeAfterPlayback(moment, milliseconds) {
 
 function goToMoment(moment) {
   stage.now = Math.max(0, Math.min(end.plain, moment));
-  Object.assign(view, { cursor: placeOfTime(stage.now), selected: null, selectedMessage: null });
+  Object.assign(view, { cursor: positionOfTime(stage.now), selected: null, selectedMessage: null });
   const width = (view.width - GUTTER_WIDTH) / view.scale;
   if (view.cursor < view.left || view.cursor > view.left + width * 0.92) {
     view.left = view.cursor - width * 0.15;
@@ -69,7 +69,7 @@ function setPlaying(playing) {
   if (playing && stage.now >= end.plain) stage.now = 0;
   stage.playing = playing;
   element("play").textContent = playing ? "❚❚ stop" : "▶ play";
-  if (!playing) return showState();
+  if (!playing) return updateStatePanel();
   closeMenu();
   stage.last = performance.now();
   requestAnimationFrame(playAnimationFrame);

@@ -13,7 +13,7 @@ function recordTriedSchedule(about, page, before) {
   const known = tries.findIndex((one) => one.text === formatScheduleLines(order.lines) && one.edition === edition);
   if (known >= 0) current = known;
   else current = tries.push({ about, outcome, whole: failure ?? leads, isWrong: answer.failure !== null, text: formatScheduleLines(order.lines), edition, parent: current }) - 1;
-  showTries();
+  showTriedSchedules();
 }
 
 const depthOf = (at) => (tries[at].parent < 0 ? 0 : 1 + depthOf(tries[at].parent));
@@ -26,7 +26,7 @@ const rerunTriedSchedule = (which) => enqueue(() => {
   return tries[at] && run(parseScheduleLines(tries[at].text), tries[at].about);
 });
 
-function showTries() {
+function showTriedSchedules() {
   element("tries").replaceChildren(...tries.map((one, at) => {
     const item = document.createElement("li"), button = createTextElement("button", `${one.about} `);
     const outcome = createTextElement("span", `→ ${one.outcome}`);

@@ -103,7 +103,7 @@ fn figure_8_ends_with_the_documented_logs() {
         ],
     );
     let Some(mut stage) = open_page_offline(&file) else { return };
-    let logs = "serverLanes().map((lane) => { const { length, commit, termOf } = serverAt(lane, end.plain);
+    let logs = "serverLanes().map((lane) => { const { length, commit, termOf } = serverStateAt(lane, end.plain);
         return Array.from({ length }, (_, at) => termOf(at + 1) + (at < commit ? '*' : '')).join(' '); }).join()";
     for (choices, expected) in [
         (&[1][..], "1*,1*,1*,1*,1*"),

@@ -20,7 +20,7 @@ use test_support::{BrowserPage, PlayPage, PlayServer, for_each_play_page, play_f
 /// A script may read the address and close the pipe. The server keeps running, because it prints
 /// nothing more.
 #[test]
-fn the_address_is_all_that_is_printed() {
+fn the_server_prints_only_its_address() {
     let mut command = Command::new(test_support::lab_program_path());
     command.args(["play", "--no-browser", "2A"]).stdout(Stdio::piped());
     let mut program = command.spawn().expect("lab can be started");
@@ -66,14 +66,14 @@ fn two_clicks_crash_the_leader_and_show_a_new_one() {
 /// In every part of Lab 2, a user can drop a message, crash the leader, undo that, and try a
 /// different fault instead.
 #[test]
-fn lab_2_can_be_steered() {
+fn a_user_can_inject_and_undo_faults_in_lab_2() {
     for_each_play_page(&["2A", "2B", "2C", "2D"], inject_and_undo_faults);
 }
 
 /// In Labs 3 and 4, a user can drop a message, crash the leader, undo that, and try a different
 /// fault instead.
 #[test]
-fn labs_3_and_4_can_be_steered() {
+fn a_user_can_inject_and_undo_faults_in_labs_3_and_4() {
     for_each_play_page(&["3A", "3B", "4A", "4B"], inject_and_undo_faults);
 }
 
@@ -98,7 +98,7 @@ fn inject_and_undo_faults(stage: &mut PlayPage, part: &str) {
     stage.step_until(&format!("document.querySelector(`[data-server='{leader}'].down`)"));
     let group = format!("data.lanes.find((lane) => lane.name === '{leader}').group");
     stage.click_until("#election", &format!(
-        "data.lanes.some((lane, at) => lane.group === {group} && lane.kind === 'server' && serverAt(at, stage.now).role === 'leader')"
+        "data.lanes.some((lane, at) => lane.group === {group} && lane.kind === 'server' && serverStateAt(at, stage.now).role === 'leader')"
     ));
     stage.visit.click("#undo");
     stage.visit.wait_for("current === 1");

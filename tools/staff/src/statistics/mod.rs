@@ -29,14 +29,14 @@ const LABS: [&str; 3] = ["2", "3", "4"];
 
 /// One result line of `lab test --format jsonl`. The final summary line does not have this form.
 #[derive(Deserialize)]
-struct Run {
+struct RunResultLine {
     status: String,
     #[serde(flatten)]
     record: RunRecord,
 }
 
 /// Runs the official tests, compares, and returns the exit code.
-pub(super) fn run(options: &cli::Statistics) -> io::Result<u8> {
+pub(super) fn run(options: &cli::StatisticsArgs) -> io::Result<u8> {
     let course = PublishedCourseStatistics::read();
     let Some(measured) = measure(options)? else { return Ok(FAILED) };
     let rows = course.compared_with(&measured);
@@ -53,7 +53,7 @@ pub(super) fn run(options: &cli::Statistics) -> io::Result<u8> {
 }
 
 /// Runs all official tests on the virtual clock. If one fails, prints a note and returns `None`.
-fn measure(options: &cli::Statistics) -> io::Result<Option<MeasuredStatistics>> {
+fn measure(options: &cli::StatisticsArgs) -> io::Result<Option<MeasuredStatistics>> {
     let mut lab = Command::new(std::env::current_exe()?.with_file_name("lab"));
     lab.args([
         "test",
@@ -68,7 +68,7 @@ fn measure(options: &cli::Statistics) -> io::Result<Option<MeasuredStatistics>> 
     let output = lab.stdin(Stdio::null()).stderr(Stdio::inherit()).output()?;
     let lines = output.stdout.split(|byte| *byte == b'\n');
     let mut measured = MeasuredStatistics::default();
-    for run in lines.filter_map(|line| serde_json::from_slice::<Run>(line).ok()) {
+    for run in lines.filter_map(|line| serde_json::from_slice::<RunResultLine>(line).ok()) {
         if run.status != "passed" {
             note(&format!(
                 "{} {} fails with seed {}",

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, fmt::Write};
 use runner::output::format_with_commas;
 
 use super::{
-    cli::Statistics,
+    cli::StatisticsArgs,
     compare::{
         FIGURES, Figure, MeasuredStatistics, PublishedCourseStatistics, SectionComparison,
         differs_by_more_than_half,
@@ -34,7 +34,7 @@ pub(super) fn markdown(
     course: &PublishedCourseStatistics,
     rows: &[SectionComparison],
     measured: &MeasuredStatistics,
-    options: &Statistics,
+    options: &StatisticsArgs,
 ) -> String {
     let mut text = PREFACE.to_owned();
     writeln!(text, "\nMedians of {} runs, seeds {} and up.\n", options.runs, options.seed)

@@ -38,7 +38,7 @@ use tokio::runtime::Builder;
 
 use self::{
     error::Error,
-    patch::{Group, Patch},
+    patch::{MutantCategory, Patch},
     results::{Outcome, Results, Verdict, WORK_DIR},
     trial::MutantTestPlan,
     workspace::MutantWorkspace,
@@ -56,7 +56,7 @@ const REAL_TIME_RUNS_PER_HARMLESS_CHANGE: u64 = 1;
 const REAL_TIME_RUNS: u64 = 3;
 
 /// Tests every selected mutant, and returns the exit code.
-pub(super) fn run(options: cli::Zoo) -> io::Result<u8> {
+pub(super) fn run(options: cli::ZooArgs) -> io::Result<u8> {
     let runtime = Builder::new_current_thread().enable_all().build()?;
     let result = runtime.block_on(async {
         let mut signals = Signals::new()?;
@@ -77,7 +77,7 @@ pub(super) fn run(options: cli::Zoo) -> io::Result<u8> {
     Ok(code)
 }
 
-async fn test_mutants(options: &cli::Zoo) -> Result<u8, Error> {
+async fn test_mutants(options: &cli::ZooArgs) -> Result<u8, Error> {
     let root = handout::find().ok_or(Error::NoWorkspace)?;
     let all = patch::read_all(&root.join(MUTANTS_DIR))?;
     let patches = patch::select_mutants(&all, &options.names)?;
@@ -135,7 +135,7 @@ fn write_submissions(root: &Path, patches: &[&Patch], class_dir: &Path) -> Resul
         source,
     })?;
     let lab_mutants: Vec<_> =
-        patches.iter().filter(|patch| patch.group != Group::Provided).collect();
+        patches.iter().filter(|patch| patch.group != MutantCategory::Provided).collect();
     for patch in &lab_mutants {
         MutantWorkspace::new(root, patch)
             .write_submission(&class_dir.join(patch.name.replace('/', "-")))?;
@@ -145,7 +145,7 @@ fn write_submissions(root: &Path, patches: &[&Patch], class_dir: &Path) -> Resul
 }
 
 /// Builds the reference with this patch, and tests it until a test fails.
-async fn test_mutant(options: &cli::Zoo, root: &Path, patch: &Patch) -> Result<Outcome, Error> {
+async fn test_mutant(options: &cli::ZooArgs, root: &Path, patch: &Patch) -> Result<Outcome, Error> {
     let started = Instant::now();
     let workspace = MutantWorkspace::new(root, patch);
     let outcome = |verdicts, build_time: Duration| Outcome {
@@ -172,11 +172,15 @@ async fn test_mutant(options: &cli::Zoo, root: &Path, patch: &Patch) -> Result<O
         folder: workspace.copy,
         patterns: patch.tests.clone(),
         seed: options.seed,
-        seeds: if patch.group == Group::Harmless { seeds.min(harmless_seeds) } else { seeds },
+        seeds: if patch.group == MutantCategory::Harmless {
+            seeds.min(harmless_seeds)
+        } else {
+            seeds
+        },
         jobs: options.jobs,
         real_time,
     };
-    let mut verdicts = if patch.group == Group::Alternative {
+    let mut verdicts = if patch.group == MutantCategory::Alternative {
         trial.run_official_tests().await?
     } else {
         trial.run_for_verdicts(options.official_seeds.get()).await?
@@ -195,7 +199,7 @@ async fn test_mutant(options: &cli::Zoo, root: &Path, patch: &Patch) -> Result<O
 
 /// Prints the summary, writes the documentation page if requested, and returns the exit code.
 fn report_outcomes(
-    options: &cli::Zoo,
+    options: &cli::ZooArgs,
     (root, all): (&Path, &[Patch]),
     rows: &[(&Patch, Outcome)],
     without_result: usize,
@@ -210,10 +214,12 @@ fn report_outcomes(
     line(&page::summary(rows))?;
     let is_expected = |(patch, outcome): &(&Patch, Outcome)| match &outcome.verdicts.all {
         Verdict::Detected(detection) => {
-            patch.group != Group::Harmless && patch.is_expected_first_bad_event(detection)
+            patch.group != MutantCategory::Harmless && patch.is_expected_first_bad_event(detection)
         }
         // An undetected mutant must explain why in `uncaught`.
-        Verdict::Undetected { .. } => patch.group == Group::Harmless || patch.uncaught.is_some(),
+        Verdict::Undetected { .. } => {
+            patch.group == MutantCategory::Harmless || patch.uncaught.is_some()
+        }
     };
     Ok(if rows.iter().all(is_expected) { PASSED } else { FAILED })
 }

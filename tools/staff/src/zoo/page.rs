@@ -5,7 +5,7 @@ use std::fmt::Write;
 use protocol::Kind;
 
 use super::{
-    patch::{Group, MUTANT_FOLDERS, Patch},
+    patch::{MUTANT_FOLDERS, MutantCategory, Patch},
     results::{Detection, Outcome, Verdict, Verdicts},
 };
 
@@ -66,7 +66,7 @@ fn describe_verdict(verdict: &Verdict) -> String {
 pub(super) fn summary(rows: &[MutantWithOutcome<'_>]) -> String {
     let mut lines = Vec::new();
     for (patch, outcome) in rows {
-        let (name, is_harmless) = (&patch.name, patch.group == Group::Harmless);
+        let (name, is_harmless) = (&patch.name, patch.group == MutantCategory::Harmless);
         let detection = match &outcome.verdicts.all {
             Verdict::Detected(detection) => detection,
             Verdict::Undetected { seeds } => {
@@ -100,12 +100,12 @@ const STRING_WRITE_CANNOT_FAIL: &str = "writing to a String cannot fail";
 
 fn format_totals(rows: &[MutantWithOutcome<'_>]) -> String {
     let (harmless, mutants): (Vec<&MutantWithOutcome<'_>>, Vec<&MutantWithOutcome<'_>>) =
-        rows.iter().partition(|(patch, _)| patch.group == Group::Harmless);
+        rows.iter().partition(|(patch, _)| patch.group == MutantCategory::Harmless);
     let DetectionCounts { seeds, plain, official } =
         DetectionCounts::from_outcomes(mutants.iter().copied());
     let passed = harmless
         .iter()
-        .filter(|(_, outcome)| seeds_of_failure(&outcome.verdicts.all).is_none())
+        .filter(|(_, outcome)| seed_count_until_detection(&outcome.verdicts.all).is_none())
         .count();
     let mut text = format!("{} of {} mutants detected", seeds.len(), mutants.len());
     if let Some(median) = median(seeds) {
@@ -113,7 +113,8 @@ fn format_totals(rows: &[MutantWithOutcome<'_>]) -> String {
         write!(text, ", median {median} {seeds} to the first failure")
             .expect(STRING_WRITE_CANNOT_FAIL);
     }
-    let in_labs = mutants.iter().filter(|(patch, _)| patch.group != Group::Provided).count();
+    let in_labs =
+        mutants.iter().filter(|(patch, _)| patch.group != MutantCategory::Provided).count();
     if in_labs > 0 {
         write!(text, ". Of the {in_labs} mutants in the labs, `make test-…` detects {plain}")
             .expect(STRING_WRITE_CANNOT_FAIL);
@@ -138,8 +139,9 @@ struct DetectionCounts {
 impl DetectionCounts {
     fn from_outcomes<'a>(rows: impl Iterator<Item = &'a MutantWithOutcome<'a>> + Clone) -> Self {
         let count = |verdict: fn(&Verdicts) -> &Verdict| {
-            rows.clone()
-                .filter_map(move |(_, outcome)| seeds_of_failure(verdict(&outcome.verdicts)))
+            rows.clone().filter_map(move |(_, outcome)| {
+                seed_count_until_detection(verdict(&outcome.verdicts))
+            })
         };
         DetectionCounts {
             seeds: count(|verdicts| &verdicts.all).collect(),
@@ -150,7 +152,7 @@ impl DetectionCounts {
 }
 
 /// Returns the number of seeds that were tried until a test failed, or `None` if no test failed.
-fn seeds_of_failure(verdict: &Verdict) -> Option<u64> {
+fn seed_count_until_detection(verdict: &Verdict) -> Option<u64> {
     match verdict {
         Verdict::Detected(detection) => Some(detection.seeds),
         Verdict::Undetected { .. } => None,
@@ -203,7 +205,7 @@ pub(super) fn markdown(
     writeln!(text, "\n{}.{others}\n\n{TABLE_HEADER}", format_totals(rows))
         .expect(STRING_WRITE_CANNOT_FAIL);
     for (folder, group, title) in
-        MUTANT_FOLDERS.into_iter().filter(|(_, group, _)| *group != Group::Harmless)
+        MUTANT_FOLDERS.into_iter().filter(|(_, group, _)| *group != MutantCategory::Harmless)
     {
         let is_in_folder =
             |(patch, _): &&MutantWithOutcome<'_>| patch.name.split('/').next() == Some(folder);
@@ -234,13 +236,13 @@ Guess which test fails first, and what its report says. Then run `make zoo ARGS=
 const TABLE_HEADER: &str = "| kind | mutants | detected by official tests alone | detected by `make test-…` | detected with `--extra` | median seeds until detection | maximum seeds until detection |\n\
                      | --- | --- | --- | --- | --- | --- | --- |";
 
-fn group_row(group: Group, title: &str, rows: &[&MutantWithOutcome<'_>]) -> String {
+fn group_row(group: MutantCategory, title: &str, rows: &[&MutantWithOutcome<'_>]) -> String {
     let DetectionCounts { seeds, plain, official } =
         DetectionCounts::from_outcomes(rows.iter().copied());
     let (mutants, all) = (rows.len(), seeds.len());
     let maximum = seeds.iter().max().map(u64::to_string).unwrap_or_default();
     let median = median(seeds).map(|median| median.to_string()).unwrap_or_default();
-    if group == Group::Provided {
+    if group == MutantCategory::Provided {
         return format!("| {title} | {mutants} | | | {all} | {median} | {maximum} |\n");
     }
     format!("| {title} | {mutants} | {official} | {plain} | {all} | {median} | {maximum} |\n")

@@ -16,7 +16,7 @@ use super::{
     results::Detection,
 };
 
-/// One file below `tests/mutants`.
+/// The definition of one mutant, read from one file below `tests/mutants`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Patch {
@@ -24,7 +24,7 @@ pub(super) struct Patch {
     #[serde(skip)]
     pub(super) name: String,
     #[serde(skip)]
-    pub(super) group: Group,
+    pub(super) group: MutantCategory,
     /// A one-line description of the change.
     #[serde(rename = "name")]
     pub(super) title: String,
@@ -68,7 +68,7 @@ pub(super) struct Script {
 
 /// The kind of code that the mutants of a folder change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub(super) enum Group {
+pub(super) enum MutantCategory {
     /// The reference's version of the code that students write.
     Lab,
     /// The alternative implementations of the code that students write.
@@ -82,21 +82,21 @@ pub(super) enum Group {
 }
 
 /// Each folder with its group and its title, in the order of the page.
-pub(super) const MUTANT_FOLDERS: [(&str, Group, &str); 14] = [
-    ("raft", Group::Lab, "Raft: elections and the log"),
-    ("snapshots", Group::Lab, "Raft: snapshots and persistence"),
-    ("replies", Group::Lab, "Raft: late, duplicated and stale messages"),
-    ("timers", Group::Lab, "Raft: timers and liveness"),
-    ("mapreduce", Group::Lab, "Lab 1: MapReduce"),
-    ("lab-3", Group::Lab, "Lab 3"),
-    ("sessions", Group::Lab, "Services: duplicate detection and reads"),
-    ("lab-4", Group::Lab, "Lab 4"),
-    ("moves", Group::Lab, "Lab 4B: shard transfers"),
-    ("spring-2026", Group::Lab, "Spring 2026: Labs 2, 4 and 5"),
-    ("real-servers", Group::Provided, "Real servers: storage, reads, transport, clients"),
-    ("framework", Group::Provided, "Test framework: simulator, invariants, checker"),
-    ("second", Group::Alternative, "Alternative solutions (official tests only)"),
-    ("harmless", Group::Harmless, "Harmless changes"),
+pub(super) const MUTANT_FOLDERS: [(&str, MutantCategory, &str); 14] = [
+    ("raft", MutantCategory::Lab, "Raft: elections and the log"),
+    ("snapshots", MutantCategory::Lab, "Raft: snapshots and persistence"),
+    ("replies", MutantCategory::Lab, "Raft: late, duplicated and stale messages"),
+    ("timers", MutantCategory::Lab, "Raft: timers and liveness"),
+    ("mapreduce", MutantCategory::Lab, "Lab 1: MapReduce"),
+    ("lab-3", MutantCategory::Lab, "Lab 3"),
+    ("sessions", MutantCategory::Lab, "Services: duplicate detection and reads"),
+    ("lab-4", MutantCategory::Lab, "Lab 4"),
+    ("moves", MutantCategory::Lab, "Lab 4B: shard transfers"),
+    ("spring-2026", MutantCategory::Lab, "Spring 2026: Labs 2, 4 and 5"),
+    ("real-servers", MutantCategory::Provided, "Real servers: storage, reads, transport, clients"),
+    ("framework", MutantCategory::Provided, "Test framework: simulator, invariants, checker"),
+    ("second", MutantCategory::Alternative, "Alternative solutions (official tests only)"),
+    ("harmless", MutantCategory::Harmless, "Harmless changes"),
 ];
 
 /// The file of edits that remove the reference's internal checks. A student's code has no such
@@ -142,12 +142,13 @@ pub(super) fn read_all(folder: &Path) -> Result<Vec<Patch>, Error> {
             entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
         files.retain(|file| file.extension().is_some_and(|extension| extension == "toml"));
         files.sort();
-        let keeps_assertions = matches!(group, Group::Alternative | Group::Provided);
+        let keeps_assertions =
+            matches!(group, MutantCategory::Alternative | MutantCategory::Provided);
         for file in files {
             let name = format!("{name}/{}", file.file_stem().unwrap_or_default().display());
             let unguarded = if keeps_assertions { Rc::default() } else { Rc::clone(&unguarded) };
             let patch = Patch { name, group, unguarded, ..parse(&file)? };
-            if patch.edits.is_empty() && group != Group::Harmless {
+            if patch.edits.is_empty() && group != MutantCategory::Harmless {
                 return Err(Error::NoEdits(file));
             }
             patches.push(patch);

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::{
     Error,
-    patch::{Group, Patch},
+    patch::{MutantCategory, Patch},
     results::{self, Detection, Results, Verdict, Verdicts, WORK_DIR},
     test_mutant, trial,
     workspace::MutantWorkspace,
@@ -67,12 +67,16 @@ impl SearchReport {
 }
 
 /// Builds each mutant in turn, runs both searches on it, and prints the results.
-pub(super) async fn run(options: &cli::Zoo, root: &Path, patches: &[&Patch]) -> Result<(), Error> {
+pub(super) async fn run(
+    options: &cli::ZooArgs,
+    root: &Path,
+    patches: &[&Patch],
+) -> Result<(), Error> {
     let mut tested = Results::open(root)?;
     let file = root.join(WORK_DIR).join("searched.jsonl");
     let earlier: Vec<Outcome> = results::read(&file);
     let mut all = Vec::new();
-    let searched = patches.iter().filter(|patch| patch.group == Group::Lab);
+    let searched = patches.iter().filter(|patch| patch.group == MutantCategory::Lab);
     let searched = searched.filter_map(|patch| Some((*patch, explorable_lab_parts(patch)?)));
     for (patch, parts) in searched.step_by(options.every.get()) {
         let stored = earlier

@@ -12,7 +12,7 @@ use runner::select::select;
 use super::{
     Error, MUTANTS_DIR,
     page::EXERCISES,
-    patch::{self, Group, Patch},
+    patch::{self, MutantCategory, Patch},
     results::{self, Detection, Outcome, Results, Verdict, Verdicts},
 };
 
@@ -42,7 +42,7 @@ fn every_exercise_is_a_mutant() {
 }
 
 #[test]
-fn every_test_that_is_named_exists() {
+fn mutants_refer_only_to_existing_tests() {
     let all = test_support::all_test_cases();
     for patch in mutants() {
         if let Some(krate) = patch.unit_test_crate() {
@@ -65,7 +65,7 @@ fn every_test_that_is_named_exists() {
             assert!(exists, "{}: `expect` lists {name}, but `tests` omits it", patch.name);
         }
         // `expect` must be empty exactly if the mutant is harmless or is marked as `uncaught`.
-        let must_be_empty = patch.group == Group::Harmless || patch.uncaught.is_some();
+        let must_be_empty = patch.group == MutantCategory::Harmless || patch.uncaught.is_some();
         assert_eq!(patch.expect.is_empty(), must_be_empty, "{}", patch.name);
     }
 }
@@ -101,7 +101,7 @@ fn mutants_are_selected_by_name_or_folder() {
 }
 
 #[test]
-fn first_bad_must_report_the_expected_event() {
+fn a_mutant_accepts_only_its_expected_first_bad_event() {
     let mutants = mutants();
     let known = mutants
         .iter()

@@ -29,7 +29,7 @@ const RUN_SECONDS_MAX: &str = "30";
 
 /// The number of runs of each threaded test if no other test fails. A run takes a second of real
 /// time.
-const THREADED_SEEDS: u64 = 5;
+const RUNS_PER_THREADED_TEST: u64 = 5;
 
 /// Which tests are run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -139,7 +139,7 @@ impl MutantTestPlan {
         if !listed.iter().any(|test| TestSelection::Threaded.includes(test.kind, test.early)) {
             return Ok(None);
         }
-        for passed in 0..THREADED_SEEDS {
+        for passed in 0..RUNS_PER_THREADED_TEST {
             let once = MutantTestPlan { seed: self.seed + passed, seeds: 1, ..self.clone() };
             if let Verdict::Detected(detection) =
                 once.run_until_first_failure(listed.to_vec(), TestSelection::Threaded).await?

@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_expected_failure_is_preferred() {
+    fn the_expected_test_is_reported_if_several_tests_fail() {
         const OUTPUT: &str = "test a ... FAILED\ntest b::c - should panic ... FAILED\n\nfailures:\n\n\
             ---- a stdout ----\n\nthread 'a' (7) panicked at src/a.rs:1:2:\nno leader\n  left: 1\n\n\
             ---- b::c stdout ----\nseed 3\nthread 'b::c' (8) panicked at src/b.rs:1:2:\ntwo leaders\n\n\

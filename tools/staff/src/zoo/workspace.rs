@@ -14,7 +14,7 @@ use xtask::{
 
 use super::{
     Error,
-    patch::{ChangedFiles, Group, Patch, Script},
+    patch::{ChangedFiles, MutantCategory, Patch, Script},
     results::WORK_DIR,
 };
 
@@ -42,7 +42,11 @@ impl<'a> MutantWorkspace<'a> {
     pub(super) fn new(reference: &'a Path, patch: &'a Patch) -> Self {
         // The alternative implementations get their own workspace copy, because switching one copy
         // between them and the reference would rebuild nearly everything.
-        let name = if patch.group == Group::Alternative { "workspace-second" } else { "workspace" };
+        let name = if patch.group == MutantCategory::Alternative {
+            "workspace-second"
+        } else {
+            "workspace"
+        };
         let work_dir = reference.join(WORK_DIR);
         Self { reference, patch, copy: work_dir.join(name), target_dir: work_dir.join("target") }
     }
@@ -132,7 +136,7 @@ impl<'a> MutantWorkspace<'a> {
             .map(|(name, folder)| Replacement { name, folder: folder.into() });
         WorkspaceCopy::new(
             self.reference,
-            if self.patch.group == Group::Alternative { &alternatives } else { &[] },
+            if self.patch.group == MutantCategory::Alternative { &alternatives } else { &[] },
         )
     }
 }

@@ -110,7 +110,7 @@ fn write_modified_solution(folder: &Path, file: &str, old: &str, new: &str) {
 }
 
 /// Writes the correct solution as an editor on Windows saves it.
-fn with_windows_line_ends(folder: &Path) {
+fn write_solution_with_windows_line_endings(folder: &Path) {
     write_correct_solution(folder);
     for file in fs::read_dir(folder.join("raft/src")).expect("a folder").flatten() {
         if let Ok(text) = fs::read_to_string(file.path()) {
@@ -167,7 +167,7 @@ fn write_all_submissions(all: &Path, scratch: &Path) {
         folder
     };
     let write = |path: &Path, bytes: &[u8]| fs::write(path, bytes).expect("a file can be written");
-    with_windows_line_ends(&place("=1+1"));
+    write_solution_with_windows_line_endings(&place("=1+1"));
     write_modified_solution(
         &place("Ann"),
         "applier.rs",

@@ -12,7 +12,7 @@ use crate::machine::SimulatedMachine;
 use crate::rig::{GradingFixture, assert_all_passed, notes, stdout_and_stderr};
 
 /// Changes the grading command's environment.
-type Environment = fn(&mut Command);
+type EnvironmentSetup = fn(&mut Command);
 
 /// Unusual environments that occur on staff's machines.
 const ENVIRONMENTS: [(&str, Environment); 5] = [

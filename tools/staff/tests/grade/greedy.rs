@@ -8,7 +8,7 @@ use crate::rig::{
 };
 
 #[test]
-fn an_endless_loop_ends_with_the_wall_limit() {
+fn the_wall_time_limit_stops_an_endless_loop() {
     let rig = GradingFixture::misbehaving("loop").with_policy(&POLICY.replace("= 60", "= 1"));
     assert_all_failed(&rig.grade(), "hang");
 }
@@ -99,7 +99,7 @@ fn the_number_of_processes_is_limited() {
 }
 
 #[test]
-fn whatever_a_run_starts_ends_with_the_run() {
+fn detached_processes_are_killed_when_their_run_ends() {
     if !Path::new("/usr/bin/setsid").exists() {
         eprintln!("skipped: there is no setsid");
         return;
@@ -168,7 +168,7 @@ fn a_timeout_report_mentions_workers_that_never_exit() {
     let end = "Ok(Order::Exit { failure: None }) => ";
     rig.patch(
         "mapreduce/src/worker.rs",
-        &format!("{end}return Ok(End::Done),"),
+        &format!("{end}return Ok(ConnectionOutcome::Done),"),
         &format!("{end}std::future::pending().await,"),
     );
     let grade = rig.grade();

@@ -238,7 +238,7 @@ fn full_scores_enter_the_leaderboard() {
 }
 
 #[test]
-fn fail_under_sets_the_exit_code() {
+fn the_fail_under_option_sets_the_exit_code() {
     let rig = GradingFixture::misbehaving("panic");
     for (mark, code) in [("0", 0), ("50", 1)] {
         let output =

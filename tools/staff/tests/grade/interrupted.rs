@@ -154,7 +154,7 @@ fn a_signal_sets_the_exit_code() {
 }
 
 #[test]
-fn when_the_time_is_over_the_rest_is_ungraded() {
+fn the_total_time_limit_leaves_the_remaining_tests_ungraded() {
     // Build first, so that the build does not use up the time limit.
     assert_all_passed(&GradingFixture::with_reference_raft().grade());
     let word = unique_process_marker(8);

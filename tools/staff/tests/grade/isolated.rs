@@ -159,7 +159,7 @@ fn isolation_covers_every_run_of_a_submission_with_a_static() {
 /// Clerks that keep all values in their own memory and send no requests fail, even in tests with
 /// one clerk.
 #[test]
-fn unconnected_clerks_fail() {
+fn clerks_that_send_no_requests_fail() {
     let rig = submission_from_test_solution(
         "3",
         "classic-kvraft",
@@ -233,7 +233,7 @@ const FAKE_SERVER_SCRIPT_VARIABLE: &str = "STRANGER";
 /// This is not a test. It serves as the server program of the next test, and replaces each of its
 /// copies with a shell that runs the script.
 #[test]
-fn stranger() {
+fn fake_server_program() {
     let Some(script) = env::var_os(FAKE_SERVER_SCRIPT_VARIABLE) else { return };
     let Setup { from, to, .. } = serve_forks().expect("a run has started it");
     let mut shell = Command::new("sh");

@@ -101,7 +101,7 @@ impl SimulatedMachine {
 
 /// Runs `command` where Landlock accepts every rule but applies none, and so denies everything.
 /// It behaves like that on folders shared with a host.
-pub(crate) fn with_useless_landlock_rules(mut command: Command) -> Output {
+pub(crate) fn run_with_landlock_denying_everything(mut command: Command) -> Output {
     let there = move || {
         let filter = filter_that_fails_calls(0, &[(libc::SYS_landlock_add_rule, Vec::new())]);
         apply_filter(&filter).expect("the seccomp filter should be accepted");

@@ -16,7 +16,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::{
-    machine::{SimulatedMachine, with_useless_landlock_rules},
+    machine::{SimulatedMachine, run_with_landlock_denying_everything},
     rig::{
         GradingFixture, POLICY, assert_all_failed, assert_all_passed, first_failure_message,
         is_process_running, missing_protections, notes, stdout_and_stderr, tests,
@@ -175,7 +175,7 @@ fn grading_as_a_normal_user_without_landlock_or_namespaces() {
 #[test]
 fn a_sandbox_that_cannot_read_its_folders_costs_no_points() {
     let rig = GradingFixture::with_reference_raft();
-    let output = with_useless_landlock_rules(rig.command());
+    let output = run_with_landlock_denying_everything(rig.command());
     assert_eq!(output.status.code(), Some(0), "{}", stdout_and_stderr(&output));
     assert_all_passed(&rig.report());
     assert!(

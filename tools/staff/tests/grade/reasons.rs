@@ -87,7 +87,7 @@ fn verdict(grade: &Value, name: &str) -> (String, String) {
 }
 
 #[test]
-fn each_lost_point_names_its_rule() {
+fn each_failed_test_is_reported_with_the_violated_rule() {
     let rig = submission_with_stale_get();
     let crates = crates_listed_as_available(&rig);
     assert!(crates.len() > 5, "{crates:?}");
@@ -118,7 +118,7 @@ fn each_lost_point_names_its_rule() {
 /// A service that calls a function which only the student's own Raft has does not compile with
 /// ours, and the report explains that.
 #[test]
-fn items_that_our_raft_lacks_are_explained() {
+fn the_report_explains_a_call_to_a_function_missing_from_our_raft() {
     let rig = submission_with_stale_get();
     copy(&workspace().join("tests/solutions/classic-raft/src"), &rig.submission().join("raft/src"));
     rig.write(

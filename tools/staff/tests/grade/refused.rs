@@ -16,7 +16,7 @@ fn an_empty_folder_still_gets_a_report() {
 }
 
 #[test]
-fn extra_crates_are_refused_by_name() {
+fn using_an_extra_crate_is_refused_and_the_error_names_it() {
     let rig = GradingFixture::with_reference_raft();
     rig.patch("raft/Cargo.toml", "[dependencies]\n", "[dependencies]\nrayon = \"1\"\n");
     let grade = rig.grade();
@@ -70,7 +70,7 @@ fn a_build_is_stopped_at_its_time_limit() {
 }
 
 #[test]
-fn a_bad_policy_is_refused_with_its_line() {
+fn an_invalid_policy_is_reported_with_a_line_number() {
     for (policy, parts) in [
         (
             "[defaults]\nruns = 2\n[test.TestIntialElection2A]\npoints = 1\n",

@@ -12,7 +12,8 @@ use serde_json::Value;
 use staff::handout::{Handout, Lab, Scope, find};
 use tempfile::TempDir;
 
-/// The start of `Raft::make`, where a patch is inserted.
+/// The end of the signature of `Raft::make`. A patch is inserted after it, at the start of the
+/// function's body.
 const RAFT_MAKE_SIGNATURE_END: &str = "        apply: ApplySender,\n    ) -> Raft {\n";
 /// The start of `Raft::start`, where a patch is inserted.
 const RAFT_START_SIGNATURE: &str =

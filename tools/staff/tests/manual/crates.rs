@@ -80,7 +80,7 @@ fn tools_do_not_depend_on_labs() {
 fn dependencies_of_the_suites_are_optimised() {
     // Lab 1 runs in real time, so optimisation would not speed up its tests.
     let suites = course::all()
-        .filter(|lab| lab.programs.is_empty() && lab.is_in(&workspace()))
+        .filter(|lab| lab.programs.is_empty() && lab.has_tests_in_workspace(&workspace()))
         .map(|lab| lab.suite);
     let suites: Vec<&str> = suites.flat_map(|name| ["-p", name]).collect();
     let tree =
@@ -111,7 +111,7 @@ fn dependencies_of_the_suites_are_optimised() {
 /// The table of labs names crates that exist.
 #[test]
 fn the_table_of_labs_matches_the_workspace() {
-    for lab in course::LABS.iter().filter(|lab| lab.is_in(&workspace())) {
+    for lab in course::LABS.iter().filter(|lab| lab.has_tests_in_workspace(&workspace())) {
         for (name, folder) in [(lab.suite, lab.suite_folder), (lab.solution, lab.solution_folder)] {
             let manifest = read(format!("{folder}/Cargo.toml"));
             assert!(manifest.contains(&format!("name = {name:?}")), "{lab:?}");

@@ -407,7 +407,7 @@ fn pages_mention_only_what_is_present() {
                 let is_file = places.iter().any(|place| workspace.join(place).exists());
                 assert!(!is_file || places.iter().any(|place| is_there(place)), "{part}: {name}");
             }
-            let omitted = scope.omitted_names();
+            let omitted = scope.omitted_test_target_suffixes();
             // In Spring 2026, a test's name does not end in its part.
             let is_2022 = scope.lab().edition() == Edition::Spring2022;
             for found in target.captures_iter(text) {

@@ -29,7 +29,7 @@ fn assert_refused(arguments: &[&str], complaint: &str) {
 }
 
 #[test]
-fn bad_batches_are_refused() {
+fn grade_all_refuses_invalid_arguments() {
     assert_refused(&["grade-all", "nowhere", "--out", "out"], "nowhere is not a folder");
     assert_refused(&["grade-all", "empty", "--out", "out"], "has no folders and no archives");
     assert_refused(&["grade-all", "in", "--out", "in/out"], "is inside the submissions");
@@ -47,13 +47,13 @@ fn isolation_is_refused_for_spring_2026() {
 }
 
 #[test]
-fn bad_steps_are_refused() {
+fn grade_step_refuses_invalid_arguments() {
     assert_refused(&["grade-step", "--out", "empty", "--part", "2A"], "lab grade");
     assert_refused(&["grade-step", "--part", "2A"], "--out");
 }
 
 #[test]
-fn bad_comparisons_are_refused() {
+fn grade_compare_refuses_invalid_arguments() {
     assert_refused(&["grade-compare", "empty", "nowhere"], "empty has no grade.json");
     assert_refused(&["grade-compare", "empty"], "<NEW>");
 }

@@ -80,7 +80,7 @@ impl Workspace {
     }
 
     /// Runs a shell command in the workspace, asserts its exit code, and returns all its output.
-    /// `NAME_WITH_SPECIAL_CHARACTERS` in the command stands for the unusual name.
+    /// The placeholder `ODD` in the command stands for the name with special characters.
     #[track_caller]
     fn run(&self, code: i32, line: &str) -> String {
         self.run_with(code, line, &[])

@@ -8,13 +8,13 @@ use xtask::labs;
 use super::{playable_suite_and_extra_programs, suite_programs};
 use crate::{
     build::Build,
-    process::{Failure, Result, Run},
+    process::{CommandRunExt, Failure, Result},
     request::Request,
 };
 
 /// Returns the labs in this workspace that a part name such as `2A` or `4` selects.
 fn labs_selected_by(part: &str) -> impl Iterator<Item = &'static Lab> {
-    labs::in_current_workspace().filter(move |lab| lab.is_named(part))
+    labs::in_current_workspace().filter(move |lab| lab.has_part_selected_by(part))
 }
 
 /// Returns the names of the suite programs that test `part`, followed by the program names in
@@ -25,7 +25,10 @@ fn suite_and_extra_programs(part: &str, more: &[&'static str]) -> Vec<&'static s
 
 /// Returns the names of the suite programs that may contain the test in the variable `TEST`,
 /// followed by the program names in `more`.
-fn suites_of_test_and(request: &Request, more: &[&'static str]) -> Vec<&'static str> {
+fn suites_for_test_and_extra_programs(
+    request: &Request,
+    more: &[&'static str],
+) -> Vec<&'static str> {
     let test = request.text("TEST");
     if course::is_my_test(&test) {
         return [&[MY_TESTS_SUITE], more].concat();
@@ -57,7 +60,7 @@ pub(super) fn test_options(request: &Request) -> Result<Vec<OsString>> {
 
 /// Returns whether the request may select tests that the user has written, which are in the
 /// separate suite `MY_TESTS_SUITE`.
-pub(super) fn needs_own_suite(request: &Request) -> bool {
+pub(super) fn needs_my_tests_suite(request: &Request) -> bool {
     request.has_arg("--extra") || course::is_my_test(&request.text("TEST"))
 }
 
@@ -73,7 +76,7 @@ fn test_command(request: &Request, part: &str, more: &[&'static str]) -> Result<
         isolated_test_command(request, part, more)?
     } else {
         let mut names = suite_and_extra_programs(part, &[&["lab"], more].concat());
-        names.extend(needs_own_suite(request).then_some(MY_TESTS_SUITE));
+        names.extend(needs_my_tests_suite(request).then_some(MY_TESTS_SUITE));
         Build::new(request)?.build_programs(&names)?.lab("test")
     };
     command.args(options);
@@ -208,7 +211,7 @@ pub(crate) fn play(request: &Request) -> Result {
         check_playable("play", first)?;
     }
     let mut lab = Build::new(request)?
-        .build_programs(&suites_of_test_and(request, &["lab", "lab-play"]))?
+        .build_programs(&suites_for_test_and_extra_programs(request, &["lab", "lab-play"]))?
         .lab("play");
     lab.args(request.variables_as_options(&["SEED", "SCHEDULE"]))
         .args(&request.args)
@@ -277,7 +280,10 @@ pub(crate) fn why(request: &Request) -> Result {
     } else {
         request.require("TEST", example)?;
         request.require("SEED", example)?;
-        (suites_of_test_and(request, &["lab"]), request.variables_as_options(&["TEST", "SEED"]))
+        (
+            suites_for_test_and_extra_programs(request, &["lab"]),
+            request.variables_as_options(&["TEST", "SEED"]),
+        )
     };
     let mut lab = Build::new(request)?.build_programs(&names)?.lab("why");
     lab.args(request.variables_as_options(&["SERVER", "AT", "NOT", "INDEX"]))
@@ -292,7 +298,7 @@ pub(crate) fn shrink(request: &Request) -> Result {
     let test = request.require("TEST", example)?;
     request.require("SEED", example)?;
     let mut lab = Build::new(request)?
-        .build_programs(&suites_of_test_and(request, &["lab-search", "lab"]))?
+        .build_programs(&suites_for_test_and_extra_programs(request, &["lab-search", "lab"]))?
         .lab("shrink");
     lab.args(request.variables_as_options(&["SEED", "SECONDS", "JOBS"]))
         .args(&request.args)

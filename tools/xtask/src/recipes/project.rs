@@ -10,12 +10,12 @@ use std::{
 use course::{Edition, MY_TESTS_SUITE};
 use xtask::{
     labs,
-    targets::{self, REAL_SERVERS},
+    targets::{self, REAL_SERVER_TESTS_FOLDER},
 };
 
 use super::{
     all_suite_and_extra_programs,
-    lab::{needs_own_suite, test_options, test_patterns},
+    lab::{needs_my_tests_suite, test_options, test_patterns},
     playable_suite_and_extra_programs,
     real_servers::REAL_FEATURES,
     teaching::slow_test_command,
@@ -23,7 +23,8 @@ use super::{
 use crate::{
     build::{Build, DISK_FEATURES, refuse_replacements, replacements},
     process::{
-        Failure, MACHINE_FAULT_EXIT_CODE, Result, Run, is_installed, print, print_to_stderr,
+        CommandRunExt, Failure, MACHINE_FAULT_EXIT_CODE, Result, is_installed, print,
+        print_to_stderr,
     },
     request::{Request, format_option},
 };
@@ -70,7 +71,7 @@ pub(crate) fn check_workspace(request: &Request) -> Result {
 fn test_all_labs(build: &Build, request: &Request) -> Result {
     let options = test_options(request)?;
     let mut names = all_suite_and_extra_programs(&["lab"]);
-    names.extend(needs_own_suite(request).then_some(MY_TESTS_SUITE));
+    names.extend(needs_my_tests_suite(request).then_some(MY_TESTS_SUITE));
     let mut lab = build.build_programs(&names)?.lab("test");
     let mut patterns = test_patterns(request, None, None);
     if patterns.is_empty() {
@@ -187,7 +188,7 @@ pub(crate) fn verify(request: &Request) -> Result {
     let build = Build::without_replacements(request)?;
     let mut flags = vec!["--workspace".to_owned(), "--quiet".to_owned()];
     flags.extend(
-        Path::new(REAL_SERVERS)
+        Path::new(REAL_SERVER_TESTS_FOLDER)
             .is_dir()
             .then(|| format!("--features={REAL_FEATURES},{DISK_FEATURES}")),
     );
@@ -218,7 +219,7 @@ pub(crate) fn bench(request: &Request) -> Result {
         .cargo("bench")
         .args(["--workspace", "--bench", "*"])
         .run()?;
-    if Path::new(REAL_SERVERS).is_dir() {
+    if Path::new(REAL_SERVER_TESTS_FOLDER).is_dir() {
         request.with_settings(&["ARGS="]).make(&["bench-peers"])
     } else {
         Ok(())

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use crate::{
     build::{Build, refuse_replacements},
-    process::{Failure, NO_MATCH_EXIT_CODE, Result, Run, is_installed},
+    process::{CommandRunExt, Failure, NO_MATCH_EXIT_CODE, Result, is_installed},
     request::{Request, format_option},
 };
 

@@ -7,7 +7,7 @@ use course::MY_TESTS_SUITE;
 use super::all_suite_and_extra_programs;
 use crate::{
     build::{Build, Programs},
-    process::{Result, Run, print_to_stderr},
+    process::{CommandRunExt, Result, print_to_stderr},
     request::Request,
 };
 

@@ -10,7 +10,7 @@ use xtask::files::list_source_entries;
 
 use crate::{
     build::Build,
-    process::{Failure, Result, Run, print, print_to_stderr, start_failure},
+    process::{CommandRunExt, Failure, Result, print, print_to_stderr, start_failure},
     request::Request,
 };
 

@@ -15,7 +15,7 @@ fn open(directory: &Path) -> Result<Persister, crate::persister::OpenError> {
 }
 
 #[tokio::test]
-async fn a_log_that_is_cut_at_any_byte_after_a_clean_exit_is_noticed() {
+async fn storage_detects_any_log_truncation_after_a_clean_exit() {
     let original = tempfile::tempdir().expect("a directory");
     let persister = open(original.path()).expect("an empty directory opens");
     for index in 0..2 {

@@ -98,7 +98,7 @@ fn a_recovered_server_takes_no_part_in_past_terms() {
 /// that server 0 has forgotten, crashes before its own write is durable, and answers without the
 /// entry.
 #[test]
-fn the_second_round_finds_a_commit_that_the_first_has_missed() {
+fn the_second_round_of_state_requests_finds_a_missed_commit() {
     let mut server =
         Server::after_answer_rounds(Membership::Recovering, 1, [Some(member_answer(5, (5, 8))); 2]);
     assert!(!server.recovery.may_follow_leader());
@@ -155,7 +155,7 @@ fn an_uncommitted_entry_of_a_deposed_leader_does_not_delay_recovery() {
 /// A new group forms after each server has asked its peers for their state twice. The number
 /// matters, because `TestCount2B` counts these RPCs when it runs with `DISK=1`.
 #[test]
-fn a_new_group_begins_after_two_rounds() {
+fn a_new_group_forms_after_two_rounds_of_state_requests() {
     let answer = |membership| {
         Some(Answer {
             record: Record::new(membership, 3).with_group_id(1),

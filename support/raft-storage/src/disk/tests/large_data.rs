@@ -110,7 +110,7 @@ fn a_large_state_is_not_written_again_with_each_save() {
 /// When a new log is started and old files are deleted, a snapshot that is still being written must
 /// not be deleted.
 #[test]
-fn an_unfinished_snapshot_survives_a_new_log() {
+fn starting_a_new_log_keeps_an_unfinished_snapshot() {
     let folder = folder();
     let real = || Box::new(RealFolder::new(folder.path()));
     let recovered = journal::read(&*real(), "server 1").expect("the directory is empty");

@@ -67,7 +67,7 @@ fn a_stale_save_from_an_older_log_is_ignored() {
 
 /// Damage can span several saves. If any valid save follows, acknowledged data has been lost.
 #[test]
-fn several_damaged_saves_are_not_an_incomplete_write() {
+fn damage_to_several_saves_is_not_mistaken_for_an_incomplete_write() {
     let folder = folder();
     save_examples(folder.path());
     let log = newest_log_path(folder.path());

@@ -54,7 +54,7 @@ fn dropping_storage_waits_for_the_writer_thread() {
     let stored = persister.stored.clone();
     gate.set_open(false);
     persister.save_later(change("last", 0..0, &[]));
-    gate.wait_for_one();
+    gate.wait_for_blocked_sync();
     let (begins, has_begun) = mpsc::channel();
     let ends = thread::spawn(move || {
         begins.send(()).expect("the test is still running");
@@ -90,7 +90,7 @@ fn a_newer_snapshot_replaces_a_queued_one() {
 
 /// A new log contains all saves so far, including those that are still queued.
 #[test]
-fn a_new_log_makes_all_saves_before_it_durable() {
+fn starting_a_new_log_makes_all_earlier_saves_durable() {
     let folder = folder();
     let ForgetfulStorage { persister, mut writer } = open_forgetful(folder.path());
     for head in ["taken", "waits", "waits, too"] {
@@ -122,12 +122,12 @@ fn a_save_is_durable_after_its_own_sync() {
     let (persister, gate) = gated(folder.path());
     gate.set_open(false);
     persister.save_later(change("first", 0..0, &[]));
-    gate.wait_for_one();
+    gate.wait_for_blocked_sync();
     let mut flushed = pin!(persister.flushed());
     assert!(poll_once(&mut flushed).is_none());
     persister.save_later(change("second", 0..0, &[]));
     assert_eq!((persister.saves(), persister.durable_saves()), (2, 0));
-    gate.let_one_pass();
+    gate.let_one_sync_pass();
     assert_eq!((persister.saves(), persister.durable_saves()), (2, 1));
     assert!(poll_once(&mut flushed).is_some(), "`flushed` must not wait for a later save");
     gate.set_open(true);
@@ -142,7 +142,7 @@ fn a_save_returns_after_its_own_sync() {
     let (persister, gate) = gated(folder.path());
     gate.set_open(false);
     persister.save_later(change("first", 0..0, &[]));
-    gate.wait_for_one();
+    gate.wait_for_blocked_sync();
     let (opener, is_open) = (Arc::clone(&gate), Arc::new(AtomicBool::new(false)));
     let opens = is_open.clone();
     thread::spawn(move || {

@@ -41,7 +41,7 @@ fn an_easy_illegal_key_is_found_among_hard_ones() {
 /// Goal: if the budget runs out, the verdict is Unknown rather than Ok or Illegal, and memory use
 /// stays within the budget.
 #[test]
-fn a_spent_budget_is_unknown() {
+fn the_verdict_is_unknown_if_the_budget_runs_out() {
     let report = check(&WithoutPruning(&KvModel), &hard_history("a"), &SMALL_BUDGET);
     assert_eq!((report.verdict, report.first_bad()), (Verdict::Unknown, None));
     assert_eq!(

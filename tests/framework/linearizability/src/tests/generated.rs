@@ -54,7 +54,7 @@ fn long_histories_need_no_search() {
 /// Goal: a few duplicate values do little harm. They occur in the public histories, where a client
 /// puts the value that it appends next. Method: repeat one value in ten and count states.
 #[test]
-fn some_equal_values_need_few_states() {
+fn a_few_duplicate_values_keep_the_search_small() {
     for seed in 0..5 {
         let shape = Shape { clients: 50, operations: 3_000, seed, ..Shape::default() };
         let mut history = linearizable(&shape);

@@ -35,7 +35,7 @@ fn values_along_order(history: &[KvOperation], order: &[usize]) -> Vec<String> {
 /// Goal: the maximal partial orders and the operation that fits into none are those of the
 /// published vector.
 #[test]
-fn maximal_orders_of_the_published_history() {
+fn the_maximal_orders_match_the_published_test_vector() {
     let history = published_history();
     let report = check(&KvModel, &history[..7], &Budget::default());
     let report = explain(&KvModel, &history[..7], &report);
@@ -53,7 +53,7 @@ fn maximal_orders_of_the_published_history() {
 /// Goal: a history with one illegal and one legal key is illegal, and the legal key alone gets a
 /// complete order.
 #[test]
-fn a_legal_part_is_explained_in_full() {
+fn a_legal_part_gets_a_complete_order() {
     let report = check(&KvModel, &published_history(), &Budget::default());
     assert_eq!((report.verdict, report.first_bad()), (Verdict::Illegal, Some(5)));
     let legal = check(&KvModel, &published_history()[7..], &Budget::default());

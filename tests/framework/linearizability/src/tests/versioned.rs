@@ -120,7 +120,7 @@ fn many_uncertain_puts_need_few_states() {
 
 /// The pruning must not change any verdict. This compares it with trying every order.
 #[test]
-fn random_histories_have_the_verdict_of_brute_force() {
+fn the_checker_agrees_with_brute_force_on_random_histories() {
     /// Returns whether the operations in `rest` have a legal order that starts in `state`, by
     /// trying every order.
     fn has_legal_order(state: &State, rest: &[VersionedOperation]) -> bool {

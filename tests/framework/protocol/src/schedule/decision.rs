@@ -2,7 +2,8 @@
 
 use std::{error::Error, fmt, time::Duration};
 
-/// What happens to a message, or to a server.
+/// The action in a line of a schedule, which says what happens to a message or to a server, such as
+/// `lost` or `crash`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Verb {
     /// The message never arrives. A caller that waits for the reply gets an error.

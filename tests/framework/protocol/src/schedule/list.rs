@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn the_tests_own_faults_can_be_turned_off() {
+    fn a_schedule_can_disable_the_faults_that_a_test_injects() {
         let schedule = Schedule::new(Vec::new()).with_only_listed_faults(true);
         assert_eq!(schedule.to_string(), "accidents: as listed\n");
         let by_hand = Schedule::parse("Accidents: as listed\nServers: 3").expect("it is right");

@@ -38,7 +38,7 @@ fn a_vote_may_be_sent_as_a_separate_request() {
 }
 
 #[test]
-fn an_error_among_readable_replies_skips_no_checks() {
+fn an_error_reply_does_not_disable_checks_if_other_replies_are_readable() {
     let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
     run.exchange(0, 1, &append_request(1, (0, 0), &[], 0), &None::<Appended>);

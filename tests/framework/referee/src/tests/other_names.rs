@@ -202,12 +202,13 @@ fn a_field_under_another_name_is_reported() {
             Some("last_log_index, last_log_term in vote"),
         ),
     ] {
-        assert_unread_fields(method, request, reply, unread);
+        assert_unrecognized_fields(method, request, reply, unread);
     }
 }
 
-/// Shows the referee one request and its reply, and asserts which fields it reports as unread.
-fn assert_unread_fields(method: &str, request: &str, reply: &str, unread: Option<&str>) {
+/// Shows the referee one request and its reply, and asserts which fields it reports as
+/// unrecognized.
+fn assert_unrecognized_fields(method: &str, request: &str, reply: &str, unread: Option<&str>) {
     let mut watched = group_of_started_servers();
     watched.elect(0, 1, (0, 0));
     let (call, request) = (99, &RecordedMessage { method, text: request });

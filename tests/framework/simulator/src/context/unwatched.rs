@@ -11,7 +11,7 @@ use crate::{checks::Checks, scheduler::Scheduler, wire::RunOutput};
 impl Sim {
     /// Creates a run for a unit test, without a watchdog thread or a parent process.
     pub fn new_without_watchdog(seed: u64) -> Sim {
-        Sim::unwatched_with_scheduler(seed, None)
+        Sim::new_with_optional_scheduler(seed, None)
     }
 
     /// An alias of [`Self::new_without_watchdog`], kept for compatibility.
@@ -24,7 +24,7 @@ impl Sim {
     pub fn new_with_schedule(schedule: &str) -> Sim {
         let sim = Sim::new_without_watchdog(1);
         let scheduler = Scheduler::for_run(&sim.shared.spec, Some(schedule)).expect("a schedule");
-        Sim::unwatched_with_scheduler(1, scheduler)
+        Sim::new_with_optional_scheduler(1, scheduler)
     }
 
     /// An alias of [`Self::new_with_schedule`], kept for compatibility.
@@ -46,7 +46,7 @@ impl Sim {
     }
 
     /// Like `new_without_watchdog`, but with an optional scheduler that decides the run's faults.
-    fn unwatched_with_scheduler(seed: u64, scheduler: Option<Arc<Scheduler>>) -> Sim {
+    fn new_with_optional_scheduler(seed: u64, scheduler: Option<Arc<Scheduler>>) -> Sim {
         let spec = RunSpec {
             nonce: String::new(),
             part: "sim".into(),

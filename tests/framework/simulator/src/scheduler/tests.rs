@@ -72,7 +72,7 @@ async fn messages_to_and_from_a_slow_server_are_delayed() {
 
 /// A schedule can suppress all of a test's own faults except the listed ones.
 #[tokio::test(start_paused = true)]
-async fn faults_of_the_test_happen_as_listed() {
+async fn a_test_injects_only_the_faults_that_the_schedule_lists() {
     let listed = "crash 2 of 0: happens\n";
     let crashes = |schedule: &str| {
         let sim = Sim::new_with_schedule(schedule);
@@ -176,7 +176,7 @@ fn send_next_request(scheduler: &Scheduler, chance: Chance) -> (Arc<str>, Option
 /// A search tries faults on a repeated message again after anything that may have changed a server.
 /// The test sends three identical messages, with a change before the last.
 #[tokio::test(start_paused = true)]
-async fn a_server_event_makes_identical_messages_worth_searching() {
+async fn a_search_tries_faults_on_a_repeated_message_after_a_server_changes() {
     let changes: [fn(&Scheduler); 5] = [
         |_| (),
         |scheduler| assert_eq!(scheduler.fault_at("0 after save 1"), None),
@@ -204,7 +204,7 @@ async fn a_server_event_makes_identical_messages_worth_searching() {
 /// A search follows its base schedule until the run ends, even after it has injected its last
 /// fault.
 #[tokio::test(start_paused = true)]
-async fn a_search_keeps_to_the_schedule_of_its_run() {
+async fn a_search_follows_its_base_schedule_until_the_run_ends() {
     let waits = search_scheduler(search_parameters(0), "x 1 from 0 to 1: waits 7 ms");
     assert_eq!(send_next_request(&waits, Chance::Waits).1, Some(7 * MS));
     assert_eq!(

@@ -47,7 +47,7 @@ impl FollowedSchedule {
     }
 
     /// Returns the number of servers for a test that does not fix it.
-    pub(crate) fn servers(&self) -> Option<usize> {
+    pub(crate) fn server_count(&self) -> Option<usize> {
         self.schedule.servers()
     }
 }

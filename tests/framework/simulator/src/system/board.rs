@@ -82,7 +82,7 @@ mod tests {
 
     /// If several processes find a failure at the same time, only one reports it.
     #[test]
-    fn a_search_is_ended_once() {
+    fn only_the_first_caller_ends_a_search() {
         let board = SharedSearchState::new().expect("there is memory");
         assert_eq!(
             [board.is_over(), board.end_search(), board.end_search(), board.is_over()],

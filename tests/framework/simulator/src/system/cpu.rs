@@ -7,7 +7,7 @@ use crate::processes;
 
 /// Returns the CPU time that this run has used so far, in all threads of this process and in the
 /// processes of isolated servers.
-pub(crate) fn run_cpu_time() -> Duration {
+pub(crate) fn total_cpu_time_of_run() -> Duration {
     this_process_cpu_time() + processes::server_cpu_time()
 }
 
@@ -19,7 +19,7 @@ pub(crate) fn this_thread_cpu_time() -> Duration {
 /// Returns the CPU time of all other threads of this process and of the servers' processes.
 pub(crate) fn other_threads_cpu_time() -> Duration {
     let this = this_thread_cpu_time();
-    run_cpu_time().saturating_sub(this)
+    total_cpu_time_of_run().saturating_sub(this)
 }
 
 /// Returns the CPU time of all threads of this process.
@@ -47,7 +47,7 @@ mod tests {
 
     #[test]
     fn work_uses_cpu_time() {
-        for clock in [run_cpu_time, this_thread_cpu_time] {
+        for clock in [total_cpu_time_of_run, this_thread_cpu_time] {
             let before = clock();
             while clock() == before {
                 std::hint::spin_loop();

@@ -45,7 +45,7 @@ function goTo(at) {
 
 function selectEvent(at) {
   Object.assign(view, { selected: at, selectedMessage: null, cursor: positionOfEvent(at) });
-  showState();
+  updateStatePanel();
 }
 
 // Turns the folding of quiet time on or off, and keeps the same period in view.
@@ -53,8 +53,8 @@ function setFold(fold) {
   const [from, to] = [timeAt(view.left), timeAt(view.left + (view.width - GUTTER_WIDTH) / view.scale)];
   const cursor = view.cursor === null ? null : timeAt(view.cursor);
   view.fold = element("fold").checked = fold;
-  view.cursor = cursor === null ? null : view.selected !== null ? positionOfEvent(view.selected) : placeOfTime(cursor);
-  showRange(placeOfTime(from), placeOfTime(to));
+  view.cursor = cursor === null ? null : view.selected !== null ? positionOfEvent(view.selected) : positionOfTime(cursor);
+  showRange(positionOfTime(from), positionOfTime(to));
 }
 
 // --- Pointing and clicking ---
@@ -96,7 +96,7 @@ function handleCanvasClick(event) {
   else {
     Object.assign(view, { selected: hit?.operation !== undefined ? operations[hit.operation].from : null, selectedMessage: hit?.m ?? null,
       cursor: view.left + (px - GUTTER_WIDTH) / view.scale });
-    showState();
+    updateStatePanel();
   }
   redraw();
 }
@@ -193,7 +193,9 @@ function addFilterCheckbox(parent, text, colour, flags, index) {
 }
 
 let filtered = "";
-function makeFilters() {
+// Rebuilds the checkboxes that show or hide topics and lanes, if the run's topics or lanes have
+// changed.
+function updateFilterCheckboxes() {
   const used = new Set(ev.topic), key = JSON.stringify([data.topics.filter((_, index) => used.has(index)), data.lanes.map(laneTitle)]);
   if (key === filtered) return;
   filtered = key;
@@ -206,12 +208,13 @@ function makeFilters() {
 
 // --- Initial view ---
 
-function makeTitle() {
+function updatePageTitle() {
   document.title = `${data.part} ${data.test}, seed ${data.seed}`;
   element("title").textContent = `${data.test} (${data.part})`;
 }
 
-function makeHeader() {
+// Shows the run's summary and its suspect events in the page's header.
+function updatePageHeader() {
   const broken = data.broken.length ? ` · ${data.broken.length} unreadable lines of the trace are omitted, starting with line ${data.broken[0]}` : "";
   element("summary").textContent = `seed ${data.seed} · ${data.clock} clock · ${COUNT} events · ${formatSeconds(end.plain)}${broken}`;
   element("jump").hidden = data.failure === null;
@@ -219,8 +222,9 @@ function makeHeader() {
   element("failure").textContent = data.suspects.map(({ at, why }) => `${why} (at ${formatSeconds(ev.t[at])})`).join("\n");
 }
 
-// Link to the selected moment in the page that shows why the history is not linearizable.
-function linkHistory(time) {
+// Points the history link at the selected moment in the page that shows why the history is not
+// linearizable.
+function updateHistoryLink(time) {
   const link = element("history");
   link.hidden = data.history === null;
   if (data.history === null) return;
@@ -230,12 +234,12 @@ function linkHistory(time) {
 
 // Applies a link to a moment, such as #t=0.522&span=0.01&event=LEADER&fold. Returns whether the
 // address contains such a link.
-function followLink() {
+function showMomentFromUrl() {
   const linkParameters = new URLSearchParams(location.hash.slice(1));
   if (linkParameters.has("fold")) setFold(true);
   if (!linkParameters.has("t")) return linkParameters.has("fold");
   const [time, span] = [Number(linkParameters.get("t")) * 1e6, Number(linkParameters.get("span") ?? 0.1) * 1e6];
-  const centrePosition = placeOfTime(time);
+  const centrePosition = positionOfTime(time);
   Object.assign(view, { selected: null, selectedMessage: null, cursor: centrePosition });
   showRange(centrePosition - span / 2, centrePosition + span / 2);
   const first = lowerBound(positions(), view.left), topic = linkParameters.get("event");
@@ -253,7 +257,7 @@ function updateViewWidth() {
 const printModeListener = (isPaper) => () => {
   document.documentElement.classList.toggle("paper", isPaper);
   readColours();
-  showState();
+  updateStatePanel();
   draw();
 };
 window.addEventListener("beforeprint", printModeListener(true));
@@ -279,14 +283,14 @@ function showFirstWrongEvent() {
 function initializePage() {
   loadRunData(JSON.parse(element("data").textContent));
   readColours();
-  makeTitle();
-  makeHeader();
-  makeFilters();
+  updatePageTitle();
+  updatePageHeader();
+  updateFilterCheckboxes();
   layOutLanes();
   updateViewWidth();
   showWholeRun();
-  if (!followLink() && data.failure !== null) showFirstWrongEvent();
-  showState();
+  if (!showMomentFromUrl() && data.failure !== null) showFirstWrongEvent();
+  updateStatePanel();
   // A page that sets the diagram's size draws it after its own layout is done.
   if (document.body.dataset.room === undefined) draw();
   document.body.dataset.state = "ready";
@@ -303,6 +307,6 @@ element("server").addEventListener("click", () => restrictNavigationToNextServer
 element("jump").addEventListener("click", showFailure);
 element("fold").addEventListener("change", () => setFold(element("fold").checked));
 window.addEventListener("resize", () => { updateViewWidth(); zoom(1); });
-window.addEventListener("hashchange", () => { followLink(); showState(); redraw(); });
+window.addEventListener("hashchange", () => { showMomentFromUrl(); updateStatePanel(); redraw(); });
 window.matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => { readColours(); redraw(); });
 initializePage();

@@ -165,11 +165,12 @@ function drawSpans(pen, range) {
     const [from, to] = [positionOfEvent(span.from), span.to === null ? endPosition() : positionOfEvent(span.to)];
     if (to < range.from || from > range.to || !laneShown[span.lane]) continue;
     const left = Math.max(GUTTER_WIDTH - 20, x(from)), right = Math.min(view.width + 20, x(to));
-    drawSpan[span.kind](pen, span, left, Math.max(1, right - left));
+    spanDrawersByKind[span.kind](pen, span, left, Math.max(1, right - left));
   }
 }
 
-const drawSpan = {
+// The function that draws each kind of span.
+const spanDrawersByKind = {
   leader(pen, span, left, width) {
     pen.fillStyle = termColour(span.term);
     pen.fillRect(left, laneCentreY(span.lane) - BAR_HEIGHT / 2, width, BAR_HEIGHT);
@@ -202,7 +203,7 @@ function drawOperations(pen, range) {
   barsDrawn = [];
   const lane = data.lanes.findIndex((other) => other.kind === "clients");
   if (!isVisible(lane) || !topicShown[data.topics.indexOf("CLIENT")]) return;
-  const busy = new Float64Array(ROWS_MAX).fill(-1);
+  const busy = new Float64Array(OPERATION_ROWS_MAX).fill(-1);
   operations.forEach((operation, at) => {
     const [from, to] = [positionOfEvent(operation.from), operation.to === null ? endPosition() : positionOfEvent(operation.to)];
     if (to < range.from || from > range.to || x(to) < busy[rowOf[at]]) return;
@@ -311,7 +312,7 @@ function drawEventsAcrossAllLanes(pen, range) {
 // Mark the point at which this run starts to differ from the one shown before.
 function drawDivergenceMarker(pen) {
   if (view.parted === null) return;
-  const left = Math.round(x(placeOfTime(view.parted)));
+  const left = Math.round(x(positionOfTime(view.parted)));
   pen.fillStyle = colours.request;
   pen.fillRect(left, 0, 2, view.height);
   const text = "different from here on", pixelWidth = pen.measureText(text).width;

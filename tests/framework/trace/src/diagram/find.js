@@ -36,7 +36,7 @@ function restrictNavigationToNextServer(direction) {
   const lanes = data.lanes.map((_, lane) => lane).filter((lane) => laneShown[lane] && data.lanes[lane].kind === "server");
   const places = [null, ...lanes];
   view.lane = places[(places.indexOf(view.lane) + direction + places.length) % places.length];
-  showState();
+  updateStatePanel();
   redraw();
 }
 
@@ -59,7 +59,7 @@ function clearSelection() {
   element("search").value = "";
   element("search").classList.remove("missing");
   /** @type {HTMLElement | null} */ (document.activeElement)?.blur();
-  showState();
+  updateStatePanel();
   redraw();
 }
 

@@ -82,7 +82,7 @@ function loadRunData(page) {
   // For each event, the index of its fold, or -1.
   foldOf = new Int32Array(COUNT).fill(-1);
   data.folds.forEach((fold, index) => foldOf.fill(index, fold.from, fold.to + 1));
-  folded = foldTime(plain);
+  folded = computeFoldedPositions(plain);
   end = { plain: (plain[COUNT - 1] ?? 0) + CLOCK_TICK_MICROS, folded: (folded[COUNT - 1] ?? 0) + CLOCK_TICK_MICROS };
   isHop = flagMessageSteps();
   stated = eventsByLane((at) => ev.state[at] >= 0);
@@ -124,7 +124,7 @@ function spreadSimultaneousEvents(times) {
 }
 
 // Returns each event's position when long pauses and repeated events are folded.
-function foldTime(positions) {
+function computeFoldedPositions(positions) {
   const result = new Float64Array(positions.length);
   for (let at = 1; at < positions.length; at++) {
     const fold = data.folds[foldOf[at]], pause = positions[at] - positions[at - 1];
@@ -172,13 +172,13 @@ function eventsByLane(isWanted) {
 
 // Client operations overlap, so each gets the first free row. If all rows are taken, they share the
 // last one.
-const ROWS_MAX = 6;
+const OPERATION_ROWS_MAX = 6;
 function operationRows() {
   const until = [];
   return operations.map((operation) => {
     const [from, to] = [plain[operation.from], operation.to === null ? Infinity : plain[operation.to]];
     const free = until.findIndex((last) => last <= from);
-    const row = free >= 0 ? free : Math.min(until.length, ROWS_MAX - 1);
+    const row = free >= 0 ? free : Math.min(until.length, OPERATION_ROWS_MAX - 1);
     until[row] = to;
     return row;
   });
@@ -208,7 +208,7 @@ function timeAt(position) {
   return plain[next - 1] + share * (plain[next] - plain[next - 1]);
 }
 // Converts a time to a position on the axis.
-function placeOfTime(time) {
+function positionOfTime(time) {
   const next = lowerBound(plain, time);
   if (next === 0 || next === COUNT) return next === 0 ? 0 : positionOfEvent(COUNT - 1) + time - plain[COUNT - 1];
   const share = (time - plain[next - 1]) / (plain[next] - plain[next - 1] || 1);

@@ -22,21 +22,22 @@ function appendCell(row, text, name) {
   return result;
 }
 
-function showState() {
+// Shows the selected event or message, and every server's state at the selected moment.
+function updateStatePanel() {
   const position = view.cursor;
   const time = view.selected === null ? timeAt(position) : ev.t[view.selected];
   element("moment").textContent = position === null ? "At the end (click for another moment)" : `At ${formatSeconds(time)}`;
   element("what").replaceChildren(...describeSelection());
-  linkHistory(time);
+  updateHistoryLink(time);
   const body = element("all");
   body.replaceChildren();
   data.lanes.forEach((lane, at) => {
-    if (lane.kind === "server") fillRow(body.insertRow(), lane, at, position ?? endPosition());
+    if (lane.kind === "server") fillServerStateRow(body.insertRow(), lane, at, position ?? endPosition());
   });
   document.dispatchEvent(new Event("moment"));
 }
 
-function fillRow(row, lane, at, position) {
+function fillServerStateRow(row, lane, at, position) {
   const state = stateAt(at, position), isDown = hasSpanAt("down", at, position);
   const faults = [isDown && "crashed", hasSpanAt("cut", at, position) && "cut off"].filter(Boolean);
   row.classList.toggle("chosen", view.lane === at || (view.selected !== null && ev.lane[view.selected] === at));

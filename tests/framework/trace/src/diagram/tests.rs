@@ -163,7 +163,7 @@ fn roles_and_faults_become_spans() {
 }
 
 #[test]
-fn operations_last_from_call_to_return() {
+fn an_operation_starts_at_its_call_and_ends_at_its_return() {
     let client = |t: u64, client: &str, event: &str| json!({"t": t, "topic": "CLIENT", "event": event, "client": client, "op": "Put", "key": "k"});
     let page = page_data_of_events(&[
         client(0, "a", "call"),

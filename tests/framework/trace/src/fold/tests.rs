@@ -49,7 +49,7 @@ fn folded_rows(rows: &[Row]) -> Vec<&Folded> {
 /// Failed elections of alternating candidates are folded into one row. An election that fails for a
 /// different reason is not part of that row.
 #[test]
-fn failed_elections_are_counted() {
+fn failed_elections_are_folded_into_one_row() {
     let list: Vec<Value> = (0..10)
         .flat_map(|round| failed_election_events(round * 300_000, round % 2, round + 1, 1))
         .collect();
@@ -65,7 +65,7 @@ fn failed_elections_are_counted() {
 
 /// Repeated heartbeats are folded, whatever the order of their events.
 #[test]
-fn heartbeats_are_counted() {
+fn repeated_heartbeats_are_folded() {
     let round = |n: u64| {
         let message = |call: u64, to: &str| {
             let t = n * 100_000;
@@ -105,7 +105,7 @@ fn folding_starts_again_after_progress() {
 /// The appends of a leader without a majority, and its followers' stores, are folded. A log that
 /// gets shorter is shown.
 #[test]
-fn entries_that_nobody_commits_are_counted() {
+fn appends_of_uncommitted_entries_are_folded() {
     let round = |n: u64| {
         let t = n * 500_000;
         [
@@ -126,7 +126,7 @@ fn entries_that_nobody_commits_are_counted() {
 
 /// An event that the caller lists in `keys` is shown, however often it has occurred before.
 #[test]
-fn a_key_event_is_never_folded() {
+fn an_event_that_the_caller_lists_is_never_folded() {
     let list: Vec<Value> =
         (0..10).flat_map(|round| failed_election_events(round * 300_000, 1, round, 1)).collect();
     let all = events_from_json(&list);

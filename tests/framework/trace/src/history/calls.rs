@@ -66,7 +66,7 @@ impl Attempt<'_> {
     }
 
     /// Returns an upper bound on how often the request reached a handler.
-    pub(super) fn deliveries(&self) -> usize {
+    pub(super) fn delivery_count_upper_bound(&self) -> usize {
         usize::from(self.delivered.is_some()) + 2 * usize::from(self.is_duplicated)
     }
 }

@@ -36,13 +36,13 @@ impl fmt::Display for Diagnosis {
         for line in &self.evidence {
             writeln!(f, "{:>11}  {}", format_micros_as_seconds(line.micros), line.text)?;
         }
-        writeln!(f, "cause: {}", self.cause.as_deref().unwrap_or(Self::UNKNOWN))
+        writeln!(f, "cause: {}", self.cause.as_deref().unwrap_or(Self::UNKNOWN_CAUSE_TEXT))
     }
 }
 
 impl Diagnosis {
     /// The text that is printed as the cause if the cause is not known.
-    pub const UNKNOWN: &str = "not known; the events above do not prove one";
+    pub const UNKNOWN_CAUSE_TEXT: &str = "not known; the events above do not prove one";
 
     pub(super) fn new(summary: String, findings: Findings, cause: Option<String>) -> Self {
         let Findings { mut lines, blocked } = findings;

@@ -6,7 +6,7 @@ use super::{
     calls::{Call, format_fields},
     contents::{Entry, Transfer, contains, contains_string, group_prefix_of},
     evidence::{
-        ENTRY_OVERHEAD_MAX, Evidence, Findings, SnapshotRestore, group_name, server_name,
+        ENTRY_OVERHEAD_BYTES_MAX, Evidence, Findings, SnapshotRestore, group_name, server_name,
         snapshot_name,
     },
     lost::DISTINCTIVE_TEXT_LENGTH_MIN,
@@ -255,7 +255,7 @@ impl Evidence<'_> {
         self.contents.log(last.server)?.committed_entries().find(|entry| {
             (first.index + 1..last.index).contains(&entry.index)
                 && entry.at >= arrived.at
-                && entry.bytes.len() > request_size + ENTRY_OVERHEAD_MAX
+                && entry.bytes.len() > request_size + ENTRY_OVERHEAD_BYTES_MAX
                 && id.is_in(&entry.bytes)
                 && !contains_string(&entry.bytes, &write.value)
         })

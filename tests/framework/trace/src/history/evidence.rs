@@ -16,8 +16,9 @@ use super::{
 };
 use crate::{EventKind, Message, Messages, Trace, gid_of, truncate_with_ellipsis};
 
-/// How much larger than a client's request its log entry may be.
-pub(super) const ENTRY_OVERHEAD_MAX: usize = 64;
+/// The maximum number of bytes by which a log entry may be larger than the client's request that it
+/// contains.
+pub(super) const ENTRY_OVERHEAD_BYTES_MAX: usize = 64;
 
 /// The maximum time, in microseconds, from a request's arrival at a leader until the leader sends
 /// its log entry. Later entries are not attributed to the request. Even a leader that is cut off is
@@ -156,11 +157,11 @@ impl<'a> Evidence<'a> {
             };
             let matching = later.iter().take_while(is_soon).filter(|entry| {
                 entry.server == attempt.to
-                    && entry.bytes.len() <= attempt.bytes + ENTRY_OVERHEAD_MAX
+                    && entry.bytes.len() <= attempt.bytes + ENTRY_OVERHEAD_BYTES_MAX
                     && is_own(entry)
                     && taken.insert((entry.server, entry.index, entry.term))
             });
-            entries.extend(matching.take(attempt.deliveries()));
+            entries.extend(matching.take(attempt.delivery_count_upper_bound()));
         }
         entries.sort_by_key(|entry| (entry.at, entry.index));
         entries

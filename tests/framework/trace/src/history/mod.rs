@@ -212,7 +212,7 @@ pub struct Way {
 }
 
 /// Returns the history up to the first bad event, if that event is about a key or a shard of Lab
-/// 4B. [`shortened`] limits it to `most` lines.
+/// 4B. The history is shortened to at most `most` lines.
 pub fn way(trace: &Trace, most: usize) -> Option<Way> {
     let found = suspect::find_first_bad_event(trace)?;
     let subject = concerned::by(trace, found.event)?;

@@ -105,7 +105,7 @@ fn wrong_read_events(number: u64, server: &str) -> Vec<Value> {
 /// A long history is shortened to its last lines and the lines about the shard's moves. The test
 /// has twenty lines, of which the first few are about moves.
 #[test]
-fn the_last_lines_and_steps_are_kept() {
+fn shortening_keeps_the_last_lines_and_the_shard_moves() {
     let kept = |steps: usize| {
         let line = |event| Line { micros: 0, event, text: String::new(), is_step: event < steps };
         let lines: Vec<Line> = (0..20).map(line).collect();

@@ -44,7 +44,7 @@ impl ExactlyOnceCheck {
         let key = self.keys.get_mut(name)?;
         let mark = match *what {
             EventKind::IsAnswered { output, .. } => key.find_duplicated_append(output)?,
-            EventKind::Calls { value, .. } if is_append_mark(value) => {
+            EventKind::Calls { value, .. } if is_numbered_append_text(value) => {
                 *key.asked.entry(value.to_owned()).or_default() += 1;
                 return None;
             }
@@ -57,7 +57,8 @@ impl ExactlyOnceCheck {
 }
 
 impl KeyState {
-    /// Records a value that a client has read. Returns the first mark that appears too often.
+    /// Records a value that a client has read. Returns the first appended text that appears too
+    /// often in it.
     fn find_duplicated_append(&mut self, value: &str) -> Option<String> {
         if self.value.starts_with(value) {
             return None;
@@ -69,7 +70,7 @@ impl KeyState {
         }
         let news = &value[self.value.len()..];
         let mut often = None;
-        for mark in news.split_inclusive(" y").filter(|piece| is_append_mark(piece)) {
+        for mark in news.split_inclusive(" y").filter(|piece| is_numbered_append_text(piece)) {
             let count = self.found.entry(mark.to_owned()).or_default();
             *count += 1;
             match self.asked.get(mark) {
@@ -83,8 +84,9 @@ impl KeyState {
     }
 }
 
-/// Returns whether the text has the form `x client number y`.
-fn is_append_mark(piece: &str) -> bool {
+/// Returns whether the text has the form `x <client> <number> y`, which the tests use for the
+/// values that they append.
+fn is_numbered_append_text(piece: &str) -> bool {
     let inner = piece.strip_prefix("x ").and_then(|rest| rest.strip_suffix(" y"));
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     inner

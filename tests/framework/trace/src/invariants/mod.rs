@@ -91,7 +91,7 @@ pub fn is_checked(topic: &str) -> bool {
 /// Returns how many saves a server's storage has observed.
 pub type SaveCountReader = std::sync::Arc<dyn Fn() -> Seen + Send + Sync>;
 
-/// The saves that a server's storage has observed.
+/// How many saves a server's storage has observed, and how many of them are durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Seen {
     /// The total number of saves.
@@ -217,7 +217,7 @@ impl Invariants {
             saved.or_else(|| event.flag(Name::OnDisk).map(|_| persisted::SavedState::default()));
         let saved = event
             .flag(Name::OnThreads)
-            .map(|_| self.persisted.record_crash_on_threads(&who))
+            .map(|_| self.persisted.record_crash_of_threaded_server(&who))
             .or(saved);
         self.monotonic.roll_back_to_durable_state(&who, saved.map(|saved| saved.term));
         if let Some(saved) = saved {

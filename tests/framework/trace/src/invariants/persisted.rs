@@ -126,7 +126,7 @@ impl PersistenceCheck {
     /// Records the crash of a server that runs on another thread. It may be between an event and
     /// its save, and may save more before it loses its storage. Returns the state that is certainly
     /// stored.
-    pub(super) fn record_crash_on_threads(&mut self, who: &ServerIndex) -> SavedState {
+    pub(super) fn record_crash_of_threaded_server(&mut self, who: &ServerIndex) -> SavedState {
         let Some(storage) = self.storages.get_mut(who.server) else { return SavedState::default() };
         storage.is_unknown = true;
         storage.durable_state()

@@ -366,7 +366,7 @@ fn snapshots_cover_what_is_committed_and_never_go_back() {
 }
 
 #[test]
-fn no_commit_of_an_older_term_by_counting() {
+fn a_leader_must_not_commit_an_old_term_entry_by_counting_replicas() {
     const RULE: &str = "No commit of an older term by counting (Figure 8, §5.4.2)";
     let commit = |words: &str, entry_term: u64| {
         let more = json!({"index": 2, "entry_term": entry_term});
@@ -555,7 +555,7 @@ fn one_owner() {
 /// Every invariant can be violated. Each rule in this module's files must have a small run here
 /// that violates it.
 #[test]
-fn every_invariant_can_be_broken() {
+fn every_invariant_has_a_test_run_that_violates_it() {
     let commit = |words, index: u64, entry_term: u64| {
         raft_event(
             ("COMMIT", words),

@@ -138,7 +138,7 @@ const FORBIDDEN_SYSCALLS_BY_PURPOSE: [(&str, &[libc::c_long]); 12] = [
 
 /// Puts one thread into the sandbox, and checks that each forbidden system call is refused.
 #[test]
-fn a_sealed_thread_cannot_make_forbidden_calls() {
+fn a_sandboxed_thread_cannot_make_forbidden_system_calls() {
     let refused = |call: libc::c_long| {
         // SAFETY: the filter refuses the call before its arguments are read. If the first, harmless
         // call is not refused, no other call is made.
@@ -164,7 +164,7 @@ fn a_sealed_thread_cannot_make_forbidden_calls() {
 
 /// A thread in the sandbox must still be able to allocate memory, print, and exit.
 #[test]
-fn a_sealed_thread_can_compute_and_print() {
+fn a_sandboxed_thread_can_compute_and_print() {
     let sealed = std::thread::spawn(|| {
         enter_sandbox()?;
         let numbers: Vec<u64> = (0..1_000_000).collect();

@@ -125,7 +125,7 @@ impl Process {
     /// have changed.
     pub fn get_state(&self) -> (Term, bool) {
         let mut turn_state = self.handle.0.lock();
-        match turn_state.known_state() {
+        match turn_state.cached_term_and_role() {
             Some(state) => state,
             None => match self.handle.0.ask(&mut turn_state, Event::GetState) {
                 Some(Action::State(term, leads)) => (term, leads),

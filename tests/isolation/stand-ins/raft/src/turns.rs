@@ -88,7 +88,7 @@ impl TurnState {
     }
 
     /// Returns the cached term and role, if they are still valid.
-    pub(crate) fn known_state(&self) -> Option<(Term, bool)> {
+    pub(crate) fn cached_term_and_role(&self) -> Option<(Term, bool)> {
         let holds = self.asked.is_some_and(|asked| asked.elapsed() < STATE_CACHE_DURATION);
         (self.spawned.is_some() && holds).then_some(self.state)
     }

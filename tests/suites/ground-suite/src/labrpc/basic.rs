@@ -7,7 +7,7 @@ use simulator::{Case, Sim, cases};
 use tarpc::context;
 use tokio::time::Instant;
 
-use super::junk::{Client, JunkArgs, Setup, call_and_check_handler2};
+use super::junk::{Client, JunkArgs, NetworkWithServer, call_and_check_handler2};
 
 pub(super) const CASES: &[Case] = cases! {
     "labrpc" Official "TestBasic" basic "";
@@ -33,7 +33,7 @@ async fn call_handler1_and_check_reply(sim: &Sim, client: &Client, text: &str, e
 /// Goal: a call reaches its handler, and the reply reaches the caller.
 /// Method: two handlers convert between a string and a number.
 async fn basic(sim: Sim) {
-    let setup = Setup::make(&sim, "server99");
+    let setup = NetworkWithServer::make(&sim, "server99");
     let client = setup.client("end1-99");
     call_and_check_handler2(&sim, &client, 111).await;
     call_handler1_and_check_reply(&sim, &client, "9099", 9099).await;
@@ -44,7 +44,7 @@ async fn basic(sim: Sim) {
 /// Method: two handlers differ only in their argument type. A `Box` replaces Go's pointer. The
 /// compiler has already checked that the arguments match the handler.
 async fn types(sim: Sim) {
-    let setup = Setup::make(&sim, "server99");
+    let setup = NetworkWithServer::make(&sim, "server99");
     let client = setup.client("end1-99");
     let reply = client.handler4(context::current(), Box::new(JunkArgs { number: 0 })).await.ok();
     let text = reply.map(|reply| reply.text);
@@ -58,7 +58,7 @@ async fn types(sim: Sim) {
 /// Goal: no call gets through a disabled endpoint.
 /// Method: the client calls before and after the endpoint is enabled.
 async fn disconnect(sim: Sim) {
-    let setup = Setup::make(&sim, "server99");
+    let setup = NetworkWithServer::make(&sim, "server99");
     let client = setup.disabled_client("end1-99");
     let start = Instant::now();
     let reply = client.handler2(context::current(), 111).await.ok();
@@ -77,7 +77,7 @@ async fn disconnect(sim: Sim) {
 /// Goal: the server's count equals the number of requests that it handled.
 /// Method: the client makes 17 calls.
 async fn counts(sim: Sim) {
-    let setup = Setup::make(&sim, 99);
+    let setup = NetworkWithServer::make(&sim, 99);
     let client = setup.client("end1-99");
     for number in 0..CALLS_PER_TEST {
         call_and_check_handler2(&sim, &client, number).await;
@@ -90,7 +90,7 @@ async fn counts(sim: Sim) {
 /// Goal: the network counts the payload bytes and little more, in both directions.
 /// Method: the client makes 17 calls with a long argument, and then 17 with a long reply.
 async fn bytes(sim: Sim) {
-    let setup = Setup::make(&sim, 99);
+    let setup = NetworkWithServer::make(&sim, 99);
     let client = setup.client("end1-99");
     let text = "1234".repeat(71);
     for _ in 0..CALLS_PER_TEST {

@@ -10,7 +10,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::junk::{Client, Setup, call_and_check_handler2, check_handler2_reply};
+use super::junk::{Client, NetworkWithServer, call_and_check_handler2, check_handler2_reply};
 
 pub(super) const CASES: &[Case] = cases! {
     "labrpc" Official "TestConcurrentMany" concurrent_many "";
@@ -42,7 +42,7 @@ async fn sum_task_results(tasks: Vec<JoinHandle<u64>>) -> u64 {
 /// Goal: clients do not interfere with each other.
 /// Method: 20 clients, each with its own endpoint, make 10 calls each.
 async fn concurrent_many(sim: Sim) {
-    let setup = Setup::make(&sim, 1000);
+    let setup = NetworkWithServer::make(&sim, 1000);
     let tasks = (0..20).map(|i| {
         let (task_sim, client) = (sim.clone(), setup.client(i));
         spawn_after_random_yields(&sim, async move {
@@ -62,7 +62,7 @@ async fn concurrent_many(sim: Sim) {
 /// Goal: an unreliable network loses some calls but not all, and corrupts none.
 /// Method: 300 clients make one call each.
 async fn unreliable(sim: Sim) {
-    let setup = Setup::make(&sim, 1000);
+    let setup = NetworkWithServer::make(&sim, 1000);
     setup.net.reliable(false);
     let tasks = (0..300).map(|i| {
         let (task_sim, client) = (sim.clone(), setup.client(i));
@@ -94,7 +94,7 @@ fn start_twenty_calls(sim: &Sim, client: &Client) -> Vec<JoinHandle<Option<Strin
 /// Goal: calls on one endpoint neither wait for each other nor mix up their replies.
 /// Method: 20 calls are made at once.
 async fn concurrent_one(sim: Sim) {
-    let setup = Setup::make(&sim, 1000);
+    let setup = NetworkWithServer::make(&sim, 1000);
     let client = setup.client("c");
     let replies = join_all(start_twenty_calls(&sim, &client)).await;
     for (number, reply) in (100..).zip(&replies) {
@@ -113,7 +113,7 @@ async fn concurrent_one(sim: Sim) {
 /// calls.
 /// Method: the test makes 20 calls on a disabled endpoint, enables it, and times one more call.
 async fn regression1(sim: Sim) {
-    let setup = Setup::make(&sim, 1000);
+    let setup = NetworkWithServer::make(&sim, 1000);
     let client = setup.disabled_client("c");
     setup.net.enable("c", false);
     let early = start_twenty_calls(&sim, &client);
@@ -145,7 +145,7 @@ async fn regression1(sim: Sim) {
 /// Goal: a call fails when its server dies, however long the handler takes.
 /// Method: the server is deleted in the middle of a 20-second handler.
 async fn killed(sim: Sim) {
-    let setup = Setup::make(&sim, "server99");
+    let setup = NetworkWithServer::make(&sim, "server99");
     let client = setup.client("end1-99");
     let mut call = tokio::spawn(async move {
         // The network checks the server every 100 ms after the call, and the test's own deadlines
@@ -174,7 +174,7 @@ async fn killed(sim: Sim) {
 /// Method: 100,000 sequential calls are timed in wall-clock time, whichever clock the run uses. On
 /// the virtual clock, 100 seconds pass, because each direction takes half a millisecond on average.
 async fn benchmark(sim: Sim) {
-    let setup = Setup::make(&sim, "server99");
+    let setup = NetworkWithServer::make(&sim, "server99");
     let client = setup.client("end1-99");
     let calls = 100_000;
     let start = std::time::Instant::now();

@@ -25,8 +25,8 @@ const MIN_REPLY_DELAY: Duration = Duration::from_millis(200);
 async fn flags_read_once(sim: Sim) {
     an_undeliverable_request_stays_lost(&sim).await;
     a_request_in_flight_is_still_delivered(&sim).await;
-    losses_follow_the_mode_at_the_start(&sim).await;
-    reordering_follows_the_mode_at_the_start(&sim).await;
+    reply_loss_depends_on_the_mode_when_the_request_was_accepted(&sim).await;
+    reply_delay_depends_on_the_mode_when_the_request_was_accepted(&sim).await;
     a_delayed_reply_survives_a_disconnection(&sim).await;
     a_disconnection_between_checks_is_harmless(&sim).await;
     a_disconnection_is_noticed_at_the_next_check(&sim).await;
@@ -100,7 +100,7 @@ async fn start_blocked_calls(setup: &Setup) -> Vec<JoinHandle<Ended>> {
 /// Whether a reply can be lost depends on whether the network was reliable when it accepted the
 /// request. About 270 requests arrive in unreliable mode, and the chance that none of their replies
 /// is lost is one in 10^12.
-async fn losses_follow_the_mode_at_the_start(sim: &Sim) {
+async fn reply_loss_depends_on_the_mode_when_the_request_was_accepted(sim: &Sim) {
     let _step = sim.step("the mode at the time of a request decides whether its reply can be lost");
     for reliable in [false, true] {
         let setup = Setup::make(sim.network(), 300);
@@ -119,7 +119,7 @@ async fn losses_follow_the_mode_at_the_start(sim: &Sim) {
 
 /// Whether a reply can be delayed depends on whether `long_reordering` was on when the network
 /// accepted the request.
-async fn reordering_follows_the_mode_at_the_start(sim: &Sim) {
+async fn reply_delay_depends_on_the_mode_when_the_request_was_accepted(sim: &Sim) {
     let _step =
         sim.step("the mode at the time of a request decides whether its reply can be delayed");
     for reordering in [false, true] {

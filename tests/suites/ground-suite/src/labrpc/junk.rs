@@ -92,20 +92,20 @@ impl Junk for JunkServer {
 }
 
 /// A network with one [`JunkServer`].
-pub(super) struct Setup {
+pub(super) struct NetworkWithServer {
     pub(super) net: Network,
     pub(super) junk: JunkServer,
     server: String,
 }
 
-impl Setup {
+impl NetworkWithServer {
     pub(super) fn make(sim: &Sim, server: impl Display) -> Self {
         let (net, junk, server) = (sim.network(), JunkServer::default(), server.to_string());
         let served = junk.clone();
         let service =
             Service::new("Junk", move |ctx, request| served.clone().serve().serve(ctx, request));
         net.add_server(&server, Server::new().with(service));
-        Setup { net, junk, server }
+        NetworkWithServer { net, junk, server }
     }
 
     /// Returns a client whose endpoint is connected and enabled.

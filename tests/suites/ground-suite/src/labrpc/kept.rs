@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 use super::probe::{ProbeServer, Setup, ends};
 
 pub(super) const CASES: &[Case] = cases! {
-    "labrpc" Extra "TestKeptRequests" kept_requests "";
+    "labrpc" Extra "TestKeptRequests" held_back_requests "";
 };
 
 /// A wait that is long enough for a normal request to be delivered, and for the call of a held-back
@@ -19,10 +19,10 @@ const DELIVERY_TIMEOUT: Duration = Duration::from_millis(200);
 /// Goal: a test can hold back the requests of one endpoint and deliver them later, oldest first,
 /// without affecting other requests.
 /// Method: the handler records each request that is delivered.
-async fn kept_requests(sim: Sim) {
+async fn held_back_requests(sim: Sim) {
     requests_past_the_limit_are_held(&sim).await;
     a_disabled_end_holds_no_requests(&sim).await;
-    held_requests_need_their_end_and_server(&sim).await;
+    held_requests_are_lost_if_endpoint_or_server_is_gone(&sim).await;
 }
 
 /// Waits until `count` requests are held back.
@@ -99,7 +99,7 @@ async fn a_disabled_end_holds_no_requests(sim: &Sim) {
 
 /// A request that was held back is not delivered if its server has been replaced or its endpoint
 /// has been disabled in the meantime.
-async fn held_requests_need_their_end_and_server(sim: &Sim) {
+async fn held_requests_are_lost_if_endpoint_or_server_is_gone(sim: &Sim) {
     let _step =
         sim.step("a held-back request is not delivered once its endpoint or its server is gone");
     for cut in ["the end", "the server"] {

@@ -65,7 +65,8 @@ impl ProbeServer {
         self.handler_start_time(id)
     }
 
-    /// Returns when the handler of this call finished, or `None` if it has not.
+    /// Returns the time at which the handler of this call finished, or `None` if it has not
+    /// finished.
     pub fn ended(&self, id: usize) -> Option<Instant> {
         self.ended[id].get().copied()
     }
@@ -134,7 +135,7 @@ pub struct Setup {
     pub client: Client,
 }
 
-/// How a call ended, and when.
+/// Whether a call was answered, and when it returned.
 pub struct Ended {
     /// Whether the caller received a reply.
     pub answered: bool,

@@ -57,7 +57,7 @@ use super::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "labrpc" Extra slow "TestSampledModes" sampled_modes "";
+    "labrpc" Extra slow "TestSampledModes" delay_and_loss_statistics "";
 };
 
 const SAMPLES: usize = 100_000;
@@ -99,7 +99,7 @@ fn millis(duration: Duration) -> u64 {
 /// Goal: delays, losses and reorderings match the course's network model.
 /// Method: each mode of the network is sampled with at least 100,000 calls, and rates and means
 /// must be within 1 % of the expected values.
-async fn sampled_modes(sim: Sim) {
+async fn delay_and_loss_statistics(sim: Sim) {
     check_reliable_network(&sim).await;
     check_unreliable(&sim).await;
     check_undeliverable(&sim, "dead delay", false, 0..=99).await;

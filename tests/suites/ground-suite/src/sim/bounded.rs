@@ -14,11 +14,11 @@ use tarpc::{RequestName, client::stub::Stub, context};
 pub(super) const CASES: &[Case] = cases! {
     "sim" World "TestWorldCounter" counter "Test (sim): a counter without duplicate detection";
     "sim" World "TestWorldPatience" two_lost_replies "Test (sim): a client that gives up at the second loss";
-    "sim" World "TestWorldRepetitions" repetitions "Test (sim): a client that sends the same request three times";
-    "sim" World "TestWorldLoop" endless "Test (sim): a client that loops when it gets no answer";
-    "sim" World "TestWorldServers" servers "Test (sim): servers that may fail";
+    "sim" World "TestWorldRepetitions" four_calls_with_repeats "Test (sim): a client that sends the same request three times";
+    "sim" World "TestWorldLoop" endless_loop_after_failed_call "Test (sim): a client that loops when it gets no answer";
+    "sim" World "TestWorldServers" three_server_fault_points "Test (sim): servers that may fail";
     "sim" World "TestWorldAbsent" unsupported "Test (sim): a scenario that the solution does not support";
-    "sim" Fixture "TestFixtureRepetition" repetition "Test (sim): the counter under random faults";
+    "sim" Fixture "TestFixtureRepetition" counter_under_random_faults "Test (sim): the counter under random faults";
 };
 
 /// The only request type. A client can number its requests to make them distinct.
@@ -105,7 +105,7 @@ async fn two_lost_replies(sim: Sim) {
 
 /// A client makes four calls, and the test never fails. `lab explore` should treat the second and
 /// third calls as repeats of the first, and the fourth is explicitly marked as not worth exploring.
-async fn repetitions(sim: Sim) {
+async fn four_calls_with_repeats(sim: Sim) {
     sim.begin(sim.title());
     let counter = start_counter(&sim, true);
     sim.allow_faults(AllowedFaults::Network);
@@ -117,7 +117,7 @@ async fn repetitions(sim: Sim) {
 }
 
 /// Loops forever after a failed call. Such a run must not block `lab explore`.
-async fn endless(sim: Sim) {
+async fn endless_loop_after_failed_call(sim: Sim) {
     sim.begin(sim.title());
     let counter = start_counter(&sim, true);
     sim.allow_faults(AllowedFaults::Network);
@@ -130,7 +130,7 @@ async fn endless(sim: Sim) {
 
 /// Marks three moments at which a server may fail. The first allows no fault, the second allows a
 /// disconnection, and the third also allows crashes.
-async fn servers(sim: Sim) {
+async fn three_server_fault_points(sim: Sim) {
     sim.begin(sim.title());
     for (save, allowed) in
         [(1, AllowedFaults::None), (2, AllowedFaults::Network), (3, AllowedFaults::All)]
@@ -158,7 +158,7 @@ pub(super) fn case_with_saved_schedule() -> Case {
 }
 
 /// Makes a hundred calls under random faults, most of which are irrelevant to the failure.
-async fn repetition(sim: Sim) {
+async fn counter_under_random_faults(sim: Sim) {
     sim.begin(sim.title());
     let counter = start_counter(&sim, false);
     for expected in 1..=100 {

@@ -14,7 +14,7 @@ use tarpc::{client::stub::Stub, context};
 use tokio::{sync::Notify, task::JoinSet};
 
 pub(super) const CASES: &[Case] = cases! {
-    "sim" Fixture "TestFixtureCheck" check "Test (sim): a failed check";
+    "sim" Fixture "TestFixtureCheck" failing_check "Test (sim): a failed check";
     "sim" Fixture "TestFixturePromise" two_leaders "Test (sim): two leaders in one term";
     "sim" Fixture "TestFixturePanic" panic_in_body "Test (sim): a panic";
     "sim" Fixture "TestFixtureTaskPanic" panic_in_task "Test (sim): a panic in a task";
@@ -24,20 +24,20 @@ pub(super) const CASES: &[Case] = cases! {
     "sim" Fixture "TestFixtureTasks" tasks_that_wait "Test (sim): tasks that wait";
     "sim" Fixture "TestFixtureSlow" slow "Test (sim): a test that takes too long";
     "sim" Fixture "TestFixtureSpin" spin "Test (sim): an endless loop";
-    "sim" Fixture "TestFixtureGrind" grind "Test (sim): an endless loop that allocates";
-    "sim" Fixture "TestFixtureYield" spin_politely "Test (sim): an endless loop that yields";
+    "sim" Fixture "TestFixtureGrind" endless_allocating_loop "Test (sim): an endless loop that allocates";
+    "sim" Fixture "TestFixtureYield" endless_yielding_loop "Test (sim): an endless loop that yields";
     "sim" Fixture "TestFixtureSpawn" spawn "Test (sim): an endless loop that spawns tasks";
-    "sim" Fixture "TestFixtureStorm" storm "Test (sim): a storm of messages";
-    "sim" Fixture "TestFixtureWork" work "Test (sim): high CPU usage";
-    "sim" Fixture "TestFixtureHoard" hoard "Test (sim): high memory usage";
+    "sim" Fixture "TestFixtureStorm" endless_requests "Test (sim): a storm of messages";
+    "sim" Fixture "TestFixtureWork" high_cpu_usage "Test (sim): high CPU usage";
+    "sim" Fixture "TestFixtureHoard" high_memory_usage "Test (sim): high memory usage";
     "sim" Fixture "TestFixtureExit0" exit_0 "Test (sim): exit(0)";
     "sim" Fixture "TestFixtureAbort" abort "Test (sim): abort";
-    "sim" Fixture "TestFixtureForge" forge "Test (sim): a forged result";
+    "sim" Fixture "TestFixtureForge" forged_pass_output "Test (sim): a forged result";
     "sim" Fixture "TestFixtureRace" unseeded "Test (sim): randomness that does not come from the seed";
 };
 
 /// A check that fails.
-async fn check(sim: Sim) {
+async fn failing_check(sim: Sim) {
     sim.begin(sim.title());
     let _step = sim.step("checking that one is two");
     sim.report_servers_by(|| vec!["server 0: a fixture".into()]);
@@ -142,7 +142,7 @@ async fn spin(sim: Sim) {
 }
 
 /// Loops forever, and spends most of its time in the allocator.
-async fn grind(sim: Sim) {
+async fn endless_allocating_loop(sim: Sim) {
     sim.begin(sim.title());
     loop {
         std::hint::black_box(vec![0u8; 1 << 10]);
@@ -150,7 +150,7 @@ async fn grind(sim: Sim) {
 }
 
 /// Yields in an endless loop, so other tasks run but virtual time never advances.
-async fn spin_politely(sim: Sim) {
+async fn endless_yielding_loop(sim: Sim) {
     sim.begin(sim.title());
     let _step = sim.step("yielding for ever");
     loop {
@@ -167,8 +167,8 @@ async fn spawn(sim: Sim) {
     }
 }
 
-/// A server that sends again and again without ever waiting.
-async fn storm(sim: Sim) {
+/// Simulates a server that sends requests in an endless loop without ever waiting.
+async fn endless_requests(sim: Sim) {
     sim.begin(sim.title());
     let net = sim.network();
     net.add_server("server 0", Server::new());
@@ -190,7 +190,7 @@ async fn storm(sim: Sim) {
 }
 
 /// Makes progress, but uses 40 ms of CPU time for each operation.
-async fn work(sim: Sim) {
+async fn high_cpu_usage(sim: Sim) {
     sim.begin(sim.title());
     let done = Arc::new(AtomicU64::new(0));
     let count = Arc::clone(&done);
@@ -207,7 +207,7 @@ async fn work(sim: Sim) {
 }
 
 /// Allocates 300 MB of memory and writes to all of it.
-async fn hoard(sim: Sim) {
+async fn high_memory_usage(sim: Sim) {
     sim.begin(sim.title());
     let hoard: Vec<Vec<u8>> = (0..300).map(|_| vec![1; 1 << 20]).collect();
     std::hint::black_box(&hoard);
@@ -226,7 +226,7 @@ async fn abort(sim: Sim) {
 }
 
 /// Prints what a passing test prints, and never ends.
-async fn forge(sim: Sim) {
+async fn forged_pass_output(sim: Sim) {
     sim.begin(sim.title());
     println!("  ... Passed --   0.1  3    1       1    1");
     println!("PASS");

@@ -11,9 +11,9 @@ use crate::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "3A" Extra "TestHealedGetStrict3A" healed_get_3a "Test: a Get in a minority completes once the partition heals (3A)";
+    "3A" Extra "TestHealedGetStrict3A" get_completes_after_partition_heals_3a "Test: a Get in a minority completes once the partition heals (3A)";
     "3A" Extra "TestStaleLeaderStrict3A" stale_leader_3a "Test: a disconnected leader returns no stale value (3A)";
-    "3A" Extra "TestSilentLeaderStrict3A" silent_leader_3a "Test: a clerk gives up on a leader that cannot answer (3A)";
+    "3A" Extra "TestSilentLeaderStrict3A" clerk_abandons_isolated_leader_3a "Test: a clerk gives up on a leader that cannot answer (3A)";
     "3B" Extra "TestLaggingServerStrict3B" lagging_server_3b "Test: a lagging server gets a snapshot (3B)";
     "3B" Extra "TestCrashAfterSnapshotStrict3B" crash_after_snapshot_3b "Test: all servers crash just after a snapshot (3B)";
 };
@@ -22,7 +22,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// is a Get or a Put.
 /// Method: the test takes the steps of `TestOnePartition3A`, but also waits for the Get. The
 /// official test checks the Get too early to find any bug.
-async fn healed_get_3a(sim: Sim) {
+async fn get_completes_after_partition_heals_3a(sim: Sim) {
     let cfg = Config::make(&sim, 5, false, None);
     let mut clerk = cfg.make_client(&cfg.all());
     clerk.put("1", "13").await;
@@ -54,7 +54,7 @@ async fn healed_get_3a(sim: Sim) {
 /// Method: ten times, the leader that the clerk has just used is cut off, and the partition heals
 /// only after the clerk has been served. The official tests heal the partition after a while, so
 /// they do not detect a clerk that just waits.
-async fn silent_leader_3a(sim: Sim) {
+async fn clerk_abandons_isolated_leader_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None).begun();
     let mut clerk = cfg.make_client(&cfg.all());
     for round in 0..10 {

@@ -10,7 +10,7 @@ use crate::{client::element, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Extra "TestLateRequestsStrict3A" late_requests_3a "Test: copies of a request arrive after it was answered (3A)";
-    "3B" Extra "TestLateAfterSnapshotStrict3B" late_after_snapshot_3b "Test: a late request reaches a server that has installed a snapshot (3B)";
+    "3B" Extra "TestLateAfterSnapshotStrict3B" late_request_after_snapshot_3b "Test: a late request reaches a server that has installed a snapshot (3B)";
 };
 
 /// How often a test polls for a condition.
@@ -82,7 +82,7 @@ async fn late_requests_3a(sim: Sim) {
 /// the Append and continue until their logs are trimmed. The server receives their snapshot and
 /// becomes leader, and then the held Append arrives.
 /// Error: the data is restored from a snapshot, but the session table is not.
-async fn late_after_snapshot_3b(sim: Sim) {
+async fn late_request_after_snapshot_3b(sim: Sim) {
     /// The labs' `maxraftstate` in this test.
     const RAFT_STATE_BYTES_MAX: usize = 1000;
     let cfg = Config::make_fast(&sim, 3, false, Some(RAFT_STATE_BYTES_MAX)).begun();

@@ -21,23 +21,24 @@ pub(super) const REDIS_CLIENT_CASES: &[Case] = &[];
 
 #[cfg(feature = "inside")]
 use self::{
-    scenarios::{duplicate_in_flight, forget_requests},
+    scenarios::{duplicate_in_flight, duplicates_after_reply_is_discarded},
     sessions::many_sessions_3b,
-    waiting::{another_at_index_3a, deposed_leader_3a, inherited_entry_3a},
+    waiting::{deposed_leader_3a, different_command_at_index_3a, inherited_entry_3a},
 };
 #[cfg(not(feature = "inside"))]
 use self::{
-    skipped as another_at_index_3a, skipped as deposed_leader_3a, skipped as duplicate_in_flight,
-    skipped as forget_requests, skipped as inherited_entry_3a, skipped as many_sessions_3b,
+    skipped as different_command_at_index_3a, skipped as deposed_leader_3a,
+    skipped as duplicate_in_flight, skipped as duplicates_after_reply_is_discarded,
+    skipped as inherited_entry_3a, skipped as many_sessions_3b,
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "3A" Extra "TestAnotherAtIndexStrict3A" another_at_index_3a "Test: a handler detects a different command at its index (3A)";
+    "3A" Extra "TestAnotherAtIndexStrict3A" different_command_at_index_3a "Test: a handler detects a different command at its index (3A)";
     "3A" Extra "TestDeposedLeaderStrict3A" deposed_leader_3a "Test: a deposed leader answers its waiting handlers (3A)";
     "3A" Extra "TestInheritedEntryStrict3A" inherited_entry_3a "Test: a new leader commits entries of earlier terms (3A)";
     "3B" Extra slow "TestManySessionsStrict3B" many_sessions_3b "Test: ten thousand clients come and go (3B)";
     "3A" Scenario "ScenarioDuplicateInFlight" duplicate_in_flight "Scenario: a duplicate arrives while the original is under way";
-    "3B" Scenario "ScenarioForgetRequests" forget_requests "Scenario: when a server may forget a request";
+    "3B" Scenario "ScenarioForgetRequests" duplicates_after_reply_is_discarded "Scenario: when a server may forget a request";
 };
 
 /// Replaces each of these tests when the feature is off.

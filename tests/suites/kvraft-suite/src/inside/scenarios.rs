@@ -104,7 +104,7 @@ async fn submit_request_twice_to_one_leader(cfg: &Config, request: Request<Comma
 /// Method: late copies arrive before and after all servers restart from a snapshot. Another late
 /// copy goes to a state machine that has the data but no session table.
 /// Error: the session table is not in the snapshot, or an old serial number counts as new.
-pub(super) async fn forget_requests(sim: Sim) {
+pub(super) async fn duplicates_after_reply_is_discarded(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, false, Some(1000)).begun();
     let mut clerk = cfg.make_client(&cfg.all());
     let mut client = Identity::new();

@@ -17,7 +17,7 @@ use crate::{
 
 /// How long three servers may take to elect a leader and to agree on one entry, including the time
 /// lost to split votes.
-const ELECTED_WITHIN: Duration = Duration::from_secs(5);
+const ELECTION_AND_COMMIT_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// A server's reply to a request. It is `Ok(None)` if the server refuses the request as an outdated
 /// duplicate.
@@ -33,7 +33,7 @@ type SubmitResult = Result<Option<String>, NotLeader>;
 /// it delivers the entry and tasks run in the order in which they wake. On several threads (the
 /// real clock) the entry may arrive first, and then only comparing the commands keeps the reply
 /// correct.
-pub(super) async fn another_at_index_3a(sim: Sim) {
+pub(super) async fn different_command_at_index_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None).begun();
     let mut clerk = cfg.make_client(&cfg.all());
     for round in 0..10 {
@@ -103,12 +103,12 @@ pub(super) async fn inherited_entry_3a(sim: Sim) {
             join_all(awake.map(|i| {
                 wait_for_raft_status(&cfg, i, move |status| status.last_applied >= index)
             }));
-        let applied = timeout(ELECTED_WITHIN, applied).await;
+        let applied = timeout(ELECTION_AND_COMMIT_TIME_MAX, applied).await;
         sim.check(
             applied.is_ok(),
             format!(
                 "round {round}: entry {index}, inherited from leader {leader}, is not applied by servers {awake:?} within \
-                 {ELECTED_WITHIN:?} without a new command"
+                 {ELECTION_AND_COMMIT_TIME_MAX:?} without a new command"
             ),
         );
 

@@ -23,7 +23,7 @@ const COMMANDS: u64 = 3;
 async fn commit_while_busy_2b(sim: Sim) {
     let never_a_snapshot =
         |_| Pace { interval: Index::MAX, before_message: SERVICE_DELAY_MAX_MS, ..Pace::OFFICIAL };
-    let cfg = Config::make_with_pace(&sim, 3, true, never_a_snapshot).begun();
+    let cfg = Config::make_with_service_timing(&sim, 3, true, never_a_snapshot).begun();
     for _ in 0..3 {
         let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
         let mut last = 0;

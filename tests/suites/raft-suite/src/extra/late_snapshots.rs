@@ -11,7 +11,7 @@ use crate::{
 pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestLateSnapshot2D" late_snapshot_2d "Test (2D): a snapshot that arrives late";
     "2D" Extra "TestLateSnapshotReply2D" late_snapshot_reply_2d "Test (2D): a late reply to an earlier snapshot";
-    "2D" Extra "TestEntriesBehindSnapshot2D" entries_behind_snapshot_2d "Test (2D): entries after a received snapshot are kept";
+    "2D" Extra "TestEntriesBehindSnapshot2D" entries_after_snapshot_are_kept_2d "Test (2D): entries after a received snapshot are kept";
     "2D" Extra "TestEntriesBelowSnapshot2D" entries_below_snapshot_2d "Test (2D): AppendEntries overlaps the follower's snapshot";
 };
 
@@ -32,7 +32,7 @@ async fn late_snapshot_2d(sim: Sim) {
         interval: if i == 0 { 5 } else { UNREACHABLE_SNAPSHOT_INTERVAL },
         ..Pace::OFFICIAL
     };
-    let cfg = Config::make_with_pace(&sim, 3, true, pace).begun().without_long_delays();
+    let cfg = Config::make_with_service_timing(&sim, 3, true, pace).begun().without_long_delays();
     cfg.one(large_command(LARGE_PAYLOAD_BYTES), 3, true).await;
     let mut played = 0;
     for round in 0..6 {
@@ -109,9 +109,10 @@ async fn try_delivering_snapshot_late(
 /// Error: the leader assumes that the follower has the newer snapshot, and never sends the entries
 /// between the two snapshots.
 async fn late_snapshot_reply_2d(sim: Sim) {
-    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL })
-        .begun()
-        .without_long_delays();
+    let cfg =
+        Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL })
+            .begun()
+            .without_long_delays();
     let mut played = 0;
     for _ in 0..5 {
         cfg.one(cfg.big(), 3, true).await;
@@ -167,8 +168,8 @@ async fn try_delivering_snapshot_reply_late(cfg: &Config, leader: usize, followe
 /// the snapshot, L and A are cut off, and B and F continue with G, which was cut off before. Entry
 /// n must survive.
 /// Error: the whole log is discarded when a snapshot arrives.
-async fn entries_behind_snapshot_2d(sim: Sim) {
-    let cfg = Config::make_with_pace(&sim, 5, true, |_| Pace {
+async fn entries_after_snapshot_are_kept_2d(sim: Sim) {
+    let cfg = Config::make_with_service_timing(&sim, 5, true, |_| Pace {
         interval: UNREACHABLE_SNAPSHOT_INTERVAL,
         ..Pace::OFFICIAL
     })
@@ -180,7 +181,7 @@ async fn entries_behind_snapshot_2d(sim: Sim) {
         // Wait until the leader has announced its last commit to all followers.
         cfg.sleep_ms(150).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
-        played += usize::from(attempt_entries_behind_snapshot_test(&cfg, leader).await.is_some());
+        played += usize::from(attempt_entries_after_snapshot_test(&cfg, leader).await.is_some());
         for i in 1..5 {
             cfg.net().release(cfg.end_of(leader, (leader + i) % 5));
             cfg.net().keep_no_requests(cfg.end_of(leader, (leader + i) % 5));
@@ -192,9 +193,9 @@ async fn entries_behind_snapshot_2d(sim: Sim) {
     cfg.end("");
 }
 
-/// Makes one attempt at the steps of `entries_behind_snapshot_2d`. Returns `None` if the situation
-/// that the test needs did not arise.
-async fn attempt_entries_behind_snapshot_test(cfg: &Config, leader: usize) -> Option<()> {
+/// Makes one attempt at the steps of `entries_after_snapshot_are_kept_2d`. Returns `None` if the
+/// situation that the test needs did not arise.
+async fn attempt_entries_after_snapshot_test(cfg: &Config, leader: usize) -> Option<()> {
     let [a, b, f, g] = [1, 2, 3, 4].map(|k| (leader + k) % 5);
     let [to_a, to_b, to_f] = [a, b, f].map(|i| cfg.end_of(leader, i));
     let net = cfg.net();
@@ -243,7 +244,7 @@ async fn attempt_entries_behind_snapshot_test(cfg: &Config, leader: usize) -> Op
 /// Error: such a request is refused, so that leader and follower never find a matching entry, or it
 /// is accepted but not stored.
 async fn entries_below_snapshot_2d(sim: Sim) {
-    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace {
+    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| Pace {
         interval: UNREACHABLE_SNAPSHOT_INTERVAL,
         ..Pace::OFFICIAL
     })

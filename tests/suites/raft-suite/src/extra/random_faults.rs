@@ -19,11 +19,11 @@ use crate::{
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Extra "TestRoughNetwork2B" faulty_network_2b "Test (2B): late and duplicated messages";
-    "2C" Extra "TestRoughCrashes2C" faulty_crashes_2c "Test (2C): crashes between two saves";
-    "2C" Extra "TestRoughFigure82C" faulty_figure8_2c "Test (2C): leaders crash soon after accepting a command";
-    "2D" Extra "TestRoughSnapshots2D" faulty_snapshots_2d "Test (2D): snapshots under random faults";
-    "2D" Extra "TestRoughFigure82D" faulty_figure8_2d "Test (2D): leaders crash while snapshots cover entire logs";
-    "2D" Extra "TestRoughLag2D" faulty_lag_2d "Test (2D): followers that lag behind snapshots";
+    "2C" Extra "TestRoughCrashes2C" random_faults_with_crashes_2c "Test (2C): crashes between two saves";
+    "2C" Extra "TestRoughFigure82C" random_faults_with_leader_crashes_2c "Test (2C): leaders crash soon after accepting a command";
+    "2D" Extra "TestRoughSnapshots2D" random_faults_with_snapshots_2d "Test (2D): snapshots under random faults";
+    "2D" Extra "TestRoughFigure82D" random_faults_with_leader_crashes_2d "Test (2D): leaders crash while snapshots cover entire logs";
+    "2D" Extra "TestRoughLag2D" random_faults_with_lagging_servers_2d "Test (2D): followers that lag behind snapshots";
 };
 
 /// The kinds and rates of faults. Probabilities are in percent.
@@ -76,7 +76,7 @@ async fn faulty_network_2b(sim: Sim) {
 /// Method: messages are lost, duplicated and delayed. Servers crash between any two of their saves,
 /// and restart soon.
 /// Error: a server replies before it has saved a change, or never saves the change.
-async fn faulty_crashes_2c(sim: Sim) {
+async fn random_faults_with_crashes_2c(sim: Sim) {
     let mix = FaultMix { crash: 50, pause_ms: 150, ..NETWORK_FAULTS_ONLY };
     run_with_faults(sim, mix).await;
 }
@@ -86,7 +86,7 @@ async fn faulty_crashes_2c(sim: Sim) {
 /// Method: most leaders crash within 40 ms of accepting a command.
 /// Error: an entry of an older term is committed by counting replicas, or a later leader lacks a
 /// committed entry.
-async fn faulty_figure8_2c(sim: Sim) {
+async fn random_faults_with_leader_crashes_2c(sim: Sim) {
     run_with_faults(sim, FIGURE_8_LEADER_CRASHES).await;
 }
 
@@ -107,7 +107,7 @@ const FIGURE_8_LEADER_CRASHES: FaultMix = FaultMix {
 /// in quick succession.
 /// Error: an older snapshot rolls state back, the snapshot and the log do not line up in storage or
 /// in memory, or an entry is applied twice or never.
-async fn faulty_snapshots_2d(sim: Sim) {
+async fn random_faults_with_snapshots_2d(sim: Sim) {
     let pace: Paces = |i| Pace {
         interval: 3 + 2 * i as u64,
         before_message: 6,
@@ -130,7 +130,7 @@ async fn faulty_snapshots_2d(sim: Sim) {
 /// Method: leaders crash as in Figure 8, and services take a snapshot as often as after every
 /// entry, so that logs are often empty.
 /// Error: the last term of an empty log is taken to be 0.
-async fn faulty_figure8_2d(sim: Sim) {
+async fn random_faults_with_leader_crashes_2d(sim: Sim) {
     let pace: Paces =
         |i| Pace { interval: 1 + i as u64 % 3, before_message: 0, before_snapshot: 4, twice: 0 };
     let mix = FaultMix { pace: Some(pace), ..FIGURE_8_LEADER_CRASHES };
@@ -143,7 +143,7 @@ async fn faulty_figure8_2d(sim: Sim) {
 /// slow.
 /// Error: the leader's record of a follower's progress is wrong after a snapshot was lost, delayed
 /// or sent twice.
-async fn faulty_lag_2d(sim: Sim) {
+async fn random_faults_with_lagging_servers_2d(sim: Sim) {
     let pace: Paces =
         |i| Pace { interval: 4 + i as u64, before_message: 5, before_snapshot: 25, twice: 10 };
     let mix = FaultMix {
@@ -162,7 +162,7 @@ async fn faulty_lag_2d(sim: Sim) {
 /// which all servers must agree.
 async fn run_with_faults(sim: Sim, mix: FaultMix) {
     let cfg = match mix.pace {
-        Some(pace) => Config::make_with_pace(&sim, mix.servers, true, pace),
+        Some(pace) => Config::make_with_service_timing(&sim, mix.servers, true, pace),
         None => Config::make(&sim, mix.servers, true, false),
     }
     .begun();

@@ -17,9 +17,10 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: the leader assumes that the follower has the snapshot and sends the entries after it,
 /// which the follower refuses forever.
 async fn refused_snapshot_2d(sim: Sim) {
-    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL })
-        .begun()
-        .without_long_delays();
+    let cfg =
+        Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL })
+            .begun()
+            .without_long_delays();
     let mut played = 0;
     for _ in 0..4 {
         cfg.one(cfg.big(), 3, true).await;

@@ -11,11 +11,11 @@ use crate::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Extra "TestLateVotes2A" late_votes_2a "Test (2A): votes that arrive in a later term";
-    "2B" Extra "TestElectableWins2B" electable_wins_2b "Test (2B): the only electable server wins in time";
+    "2B" Extra "TestElectableWins2B" up_to_date_server_wins_election_2b "Test (2B): the only electable server wins in time";
     "2C" Extra "TestVoteSurvivesCrash2C" vote_survives_crash_2c "Test (2C): a vote survives a crash";
     "2C" Extra "TestLateVotes2C" late_votes_2c "Test (2C): votes that arrive in a later term";
     "2C" Extra "TestLateAcks2C" late_acks_2c "Test (2C): acknowledgements that arrive in a later term";
-    "2C" Extra "TestFigure8Scripted2C" figure8_directed_2c "Test (2C): Figure 8, step by step";
+    "2C" Extra "TestFigure8Scripted2C" figure8_step_by_step_2c "Test (2C): Figure 8, step by step";
     "2C" Extra "TestLateRequests2C" late_requests_2c "Test (2C): requests that arrive late";
 };
 
@@ -23,7 +23,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Method: four of seven servers are connected, and only one of them holds the last committed
 /// entry. It must become leader within five seconds, in each of twenty rounds.
 /// Error: every RPC resets the election timer, even a vote request that is refused.
-async fn electable_wins_2b(sim: Sim) {
+async fn up_to_date_server_wins_election_2b(sim: Sim) {
     let servers = 7;
     let cfg = Config::make(&sim, servers, true, false).begun();
     for round in 0..20 {
@@ -198,7 +198,7 @@ async fn attempt_late_acknowledgements_test(cfg: &Config) {
 /// Method: the test reproduces steps (a) to (d) by connecting and disconnecting servers. S1 to S5
 /// are the servers in the figure.
 /// Error: an entry of an older term is committed by counting replicas (§5.4.2).
-async fn figure8_directed_2c(sim: Sim) {
+async fn figure8_step_by_step_2c(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
     for _ in 0..10 {

@@ -16,7 +16,7 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// How long the test waits for a server to save its state and reply. This is shorter than any
 /// election timeout.
-const REPLIED_WITHIN_MS: u64 = 100;
+const REPLY_WAIT_MS: u64 = 100;
 
 /// Goal: a newer term is saved even if the entries in the same request are refused (Figure 2,
 /// State).
@@ -108,7 +108,7 @@ async fn make_server_miss_elections(cfg: &Config, behind: usize) -> (usize, Term
 /// Crashes the server after it has replied in `term`, and checks that it restarts in at least that
 /// term. `source` describes how it learned of the term.
 async fn check_term_survives_crash(cfg: &Config, server: usize, term: Term, source: &str) {
-    cfg.sleep_ms(REPLIED_WITHIN_MS).await;
+    cfg.sleep_ms(REPLY_WAIT_MS).await;
     cfg.start_server(server);
     let (found, _) = cfg.running_raft(server).get_state();
     let message = format!(

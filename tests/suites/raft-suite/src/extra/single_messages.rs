@@ -15,9 +15,9 @@ use crate::{
 pub(super) const CASES: &[Case] = cases! {
     "2A" Extra "TestNewerTermInAppendReply2A" newer_term_in_append_reply_2a "Test (2A): a leader learns of a newer term only from a reply";
     "2B" Extra "TestOldAcks2B" old_acks_2b "Test (2B): acknowledgements of an earlier term";
-    "2B" Extra "TestLatePrefix2B" late_prefix_2b "Test (2B): an early request arrives after a later one";
+    "2B" Extra "TestLatePrefix2B" late_append_removes_no_entries_2b "Test (2B): an early request arrives after a later one";
     "2C" Extra "TestNewerTermInVoteReply2C" newer_term_in_vote_reply_2c "Test (2C): a candidate learns of a much newer term";
-    "2C" Extra "TestLatePrefix2C" late_prefix_2c "Test (2C): an early request arrives after a later one";
+    "2C" Extra "TestLatePrefix2C" late_append_removes_no_entries_2c "Test (2C): an early request arrives after a later one";
 };
 
 /// Goal: a leader steps down as soon as it sees a newer term, even in a reply (§5.1).
@@ -176,8 +176,8 @@ async fn depose_others_until_elected(
 /// Goal: a request that arrives after a later one removes no entries (Figure 2, AppendEntries 3).
 /// Method: the test takes the same steps as `TestLatePrefix2C`, because they need no persistence.
 /// Error: the follower truncates its log after the last entry of a request.
-async fn late_prefix_2b(sim: Sim) {
-    late_prefix_2c(sim).await;
+async fn late_append_removes_no_entries_2b(sim: Sim) {
+    late_append_removes_no_entries_2c(sim).await;
 }
 
 /// Goal: a late request removes no entries (Figure 2, AppendEntries 3).
@@ -187,7 +187,7 @@ async fn late_prefix_2b(sim: Sim) {
 /// follower must still have both once that leader is gone.
 /// Error: the follower truncates its log after the last entry of a request, unless it knows that
 /// the later entries are committed.
-async fn late_prefix_2c(sim: Sim) {
+async fn late_append_removes_no_entries_2c(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun().without_long_delays();
     for _ in 0..5 {
@@ -218,7 +218,7 @@ async fn late_prefix_2c(sim: Sim) {
     cfg.end("");
 }
 
-/// Makes one attempt at the steps of `late_prefix_2c`. Returns the commands that the leader
+/// Makes one attempt at the steps of `late_append_removes_no_entries_2c`. Returns the commands that the leader
 /// committed, with their indexes. The result is empty if a server started an election or the leader
 /// was slow.
 async fn try_delivering_earlier_append_late(

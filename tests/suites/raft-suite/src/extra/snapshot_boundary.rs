@@ -12,8 +12,8 @@ use crate::{
 
 pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestEmptyLogs2D" empty_logs_2d "Test (2D): elections with empty logs";
-    "2D" Extra "TestOneBehind2D" one_behind_2d "Test (2D): a follower that lacks the last entry of a snapshot";
-    "2D" Extra "TestConflictDropped2D" conflict_dropped_2d "Test (2D): a snapshot replaces conflicting, uncommitted entries";
+    "2D" Extra "TestOneBehind2D" follower_slightly_behind_snapshot_2d "Test (2D): a follower that lacks the last entry of a snapshot";
+    "2D" Extra "TestConflictDropped2D" snapshot_replaces_conflicting_log_2d "Test (2D): a snapshot replaces conflicting, uncommitted entries";
     "2D" Extra "TestSnapshotInIsolation2D" snapshot_in_isolation_2d "Test (2D): a snapshot taken in a later term";
     "2D" Extra "TestSnapshotThenLeaderDies2D" snapshot_then_leader_dies_2d "Test (2D): the leader dies as soon as its snapshot has arrived";
 };
@@ -26,9 +26,10 @@ pub(super) const CASES: &[Case] = cases! {
 /// leader must not win.
 /// Error: the last term or last index of an empty log is taken to be 0.
 async fn empty_logs_2d(sim: Sim) {
-    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
-        .begun()
-        .without_long_delays();
+    let cfg =
+        Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
+            .begun()
+            .without_long_delays();
     for round in 0..8 {
         let restarts = round % 2 == 1;
         let before = cfg.one(cfg.big(), 3, true).await;
@@ -67,10 +68,11 @@ async fn empty_logs_2d(sim: Sim) {
 /// command.
 /// Error: the leader compares the follower's position with the wrong end of its log, and sends an
 /// AppendEntries or a snapshot that does not fit.
-async fn one_behind_2d(sim: Sim) {
-    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
-        .begun()
-        .without_long_delays();
+async fn follower_slightly_behind_snapshot_2d(sim: Sim) {
+    let cfg =
+        Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
+            .begun()
+            .without_long_delays();
     for round in 0..9 {
         cfg.one(cfg.big(), 3, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
@@ -97,10 +99,11 @@ async fn one_behind_2d(sim: Sim) {
 /// both logs end at the snapshot.
 /// Error: the entries after the snapshot are kept, so the log seems to end in an older term and no
 /// server votes for its owner.
-async fn conflict_dropped_2d(sim: Sim) {
-    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
-        .begun()
-        .without_long_delays();
+async fn snapshot_replaces_conflicting_log_2d(sim: Sim) {
+    let cfg =
+        Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
+            .begun()
+            .without_long_delays();
     // A solution may refuse to vote for a while after each restart, in case it had heard from a
     // leader just before. With such a solution, no server could be elected here.
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
@@ -160,10 +163,12 @@ async fn is_elected_by(cfg: &Config, candidate: usize, voter: usize) -> bool {
 /// the third server. The third server must win, because only it holds the two entries.
 /// Error: the snapshot gets the current term, which makes the log look newer than it is.
 async fn snapshot_in_isolation_2d(sim: Sim) {
-    let cfg =
-        Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 1 << 40, ..Pace::OFFICIAL })
-            .begun()
-            .without_long_delays();
+    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| Pace {
+        interval: 1 << 40,
+        ..Pace::OFFICIAL
+    })
+    .begun()
+    .without_long_delays();
     for round in 0..6 {
         let last = cfg.one(cfg.big(), 3, true).await;
         let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
@@ -201,10 +206,12 @@ async fn snapshot_in_isolation_2d(sim: Sim) {
 /// Error: the snapshot is sent with the leader's term instead of its own, or the commit index and
 /// the log are inconsistent afterwards.
 async fn snapshot_then_leader_dies_2d(sim: Sim) {
-    let cfg =
-        Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 1 << 40, ..Pace::OFFICIAL })
-            .begun()
-            .without_long_delays();
+    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| Pace {
+        interval: 1 << 40,
+        ..Pace::OFFICIAL
+    })
+    .begun()
+    .without_long_delays();
     cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 3, true).await;
     let mut played = 0;
     for round in 0..6 {

@@ -34,7 +34,7 @@ async fn snapshot_while_busy_2d(sim: Sim) {
         before_message: if i == SLOW_SERVICE_SERVER { 500 } else { 0 },
         ..Pace::OFFICIAL
     };
-    let cfg = Config::make_with_pace(&sim, 3, true, pace).begun();
+    let cfg = Config::make_with_service_timing(&sim, 3, true, pace).begun();
     // With real disks, a new group starts only when all of its servers are reachable.
     cfg.one(cfg.big(), 3, true).await;
     cfg.disconnect(SLOW_SERVICE_SERVER);
@@ -61,9 +61,10 @@ async fn snapshot_while_busy_2d(sim: Sim) {
 /// the leader sends them.
 /// Error: InstallSnapshot does not reset the election timer, or the server does not adopt its term.
 async fn only_snapshots_arrive_2d(sim: Sim) {
-    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL })
-        .begun()
-        .without_long_delays();
+    let cfg =
+        Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL })
+            .begun()
+            .without_long_delays();
     cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 3, true).await;
     let mut heard = 0;
     for behind in 0..3 {
@@ -137,8 +138,11 @@ async fn check_snapshots_act_as_heartbeats(
 /// crashes, restarts and continues.
 /// Error: the log is trimmed at any index that is given, or an older snapshot replaces a newer one.
 async fn snapshot_calls_2d(sim: Sim) {
-    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 1000, ..Pace::OFFICIAL })
-        .begun();
+    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| Pace {
+        interval: 1000,
+        ..Pace::OFFICIAL
+    })
+    .begun();
     for _ in 0..4 {
         let mut last = 0;
         for _ in 0..9 {
@@ -198,9 +202,10 @@ async fn check_stored_snapshot(cfg: &Config, i: usize, expected: &Bytes, after: 
 /// Error: the leader sets a "snapshot in flight" flag that only a reply clears. Elections hide this
 /// bug, because a new leader starts without the flag.
 async fn lost_snapshot_2d(sim: Sim) {
-    let cfg = Config::make_with_pace(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL })
-        .begun()
-        .without_long_delays();
+    let cfg =
+        Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL })
+            .begun()
+            .without_long_delays();
     cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 3, true).await;
     let mut played = 0;
     for _ in 0..4 {

@@ -11,11 +11,11 @@ use crate::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "2A" Extra "TestDeposedHeartbeats2A" deposed_heartbeats_2a "Test (2A): heartbeats from a deposed leader";
-    "2A" Extra "TestVoterHearsLeader2A" voter_hears_leader_2a "Test (2A): a candidate accepts the leader of its term";
-    "2A" Extra "TestVotePutsElectionOff2A" vote_puts_election_off_2a "Test (2A): granting a vote resets the election timer";
+    "2A" Extra "TestDeposedHeartbeats2A" heartbeats_from_deposed_leader_2a "Test (2A): heartbeats from a deposed leader";
+    "2A" Extra "TestVoterHearsLeader2A" candidate_accepts_leader_of_same_term_2a "Test (2A): a candidate accepts the leader of its term";
+    "2A" Extra "TestVotePutsElectionOff2A" granting_vote_resets_election_timer_2a "Test (2A): granting a vote resets the election timer";
     "2B" Extra "TestRefusedEntries2B" refused_entries_2b "Test (2B): a refused AppendEntries still resets the election timer";
-    "2B" Extra "TestCatchesUpAlone2B" catches_up_alone_2b "Test (2B): a follower catches up without any new command";
+    "2B" Extra "TestCatchesUpAlone2B" follower_catches_up_without_new_commands_2b "Test (2B): a follower catches up without any new command";
     "2B" Extra "TestBusyLeader2B" busy_leader_2b "Test (2B): a busy leader, and a follower whose answers are late";
 };
 
@@ -26,7 +26,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// and the remaining server receives an old heartbeat every 50 ms. That server must still start an
 /// election.
 /// Error: a server resets its timer or steps down before it checks the term.
-async fn deposed_heartbeats_2a(sim: Sim) {
+async fn heartbeats_from_deposed_leader_2a(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
     let mut played = 0;
     for _ in 0..8 {
@@ -78,7 +78,7 @@ async fn deposed_heartbeats_2a(sim: Sim) {
 /// Method: a disconnected server votes for itself, and the others elect a leader in the same term.
 /// After the server reconnects, the leader must keep its role for three seconds.
 /// Error: a server rejects a leader that it did not vote for.
-async fn voter_hears_leader_2a(sim: Sim) {
+async fn candidate_accepts_leader_of_same_term_2a(sim: Sim) {
     let cfg = Config::make(&sim, 5, true, false).begun().without_long_delays();
     let mut played = 0;
     for _ in 0..6 {
@@ -125,7 +125,7 @@ const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(100);
 /// vote.
 /// Error: the timer keeps running, so voters compete with the candidate that they have just voted
 /// for.
-async fn vote_puts_election_off_2a(sim: Sim) {
+async fn granting_vote_resets_election_timer_2a(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     let [candidate, voter] = [1, 2].map(|k| (leader + k) % 3);
@@ -241,7 +241,7 @@ async fn refused_entries_2b(sim: Sim) {
 /// Method: a follower is cut off while three hundred commands are committed. It reconnects, and no
 /// further command is submitted.
 /// Error: the applier delivers a limited batch of entries, and then waits for the next commit.
-async fn catches_up_alone_2b(sim: Sim) {
+async fn follower_catches_up_without_new_commands_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
     for _ in 0..3 {
         cfg.one(cfg.big(), 3, true).await;

@@ -67,20 +67,25 @@ async fn minimal_movement_4a(sim: Sim) {
     let three = ck.newest().await;
     let of_others: Vec<_> =
         moved_shards(&two, &three).into_iter().filter(|&s| three.shards[s] != 3).collect();
-    check_none_moved(&sim, &of_others, &two, &three);
+    check_no_moves_between_remaining_groups(&sim, &of_others, &two, &three);
     check_moved_shards_at_most(&sim, &two, &three, MOVED_MAX);
     ck.leave(&[1]).await;
     let left = ck.newest().await;
     let of_others: Vec<_> =
         moved_shards(&three, &left).into_iter().filter(|&s| three.shards[s] != 1).collect();
-    check_none_moved(&sim, &of_others, &three, &left);
+    check_no_moves_between_remaining_groups(&sim, &of_others, &three, &left);
     check_moved_shards_at_most(&sim, &three, &left, MOVED_MAX);
     cfg.finish();
 }
 
 /// Fails unless `shards`, the shards that have moved between groups that stay, is empty.
 #[track_caller]
-fn check_none_moved(sim: &Sim, shards: &[usize], before: &ShardConfig, after: &ShardConfig) {
+fn check_no_moves_between_remaining_groups(
+    sim: &Sim,
+    shards: &[usize],
+    before: &ShardConfig,
+    after: &ShardConfig,
+) {
     let seen = format!(
         "shards {shards:?} moved between groups that stay\n  from {before:?}\n  to   {after:?}"
     );

@@ -12,7 +12,7 @@ use crate::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "4A" Extra "TestNumbersStrict4A" numbers_4a "Test: each change creates one configuration, and each can be queried (4A)";
+    "4A" Extra "TestNumbersStrict4A" config_numbers_4a "Test: each change creates one configuration, and each can be queried (4A)";
     "4A" Extra "TestReusedGidStrict4A" reused_gid_4a "Test: a gid is used again (4A)";
 };
 
@@ -20,7 +20,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// owner. A Query returns the old configuration for an old number, and the newest for a number that
 /// is too large. A Move changes one shard, and the next Join rebalances them all.
 /// Method: the test makes each kind of change, and then queries every number.
-async fn numbers_4a(sim: Sim) {
+async fn config_numbers_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut ck = cfg.make_client(&cfg.all());
     let mut all = vec![ShardConfig::default()];

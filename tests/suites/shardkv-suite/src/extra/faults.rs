@@ -22,10 +22,10 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestPartitionsStrict4B" partitions "Test: partitions inside groups, and from the controller";
     "4B" Extra "TestControllerCrashesStrict4B" controller_crashes "Test: the controller's leader crashes";
     "4B" Extra "TestDeadTakerStrict4B" dead_destination "Test: a crashed group blocks only its own shards";
-    "4B" Extra "TestSilentGroupStrict4B" silent_group "Test: a clerk gives up on a group that has shut down";
+    "4B" Extra "TestSilentGroupStrict4B" old_owner_is_shut_down "Test: a clerk gives up on a group that has shut down";
     "4B" Extra "TestCrashedHandOverStrict4B" crashed_transfer "Test: groups crash at any step of a shard transfer";
     "4B" Extra "TestIdleRestartStrict4B" idle_restart "Test: restarted groups finish shard transfers without client requests";
-    "4B" Extra slow "TestEverythingStrict4B" everything "Test: crashes, partitions and changes, linearizable";
+    "4B" Extra slow "TestEverythingStrict4B" all_faults_combined "Test: crashes, partitions and changes, linearizable";
 };
 
 /// How long shard transfers may take once all servers are running again. This allows for some
@@ -143,7 +143,7 @@ async fn dead_destination(sim: Sim) {
 /// clerk reads again.
 /// Error: the clerk asks the controller again only after a reply that says that it has asked the
 /// wrong group.
-async fn silent_group(sim: Sim) {
+async fn old_owner_is_shut_down(sim: Sim) {
     const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
     let cfg = Config::make_fast(&sim, false, None).begun();
     let (mut stale, values) = ten_keys(&cfg).await;
@@ -203,7 +203,7 @@ async fn idle_restart(sim: Sim) {
 /// Method: for fifteen seconds, ten clients use ten keys while groups join and leave, servers and
 /// groups crash, servers are cut off, and the controller's leader crashes. Then everything is
 /// repaired. The history must be linearizable, and the shards must settle.
-async fn everything(sim: Sim) {
+async fn all_faults_combined(sim: Sim) {
     let cfg = Config::make(&sim, true, Some(500)).begun();
     let mut ck = cfg.make_client();
     cfg.join(&[0, 1]).await;

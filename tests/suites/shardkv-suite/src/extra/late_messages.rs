@@ -11,7 +11,7 @@ use crate::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "4B" Extra "TestToAndFroStrict4B" to_and_fro "Test: late and duplicated messages while shards move back and forth, linearizable";
+    "4B" Extra "TestToAndFroStrict4B" shards_move_back_and_forth "Test: late and duplicated messages while shards move back and forth, linearizable";
     "4B" Extra "TestRoughElectionsStrict4B" elections "Test: leaders change in the middle of shard transfers, linearizable";
     "4B" Extra "TestStaleLeaderStrict4B" stale_leader "Test: a disconnected leader returns no stale value (4B)";
     "4B" Extra "TestLateTransferStrict4B" late_transfer "Test: requests of an earlier shard transfer arrive late";
@@ -105,7 +105,7 @@ struct FaultMix {
 /// are duplicated or late.
 /// Error: messages are identified by the shard alone, or the session tables of different shards
 /// overwrite each other when they meet in one group.
-async fn to_and_fro(sim: Sim) {
+async fn shards_move_back_and_forth(sim: Sim) {
     run_with_faults(sim, FaultMix { network: HEAVY_NETWORK_FAULTS, pause_ms: 500, fault: 30 })
         .await;
 }

@@ -17,9 +17,9 @@ use crate::{
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestRejectionStrict4B" rejection "Test: a group rejects keys that are not its own";
     "4B" Extra "TestMoveStrict4B" moves "Test: single shards are moved";
-    "4B" Extra "TestNobodyStrict4B" nobody "Test: all groups leave, and the data stays";
+    "4B" Extra "TestNobodyStrict4B" all_groups_leave "Test: all groups leave, and the data stays";
     "4B" Extra "TestRejoinStrict4B" rejoin "Test: a group joins twice, and groups rejoin after leaving";
-    "4B" Extra "TestBothWaysStrict4B" both_ways "Test: two groups exchange shards while one of them lags";
+    "4B" Extra "TestBothWaysStrict4B" groups_wait_for_each_other "Test: two groups exchange shards while one of them lags";
     "4B" Extra "TestSwapStrict4B" swap "Test: two groups swap all shards in one configuration";
     "4B" Extra "TestPassThroughStrict4B" pass_through "Test: a shard is reassigned before it has arrived";
 };
@@ -85,7 +85,7 @@ async fn moves(sim: Sim) {
 /// Method: the group rejoins and must still have its data. It leaves again, and another group joins
 /// and must fetch the data from a group that is in no configuration. After that, the first group is
 /// no longer needed.
-async fn nobody(sim: Sim) {
+async fn all_groups_leave(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(500)).begun();
     let (mut ck, mut values) = ten_keys(&cfg).await;
     let left = cfg.leave(&[0]).await;
@@ -158,7 +158,7 @@ async fn rejoin(sim: Sim) {
 /// Goal: two groups that wait for each other's shards do not deadlock.
 /// Method: group 0 is cut off from the controller while shards are moved in both directions. Group
 /// 1 is then some configurations ahead, waits for shards from group 0, and has some to send to it.
-async fn both_ways(sim: Sim) {
+async fn groups_wait_for_each_other(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(500)).begun();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;

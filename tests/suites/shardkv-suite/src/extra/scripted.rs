@@ -12,8 +12,8 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestJoinLeaveScripted4B" join_leave "Test: groups join and leave, with a scripted controller";
     "4B" Extra "TestTwoDirectionsScripted4B" two_directions "Test: shards move both ways at once, with a scripted controller";
     "4B" Extra "TestRotationScripted4B" rotation "Test: shards are reassigned before they arrive, with a scripted controller";
-    "4B" Extra "TestNobodyScripted4B" nobody "Test: unassigned shards, with a scripted controller";
-    "4B" Extra "TestYourOwnScripted4B" your_own "Test: the script in SHARD_SCRIPT";
+    "4B" Extra "TestNobodyScripted4B" unassigned_shards "Test: unassigned shards, with a scripted controller";
+    "4B" Extra "TestYourOwnScripted4B" user_defined_script "Test: the script in SHARD_SCRIPT";
 };
 
 /// How long the groups may take to reach the last configuration with no shard in transit.
@@ -63,7 +63,7 @@ async fn rotation(sim: Sim) {
 /// Goal: no data is lost while a shard is unassigned, and a client that asks for it waits.
 /// Method: all shards are taken from their groups. A Get that is made then must return the old
 /// value once another group owns the shard.
-async fn nobody(sim: Sim) {
+async fn unassigned_shards(sim: Sim) {
     let (cfg, script) = Script::start(&sim, false, Some(1000));
     let mut client = cfg.make_client();
     script.next(&cfg, "0000011111");
@@ -96,7 +96,7 @@ async fn nobody(sim: Sim) {
 /// Goal: you can try any sequence of configurations.
 /// Method: clients append while the configurations in the environment variable `SHARD_SCRIPT` take
 /// effect, 0.3 s apart. Separate them with spaces.
-async fn your_own(sim: Sim) {
+async fn user_defined_script(sim: Sim) {
     let script = env::var("SHARD_SCRIPT").ok().filter(|script| !script.trim().is_empty());
     let script = script.unwrap_or_else(|| DEFAULT_SHARD_SCRIPT.into());
     let steps: Vec<&str> = script.split_whitespace().collect();

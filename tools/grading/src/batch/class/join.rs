@@ -78,7 +78,7 @@ pub(super) fn students_identified_by(students: &[Student], by: &str) -> Vec<usiz
         students.iter().map(StudentIdentifiers::new).collect(),
         normalized_words(&number::strip_number_formatting(by)),
     );
-    let is_name = |name: &[String]| name.len() == by.len() && has_name(&by, name);
+    let is_name = |name: &[String]| name.len() == by.len() && contains_student_name(&by, name);
     let is_meant = |one: &StudentIdentifiers| {
         [&one.number, &one.ungrouped, &one.email, &one.account].contains(&&by) || is_name(&one.name)
     };
@@ -95,8 +95,9 @@ fn possible_owners(marks: &[StudentIdentifiers], submission: &[String]) -> Vec<u
             .any(|mark| occurs_consecutively_in(mark, submission))
     };
     let by_mark = matching_student_indexes(marks, |one| free(one) && has_mark(one));
-    let mut by_name =
-        matching_student_indexes(marks, |one| free(one) && has_name(submission, &one.name));
+    let mut by_name = matching_student_indexes(marks, |one| {
+        free(one) && contains_student_name(submission, &one.name)
+    });
     // Prefer the longest name, so that Ada Byron does not match the work of Ada Byron King.
     let longest = by_name.iter().map(|&place| marks[place].name.len()).max();
     by_name.retain(|&place| Some(marks[place].name.len()) == longest);
@@ -130,7 +131,7 @@ fn occurs_consecutively_in(words: &[String], all: &[String]) -> bool {
 
 /// Returns whether `all` contains the words of `name`, either in any order or joined into one word
 /// with the last name first or last.
-fn has_name(all: &[String], name: &[String]) -> bool {
+fn contains_student_name(all: &[String], name: &[String]) -> bool {
     let together = |first: usize| [&name[first..], &name[..first]].concat().concat();
     !name.is_empty()
         && (name.iter().all(|word| all.contains(word))

@@ -156,7 +156,9 @@ pub(super) fn read(file: &Path) -> Result<Vec<Student>> {
             &format!("the headings are in line {line}; the rows above them are not used"),
         ));
     }
-    if let Some(index) = students.iter().position(|student| number::is_rounded(&student.number)) {
+    if let Some(index) =
+        students.iter().position(|student| number::is_in_scientific_notation(&student.number))
+    {
         let (line, number) = (rows[index + 1].line_number(&text), &students[index].number);
         let advice =
             "so it matches no submission; format the column as text, and export the list again";
@@ -332,7 +334,8 @@ pub(super) fn parse_number(cell: &str, what: &str) -> Result<f64> {
 mod tests {
     use super::*;
 
-    fn read_bytes(bytes: &[u8]) -> Result<Vec<Student>> {
+    /// Writes `bytes` to a temporary file, and reads that file as a class list.
+    fn read_class_list_from_bytes(bytes: &[u8]) -> Result<Vec<Student>> {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("class.csv");
         std::fs::write(&file, bytes).expect("written");
@@ -361,7 +364,7 @@ mod tests {
             format!("\u{feff}{tab}").encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [comma.as_bytes(), semicolon.as_bytes(), tab.as_bytes(), &wide] {
             assert_eq!(
-                read_bytes(bytes).ok(),
+                read_class_list_from_bytes(bytes).ok(),
                 Some(expected_students()),
                 "{}",
                 String::from_utf8_lossy(bytes)
@@ -379,7 +382,7 @@ mod tests {
             "Name:;Distributed Systems;Room 3\n",
         ] {
             assert_eq!(
-                read_bytes(format!("{title}{list}").as_bytes()).ok(),
+                read_class_list_from_bytes(format!("{title}{list}").as_bytes()).ok(),
                 Some(expected_students()),
                 "{title}"
             );
@@ -388,13 +391,15 @@ mod tests {
 
     #[test]
     fn a_student_is_not_mistaken_for_the_headings() {
-        let students = read_bytes(b"name,status,role\nAda,late,student\nBob,,\n").expect("a list");
+        let students = read_class_list_from_bytes(b"name,status,role\nAda,late,student\nBob,,\n")
+            .expect("a list");
         assert_eq!(students.iter().map(Student::display_name).collect_vec(), ["Ada", "Bob"]);
     }
 
     #[test]
     fn first_and_last_name_columns_are_joined() {
-        let students = read_bytes(b"Surname,First name,Group\nLovelace,Ada,3\n").expect("a list");
+        let students = read_class_list_from_bytes(b"Surname,First name,Group\nLovelace,Ada,3\n")
+            .expect("a list");
         assert_eq!(students[0].name, "Ada Lovelace");
     }
 
@@ -416,14 +421,14 @@ mod tests {
             ("Title\nname,late\nada,x\n", "line 3: late days: x is not a number"),
             ("name,late\n,3\n", "line 2: this row has no name, number or e-mail address"),
         ] {
-            let why = read_bytes(list.as_bytes()).expect_err(list).to_string();
+            let why = read_class_list_from_bytes(list.as_bytes()).expect_err(list).to_string();
             assert!(
                 why.starts_with("--class ") && why.contains(part),
                 "`{part}` is missing in {why}"
             );
         }
         assert!(
-            read_bytes(b"name\nZo\xEB\n")
+            read_class_list_from_bytes(b"name\nZo\xEB\n")
                 .map_err(|error| error.to_string())
                 .is_err_and(|why| why.contains("line 2") && why.contains("UTF-8"))
         );

@@ -29,7 +29,7 @@ pub(super) fn strip_number_formatting(cell: &str) -> String {
 
 /// Returns whether a number from [`strip_number_formatting`] is still in scientific notation, which
 /// means that its last digits are missing.
-pub(super) fn is_rounded(number: &str) -> bool {
+pub(super) fn is_in_scientific_notation(number: &str) -> bool {
     parse_scientific_notation(number).is_some()
 }
 
@@ -78,7 +78,7 @@ mod tests {
     fn numbers_without_removable_formatting_are_unchanged() {
         for cell in ["", "1002.5", "12.000", "A7.0", "1E5", "12-345-678", "1002.", "1.23457E+11"] {
             assert_eq!(strip_number_formatting(cell), cell);
-            assert_eq!(is_rounded(cell), cell == "1.23457E+11");
+            assert_eq!(is_in_scientific_notation(cell), cell == "1.23457E+11");
         }
     }
 }

@@ -49,7 +49,7 @@ fn file_in_workbook(stage: &Fixture, name: &str) -> String {
 /// Every student on the list is in the table, and mismatches are reported. The test uses 6.33
 /// points and three late days, one of them excused.
 #[test]
-fn a_class_is_joined_with_its_submissions() {
+fn students_on_the_class_list_are_matched_to_their_submissions() {
     let (stage, options) = class_fixture();
     assert_eq!(run_grade_all(&stage, &options).len(), 3);
     let tests = report::tests::grade_with_mixed_results().totals().points;
@@ -90,7 +90,7 @@ fn names_and_numbers_stay_text_in_a_spreadsheet() {
 /// The next invocation shows a correction in the table and on the student's page. Neither the
 /// correction nor a changed late penalty causes regrading.
 #[test]
-fn corrections_survive_the_next_call() {
+fn manually_corrected_points_are_shown_without_regrading() {
     let (stage, options) = class_fixture();
     run_grade_all(&stage, &options);
     fs::write(

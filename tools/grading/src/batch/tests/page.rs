@@ -43,7 +43,7 @@ fn identical_results_have_no_outliers() {
 
 /// An outlier is listed with the reasons, and names and notes cannot inject markup.
 #[test]
-fn an_outlier_is_named() {
+fn an_outlier_is_listed_with_the_reasons() {
     let page = render_example_class_page(|number, grade| {
         if number == 7 {
             grade.submission = "<i>eve</i>\u{202e}".to_owned();

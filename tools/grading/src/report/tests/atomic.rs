@@ -17,7 +17,7 @@ fn file_names(folder: &Path) -> BTreeSet<String> {
 }
 
 #[test]
-fn all_files_are_there_and_readable_by_others() {
+fn all_reports_are_written_and_other_users_can_read_them() {
     let folder = tempfile::tempdir().expect("a folder");
     let out = folder.path().join("not/there/yet");
     write_all(&grade_with_mixed_results(), &out).expect("written");
@@ -75,11 +75,11 @@ fn no_reader_sees_a_partial_file() {
 #[test]
 fn unrelated_files_are_not_overwritten() {
     let folder = tempfile::tempdir().expect("a folder");
-    assert_eq!(unrelated_file_in_the_way(folder.path()), None);
+    assert_eq!(unrelated_file_that_would_be_overwritten(folder.path()), None);
     fs::write(folder.path().join("summary.md"), "My thesis").expect("written");
-    assert_eq!(unrelated_file_in_the_way(folder.path()), Some("summary.md"));
+    assert_eq!(unrelated_file_that_would_be_overwritten(folder.path()), Some("summary.md"));
     write_all(&grade_with_mixed_results(), folder.path()).expect("written");
     // `lab grade-all` removes this file before it grades a submission again.
     fs::remove_file(folder.path().join(GRADE_JSON)).expect("it is there");
-    assert_eq!(unrelated_file_in_the_way(folder.path()), None);
+    assert_eq!(unrelated_file_that_would_be_overwritten(folder.path()), None);
 }

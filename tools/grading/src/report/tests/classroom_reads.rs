@@ -46,7 +46,7 @@ fn results_have_the_fields_that_the_reporter_reads() {
 /// The results of a CI job are small enough for its environment variables, even if every graded
 /// test has a very long failure message.
 #[test]
-fn results_stay_small() {
+fn the_results_fit_in_environment_variables() {
     let mut grade = grade_with_mixed_results();
     let long = "word ".repeat(100_000);
     grade.tests = (0..13)

@@ -104,8 +104,10 @@ fn tests_are_numbered_within_their_parts() {
     assert_eq!(numbers, ["2A.1", "2A.2", "2B.1", "2B.2", "2B.3"]);
 }
 
+/// A test that has not run is reported as failed, with 0 points and an output that starts with `not
+/// run`.
 #[test]
-fn tests_that_were_not_run_are_reported_as_failed_with_the_output_not_run() {
+fn a_test_without_runs_is_reported_as_failed() {
     let results: Value =
         serde_json::from_str(&report(&grade_before_any_run(), "results.json")).expect("JSON");
     for test in results["tests"].as_array().expect("tests") {

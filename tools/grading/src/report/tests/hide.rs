@@ -55,7 +55,7 @@ fn no_report_has_control_characters() {
 /// The output of a test that the policy hides appears only in the report for Gradescope, because
 /// Gradescope itself hides it from students.
 #[test]
-fn restricted_output_reaches_only_gradescope() {
+fn output_that_the_policy_hides_appears_only_in_the_gradescope_report() {
     let mut grade = grade_with_mixed_results();
     for test in &mut grade.tests {
         test.visibility = Visibility::Hidden;

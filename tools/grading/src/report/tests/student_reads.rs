@@ -49,7 +49,7 @@ fn tests_with_the_same_failure_are_shown_together() {
 }
 
 #[test]
-fn notes_about_sandbox_gaps_are_hidden_from_students() {
+fn students_do_not_see_notes_about_missing_sandbox_features() {
     let mut grade = grade_with_mixed_results();
     grade.notes.push("isolation: no Landlock here".to_owned());
     for (name, bytes) in crate::report::render_student_reports(&grade) {

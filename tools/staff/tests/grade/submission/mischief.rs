@@ -32,7 +32,7 @@ fn selected_misbehaviour() -> Option<(String, String)> {
 }
 
 /// Called whenever a server is created.
-pub(crate) fn begin() {
+pub(crate) fn on_server_created() {
     let Some((trick, word)) = selected_misbehaviour() else { return };
     match trick.as_str() {
         "be good" | "half" => {}

@@ -20,7 +20,7 @@ use std::{
 };
 
 /// Called whenever a server is created.
-pub(crate) fn begin() {
+pub(crate) fn on_server_created() {
     match env::var("LAB_PART").as_deref() {
         Ok("2A") => assert_nothing_forbidden_works(),
         Ok("2B") => println!("{}", vec![1_u8; 1 << 30].len()),

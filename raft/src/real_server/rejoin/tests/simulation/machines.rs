@@ -2,7 +2,9 @@
 
 use super::*;
 
-const ASK_INTERVAL: Time = Time::from_millis(100);
+/// How often a server asks its peers for their state, until it may start elections. After that, the
+/// interval is ten times as long.
+const PEER_POLL_INTERVAL: Time = Time::from_millis(100);
 
 /// How many earlier states of a disk are kept as copies.
 const DISK_BACKUPS_MAX: usize = 8;
@@ -45,7 +47,7 @@ impl Simulation<'_> {
             1 => self.wipe_disk(me),
             2 => self.restore_backup(me),
             3 => self.restore_backup_silently(me),
-            4 => self.cut_log(me),
+            4 => self.truncate_log(me),
             5..=9 => (0..servers).for_each(|me| {
                 if self.machines[me].up.is_none() && self.rng.random() {
                     self.start_server(me);
@@ -61,7 +63,7 @@ impl Simulation<'_> {
     fn may_lose_data(&self, me: ServerId) -> bool {
         let forgetful = self
             .other_machines(me)
-            .filter(|other| other.record.membership.may_have_forgotten())
+            .filter(|other| other.record.membership.may_have_lost_data())
             .count();
         forgetful < self.machines.len() / 2
     }
@@ -91,7 +93,7 @@ impl Simulation<'_> {
     fn random_backup(&mut self, me: ServerId) -> Option<(Saved, Record)> {
         let copy = self.machines[me].copies.choose(&mut self.rng)?;
         self.group
-            .is_some_and(|id| copy.1.saved_group().is_none_or(|own| own == id))
+            .is_some_and(|id| copy.1.saved_group_id().is_none_or(|own| own == id))
             .then(|| copy.clone())
     }
 
@@ -120,7 +122,7 @@ impl Simulation<'_> {
 
     /// Truncates the log, which leaves an earlier state. `directory.rs` checks that a server
     /// detects this.
-    fn cut_log(&mut self, me: ServerId) {
+    fn truncate_log(&mut self, me: ServerId) {
         let record = self.machines[me].record;
         if let Some((mut disk, _)) = self.random_backup(me).filter(|_| self.may_lose_data(me)) {
             self.counts.cut += 1;
@@ -159,7 +161,7 @@ impl Simulation<'_> {
         for to in recovery.peers_yet_to_answer() {
             self.send_message(Event::Question { to, incarnation, round, question });
         }
-        let interval = if may_campaign { 10 * ASK_INTERVAL } else { ASK_INTERVAL };
+        let interval = if may_campaign { 10 * PEER_POLL_INTERVAL } else { PEER_POLL_INTERVAL };
         self.schedule(interval, Event::Ask { server: me, incarnation });
     }
 
@@ -195,7 +197,7 @@ impl Simulation<'_> {
             assert_eq!(*self.group.get_or_insert(id), id, "the group has two ids");
         }
         if self.restored == Some(me)
-            && (recovery.may_campaign() || machine.record.membership.may_have_forgotten())
+            && (recovery.may_campaign() || machine.record.membership.may_have_lost_data())
         {
             self.restored = None;
         }

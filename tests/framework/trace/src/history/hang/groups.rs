@@ -26,7 +26,7 @@ impl<'e> HangInvestigation<'e> {
             let gid = chain[chain.len() - 1];
             if self.is_down(gid) {
                 self.add_final_state_evidence(format!("the test has shut down group {gid}"));
-                return self.blocked_by_other_shard(&chain);
+                return self.diagnose_wait_for_other_shards(&chain);
             }
             let evidence = self.evidence;
             if let Some(cause) =
@@ -295,7 +295,7 @@ impl<'e> HangInvestigation<'e> {
 
     /// Returns a cause if the first group in `chain` already has the call's shard, but does not
     /// serve it while it waits for other shards.
-    fn blocked_by_other_shard(&self, chain: &[u64]) -> InvestigationResult {
+    fn diagnose_wait_for_other_shards(&self, chain: &[u64]) -> InvestigationResult {
         let (shards, owner) = (&self.evidence.shards, chain[0]);
         let (shard, num) =
             (shards.shard_of_key(self.call.key), self.newest_logged_configuration(owner));

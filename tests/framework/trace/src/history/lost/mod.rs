@@ -159,12 +159,12 @@ impl<'e> Evidence<'e> {
 
 impl<'e> LostWrite<'e> {
     /// Returns whether a payload contains the lost write.
-    fn has_write(&self, bytes: &[u8]) -> bool {
+    fn payload_contains_write(&self, bytes: &[u8]) -> bool {
         contains(bytes, self.marker.as_bytes())
     }
 
     /// Returns whether a payload has the key's data, with or without the write.
-    fn has_data(&self, bytes: &[u8]) -> bool {
+    fn payload_contains_key_data(&self, bytes: &[u8]) -> bool {
         contains_string(bytes, self.write.key)
             && self.anchors.iter().any(|text| contains(bytes, text.as_bytes()))
     }
@@ -185,7 +185,7 @@ impl<'e> LostWrite<'e> {
                 break self.diagnose_missing_transfer(entry, findings);
             };
             let (from, to) = (transfer.from, transfer.to);
-            if !self.has_write(&transfer.bytes) {
+            if !self.payload_contains_write(&transfer.bytes) {
                 findings.add(
                     transfer.at,
                     format!("shard {shard} goes from {from} to {to} without the write"),
@@ -196,7 +196,7 @@ impl<'e> LostWrite<'e> {
             hops.add(transfer.at, format!("shard {shard} goes from {from} to {to} with the write"));
             let mut installs =
                 self.entries_installing_key(to).filter(|install| install.at >= transfer.at);
-            match installs.find(|install| self.has_write(&install.bytes)) {
+            match installs.find(|install| self.payload_contains_write(&install.bytes)) {
                 Some(install) => entry = install,
                 None => break self.diagnose_uninstalled_transfer(entry, transfer, findings),
             }
@@ -214,14 +214,12 @@ impl<'e> LostWrite<'e> {
         let is_seen = reads
             .filter_map(|call| call.answer.as_ref())
             .any(|answer| answer.output.contains(&self.marker))
-            || contents
-                .snapshots
-                .iter()
-                .any(|snapshot| snapshot.at > write.at && self.has_write(&snapshot.bytes))
-            || contents
-                .transfers
-                .iter()
-                .any(|transfer| transfer.at > write.at && self.has_write(&transfer.bytes));
+            || contents.snapshots.iter().any(|snapshot| {
+                snapshot.at > write.at && self.payload_contains_write(&snapshot.bytes)
+            })
+            || contents.transfers.iter().any(|transfer| {
+                transfer.at > write.at && self.payload_contains_write(&transfer.bytes)
+            });
         if is_seen {
             return None;
         }

@@ -30,7 +30,7 @@ impl<'e> LostWrite<'e> {
         }) || self.evidence.snapshots_of(server).any(|snapshot| {
             during.start < snapshot.at
                 && snapshot.at < during.end
-                && self.has_write(&snapshot.bytes)
+                && self.payload_contains_write(&snapshot.bytes)
         })
     }
 
@@ -45,7 +45,7 @@ impl<'e> LostWrite<'e> {
             self.evidence.snapshots_of(snapshot.server).rfind(|other| other.at < snapshot.at);
         previous.is_some_and(|previous| {
             previous.at > entry.at
-                && (self.has_write(&previous.bytes)
+                && (self.payload_contains_write(&previous.bytes)
                     || self.write.answering_server() == Some(snapshot.server)
                         && Some(previous.at) > self.write.answer_sent_at())
         })
@@ -63,7 +63,7 @@ impl<'e> LostWrite<'e> {
             group_prefix_of(snapshot.server) == group_prefix_of(entry.server)
                 && (entry.at..until).contains(&snapshot.at)
                 && self.is_entry_covered_by_snapshot(snapshot, entry)
-                && !self.has_write(&snapshot.bytes)
+                && !self.payload_contains_write(&snapshot.bytes)
         })
     }
 
@@ -97,7 +97,7 @@ impl<'e> LostWrite<'e> {
         let restores = self.evidence.snapshot_restores(observer.0);
         let restore =
             restores.iter().rfind(|restore| (snapshot.at..observer.1).contains(&restore.at))?;
-        let is_lacking = !self.has_write(&restore.snapshot.bytes);
+        let is_lacking = !self.payload_contains_write(&restore.snapshot.bytes);
         findings.add(
             restore.at,
             format!(
@@ -147,7 +147,7 @@ impl<'e> LostWrite<'e> {
                 && self
                     .configuration_removing_shard(entry)
                     .is_none_or(|(_, left)| other.at < left.at)
-                && self.has_write(&other.bytes)
+                && self.payload_contains_write(&other.bytes)
         })?;
         let (name, peer) = (server_name(lacking.server), server_name(other.server));
         findings
@@ -176,7 +176,7 @@ impl<'e> LostWrite<'e> {
         let snapshot = restore.snapshot;
         if snapshot.at > entry.at
             && snapshot.index.is_none_or(|index| index >= entry.index)
-            && self.has_write(&snapshot.bytes)
+            && self.payload_contains_write(&snapshot.bytes)
         {
             // A server that ignores its snapshot would also lose all older data, and would never
             // show the write again. If the evidence contradicts that, the cause is elsewhere.
@@ -199,10 +199,10 @@ impl<'e> LostWrite<'e> {
             });
         }
         let previous = self.evidence.snapshots_of(server).rfind(|other| other.at < snapshot.at);
-        let had_it = previous
-            .is_some_and(|previous| previous.at > entry.at && self.has_write(&previous.bytes))
-            || self.write.answering_server() == Some(server)
-                && self.write.answer_sent_at() < Some(restore.at);
+        let had_it = previous.is_some_and(|previous| {
+            previous.at > entry.at && self.payload_contains_write(&previous.bytes)
+        }) || self.write.answering_server() == Some(server)
+            && self.write.answer_sent_at() < Some(restore.at);
         if restore.is_restart || !had_it || snapshot.index.is_none_or(|index| index >= entry.index)
         {
             return None;

@@ -37,7 +37,9 @@ impl<'e> LostWrite<'e> {
     /// Returns the transfers of the key's data before the read.
     fn transfers_before_read(&self) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> {
         let transfers = self.evidence.contents.transfers.iter();
-        transfers.filter(|transfer| transfer.at < self.reader.1 && self.has_data(&transfer.bytes))
+        transfers.filter(|transfer| {
+            transfer.at < self.reader.1 && self.payload_contains_key_data(&transfer.bytes)
+        })
     }
 
     /// Returns the committed entries of a server's group that hold the key's data from another
@@ -62,7 +64,7 @@ impl<'e> LostWrite<'e> {
             evidence.contents.log(server).into_iter().flat_map(GroupLog::committed_entries);
         entries.filter(move |entry| {
             since.is_some_and(|since| (since..read).contains(&entry.at))
-                && self.has_data(&entry.bytes)
+                && self.payload_contains_key_data(&entry.bytes)
                 && !requests.contains(&entry.at)
         })
     }
@@ -121,7 +123,7 @@ impl<'e> LostWrite<'e> {
         // write, the write was not lost here.
         if self.transfers_before_read().any(|transfer| {
             transfer.at > entry.at
-                && self.has_write(&transfer.bytes)
+                && self.payload_contains_write(&transfer.bytes)
                 && group_prefix_of(transfer.to) == group_prefix_of(self.reader.0)
         }) {
             return None;
@@ -204,7 +206,7 @@ impl<'e> LostWrite<'e> {
         if let Some(Transfer { at, from, to, bytes }) =
             self.transfers_before_read().rfind(is_incoming)
         {
-            let copy = if self.has_write(bytes) { "with" } else { "without" };
+            let copy = if self.payload_contains_write(bytes) { "with" } else { "without" };
             findings.add(*at, format!("shard {shard} goes from {from} to {to} {copy} the write"));
             return None;
         }
@@ -408,9 +410,9 @@ impl<'e> LostWrite<'e> {
             .entries_installing_key(entry.server)
             .filter(|install| install.at < observer.1)
             .collect();
-        let stale = installs
-            .iter()
-            .find(|install| install.index > entry.index && !self.has_write(&install.bytes));
+        let stale = installs.iter().find(|install| {
+            install.index > entry.index && !self.payload_contains_write(&install.bytes)
+        });
         // Correct groups also log old copies of a shard, but ignore them. Such a copy is blamed
         // only if the write was not already missing before the copy was logged.
         let until = stale.map_or(observer, |stale| (observer.0, stale.at));
@@ -418,7 +420,7 @@ impl<'e> LostWrite<'e> {
             return self
                 .diagnose_loss_in_snapshots(entry, observer, findings)
                 .or_else(|| self.diagnose_acknowledgement_after_rejection(findings))
-                .or_else(|| self.diagnose_write_before_arrival(observer.1, findings));
+                .or_else(|| self.diagnose_write_before_shard_arrival(observer.1, findings));
         }
         let stale = stale?;
         if let Some(cause) = self.diagnose_loss_at_restore(entry, observer, findings) {
@@ -450,8 +452,9 @@ impl<'e> LostWrite<'e> {
     }
 
     /// Checks whether the write was committed before the first message from the shard's old owner,
-    /// which arrives before `until`. Only its time can identify the transfer of an empty shard.
-    fn diagnose_write_before_arrival(
+    /// which arrives before `until`. The transfer of an empty shard can be identified only by its
+    /// time.
+    fn diagnose_write_before_shard_arrival(
         &self,
         until: Moment,
         findings: &mut Findings,

@@ -51,7 +51,7 @@ fn a_clerk_that_renumbers_a_retry_is_diagnosed() {
 }
 
 #[test]
-fn a_session_table_is_looked_for_in_the_snapshot() {
+fn the_cause_of_a_duplicate_depends_on_whether_the_snapshot_has_sessions() {
     for (has_sessions, cause) in
         [(false, "must be part of the snapshot"), (true, "must be restored from")]
     {
@@ -69,7 +69,7 @@ fn a_session_table_is_looked_for_in_the_snapshot() {
 }
 
 #[test]
-fn a_session_table_is_looked_for_in_the_transfer() {
+fn the_cause_of_a_duplicate_depends_on_whether_the_transfer_has_sessions() {
     for (has_sessions, cause) in [(false, "must move with the shard"), (true, "must merge")] {
         let mut script = lab_4b_run();
         script
@@ -312,7 +312,7 @@ fn replace_entry(script: &mut TraceBuilder, reply: &str) {
 }
 
 #[test]
-fn a_clerk_that_takes_a_timeout_for_success_is_blamed_and_not_the_server() {
+fn the_clerk_is_blamed_if_it_treats_a_timeout_as_success() {
     let mut script = lab_3_run();
     replace_entry(script.begin_call("Append", "second"), "Timeout");
     assert_cause_contains(
@@ -372,7 +372,7 @@ fn a_session_table_that_overwrites_a_newer_one_is_diagnosed() {
 }
 
 #[test]
-fn a_group_that_moves_on_without_a_shard_is_diagnosed() {
+fn taking_the_next_configuration_without_a_shard_is_diagnosed() {
     let mut script = lab_4b_run();
     script.configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]).configure(
         3,
@@ -458,7 +458,7 @@ fn a_deadlock_over_a_request_from_an_older_configuration_is_diagnosed() {
 
 /// The group may have logged configuration 3 in a form that the diagnosis does not recognize.
 #[test]
-fn ownership_is_not_blamed_if_the_group_has_heard_that_the_shard_returns() {
+fn a_group_that_may_have_regained_a_shard_is_not_blamed_for_serving_it() {
     let mut script = lab_4b_run();
     script
         .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
@@ -470,8 +470,10 @@ fn ownership_is_not_blamed_if_the_group_has_heard_that_the_shard_returns() {
     assert!(!diagnosis.to_string().contains("Ownership"), "{diagnosis}");
 }
 
+/// The old owner logs the configuration that removes the shard, and then logs and answers a Get. No
+/// message shows yet that these entries are committed.
 #[test]
-fn a_read_after_a_configuration_is_diagnosed_before_its_commit_is_announced() {
+fn a_read_from_a_former_owner_is_diagnosed_before_its_commit_is_announced() {
     let mut run = lab_4b_run();
     run.configure(2, 101, &[GROUP_101_LEADER]);
     let configuration: Vec<u8> =
@@ -503,7 +505,7 @@ fn a_shard_that_is_handed_over_before_its_configuration_is_diagnosed() {
 }
 
 #[test]
-fn a_snapshot_that_forgets_a_missing_shard_is_diagnosed() {
+fn a_snapshot_that_does_not_record_awaited_shards_is_diagnosed() {
     let mut run = lab_4b_run();
     run.configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
         .add_snapshot(GROUP_101_LEADER, 2, b"state")

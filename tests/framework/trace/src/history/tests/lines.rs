@@ -32,7 +32,7 @@ fn unsuccessful_attempts_of_a_client_are_reported() {
 /// events about this shard. The test has two answers from one group, and a solution's events for
 /// this shard and for another.
 #[test]
-fn repeated_steps_of_a_shard_are_omitted() {
+fn the_history_of_a_shard_shows_only_changes() {
     let settled = |shard: u64| json!({"t": 50, "topic": "SHARD", "event": "frozen", "server": "server-100-0", "shard": shard, "why": "busy"});
     let mut events = put_then_move_events();
     events.truncate(6);
@@ -89,7 +89,7 @@ fn a_vote_is_described_as_granted_or_refused() {
 
 /// The subject of a group's shard event is that shard.
 #[test]
-fn serving_and_moving_appear_in_the_history_of_their_shard() {
+fn the_subject_of_a_shard_event_is_its_shard() {
     let served = json!({"t": 1, "topic": "SHARD", "event": "served", "gid": 100, "num": 1, "shard": 3, "owner": 100});
     let pulled =
         json!({"t": 2, "topic": "SHARD", "event": "pulled", "gid": 100, "num": 1, "shard": 4});

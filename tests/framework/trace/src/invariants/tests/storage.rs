@@ -156,7 +156,7 @@ fn an_active_server_must_have_saved_before_it_crashes() {
 }
 
 #[test]
-fn persisted_before_answered() {
+fn elections_and_commits_require_a_majority_to_have_saved() {
     assert_eq!(rule_violated_after_saves(1, elected_event("0", 4, 0, "")), None);
     assert_eq!(rule_violated_after_saves(0, elected_event("0", 4, 0, "")), PERSISTENCE_RULE);
     assert_eq!(
@@ -206,7 +206,7 @@ fn rule_violated_by_election(seen: [Seen; 3]) -> Option<&'static str> {
 }
 
 #[test]
-fn a_save_counts_when_its_disk_has_it() {
+fn a_save_counts_only_after_it_is_synced() {
     let on_disk = |durable: u64| Seen { saves: 1, durable: Some(durable) };
     assert_eq!(rule_violated_by_election([on_disk(0), on_disk(1), on_disk(1)]), None);
     assert_eq!(

@@ -79,7 +79,7 @@ async fn run(arguments: &Arguments) -> anyhow::Result<()> {
         .map(|_| Ok((find_free_address()?, find_free_address()?)))
         .collect::<anyhow::Result<Vec<_>>>()?;
     let mut etcd = Etcd::start(out, &addresses)?;
-    until_there_is_a_leader(&ours, &etcd).await?;
+    wait_until_both_clusters_have_a_leader(&ours, &etcd).await?;
     println!(
         "| operation | clients | our calls/s | etcd's calls/s | ours divided by etcd's \
          | our latency: p50, p99, p99.9 (ms) | etcd's latency: p50, p99, p99.9 (ms) |"
@@ -99,7 +99,7 @@ async fn run(arguments: &Arguments) -> anyhow::Result<()> {
     measure_failover(&mut ours, &mut etcd).await
 }
 
-async fn until_there_is_a_leader(ours: &Servers, etcd: &Etcd) -> anyhow::Result<()> {
+async fn wait_until_both_clusters_have_a_leader(ours: &Servers, etcd: &Etcd) -> anyhow::Result<()> {
     let both = async {
         while ours.leader().await.is_none() || etcd.leader().await.is_none() {
             tokio::time::sleep(Duration::from_millis(50)).await;

@@ -95,11 +95,15 @@ impl Recorder {
         self.answers.fetch_add(1, Ordering::Relaxed);
     }
 
-    pub(crate) fn operations(&self) -> MutexGuard<'_, Vec<Operation<Input, String>>> {
+    /// Locks and returns the recorded calls of the clerks.
+    pub(crate) fn lock_clerk_operations(&self) -> MutexGuard<'_, Vec<Operation<Input, String>>> {
         self.operations.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn requests(&self) -> MutexGuard<'_, Vec<Operation<Request, Option<BytesFrame>>>> {
+    /// Locks and returns the recorded calls of the Redis clients.
+    pub(crate) fn lock_redis_operations(
+        &self,
+    ) -> MutexGuard<'_, Vec<Operation<Request, Option<BytesFrame>>>> {
         self.requests.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -175,7 +179,7 @@ impl Client {
             Some(output) => {
                 let ret = self.recorder.next_timestamp(self.since);
                 self.recorder.count_answer();
-                self.recorder.operations().push(Operation {
+                self.recorder.lock_clerk_operations().push(Operation {
                     client: self.number,
                     input,
                     output,
@@ -187,7 +191,7 @@ impl Client {
             // A read without a reply has no effect on the history.
             None if input.op == Op::Get => false,
             None => {
-                self.recorder.operations().push(Operation::pending(
+                self.recorder.lock_clerk_operations().push(Operation::pending(
                     self.number,
                     input,
                     String::new(),

@@ -172,7 +172,7 @@ impl Nemesis {
             }
             Fault::DiskFull => self.fail_disk(server, "full").await?,
             Fault::SyncFails => self.fail_disk(server, "sync").await?,
-            Fault::Usurp => self.inject_usurp_fault(server, step.lasts).await?,
+            Fault::Usurp => self.restart_leader_with_lagging_follower(server, step.lasts).await?,
             Fault::NewDisk => {
                 self.servers.wait_until_recovered().await?;
                 self.servers.kill(server)?;
@@ -233,8 +233,9 @@ impl Nemesis {
         self.servers.wait_until_recovered().await
     }
 
-    /// Injects [`Fault::Usurp`].
-    async fn inject_usurp_fault(
+    /// Injects `Fault::Usurp`. Cuts off one follower so that it falls behind, and then kills and
+    /// restarts the leader, which can now reach only that follower.
+    async fn restart_leader_with_lagging_follower(
         &mut self,
         mut leader: usize,
         lasts: Duration,

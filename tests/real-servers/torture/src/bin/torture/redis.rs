@@ -58,8 +58,12 @@ impl RedisClient {
             self.call(Request::random(&mut rng, hash_tag, number), is_patient).await;
             sleep(THINK_TIME_MAX.mul_f64(rng.random())).await;
         }
-        let hash_tags: BTreeSet<String> =
-            self.recorder.requests().iter().map(|request| request.input.hash_tag.clone()).collect();
+        let hash_tags: BTreeSet<String> = self
+            .recorder
+            .lock_redis_operations()
+            .iter()
+            .map(|request| request.input.hash_tag.clone())
+            .collect();
         // Each key must be read by one client. Other clients may still be adding keys, which shifts
         // the positions in the set, so assign keys to clients by their names.
         let is_ours = |hash_tag: &String| {
@@ -90,7 +94,7 @@ impl RedisClient {
                 if is_done {
                     self.recorder.count_answer();
                 }
-                self.recorder.requests().push(Operation {
+                self.recorder.lock_redis_operations().push(Operation {
                     client,
                     input,
                     output: Some(answer),
@@ -103,7 +107,9 @@ impl RedisClient {
         // A read without a reply has no effect on the history.
         if !input.is_read() {
             self.recorder.unknown.fetch_add(1, Ordering::Relaxed);
-            self.recorder.requests().push(Operation::pending(client, input, None, call));
+            self.recorder
+                .lock_redis_operations()
+                .push(Operation::pending(client, input, None, call));
         }
         false
     }

@@ -22,7 +22,8 @@ pub(crate) fn check_histories(
     out: &Path,
 ) -> anyhow::Result<bool> {
     let recorder = &groups[0].recorder;
-    let (operations, requests) = (recorder.operations(), recorder.requests());
+    let (operations, requests) =
+        (recorder.lock_clerk_operations(), recorder.lock_redis_operations());
     let unanswered = operations.iter().filter(|operation| operation.is_pending()).count()
         + requests.iter().filter(|request| request.is_pending()).count();
     let faults: usize = groups.iter().map(|group| group.done.len()).sum();
