@@ -206,7 +206,7 @@ where
                 let sender = || {
                     Some(shared.state().ends[*end].owner.clone()).filter(|name| !name.is_empty())
                 };
-                tasks::watched_call(call, sender).await
+                tasks::track_rpc_call(call, sender).await
             }
             Transport::Carrier(carrier, number) => {
                 let reply = carrier.call(*number, asked.name(), bytes);

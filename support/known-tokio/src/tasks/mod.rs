@@ -127,9 +127,10 @@ pub(crate) fn track_spawned_task<F: Future>(future: F) -> Watched<F> {
     Watched { future, owner: owner(), learns: true, key: None }
 }
 
-/// Tracks the wait for a call's reply. If the owner is unknown, `end_owner` provides it: the server
-/// or client that uses the call's client end.
-pub fn watched_call<F: Future>(
+/// Tracks the wait for the reply to an RPC, so that a report can show who is waiting. If the
+/// calling task's owner is unknown, `end_owner` provides it: the server or client that uses the
+/// call's endpoint.
+pub fn track_rpc_call<F: Future>(
     future: F,
     end_owner: impl FnOnce() -> Option<Arc<str>>,
 ) -> Watched<F> {

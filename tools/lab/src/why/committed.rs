@@ -28,7 +28,7 @@ pub(super) fn explain_why_not_committed(
         );
     }
     if !replay.referee.can_infer_commits() {
-        let why = "the leaders' commit indices cannot be compared with their entry indices";
+        let why = "this Raft's messages number the entries in a way that does not reveal which are committed";
         return join_lines_with_warning(
             replay,
             vec![format!(

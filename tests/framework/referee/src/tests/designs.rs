@@ -183,7 +183,7 @@ fn a_commit_index_with_different_numbering_is_not_compared() {
 }
 
 #[test]
-fn a_finding_quotes_the_wrong_previous_term_that_was_sent() {
+fn a_finding_shows_the_prev_log_term_from_the_faulty_request() {
     let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
     run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1], 0), true);

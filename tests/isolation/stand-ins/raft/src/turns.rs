@@ -57,7 +57,8 @@ pub(crate) struct TurnState {
     pub(crate) wake: Option<Instant>,
     /// The call sites that emit events, each with its crate and its field names.
     sites: Vec<(String, Vec<&'static str>)>,
-    /// How many times the server's apply channel has changed, as its process last reported.
+    /// The number of the latest [`Action::Offer`] from the server's process. It identifies the
+    /// messages that are waiting on the apply channel.
     turn: u64,
     pub(crate) state: (Term, bool),
     /// The time at which the process answered `GetState` with `state`. It is reset to `None`

@@ -1,7 +1,8 @@
 //! The student's report, a self-contained HTML file.
 //!
-//! It shows the points by part. For each lost point it shows the broken rule, the smallest cause,
-//! and how to repeat the run at home. `maud` escapes every value.
+//! It shows the points by part. For each failed test it shows the broken rule, the smallest set of
+//! faults that still causes the failure, and how to repeat the run at home. `maud` escapes every
+//! value.
 
 mod failures;
 
