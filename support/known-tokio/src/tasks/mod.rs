@@ -139,6 +139,9 @@ pub fn track_rpc_call<F: Future>(
     Watched { future, owner, learns: false, key: None }
 }
 
+#[doc(hidden)]
+pub use self::track_rpc_call as watched_call;
+
 /// Tracks a server's handler for a request.
 pub fn watched_handler<F: Future>(future: F, server: Arc<str>) -> Watched<F> {
     Watched { future, owner: Some(server), learns: false, key: None }
