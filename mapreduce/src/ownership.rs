@@ -104,8 +104,8 @@ fn rename_user_file(path: &Path) -> Result<()> {
     fs::rename(path, &free).with_context(|| format!("cannot rename {}", path.display()))?;
     let (path, free) = (path.display(), free.display());
     eprintln!(
-        "note: {path} was renamed to {free}, because this job needs that name and the file is \
-         not the unchanged output of an earlier job in this directory"
+        "note: {path} was renamed to {free}, because this job needs that name. The file was kept \
+         because no earlier job in this directory wrote it, or because it has changed since then"
     );
     Ok(())
 }

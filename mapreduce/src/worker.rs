@@ -179,7 +179,7 @@ impl Worker {
         };
         match self.options.retry.as_secs_f64() {
             0.0 => format!("\n  {begin} first, or have the worker wait for it: --retry SECONDS"),
-            waited => format!(" (looked for {waited} s)\n  {begin}"),
+            waited => format!(" (kept trying for {waited} s)\n  {begin}"),
         }
     }
 

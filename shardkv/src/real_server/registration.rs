@@ -77,8 +77,8 @@ impl Registration {
         };
         anyhow::ensure!(
             is_accepted,
-            "group {gid} joined the cluster with different data directories. Start its \
-                 servers on the original directories. If those are lost for good, stop the \
+            "group {gid} first joined the cluster with data directories other than the current \
+             ones. Start its servers on the original directories. If those are lost for good, stop the \
                  servers, run `kvctl leave --abandon {gid}`, and start a new group with \
                  another number on empty directories"
         );

@@ -89,7 +89,7 @@ pub(crate) const COMMANDS: &[CommandSpec] = &[
     spec(("readwrite", 1), (No, Other), "cluster", "Undoes READONLY"),
     spec(("scan", -2), (No, Read), "generic", "Iterates over all keys"),
     spec(("select", 2), (No, Other), "connection", "Selects database 0, the only one"),
-    spec(("set", -3), (One, Write), "string", "Replaces a value; NX, XX, GET"),
+    spec(("set", -3), (One, Write), "string", "Sets a value; has the options NX, XX and GET"),
     spec(("setnx", 3), (One, Write), "string", "Sets a value if the key is missing"),
     spec(("strlen", 2), (One, Read), "string", "Returns the length of a value"),
     spec(

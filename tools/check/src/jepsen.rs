@@ -227,7 +227,8 @@ impl HistoryBuilder {
                 && self.calls.iter().all(Call::has_key);
             if detected {
                 note(
-                    "note: reading each value as [key value]; `--independent=false` turns this off",
+                    "note: the field `value` of each event is read as a pair [key value]; \
+                     `--independent=false` turns this off",
                 );
             }
             detected

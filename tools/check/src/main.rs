@@ -79,7 +79,10 @@ fn check_file(args: &CheckArgs) -> CheckResult {
         return check_operations(args, &text);
     }
     if args.model == Some(ModelKind::Versioned) {
-        bail!("`--model versioned` needs our own format; see `lab check --help`");
+        bail!(
+            "`--model versioned` cannot check Jepsen histories; it needs one JSON object per \
+            operation, as `lab check --help` describes"
+        );
     }
     let options =
         jepsen::Options { independent: args.independent, keep_extra_fields: args.out.is_some() };

@@ -101,7 +101,7 @@ impl BuildResource {
                 ),
             ),
             BuildResource::Linker => {
-                ("a linker", "install a C compiler, for example with apt install gcc".to_owned())
+                ("a linker", "install a C compiler, for example with `apt install gcc`".to_owned())
             }
         };
         format!("the machine lacks {what} for the build: {output}\nfix: {fix}")
@@ -253,7 +253,7 @@ impl Builder<'_> {
             let usual = usual.display();
             io::Error::new(
                 error.kind(),
-                format!("there is no compiler: `rustc` is neither on PATH nor {usual}: {error}"),
+                format!("there is no compiler: `rustc` is neither on PATH nor at {usual}: {error}"),
             )
         })?;
         let text = String::from_utf8_lossy(&output.stdout).trim().to_owned();

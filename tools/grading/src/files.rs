@@ -50,8 +50,9 @@ pub(crate) fn ignore_not_found(removed: io::Result<()>) -> io::Result<()> {
 /// Reads a JSON report. `hint` is appended to the error message if the file cannot be read.
 pub(crate) fn read_report<T: DeserializeOwned>(file: &Path, hint: &str) -> Result<T> {
     let bytes = fs::read(file).map_err(|error| anyhow!("{}: {error}{hint}", file.display()))?;
-    serde_json::from_slice(&bytes)
-        .map_err(|error| anyhow!("{} is not a valid report of lab grade: {error}", file.display()))
+    serde_json::from_slice(&bytes).map_err(|error| {
+        anyhow!("{} is not a valid report of `lab grade`: {error}", file.display())
+    })
 }
 
 /// Writes `fingerprint.json`, which maps the path of each file to its SHA-256 hash. It is meant for

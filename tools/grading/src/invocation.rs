@@ -109,7 +109,7 @@ fn prepare_output_folder(out: &Path) -> Result<()> {
         bail!("this is a file, but a folder is needed");
     }
     if let Some(file) = report::unrelated_file_that_would_be_overwritten(out) {
-        bail!("it contains a {file} that lab grade did not write; choose another folder");
+        bail!("it contains a {file} that `lab grade` did not write; choose another folder");
     }
     let trial = fs::create_dir_all(out).and_then(|()| tempfile::tempfile_in(out));
     Ok(trial.map(drop)?)
@@ -119,7 +119,7 @@ impl<'a> Invocation<'a> {
     /// Validates the options. An error says what is wrong with them.
     pub(super) fn new(options: &'a Options) -> Result<Self> {
         let workspace = options.workspace.clone().or_else(handout::find).context(
-            "the workspace has moved since lab was built; give its folder with --workspace DIR",
+            "the workspace has moved since `lab` was built; give the workspace's folder with --workspace DIR",
         )?;
         if !workspace.join("labrpc/Cargo.toml").is_file() {
             bail!("--workspace {}: this is not a workspace of the labs", workspace.display());
@@ -185,8 +185,7 @@ impl<'a> Invocation<'a> {
         }
         let (there, missing): (Vec<Lab>, Vec<Lab>) =
             labs.iter().partition(|lab| submission.present.contains(lab));
-        let absent =
-            "missing from the submission, so our solution is used and its tests give no points";
+        let absent = "missing from the submission, so our solution is used, and this lab's tests give no points";
         grade.notes.extend(
             missing.iter().map(|&lab| format!("{}: {absent}", source_folder(lab).display())),
         );
@@ -252,7 +251,8 @@ impl<'a> Invocation<'a> {
             if let Some(place) = global_state::find_global_state(theirs, pristine) {
                 isolation.has_global_state = true;
                 grade.notes.push(format!(
-                    "{place}: this state could survive the crash of a server, so each server runs in its own process"
+                    "{place}: this global state could survive the crash of a server, so each \
+                     server runs in its own process"
                 ));
             }
         }

@@ -182,7 +182,7 @@ fn all_test_cases(workspace: &Path) -> Result<Vec<TestCase>> {
         |lab: &&course::Lab| workspace.join(lab.suite_folder).is_dir() && !is_built(lab.suite);
     match course::all().find(is_missing) {
         Some(course::Lab { suite, .. }) => Err(anyhow!(
-            "{suite} must be built before its tests can be listed: run cargo build --workspace --bins"
+            "{suite} must be built before its tests can be listed: run `cargo build --workspace --bins`"
         )),
         None => Ok(suites::cases()),
     }

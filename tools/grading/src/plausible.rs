@@ -34,7 +34,8 @@ fn implausible_traffic_note(test: &TestGrade) -> Option<String> {
         let elsewhere = "do the submission's servers or clerks share memory or files?";
         (there < needed).then(|| {
             format!(
-                "{}: passed with {there} {what}, but at least {needed} must be sent; {elsewhere}",
+                "{}: passed with {there} {what} sent over the network, but a correct solution \
+                 must send at least {needed}; {elsewhere}",
                 test.name
             )
         })
@@ -56,10 +57,9 @@ mod tests {
             test.runs.truncate(1);
             implausible_traffic_notes(&[test]).pop().unwrap_or_default()
         };
-        assert!(
-            noted("2B", "TestRPCBytes2B", 48, 308, 11)
-                .contains("with 308 bytes, but at least 100000 must be sent")
-        );
+        assert!(noted("2B", "TestRPCBytes2B", 48, 308, 11).contains(
+            "with 308 bytes sent over the network, but a correct solution must send at least 100000"
+        ));
         assert_eq!(noted("2B", "TestRPCBytes2B", 48, 114_536, 11), "");
         assert!(noted("3A", "TestBasic3A", 300, 9_000, 4_950).contains("with 300 requests"));
         assert_eq!(noted("3A", "TestBasic3A", 15_000, 900_000, 4_950), "");

@@ -42,7 +42,8 @@ impl ScratchWorkspace {
         let cache = cache.canonicalize()?;
         let is_ours = cache.join(LOCK_FILE).is_file() || fs::read_dir(&cache)?.next().is_none();
         if !is_ours {
-            let what = "contains files that lab grade did not create; choose a new or empty folder";
+            let what =
+                "contains files that `lab grade` did not create; choose a new or empty folder";
             return Err(io::Error::other(format!("--cache {} {what}", cache.display())));
         }
         let lock = lock(&cache)?;
@@ -191,6 +192,6 @@ mod tests {
         fs::create_dir(dir.path().join("workspace")).expect("it can be made");
         fs::write(dir.path().join("workspace/thesis.tex"), "years").expect("it can be written");
         let refused = ScratchWorkspace::open(dir.path()).err().expect("it is not ours").to_string();
-        assert!(refused.contains("contains files that lab grade did not create"), "{refused}");
+        assert!(refused.contains("contains files that `lab grade` did not create"), "{refused}");
     }
 }

@@ -143,7 +143,7 @@ mod tests {
             complaint("2Z")
         );
         fs::write(folder.path().join(CLASSROOM_JSON), "{").expect("written");
-        assert!(complaint("2A").contains("is not a valid report of lab grade"));
+        assert!(complaint("2A").contains("is not a valid report of `lab grade`"));
         assert_eq!(step(&options(folder.path(), "2A", None)).expect("no output"), USAGE);
     }
 }

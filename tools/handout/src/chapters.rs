@@ -16,7 +16,7 @@ const COMMON_CHAPTERS: [Chapter; 7] = [
     ("hand-in", "Handing in", "what to submit, how it is graded, and how to preview your points"),
     ("debugging", "Debugging", "how to find the cause of a failed run"),
     ("network", "The network", "what can happen to a message, and virtual and real time"),
-    ("determinism", "Determinism", "why a seed replays a run, and which code prevents that"),
+    ("determinism", "Determinism", "why a seed replays a run, and what code breaks replays"),
     ("trace", "Traces", "the events that a failed run records, and their fields"),
     ("your-own-test", "Your own tests", "how to add a test"),
 ];

@@ -14,7 +14,7 @@ pub enum Error {
     #[error("{} is not a folder", .0.display())]
     NotAFolder(PathBuf),
     /// The workspace with the reference solutions was not found.
-    #[error("the workspace has moved since lab was built; run lab from inside the workspace")]
+    #[error("the workspace has moved since `lab` was built; run `lab` from inside the workspace")]
     NoWorkspace,
     /// The workspace that was found is itself a handout.
     #[error("{} is itself a handout; make handouts in the full repository", .0.display())]

@@ -147,8 +147,9 @@ impl ExtraTestResults {
             let slow = unrequested_tests_of_fully_selected_parts(plan)
                 .filter(|case| case.kind == Kind::Extra && !case.early)
                 .count();
-            let slow = (slow > 0)
-                .then(|| format!("  not run: {slow} slow extra test(s); ARGS=--extra runs all\n"));
+            let slow = (slow > 0).then(|| {
+                format!("  not run: {slow} slow extra test(s); ARGS=--extra runs them too\n")
+            });
             let rest = self.skipped_tests_text() + &slow.unwrap_or_default();
             return format!("beyond the course: {played} {tests} {pass} too\n{rest}");
         }

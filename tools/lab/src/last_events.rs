@@ -119,7 +119,7 @@ fn format_last_events(trace: &Trace, server: &str, count: usize) -> String {
     let is_late =
         |event: &Event| of_server(&event) && matches!(event.kind(), EventKind::LogEnds { .. });
     let when = if trace.events.iter().any(is_late) {
-        " (each time is that of the server's next message, so an event may have happened earlier)"
+        " (each event shows the time of the server's next message, so the event may have happened earlier)"
     } else {
         ""
     };

@@ -94,7 +94,7 @@ fn extra_tests_that_did_not_run_are_named() {
     let slow = extra.replace("2true", "2false");
     assert_contains_all(
         &run_part_with_edited_test_list(&slow, "2A").1,
-        &[" slow extra test(s); ARGS=--extra runs all\n"],
+        &[" slow extra test(s); ARGS=--extra runs them too\n"],
     );
 }
 

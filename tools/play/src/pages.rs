@@ -159,7 +159,7 @@ impl<'a> ExtendableRun<'a> {
         let has_text = added.step.is_some_and(|step| !step.text.is_empty());
         if let Some(line) = news["answer"]["never"][0].as_str().filter(|_| has_text) {
             return Err(io::Error::other(format!(
-                "this line in a step of the schedule had no effect on the run: {line}"
+                "a step adds this line to the schedule, but the line had no effect on the run: {line}"
             )));
         }
         Ok(ExtendableRun { added, schedule, news, faults })

@@ -200,7 +200,7 @@ impl FailureReport {
             );
             if course::lab_of_part(part).is_playable() {
                 text += &format!(
-                    "; or make explore-{part}, which searches for failures with few faults"
+                    "; or run `make explore-{part}`, which searches for failures with few faults"
                 );
             }
             text.push('\n');
@@ -318,7 +318,7 @@ mod tests {
             "time ran out, so some of these decisions may be unnecessary:",
             "… 4 more in the schedule",
             "sets the delays of 340 messages",
-            "SECONDS=300; or make explore-4B",
+            "SECONDS=300; or run `make explore-4B`",
         ] {
             assert!(printed.contains(part), "`{part}` is missing in {printed}");
         }

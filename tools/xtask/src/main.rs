@@ -117,7 +117,7 @@ fn find_target(name: &str) -> Result<(&'static targets::Target, &str)> {
         return Ok((target, part));
     }
     let choices = match &parts[..] {
-        [] => "it needs one of Labs 2 to 4 of 2022".to_owned(),
+        [] => "this target needs one of Labs 2 to 4 of 2022".to_owned(),
         _ => format!("the parts are {}", parts.join(" ")),
     };
     Err(Failure::usage(format!("there is no part {part} to {verb}: {choices}")))

@@ -236,7 +236,7 @@ const TEACHING_TARGETS: &[Target] = &[
             ("STYLE=blank", "guided (our functions without bodies) or blank (only the interface)"),
             ("PART=2B", "include the solution of the parts before this one (guided only)"),
             ("POLICY=file.toml", "the course's points and rules"),
-            ("KVRAFT=course", "for a blank Lab 4: include a plain Lab 3 solution that Lab 4 cannot build on"),
+            ("KVRAFT=course", "for a blank Lab 4: include a plain Lab 3 solution with no code that Lab 4 can reuse"),
         ]),
     Target::new("grade", "Grade a submission, or this workspace")
         .with_required_path(STAFF_TOOLS_FOLDER)
@@ -274,7 +274,7 @@ const TEACHING_TARGETS: &[Target] = &[
 const MAINTAINER_TARGETS: &[Target] = &[
     Target::new("test", "Run the unit tests, then the official and quick extra tests of both editions")
         .with_variables(RUN_VARIABLES),
-    Target::new("test-all", "Run check-workspace and the slow checks of grading, mutants, real servers and disks")
+    Target::new("test-all", "Run `make check-workspace` and the slow checks of grading, mutants, real servers and disks")
         .with_variables(RUN_VARIABLES),
     Target::new("verify", "Check formatting, lints and documentation without changing anything"),
     Target::new("fix", "Apply the fixes of clippy and rustfmt"),

@@ -45,7 +45,7 @@ pub(crate) async fn recover_shards(
         report.push(match previous {
             None => {
                 destinations.send_shard_data(wanted, encoded_empty_shard()).await;
-                format!("shard {shard} starts empty, because group {gone} was its first owner")
+                format!("shard {shard} starts empty, because no group had it before group {gone}")
             }
             Some(previous) => {
                 let sources = GroupClient::for_owner(history, directory, previous).await;

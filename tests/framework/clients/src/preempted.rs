@@ -154,7 +154,8 @@ fn preempting_service(
             began.send(()).ok();
             let meanwhile = async {
                 sim.scene(format!(
-                    "the test pauses the RPC handler after its unlock number {nth} of Raft's mutex"
+                    "the test pauses the RPC handler after the handler has unlocked Raft's mutex \
+                     {nth} time(s)"
                 ));
                 sleep(pause).await;
             };

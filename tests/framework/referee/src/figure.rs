@@ -55,7 +55,7 @@ rules! {
     OldLeader = 2 "AppendEntries 1", "§5.1", "a server rejects entries from a leader of an older term";
     EntryBefore = 2 "AppendEntries 2", "§5.3", "new entries are accepted only if the previous entry matches the leader's";
     Conflict = 2 "AppendEntries 3", "§5.3", "an entry that conflicts with the leader's is deleted, with all entries after it";
-    KeepEntries = 2 "AppendEntries 3 and 4", "§5.3", "entries that do not conflict are kept, even if a request is late or short";
+    KeepEntries = 2 "AppendEntries 3 and 4", "§5.3", "entries that do not conflict are kept, even if a request arrives late or has fewer entries than the log";
     FollowerCommit = 2 "AppendEntries 5", "§5.3", "a follower commits no further than the last entry that the leader has confirmed";
     PutOff = 2 "Followers 2", "§5.2", "hearing from the leader or granting a vote resets the election timer";
     Timeout = 2 "Followers 2", "§5.2", "a server that hears from no leader stands for election";
@@ -68,7 +68,7 @@ rules! {
     OwnTerm = 2 "Leaders, last sentence", "§5.4.2", "a leader commits an entry by counting its replicas only if the entry is of the leader's own term";
     OldSnapshot = 13 "InstallSnapshot 1", "§5.1", "a snapshot from a leader of an older term is ignored";
     Ahead = 13 "InstallSnapshot 5 and 8", "§7", "a snapshot never replaces a newer state of the service";
-    KeepBehindSnapshot = 13 "InstallSnapshot 6", "§7", "entries after a snapshot that matches the log are kept";
+    KeepBehindSnapshot = 13 "InstallSnapshot 6", "§7", "if a snapshot matches the log, the entries after the snapshot are kept";
     DiscardLog = 13 "InstallSnapshot 7", "§7", "a log that conflicts with a snapshot is discarded";
 }
 

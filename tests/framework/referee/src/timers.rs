@@ -77,7 +77,9 @@ pub(crate) fn check_election_timing(
             let later = (at - began).as_secs_f64();
             let why = || {
                 format!(
-                    "server {name} asks server {asked} for its vote in term {term}, but only {later:.3} s after its first vote request of that term, instead of asking all servers in parallel"
+                    "server {name} asks server {asked} for its vote in term {term} as late as \
+                     {later:.3} s after its first vote request of that term, instead of asking all \
+                     servers in parallel"
                 )
             };
             group.suspicions.note(candidate, at, Rule::AskAll, why);

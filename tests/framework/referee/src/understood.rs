@@ -17,7 +17,8 @@ pub const RULES_NOT_CHECKED_PHRASE: &str = "of Figure 2 were not checked";
 const RENAME_FIELDS_ADVICE: &str = "Name the fields of requests, replies and entries as Figure 2 does, or rename them with an attribute such as #[serde(rename = \"prev_log_index\")]";
 
 /// The advice for a solution that seems to send its replies as separate requests.
-const ONE_WAY_REPLIES_ADVICE: &str = "The checks need each answer to be the return value of its RPC, not a separate request, and to have the fields that Figure 2 lists";
+const ONE_WAY_REPLIES_ADVICE: &str = "Send each reply as the return value of its RPC, not as a \
+    separate request, and give the reply the fields that Figure 2 lists";
 
 /// Returns the note for a solution whose log has entries without a command.
 pub(crate) fn note_on_entries_without_commands() -> String {

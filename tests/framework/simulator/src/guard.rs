@@ -165,7 +165,8 @@ fn describe_stall(
             let done = sim.describe_work_done();
             let for_what = if done.is_empty() { String::new() } else { format!(" for {done}") };
             let message = format!(
-                "too slow: {cpu:.0} s of CPU time{for_what}, in {now:.1} s of virtual time, which exceeds the CPU time limit"
+                "too slow: {cpu:.0} s of CPU time{for_what}, in {now:.1} s of virtual time; \
+                 the test has exceeded its CPU time limit"
             );
             (FailureKind::Slow, message)
         }

@@ -7,8 +7,8 @@ use simulator::{AllowedFaults, Case, Sim, cases};
 use super::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
-    "3A" World "TestWorldClients3A" clients_3a "Test: a short run for lab explore, with two clients (3A)";
-    "3B" World "TestWorldSnapshots3B" snapshots_3b "Test: a short run for lab explore, with frequent snapshots (3B)";
+    "3A" World "TestWorldClients3A" clients_3a "Test: a short run for `lab explore`, with two clients (3A)";
+    "3B" World "TestWorldSnapshots3B" snapshots_3b "Test: a short run for `lab explore`, with frequent snapshots (3B)";
 };
 
 const SERVERS: usize = 3;

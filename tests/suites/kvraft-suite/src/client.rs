@@ -181,7 +181,8 @@ pub fn check_appends(client: usize, value: &str, count: usize) -> Result<(), Str
             let (before, near) = (element(client, j - 1), excerpt_around(value, at));
             return Err(format!(
                 "wrong order for element {wanted} in Append result\n\
-                 client {client} has appended it after {before} was answered, but it comes before that element in the value: {near}"
+                 client {client} has appended {wanted} after its append of {before} was answered, \
+                 but the value has them in the opposite order: {near}"
             ));
         }
         last = at;

@@ -7,8 +7,8 @@ use simulator::{Case, Sim, cases};
 use super::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
-    "3A" Fixture "TestFixtureRestart3A" restart "Test (3A): living servers are started";
-    "3A" Fixture "TestFixtureStale3A" stale_read "Test: a client that writes down what was there before (3A)";
+    "3A" Fixture "TestFixtureRestart3A" restart "Test (3A): starting a running server restarts it";
+    "3A" Fixture "TestFixtureStale3A" stale_read "Test: a client that records an old value as the result of its Get (3A)";
     "3A" Fixture "TestFixtureTwice3A" append_executed_twice "Test: an append that is carried out twice (3A)";
     "3A" Fixture "TestFixtureNoMajority3A" no_majority "Test: a Put that no majority can ever commit (3A)";
 };

@@ -257,8 +257,8 @@ fn check_cpu_time_per_operation(sim: &Sim, work: Duration, operations: usize) {
     let at_best = each / u32::try_from(SPEED_TEST_SERVERS).unwrap_or(u32::MAX);
     if at_best > limit {
         let message = format!(
-            "Operations completed too slowly: after {operations} operations, {each:.1?} of CPU time per operation; on \
-             {SPEED_TEST_SERVERS} servers with a processor each, {at_best:.1?}/op > 33.333333ms/op, which is the limit"
+            "Operations completed too slowly: {operations} operations used {each:.1?} of CPU time per operation; even on \
+             {SPEED_TEST_SERVERS} servers with one CPU each, that would exceed the limit: {at_best:.1?}/op > 33.333333ms/op"
         );
         sim.fail_at(FailureKind::Slow, message, std::panic::Location::caller());
     }

@@ -7,8 +7,8 @@ use simulator::{AllowedFaults, Case, Sim, cases};
 use super::{client::Client, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
-    "3A" Extra slow "TestPlay3A" play_3a "Test: an interactive cluster for lab play (3A)";
-    "3B" Extra slow "TestPlay3B" play_3b "Test: an interactive cluster for lab play (3B)";
+    "3A" Extra slow "TestPlay3A" play_3a "Test: an interactive cluster for `lab play` (3A)";
+    "3B" Extra slow "TestPlay3B" play_3b "Test: an interactive cluster for `lab play` (3B)";
 };
 
 /// The labs' `maxraftstate`. It is so small that a server takes a snapshot every few commands.

@@ -43,7 +43,8 @@ async fn deposed_leader_put_4b(sim: Sim) {
         sim.check(
             result != Err(Error::Version),
             "Put returned ErrVersion although no other client writes to the key\n\
-             an attempt that was answered with ErrWrongLeader may have been executed",
+             an attempt that was answered with ErrWrongLeader may have been executed, so the \
+             clerk must return ErrMaybe if a retry gets ErrVersion",
         );
         version += 1;
         client.check_get("k", &value, version).await;

@@ -76,7 +76,7 @@ async fn bad_arguments(sim: Sim) {
         (
             "mrworker",
             &["--retry=0.2", "wc"],
-            &["looked for 0.2 s", "start `mrcoordinator FILE...`"],
+            &["kept trying for 0.2 s", "start `mrcoordinator FILE...`"],
         ),
         (
             "mrcoordinator",

@@ -253,7 +253,7 @@ async fn crash_before_rename(sim: Sim) {
     let files = &rig.files[..2];
     let correct = rig.sequential_of("wc", files).await;
     for renames in [1, 2, 10, 11, 20, 21, 25, 30] {
-        let _step = rig.round(format!("a worker dies before its rename number {renames}"));
+        let _step = rig.round(format!("a worker dies before renaming file number {renames}"));
         let coordinator = rig.coordinator_of(files, &[]);
         let mut victim =
             rig.early_worker("wc", &["--threads=1", &format!("--die-before-rename={renames}")]);

@@ -46,7 +46,8 @@ async fn few_descriptors(sim: Sim) {
         if worker.output().contains("Too many open files") {
             rig.check(rig.merged().is_empty(), "--- a job that has failed left results");
             rig.sim.skip(
-                "this solution opens all files of a task at once and reported that the limit on open files is too low, which is allowed",
+                "this solution opens all files of a task at once, which is allowed, and it \
+                 reported that the limit on open files is too low",
             );
         }
         rig.check(

@@ -156,7 +156,7 @@ async fn coordinator_exits_once_workers_are_notified(sim: Sim) {
     let stay = seconds_until_exit(&rig, "--workers=3").await;
     rig.check(
         stay >= COORDINATOR_EXIT_SECONDS_MAX,
-        &format!("--- the coordinator exited after only {stay:.3} seconds, although a worker had not connected"),
+        &format!("--- the coordinator exited after only {stay:.3} seconds, instead of waiting for an expected worker that had not connected"),
     );
     rig.passed();
 }

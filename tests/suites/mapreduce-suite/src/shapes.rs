@@ -48,7 +48,7 @@ async fn known_answers(sim: Sim) {
         let sizes = run_job_and_count_lines_per_partition(&rig, "wc", 1).await;
         rig.check(
             sizes == [2190, 2177, 2173, 2215, 2233, 2209, 2248, 2194, 2251, 2217],
-            "--- the numbers of lines per output file differ from the known ones",
+            "--- the numbers of lines per output file differ from the expected numbers",
         );
         let indexed = rig.sequential("indexer").await;
         rig.check(

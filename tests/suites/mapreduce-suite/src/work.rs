@@ -39,7 +39,7 @@ impl<'a> JobProgress<'a> {
                     if let Some(map) = early {
                         let (reduce, map) = (task_name(reduce), task_name(map));
                         return Some(format!(
-                            "{reduce} was given out before {map} was done, but needs its file: no reduce task may start before all map tasks are done (§3.1)"
+                            "{reduce} was given out before {map} was done, although it needs that map task's output: no reduce task may start before all map tasks are done (§3.1)"
                         ));
                     }
                 }

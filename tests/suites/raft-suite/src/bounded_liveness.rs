@@ -83,7 +83,7 @@ async fn catch_up_and_busy_leader_2b(sim: Sim) {
     {
         let message = format!(
             "server {leader} is no longer the leader of term {term}: server {late}, whose replies are delayed, \
-             gets heartbeats from an idle leader, but not while commands arrive (§5.2)"
+             gets heartbeats while the leader is idle, but not while the leader receives commands (§5.2)"
         );
         sim.check(
             keeps_leading_with_delayed_replies(&cfg, leader, late, FOLLOWER_REPLY_DELAY, true)

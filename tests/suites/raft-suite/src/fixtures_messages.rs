@@ -6,7 +6,7 @@ use simulator::{Case, Sim, cases};
 use super::Config;
 
 pub(super) const CASES: &[Case] = cases! {
-    "2B" Fixture "TestFixtureLeader2B" no_leader_is_elected "Test (2B): a leader where there can be none";
+    "2B" Fixture "TestFixtureLeader2B" no_leader_is_elected "Test (2B): waiting for a leader that cannot be elected";
     "2B" Fixture "TestFixtureAgreement2B" command_is_not_committed "Test (2B): agreement without a majority";
     "2B" Fixture "TestFixtureIndex2B" unexpected_command_index "Test (2B): an index that is not the next one";
 };

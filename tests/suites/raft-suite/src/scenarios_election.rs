@@ -57,7 +57,8 @@ async fn two_leaders(sim: Sim) {
         format!("server {old} has committed index {commit_index} although it is disconnected"),
     );
     sim.scene(format!(
-        "both leaders accept a command for index {index}; the majority commits the new leader's, but {old} commits nothing"
+        "both leaders accept a command for index {index}; the majority commits the new leader's \
+         command, but server {old} commits nothing"
     ));
 
     cfg.connect(old);

@@ -114,7 +114,8 @@ async fn check_commands_are_at_their_indices(
     for (index, at, command) in answers.iter().filter(|(_, at, _)| at == term) {
         let (_, found) = cfg.n_committed(*index);
         let message = format!(
-            "server {server} has returned index {index} in term {at} for {command}, but that entry is {found:?}"
+            "Start() on server {server} returned index {index} in term {at} for {command}, but \
+             the command committed at that index is {found:?}"
         );
         cfg.sim().check(found.as_ref() == Some(command), message);
     }

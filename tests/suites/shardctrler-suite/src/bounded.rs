@@ -6,7 +6,7 @@ use simulator::{AllowedFaults, Case, Sim, cases};
 use super::{checks::check, client::group, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
-    "4A" World "TestWorldChanges4A" changes_4a "Test: a short run for lab explore, with a few configuration changes (4A)";
+    "4A" World "TestWorldChanges4A" changes_4a "Test: a short run for `lab explore`, with a few configuration changes (4A)";
 };
 
 const SERVERS: usize = 3;

@@ -9,7 +9,7 @@ use super::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "4A" Extra slow "TestPlay4A" play_4a "Test: an interactive cluster for lab play (4A)";
+    "4A" Extra slow "TestPlay4A" play_4a "Test: an interactive cluster for `lab play` (4A)";
 };
 
 /// Goal: no schedule breaks an invariant.

@@ -9,9 +9,9 @@ use tokio::time::timeout;
 use super::{config::Config, script::Script};
 
 pub(super) const CASES: &[Case] = cases! {
-    "4B" World "TestWorldHandOver4B" transfer_4b "Test: a short run for lab explore, in which a shard moves (4B)";
-    "4B" World "TestWorldReturn4B" shards_move_back_and_forth_4b "Test: a short run for lab explore, in which a shard comes back (4B)";
-    "4B" World "TestWorldPassThrough4B" pass_through_4b "Test: a short run for lab explore, in which a shard passes through (4B)";
+    "4B" World "TestWorldHandOver4B" transfer_4b "Test: a short run for `lab explore`, in which a shard moves to another group (4B)";
+    "4B" World "TestWorldReturn4B" shards_move_back_and_forth_4b "Test: a short run for `lab explore`, in which a shard returns to its first group (4B)";
+    "4B" World "TestWorldPassThrough4B" pass_through_4b "Test: a short run for `lab explore`, in which a shard moves through a second group to a third (4B)";
 };
 
 /// The pause between two configuration changes. It is shorter than the interval at which a group

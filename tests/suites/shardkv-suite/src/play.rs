@@ -8,7 +8,7 @@ use simulator::{AllowedFaults, Case, Sim, cases};
 use super::{client::Client, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
-    "4B" Extra slow "TestPlay4B" play_4b "Test: an interactive cluster for lab play (4B)";
+    "4B" Extra slow "TestPlay4B" play_4b "Test: an interactive cluster for `lab play` (4B)";
 };
 
 /// Goal: the clients' history is linearizable under any schedule.

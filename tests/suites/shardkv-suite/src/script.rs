@@ -89,7 +89,8 @@ fn parse(cfg: &Config, num: usize, text: &str) -> Result<Configuration, String> 
     let names = names.join(", ");
     let wrong = || {
         format!(
-            "`{text}` is not a configuration: it needs {N_SHARDS} characters, each {names} or . for an unassigned shard"
+            "`{text}` is not a configuration: it needs {N_SHARDS} characters, and each must be \
+             the index of a group ({names}) or `.` for an unassigned shard"
         )
     };
     let groups: Vec<&Group> = all.iter().map(|&group| cfg.group(group)).collect();

@@ -244,7 +244,7 @@ fn create_out_folder(submissions: &Path, out: &Path) -> Result<PathBuf> {
     let foreign = ["summary.csv", "index.html"].into_iter().find(|name| wanted.join(name).exists());
     if let Some(file) = foreign.filter(|_| !wanted.join("graded").is_dir()) {
         bail!(
-            "--out {given}: it contains a {file} that lab grade-all did not write; choose another folder"
+            "--out {given}: it contains a {file} that `lab grade-all` did not write; choose another folder"
         );
     }
     fs::create_dir_all(wanted.join("graded")).map_err(|error| path_error(out, &error))?;
@@ -301,7 +301,7 @@ fn lock_shard(file: &Path) -> Result<Lock> {
         "wait until it has finished, or divide the work with --shard",
     );
     lock.ok_or_else(|| {
-        anyhow!("another lab grade-all is already grading this shard ({}); {fix}", file.display())
+        anyhow!("another `lab grade-all` is already grading this shard ({}); {fix}", file.display())
     })
 }
 

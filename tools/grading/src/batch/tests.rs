@@ -188,9 +188,9 @@ fn a_failed_grading_is_reported_and_the_next_invocation_retries_it() {
         "ada,graded,done,",
         "half,not graded,done,",
         "killed,not graded,,0,0,",
-        "lab grade exited with signal: 9 (SIGKILL)",
+        "`lab grade` exited with signal: 9 (SIGKILL)",
         ",no such lab,",
-        "lab grade left no complete grade.json",
+        "`lab grade` left no complete grade.json",
     ] {
         assert!(csv.contains(row), "{row} is not in\n{csv}");
     }
@@ -330,7 +330,7 @@ fn the_first_free_slot_is_taken() {
 fn a_shard_is_locked_while_it_is_graded() {
     let stage = Fixture::new(&["ada"]);
     let first = options::Batch::new(&stage.options("1/2")).expect("it is free");
-    assert!(Fixture::error_for_options(&stage.options("1/2")).contains("another lab grade-all"));
+    assert!(Fixture::error_for_options(&stage.options("1/2")).contains("another `lab grade-all`"));
     assert!(options::Batch::new(&stage.options("2/2")).is_ok());
     drop(first);
     assert!(options::Batch::new(&stage.options("1/2")).is_ok());

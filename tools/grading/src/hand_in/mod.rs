@@ -110,7 +110,7 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     line(&output::describe_archive(&archive, &submission, &labs))?;
     if !handout::is_handout(&workspace) {
         note(
-            "note: this folder came with our solutions, and courses do not accept them as your work. To write a lab yourself, run make handout",
+            "note: this folder came with our solutions, and courses do not accept them as your work. To write a lab yourself, run `make handout`",
         );
     }
     if options.only_archive {

@@ -64,7 +64,8 @@ fn read_hidden_seeds_file(path: &Path) -> Result<Vec<u64>> {
     if let Some(folder) = world_readable_folder(path) {
         let advice = "move the seeds elsewhere, such as into a folder of your own";
         bail!(
-            "the hidden seeds are not secret there, because every submission may read {folder}; {advice}"
+            "the file with the hidden seeds is not secret, because every submission may read \
+             {folder}; {advice}"
         );
     }
     parse_seeds(&plain_text::read(path, BYTES_MAX)?)

@@ -199,7 +199,10 @@ mod system {
 
     pub(super) fn drop_privileges(sandbox: &Sandbox) -> io::Result<&'static str> {
         if sandbox.uid.is_some() || sandbox.landlock {
-            return Err(io::Error::other("this system supports only resource limits"));
+            return Err(io::Error::other(
+                "on this system, the sandbox supports only resource \
+                limits, not Landlock or a separate UID",
+            ));
         }
         sandbox.limits.map_or(Ok(()), |limits| limits.set(false)).map(|()| "none")
     }

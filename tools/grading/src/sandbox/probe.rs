@@ -78,9 +78,9 @@ impl Capabilities {
         let mut gaps = Vec::new();
         let mut gap = |text: &str| gaps.push(format!("{ISOLATION_NOTE_PREFIX}{text}"));
         if !self.landlock && !self.users {
-            gap(
-                "no Landlock here: runs can read and change all of the grading user's files, and their own memory. Grade in a disposable container",
-            );
+            gap("no Landlock here: runs can read and change all of the grading user's files, and \
+                 a run can change its own memory through /proc to forge results. Grade in a \
+                 disposable container");
         } else if !self.landlock {
             gap(
                 "no Landlock here: runs can read and change all files that are open to every user, which may include the hidden seeds",

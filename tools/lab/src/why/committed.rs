@@ -28,7 +28,8 @@ pub(super) fn explain_why_not_committed(
         );
     }
     if !replay.referee.can_infer_commits() {
-        let why = "this Raft's messages number the entries in a way that does not reveal which are committed";
+        let why = "the way this Raft implementation numbers log entries in its messages does not \
+            reveal which entries are committed";
         return join_lines_with_warning(
             replay,
             vec![format!(
@@ -41,7 +42,7 @@ pub(super) fn explain_why_not_committed(
         Standing::Leads { term, .. } => (format!("it leads term {term}"), Some(replay.server)),
         Standing::Follows { leader, last } => {
             let name = replay.name(leader);
-            let has = if is_committed(leader) { ", which has committed it" } else { "" };
+            let has = if is_committed(leader) { ", which has committed the entry" } else { "" };
             let why = format!(
                 "it follows server {name}{has}, and last heard from it at {}",
                 format_seconds(last)

@@ -154,7 +154,11 @@ impl SectionComparison {
     pub(super) fn problems(&self) -> Vec<String> {
         let title = &self.title;
         if self.pairs.is_empty() {
-            return vec![format!("{title}: no test has a section with this title")];
+            return vec![format!(
+                "{title}: course.toml lists this title, but none of the tests \
+                that ran printed it; check that the title in course.toml matches the title in the \
+                test"
+            )];
         }
         let unexplained = self.pairs.iter().filter(|(figure, pair)| {
             differs_by_more_than_half(**pair)
@@ -166,7 +170,7 @@ impl SectionComparison {
             .filter(|(_, figure)| self.pairs.get(figure).copied().is_none_or(is_within_a_quarter));
         let unexplained = unexplained.map(|(figure, (theirs, ours))| {
             format!(
-                "{title}: {figure:?} differ by more than half ({ours} here, {theirs} in the course); \
+                "{title}: our {figure:?} differ from the course's by more than half ({ours} here, {theirs} in the course); \
                  add a reason to course.toml"
             )
         });

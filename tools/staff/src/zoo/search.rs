@@ -232,7 +232,7 @@ fn summary(all: &[Outcome]) -> String {
     format!(
         "{exploration}\n{} failing runs were shrunk, to a median of {} scheduling decisions \
          and {} lines of event summary, in a median of {:.1} s; \
-         {} of these runs kept their failure message",
+         {} of these runs still fail with the same message",
         shrunk.len(),
         median_of(|report| report.decisions as f64),
         median_of(|report| report.events as f64),

@@ -150,7 +150,7 @@ fn isolation_covers_every_run_of_a_submission_with_a_static() {
     let grade = rig.grade_with_command(&mut rig.command_with_default_options());
     assert_eq!((points(&grade), isolated(&grade)), (1.0, vec![true; 3]), "{grade:#}");
     assert!(
-        notes(&grade).contains("raft/src/counted.rs:1: `static`: this state could survive"),
+        notes(&grade).contains("raft/src/counted.rs:1: `static`: this global state could survive"),
         "{}",
         notes(&grade)
     );

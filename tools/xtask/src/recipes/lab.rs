@@ -113,7 +113,7 @@ fn isolated_test_command(request: &Request, part: &str, more: &[&'static str]) -
     }
     if !cfg!(target_os = "linux") {
         return Err(Failure::usage(
-            "ISOLATE=1 needs Linux; without it, the same tests run in one process",
+            "ISOLATE=1 needs Linux; without ISOLATE=1, the same tests run in one process",
         ));
     }
     let build = Build::new(request)?;

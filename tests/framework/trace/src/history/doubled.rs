@@ -169,9 +169,9 @@ impl Evidence<'_> {
                 let what = "a shard that carries this client's ID";
                 findings.add(entry.at, self.describe_entry(entry, what));
                 return Some(format!(
-                    "the request was applied as entry {} and again as entry {}, and entry {} brought another \
-                     group's record of the client in between. A group must keep the newer of the two records \
-                     when it merges session tables, and check the table when an entry is applied.",
+                    "the request was applied as entry {} and again as entry {}, and between them entry {} \
+                     brought this client's record from another group's session table. A group must keep the newer \
+                     of the two records when it merges session tables, and check the table when an entry is applied.",
                     first.index, last.index, entry.index
                 ));
             }

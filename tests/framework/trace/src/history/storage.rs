@@ -87,7 +87,7 @@ impl Evidence<'_> {
                 );
                 findings.add(since, text);
                 Some(format!(
-                    "{group} took no snapshot while its log grew by requests that it rejected. The size of the \
+                    "{group} took no snapshot while rejected requests made its log grow. The size of the \
                      Raft state must be compared with maxraftstate after every entry, including a rejected one."
                 ))
             }

@@ -86,7 +86,7 @@ async fn a_request_in_flight_is_still_delivered(sim: &Sim) {
             return;
         }
     }
-    sim.fail("requests in flight were dropped when their end was disabled");
+    sim.fail("requests in flight were dropped when their endpoint was disabled");
 }
 
 /// Starts 300 calls whose handlers block, and waits until each request has reached its handler or
@@ -101,7 +101,8 @@ async fn start_blocked_calls(setup: &Setup) -> Vec<JoinHandle<Ended>> {
 /// request. About 270 requests arrive in unreliable mode, and the chance that none of their replies
 /// is lost is one in 10^12.
 async fn reply_loss_depends_on_the_mode_when_the_request_was_accepted(sim: &Sim) {
-    let _step = sim.step("the mode at the time of a request decides whether its reply can be lost");
+    let _step = sim
+        .step("a reply can be lost only if the network was unreliable at the time of the request");
     for reliable in [false, true] {
         let setup = Setup::make(sim.network(), 300);
         setup.net.reliable(reliable);
@@ -121,7 +122,7 @@ async fn reply_loss_depends_on_the_mode_when_the_request_was_accepted(sim: &Sim)
 /// accepted the request.
 async fn reply_delay_depends_on_the_mode_when_the_request_was_accepted(sim: &Sim) {
     let _step =
-        sim.step("the mode at the time of a request decides whether its reply can be delayed");
+        sim.step("a reply can be delayed only if reordering was on at the time of the request");
     for reordering in [false, true] {
         let setup = Setup::make(sim.network(), 300);
         setup.net.long_reordering(reordering);

@@ -102,13 +102,13 @@ async fn a_disabled_end_holds_no_requests(sim: &Sim) {
 async fn held_requests_are_lost_if_endpoint_or_server_is_gone(sim: &Sim) {
     let _step =
         sim.step("a held-back request is not delivered once its endpoint or its server is gone");
-    for cut in ["the end", "the server"] {
+    for cut in ["the endpoint", "the server"] {
         let setup = Setup::make(sim.network(), 1);
         setup.net.keep_requests("end", 0);
         let call = setup.spawn_instant_call(0);
         wait_until_held(sim, &setup, 1).await;
         let successor = ProbeServer::new(1);
-        if cut == "the end" {
+        if cut == "the endpoint" {
             setup.net.enable("end", false);
         } else {
             setup.net.add_server("server", successor.server());

@@ -108,7 +108,7 @@ async fn counts_of_lost_calls(sim: Sim) {
     setup.net.enable("end", false);
     sim.check(
         !ends([interrupted]).await[0].answered,
-        "a call succeeded although its end was disabled",
+        "a call succeeded although its endpoint was disabled",
     );
 
     let (count, total) = (setup.net.count("server"), setup.net.total_count());

@@ -13,7 +13,7 @@ use tarpc::{RequestName, client::stub::Stub, context};
 
 pub(super) const CASES: &[Case] = cases! {
     "sim" World "TestWorldCounter" counter "Test (sim): a counter without duplicate detection";
-    "sim" World "TestWorldPatience" two_lost_replies "Test (sim): a client that gives up at the second loss";
+    "sim" World "TestWorldPatience" two_lost_replies "Test (sim): a client that gives up after the second lost message";
     "sim" World "TestWorldRepetitions" four_calls_with_repeats "Test (sim): a client that sends the same request three times";
     "sim" World "TestWorldLoop" endless_loop_after_failed_call "Test (sim): a client that loops when it gets no answer";
     "sim" World "TestWorldServers" three_server_fault_points "Test (sim): servers that may fail";

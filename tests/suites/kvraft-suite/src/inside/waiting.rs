@@ -144,7 +144,7 @@ pub(super) async fn check_reply_is_not_leader(
             );
         }
         Err(_) => sim.fail(format!(
-            "{when}: a handler that waits for a command at a leader that was cut off is not answered within {RECOVERY_TIMEOUT:?}\n\
+            "{when}: the leader was cut off, but the handler that waits there for a command has not replied within {RECOVERY_TIMEOUT:?}\n\
              the leadership is lost, and the command may never be committed: the handler must reply `NotLeader`"
         )),
     }

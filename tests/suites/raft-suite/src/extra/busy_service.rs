@@ -39,7 +39,8 @@ async fn commit_while_busy_2b(sim: Sim) {
             sim.fail(format!(
                 "the command at index {last} was submitted while the service was busy, and is not delivered although the service is free again\n\
                  {whereabouts}\n\
-                 a wake-up of the applier may be lost while it sends: compare commit_index with last_applied again before it waits"
+                 the applier task may have missed a wake-up while it was sending to the service; \
+                 the applier must compare commit_index with last_applied again before it waits"
             ));
         }
     }

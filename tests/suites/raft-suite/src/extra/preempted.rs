@@ -57,7 +57,9 @@ async fn check_start_preempted_by_second_start(
         {
             cfg.sim().fail(format!(
                 "Start() on server {leader} returned index {index} for {command}, but {found} was committed there\n\
-                 its thread was preempted after an unlock, and another Start() came in between: choose the index and append under one lock"
+                 the thread that called Start() was preempted after an unlock, and another \
+                 Start() ran in the meantime; choose the index and append the entry without \
+                 releasing the lock in between"
             ));
         }
     }
@@ -85,8 +87,11 @@ async fn check_start_preempted_by_election(
         && index > last
     {
         cfg.sim().fail(format!(
-            "Start() on server {leader} accepted a command for index {index} after the server had stepped down, as a follower in term {term}\n\
-             its thread was preempted after an unlock, and an election came in between: check the role and append under one lock"
+            "Start() on server {leader} accepted a command for index {index} after the server had \
+             stepped down and become a follower in term {term}\n\
+             the thread that called Start() was preempted after an unlock, and an election took \
+             place in the meantime; check the role and append the entry without releasing the \
+             lock in between"
         ));
     }
 }
@@ -125,8 +130,9 @@ fn check_no_false_leadership_claim(
     (leader, term): (usize, Term),
 ) {
     let message = format!(
-        "GetState() on server {server} says that it leads term {term}, whose leader is server {leader}\n\
-         its thread was preempted after an unlock, and an election came in between: read term and role under one lock"
+        "GetState() on server {server} says that it leads term {term}, but server {leader} is the leader of that term\n\
+         the thread that called GetState() was preempted after an unlock, and an election took \
+         place in the meantime; read the term and the role without releasing the lock in between"
     );
     cfg.sim().check(state != (term, true), message);
 }

@@ -245,7 +245,8 @@ pub(crate) fn check_all_servers_agree(cfg: &Config, last: u64) {
         let (count, value) = cfg.n_committed(index);
         let found = value.as_ref().map(Value::to_string);
         let message = format!(
-            "{count} of {servers} servers have delivered index {index}, whose command is {found:?}, but all servers have delivered a later index"
+            "all servers have delivered a later index, but only {count} of {servers} servers have \
+             delivered index {index} (command: {found:?})"
         );
         cfg.sim().check(count == servers, message);
     }

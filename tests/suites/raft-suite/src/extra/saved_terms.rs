@@ -70,7 +70,7 @@ async fn reply_saves_term_2c(sim: Sim) {
                 &cfg,
                 behind,
                 term,
-                "a reply, and then answered an old leader",
+                "a reply to its own request, before it answered a request from an old leader",
             )
             .await;
             played += 1;

@@ -30,7 +30,8 @@ async fn committed_survives_2c(sim: Sim) {
         cfg.one(cfg.big(), servers, true).await;
         let found = cfg.n_committed(index);
         let message = format!(
-            "{value} was delivered at index {index} before all servers crashed, but after the restart not all servers have delivered it there; the number of servers that delivered this index, and their command: {found:?}"
+            "{value} was delivered at index {index} before all servers crashed, but after the restart not all servers have delivered it \
+             there; at this index, (number of servers that delivered it, command) is {found:?}"
         );
         sim.check(found == (servers, Some(value)), message);
     }

@@ -156,7 +156,7 @@ async fn granting_vote_resets_election_timer_2a(sim: Sim) {
             sim.check(
                 now == asked,
                 format!(
-                    "server {voter} started an election in term {now}, only {ago} ms after server {candidate} has asked for its vote in term {term}"
+                    "server {voter} started an election in term {now}, only {ago} ms after server {candidate} asked it for a vote in term {term}"
                 ),
             );
         }

@@ -160,7 +160,8 @@ async fn waiting_clients(sim: Sim) {
         .max()
         .unwrap_or(0);
     let message = format!(
-        "a log of group 101 has grown to {size} bytes while it could only reject requests, but maxraftstate is \
+        "the log of a server in group 101 has grown to {size} bytes while the group could only \
+         reject requests, but maxraftstate is \
          {RAFT_STATE_BYTES_MAX}: a rejected entry takes up space too, so check the size after every entry"
     );
     // The official tests also allow a log to grow to eight times `maxraftstate`.

@@ -25,7 +25,7 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestSilentGroupStrict4B" old_owner_is_shut_down "Test: a clerk gives up on a group that has shut down";
     "4B" Extra "TestCrashedHandOverStrict4B" crashed_transfer "Test: groups crash at any step of a shard transfer";
     "4B" Extra "TestIdleRestartStrict4B" idle_restart "Test: restarted groups finish shard transfers without client requests";
-    "4B" Extra slow "TestEverythingStrict4B" all_faults_combined "Test: crashes, partitions and changes, linearizable";
+    "4B" Extra slow "TestEverythingStrict4B" all_faults_combined "Test: crashes, partitions and configuration changes, linearizable";
 };
 
 /// How long shard transfers may take once all servers are running again. This allows for some
@@ -155,7 +155,10 @@ async fn old_owner_is_shut_down(sim: Sim) {
     let read = tokio::time::timeout(REPLY_TIMEOUT, values.verify_one(&mut stale, 0)).await;
     sim.check(
         read.is_ok(),
-        format!("a Get has no answer {REPLY_TIMEOUT:?} after its old group was shut down"),
+        format!(
+            "a Get got no answer within {REPLY_TIMEOUT:?} after the group that used to own \
+            its shard was shut down"
+        ),
     );
     cfg.end();
 }

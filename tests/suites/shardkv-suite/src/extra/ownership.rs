@@ -173,7 +173,10 @@ async fn groups_wait_for_each_other(sim: Sim) {
         }
         sleep(Duration::from_secs(2)).await;
         if cfg.awaits_shards(ahead) == Some(false) {
-            sim.skip("the test needs one group to wait for shards from a lagging group, but it is not waiting for any");
+            sim.skip(
+                "the test needs one group to wait for shards from a lagging group, but the \
+                group that should wait is not waiting for any shard",
+            );
         }
         (0..3).for_each(|i| cfg.group(behind).set_controller_reachable(i, true));
         cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;

@@ -164,7 +164,9 @@ pub(super) fn read(file: &Path) -> Result<Vec<Student>> {
             "so it matches no submission; format the column as text, and export the list again";
         note(&class_list_message(
             file,
-            &format!("line {line}: the spreadsheet has rounded the number to {number}, {advice}"),
+            &format!(
+                "line {line}: the spreadsheet has rounded the student number to {number}, {advice}"
+            ),
         ));
     }
     let unused = rows[0].values().filter(|head| !head.is_empty() && !is_heading(head)).join(", ");

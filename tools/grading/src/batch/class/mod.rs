@@ -41,7 +41,7 @@ fn reject_results_table(file: &Path) -> Result<()> {
     if is_named_so && place.with_file_name("graded").is_dir() {
         bail!(list::class_list_message(
             file,
-            &"this file has results, which lab grade-all overwrites; give the class list instead",
+            &"this file contains results, which `lab grade-all` overwrites; give the class list instead",
         ));
     }
     Ok(())

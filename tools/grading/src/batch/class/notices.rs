@@ -60,7 +60,7 @@ fn name_and_email(student: &Student) -> String {
 
 /// Returns a notice if the student handed in more than one submission.
 fn multiple_submissions_notice(one: &StudentRecord<'_>) -> Option<String> {
-    let fix = "enter the submission that counts in the class list's column `submission`";
+    let fix = "in the class list's column `submission`, enter the submission that should count";
     (one.rows.len() > 1)
         .then(|| format!("{} ({}; {fix})", one.standing.name, one.submission_names()))
 }

@@ -117,5 +117,7 @@ fn a_results_table_is_refused_as_a_class_list() {
     let (stage, options) = class_fixture();
     run_grade_all(&stage, &options);
     let again = Options { class: Some(stage.path("out/grades.csv")), ..options };
-    assert!(Fixture::error_for_options(&again).contains("results, which lab grade-all overwrites"));
+    assert!(
+        Fixture::error_for_options(&again).contains("results, which `lab grade-all` overwrites")
+    );
 }

@@ -16,7 +16,7 @@ impl<'e> HangInvestigation<'e> {
     pub(super) fn follow_waiting_groups(&mut self, first: u64) -> InvestigationResult {
         if !self.can_recognize_configurations() {
             let heard = self.evidence.shards.newest_received_configuration(first).unwrap_or(0);
-            self.add_final_state_evidence(format!("group {first} has received configurations up to {heard}, but none is recognized in any log"));
+            self.add_final_state_evidence(format!("group {first} has received configurations up to {heard}, but the test cannot recognize a configuration in any group's log"));
             return self
                 .diagnose_stalled_raft(&first_server_name(first))
                 .unwrap_or(InvestigationResult(None));

@@ -252,7 +252,7 @@ impl<'e> HangInvestigation<'e> {
         self.findings.blocked.push(leader.to_owned());
         Some(InvestigationResult(Some(format!(
             "the service on {name} is blocked: it neither replies to requests nor adds them to the log. Its \
-             handlers wait for a lock that is never released, or for a task that has stopped or waits itself."
+             handlers wait for a lock that is never released, or for a task that has stopped or is also waiting."
         ))))
     }
 

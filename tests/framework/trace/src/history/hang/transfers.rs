@@ -149,7 +149,7 @@ impl<'e> HangInvestigation<'e> {
             return Some(InvestigationResult(Some(format!(
                 "group {gid} committed configuration {later} while it still lacked shard {shard} from configuration \
                  {num}, and then ignored the data. It must finish a configuration's transfers before it takes the \
-                 next one, or still accept them afterwards."
+                 next configuration, or else still accept the shards that arrive late."
             ))));
         }
         let is_early = logged.iter().any(|(logged, entry)| *logged == num && entry.at > *at);

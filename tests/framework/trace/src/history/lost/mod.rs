@@ -235,8 +235,8 @@ impl<'e> LostWrite<'e> {
                 && write.is_retried(attempt)
         })?;
         rejection.reply_received_at().map(|_| format!(
-            "the write was committed but rejected with the reply {}. Its retry was acknowledged, but had no effect. \
-             A rejected request must not be recorded in the session table.",
+            "the write was committed in the log, but the server then rejected it with the reply {}. The retry of \
+             the write was acknowledged, but had no effect. A rejected request must not be recorded in the session table.",
             shorten_and_quote(rejection.reply)
         ))
     }

@@ -148,8 +148,8 @@ impl<'e> Evidence<'e> {
             && !self.has_round_trip(attempt.to, attempt.delivered?.event..replied.event);
         if is_early && !is_committed {
             return Some(format!(
-                "the call returned before any other server had confirmed the entry of {server}. A handler \
-                 must wait until the entry is committed and applied."
+                "the call returned before any other server had confirmed the log entry that {server} sent for \
+                 the write. A handler must wait until the entry is committed and applied."
             ));
         }
         if is_committed {

@@ -274,14 +274,15 @@ impl<'e> LostWrite<'e> {
             }
             (None, Some(message), _) if left.is_none_or(|left| message.at < left) => {
                 let text = format!(
-                    "{} sends {} the last message before group {to} goes on",
+                    "{} sends a message to {}; it is the last one before group {to} stops waiting for \
+                     shard {shard}",
                     message.from, message.to
                 );
                 findings.add(message.at, text);
                 format!(
-                    "group {to} stopped waiting for shard {shard} after a message that group {from} had sent before it \
-                     took configuration {num}. The old owner may hand a shard over only after it has applied the \
-                     configuration that moves it, and the new owner must keep asking until then."
+                    "group {to} stopped waiting for shard {shard} after a message from group {from}, but group {from} \
+                     had not yet taken configuration {num} when it sent that message. The old owner may hand a shard \
+                     over only after it has applied the configuration that moves it, and the new owner must keep asking until then."
                 )
             }
             (None, None, Some((later, next))) => {
@@ -317,7 +318,8 @@ impl<'e> LostWrite<'e> {
         Some(format!(
             "{} committed configuration {later} while it still lacked shard {shard} from configuration {num}, and the \
              shard was then served without its data. A group must finish a configuration's transfers before it takes \
-             the next one, or else neither serve nor pass on a shard until its data has arrived.",
+             the next configuration. If it takes the next configuration earlier, it must not serve a shard or pass \
+             it on until the shard's data has arrived.",
             group_name(transfer.to)
         ))
     }
