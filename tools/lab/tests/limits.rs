@@ -119,7 +119,7 @@ fn the_speed_test_counts_cpu_work_on_the_virtual_clock() {
     assert_contains_all(
         &printed,
         &[
-            "Operations completed too slowly: after 20 operations, 1",
+            "Operations completed too slowly: 20 operations used 1",
             "ms/op > 33.333333ms/op",
             "kind: too slow",
         ],

@@ -179,16 +179,16 @@ fn belongs_to(case: &TestCase, name: &str) -> bool {
 fn match_by_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize> {
     // A pattern that names an edition also selects the tests of the provided code, such as labrpc.
     let is_edition = Edition::ALL.map(Edition::year).contains(&pattern);
-    let has_part_selected_by = |case: &TestCase| {
+    let is_named = |case: &TestCase| {
         belongs_to(case, pattern) || (is_edition && is_test_of_provided_code(case))
     };
     let found = indices_where(all, |case| {
-        has_part_selected_by(case) && is_selected_with_its_part(case, extra)
+        is_named(case) && is_selected_with_its_part(case, extra)
     });
     // If a part has only extra tests, its name selects those tests.
     if found.is_empty() {
         indices_where(all, |case| {
-            has_part_selected_by(case) && is_selected_with_its_part(case, true)
+            is_named(case) && is_selected_with_its_part(case, true)
         })
     } else {
         found

@@ -99,11 +99,11 @@ impl Rig {
     ) -> Process {
         // Make the coordinator record its events in a journal file, unless the test passes its own
         // `--journal` option.
-        let has_part_selected_by = |argument: &&_| {
+        let is_named = |argument: &&_| {
             AsRef::<OsStr>::as_ref(*argument).to_string_lossy().starts_with("--journal")
         };
         let has_journal = program == COORDINATOR
-            && !arguments.iter().any(|argument| has_part_selected_by(&argument));
+            && !arguments.iter().any(|argument| is_named(&argument));
         self.start_with_log_file(
             &programs_directory().join(program),
             folder,

@@ -232,7 +232,7 @@ impl<'e> Evidence<'e> {
         let newest = log.committed_entries().rfind(|entry| entry.at < delivered);
         let leader =
             log.entries.iter().rfind(|entry| entry.at < delivered).map(|entry| entry.server);
-        let adopt_term_and_check_is_current = leader == Some(attempt.to)
+        let is_current = leader == Some(attempt.to)
             && newest.is_some_and(|entry| {
                 entry.server == attempt.to
                     && !self.has_started_during(attempt.to, entry.at..delivered)
@@ -247,7 +247,7 @@ impl<'e> Evidence<'e> {
             read.format_operation()
         );
         findings.add(replied, text);
-        (!adopt_term_and_check_is_current).then(|| format!(
+        (!is_current).then(|| format!(
             "{server} answered a Get from its local state, which can be out of date even if it believes that \
              it is the leader. A Get must go through the log."
         ))
