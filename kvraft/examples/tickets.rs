@@ -11,7 +11,7 @@ const SERVERS: usize = 3;
 
 /// The state of the service, which is the last ticket number that was handed out.
 #[derive(Default)]
-struct Tickets {
+struct TicketCounter {
     last: u64,
 }
 
@@ -19,7 +19,7 @@ struct Tickets {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Take;
 
-impl StateMachine for Tickets {
+impl StateMachine for TicketCounter {
     type Command = Take;
     type Output = u64;
 
@@ -51,11 +51,11 @@ async fn main() {
     let net = Network::new(1, Latency::None);
     for me in 0..SERVERS {
         let peers = (0..SERVERS).map(|to| connect(&net, &me.to_string(), to).client()).collect();
-        let server = Server::<Tickets>::start(peers, me, Persister::new(), None);
+        let server = Server::<TicketCounter>::start(peers, me, Persister::new(), None);
         net.add_server(format!("server {me}"), server.services());
     }
     let ends: Vec<_> = (0..SERVERS).map(|to| connect(&net, "client", to)).collect();
-    let mut clerk = Clerk::<Tickets>::new(&ends);
+    let mut clerk = Clerk::<TicketCounter>::new(&ends);
     for _ in 0..3 {
         println!("ticket {}", clerk.submit(Take).await);
     }

@@ -24,7 +24,7 @@ pub(crate) type AppendToLogFn<S> =
 /// A future that applies messages until the apply channel is closed.
 pub(crate) type ApplyLoop<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 
-/// The operations of a server that depend on the kind of its storage. The labs use [`InMemory`].
+/// The operations of a server that depend on the kind of its storage. The labs use [`InMemoryBackend`].
 pub(crate) trait Backend<S: StateMachine>: Any + Send + Sync {
     /// Adds a command to the log by calling `append`, and returns the channel for its result.
     fn start(
@@ -60,9 +60,9 @@ pub(crate) trait Backend<S: StateMachine>: Any + Send + Sync {
 pub(crate) fn for_storage<S: StateMachine>(_persister: &Persister) -> Box<dyn Backend<S>> {
     #[cfg(feature = "programs")]
     if _persister.is_on_disk() {
-        return Box::new(crate::real_server::durable::Durable::new(_persister.clone()));
+        return Box::new(crate::real_server::durable::DurableBackend::new(_persister.clone()));
     }
-    Box::new(InMemory::default())
+    Box::new(InMemoryBackend::default())
 }
 
 /// Reports the state machine's size to the storage. Only a real server's storage has a size limit.
@@ -75,12 +75,12 @@ pub(crate) fn report_size<S: StateMachine>(_persister: &Persister, _machine: &S)
 
 /// The backend of the labs, whose state is small and stored in memory.
 #[derive(Default)]
-struct InMemory {
+struct InMemoryBackend {
     #[cfg(feature = "read-index")]
     applied_index: watch::Sender<raft::Index>,
 }
 
-impl<S: StateMachine> Backend<S> for InMemory {
+impl<S: StateMachine> Backend<S> for InMemoryBackend {
     fn start(
         &self,
         server: &Shared<S>,

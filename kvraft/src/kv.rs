@@ -152,7 +152,7 @@ mod tests {
     /// The labs' map and the real servers' map both use the encoding that this test expects, so any
     /// server can read the snapshots of every release.
     #[test]
-    fn both_maps_have_the_same_snapshots() {
+    fn the_lab_and_the_real_server_encode_snapshots_identically() {
         let mut kv = Kv::default();
         kv.apply(Command::Put { key: "key".into(), value: "value".into() });
         let mut snapshot = Vec::new();

@@ -35,10 +35,12 @@ pub(crate) type AnswerReceiver<T> = oneshot::Receiver<Answer<T>>;
 /// The commands that were submitted to this server and have not been answered yet. From front to
 /// back, their indices strictly increase and their terms never decrease.
 pub(crate) struct WaitingCallers<C, T> {
-    pub(crate) waiters: VecDeque<Waiter<C, T>>,
+    pub(crate) waiters: VecDeque<WaitingCaller<C, T>>,
 }
 
-pub(crate) struct Waiter<C, T> {
+/// A caller that is waiting for the result of its command, with the log entry that holds the
+/// command.
+pub(crate) struct WaitingCaller<C, T> {
     pub(crate) index: Index,
     pub(crate) term: Term,
     /// The entry that was passed to Raft. No two entries are equal, even across servers.
@@ -48,7 +50,7 @@ pub(crate) struct Waiter<C, T> {
     pub(crate) answer_to: oneshot::Sender<Answer<T>>,
 }
 
-impl<C, T> Waiter<C, T> {
+impl<C, T> WaitingCaller<C, T> {
     /// Sends the result of the command to the waiting caller.
     fn answer(self, answer: Answer<T>) {
         // The send fails if the caller has stopped waiting, which is harmless.
@@ -75,7 +77,7 @@ impl<C, T> WaitingCallers<C, T> {
             superseded.answer(Err(NotLeader));
         }
         let (answer_to, answer) = oneshot::channel();
-        self.waiters.push_back(Waiter { index, term, entry, command, answer_to });
+        self.waiters.push_back(WaitingCaller { index, term, entry, command, answer_to });
         answer
     }
 
@@ -113,8 +115,9 @@ impl<C, T> WaitingCallers<C, T> {
     /// this server is no longer the leader. Those commands may or may not still be committed, and
     /// this server might not find out soon.
     pub(crate) fn fail_callers_of_lost_leadership(&mut self, term: Term, is_leader: bool) {
-        let is_over =
-            |waiter: &mut Waiter<C, T>| waiter.term < term || (waiter.term == term && !is_leader);
+        let is_over = |waiter: &mut WaitingCaller<C, T>| {
+            waiter.term < term || (waiter.term == term && !is_leader)
+        };
         // Terms never decrease along the table, so the affected waiters are at the front.
         while let Some(waiter) = self.waiters.pop_front_if(is_over) {
             waiter.answer(Err(NotLeader));
@@ -177,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn an_index_without_a_caller_changes_nothing() {
+    fn applying_an_entry_that_has_no_caller_answers_nobody() {
         let (mut waiting, mut receivers) = three_waiters();
         waiting.answer_caller_at(3, &entry("30"), "three");
         assert_eq!(received_answers(&mut receivers), [None, None, None]);

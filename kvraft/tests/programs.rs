@@ -103,7 +103,7 @@ fn the_configuration_file_may_use_other_encodings() {
 
 /// A data directory is refused while another server uses it, and if it belongs to another cluster.
 #[test]
-fn a_data_directory_in_use_or_of_another_cluster_is_refused() {
+fn a_data_directory_is_refused_if_it_is_in_use_or_belongs_to_another_cluster() {
     let folder = tempfile::tempdir().expect("a folder");
     let data = folder.path().to_str().expect("UTF-8");
     let arguments = ["--id", "0", "--peers", "127.0.0.1:0", "--data", data];

@@ -11,10 +11,11 @@ use crate::{DEPTH_MAX, DecodeError, EMPTY_ELEMENTS_MAX};
 
 /// A decoding error that does not have its position and its type's name yet.
 #[derive(Debug)]
-pub(crate) struct UnlocatedDecodeError(Box<Kind>);
+pub(crate) struct UnlocatedDecodeError(Box<DecodeErrorKind>);
 
+/// The reason why decoding failed.
 #[derive(Debug)]
-enum Kind {
+enum DecodeErrorKind {
     Truncated { missing: usize },
     Length { claimed: u64, remaining: usize },
     TooManyEmpty,
@@ -24,30 +25,30 @@ enum Kind {
 
 impl UnlocatedDecodeError {
     #[cold]
-    fn new(kind: Kind) -> Self {
+    fn new(kind: DecodeErrorKind) -> Self {
         Self(Box::new(kind))
     }
 
     pub(crate) fn truncated(missing: usize) -> Self {
-        Self::new(Kind::Truncated { missing })
+        Self::new(DecodeErrorKind::Truncated { missing })
     }
 
     /// Returns the error for a length prefix that is too large for the `remaining` bytes.
     pub(crate) fn length_exceeds_input(claimed: u64, remaining: usize) -> Self {
-        Self::new(Kind::Length { claimed, remaining })
+        Self::new(DecodeErrorKind::Length { claimed, remaining })
     }
 
     /// Returns the error for a value with too many zero-sized elements.
     pub(crate) fn too_many_zero_sized_elements() -> Self {
-        Self::new(Kind::TooManyEmpty)
+        Self::new(DecodeErrorKind::TooManyEmpty)
     }
 
     pub(crate) fn too_deep() -> Self {
-        Self::new(Kind::TooDeep)
+        Self::new(DecodeErrorKind::TooDeep)
     }
 
     pub(crate) fn invalid(reason: String) -> Self {
-        Self::new(Kind::Invalid(reason))
+        Self::new(DecodeErrorKind::Invalid(reason))
     }
 
     /// The error for a type that needs a self-describing format. This format has no field names or
@@ -66,15 +67,19 @@ impl UnlocatedDecodeError {
         offset: usize,
     ) -> DecodeError {
         match *self.0 {
-            Kind::Truncated { missing } => DecodeError::Truncated { type_name, offset, missing },
-            Kind::Length { claimed, remaining } => {
+            DecodeErrorKind::Truncated { missing } => {
+                DecodeError::Truncated { type_name, offset, missing }
+            }
+            DecodeErrorKind::Length { claimed, remaining } => {
                 DecodeError::LengthTooLarge { type_name, offset, claimed, remaining }
             }
-            Kind::TooManyEmpty => {
+            DecodeErrorKind::TooManyEmpty => {
                 DecodeError::TooManyEmpty { type_name, offset, count_max: EMPTY_ELEMENTS_MAX }
             }
-            Kind::TooDeep => DecodeError::TooDeep { type_name, offset, depth_max: DEPTH_MAX },
-            Kind::Invalid(reason) => DecodeError::Invalid { type_name, offset, reason },
+            DecodeErrorKind::TooDeep => {
+                DecodeError::TooDeep { type_name, offset, depth_max: DEPTH_MAX }
+            }
+            DecodeErrorKind::Invalid(reason) => DecodeError::Invalid { type_name, offset, reason },
         }
     }
 }

@@ -56,7 +56,7 @@ fn decode_error_message<T: DeserializeOwned + std::fmt::Debug>(bytes: &[u8]) -> 
 const HUGE_LENGTH_PREFIX: [u8; 9] = [253, 0, 0, 0, 0, 0, 0, 0, 0x10];
 
 #[test]
-fn truncated_input() {
+fn truncated_input_is_reported_with_the_number_of_missing_bytes() {
     let bytes = encoded_vote();
     assert_eq!(
         decode_error_message::<Vote>(&bytes[..6]),
@@ -89,7 +89,7 @@ fn every_truncation_is_refused() {
 }
 
 #[test]
-fn trailing_bytes() {
+fn trailing_bytes_are_an_error() {
     let mut bytes = encoded_vote();
     bytes.extend([0, 0]);
     assert_eq!(
@@ -111,7 +111,7 @@ fn trailing_bytes() {
 }
 
 #[test]
-fn oversized_lengths() {
+fn a_length_prefix_that_exceeds_the_input_is_an_error() {
     let text = with_tag_of(&String::new(), &[200, b'a', b'b']);
     assert_eq!(
         decode_error_message::<String>(&text),
@@ -199,7 +199,7 @@ fn a_failed_decode_does_not_consume_the_value() {
 }
 
 #[test]
-fn invalid_bytes() {
+fn invalid_bytes_are_reported_with_their_position() {
     assert_eq!(
         decode_error_message::<(u8, bool)>(&with_tag_of(&(0_u8, true), &[0, 7])),
         "decoding (u8, bool) at byte 5: 7 is neither false (0) nor true (1)"
@@ -249,7 +249,7 @@ fn nesting_is_bounded() {
 
 /// Types such as `serde_json::Value` need a self-describing format, so labgob cannot decode them.
 #[test]
-fn types_that_need_a_self_describing_format() {
+fn decoding_fails_if_a_type_needs_a_self_describing_format() {
     #[derive(Debug, Serialize, Deserialize)]
     #[serde(untagged)]
     enum Untagged {
@@ -259,7 +259,7 @@ fn types_that_need_a_self_describing_format() {
     let bytes = encode(&Untagged::Number(1)).unwrap();
     assert_eq!(
         decode_error_message::<Untagged>(&bytes),
-        "decoding errors::types_that_need_a_self_describing_format::Untagged at byte 4: \
+        "decoding errors::decoding_fails_if_a_type_needs_a_self_describing_format::Untagged at byte 4: \
          the type needs a self-describing format, for example for `untagged` or `flatten`"
     );
 }
@@ -274,7 +274,7 @@ impl Serialize for Blob {
 }
 
 #[test]
-fn values_over_the_limit() {
+fn values_over_the_size_limit_are_refused() {
     // The tag and the length prefix take nine bytes.
     assert_eq!(encoded_len(&Blob(ENCODED_BYTES_MAX - 9)), Ok(ENCODED_BYTES_MAX));
     let too_large =
@@ -304,7 +304,7 @@ fn values_over_the_limit() {
 }
 
 #[test]
-fn values_that_cannot_be_serialized() {
+fn serialization_errors_are_reported() {
     struct Unsized;
     impl Serialize for Unsized {
         fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -319,10 +319,10 @@ fn values_that_cannot_be_serialized() {
     }
     assert_eq!(
         encode(&Unsized).unwrap_err().to_string(),
-        "encoding errors::values_that_cannot_be_serialized::Unsized: the length of a sequence or map is unknown, perhaps because of `flatten`"
+        "encoding errors::serialization_errors_are_reported::Unsized: the length of a sequence or map is unknown, perhaps because of `flatten`"
     );
     assert_eq!(
         encode(&FailsToSerialize).unwrap_err().to_string(),
-        "encoding errors::values_that_cannot_be_serialized::FailsToSerialize: not today"
+        "encoding errors::serialization_errors_are_reported::FailsToSerialize: not today"
     );
 }

@@ -14,7 +14,7 @@ fn encode_without_tag<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
 /// Values up to 250 take one byte. Larger ones take a marker (251 to 254) and 2, 4, 8 or 16 bytes
 /// in little-endian order.
 #[test]
-fn unsigned_integers() {
+fn unsigned_integers_are_encoded_as_varints() {
     assert_eq!(encode_without_tag(&0_u64), [0]);
     assert_eq!(encode_without_tag(&250_u64), [250]);
     assert_eq!(encode_without_tag(&251_u64), [251, 251, 0]);
@@ -31,7 +31,7 @@ fn unsigned_integers() {
 
 /// Zigzag encoding maps 0, -1, 1, -2 to 0, 1, 2, 3, so that small negative numbers stay short.
 #[test]
-fn signed_integers() {
+fn signed_integers_use_zigzag_encoding() {
     assert_eq!(encode_without_tag(&0_i64), [0]);
     assert_eq!(encode_without_tag(&-1_i64), [1]);
     assert_eq!(encode_without_tag(&1_i32), [2]);
@@ -40,7 +40,7 @@ fn signed_integers() {
 }
 
 #[test]
-fn other_primitive_values() {
+fn other_primitive_values_have_the_expected_encoding() {
     assert_eq!(encode_without_tag(&(false, true)), [0, 1]);
     assert_eq!(encode_without_tag(&1.5_f64), [0, 0, 0, 0, 0, 0, 0xF8, 0x3F]);
     assert_eq!(encode_without_tag(&'ö'), [0xC3, 0xB6]);
@@ -94,7 +94,7 @@ fn a_struct_is_encoded_as_only_its_fields() {
 
 /// A type can replace another in stored data by using its tag. Each then reads the other's bytes.
 #[test]
-fn a_type_can_take_the_place_of_another() {
+fn a_type_can_be_stored_under_the_tag_of_another_type() {
     let mut bytes = encode("before").unwrap();
     encode_into_as::<Vec<u64>, _>(&(2_u8, [7_u64, 8]), &mut bytes).unwrap();
     let mut decoder = Decoder::new(&bytes);

@@ -41,7 +41,7 @@ one of
 
 /// Renaming a type keeps its layout, but reordering its fields does not.
 #[test]
-fn only_changes_to_the_encoding_change_the_layout() {
+fn the_layout_changes_only_if_the_encoding_changes() {
     mod other {
         #[derive(serde::Deserialize)]
         #[expect(dead_code, reason = "only the type's layout is used")]
@@ -52,19 +52,19 @@ fn only_changes_to_the_encoding_change_the_layout() {
     }
     #[derive(Deserialize)]
     #[expect(dead_code, reason = "only the type's layout is used")]
-    struct Before {
+    struct OriginalStruct {
         term: u64,
         index: u64,
     }
     #[derive(Deserialize)]
     #[expect(dead_code, reason = "only the type's layout is used")]
-    struct Swapped {
+    struct StructWithSwappedFields {
         index: u64,
         term: u64,
     }
-    assert_eq!(layout::<Before>(), layout::<other::Renamed>());
-    assert_ne!(layout::<Before>(), layout::<Swapped>());
-    assert_ne!(layout::<Vec<Before>>(), layout::<Option<Before>>());
+    assert_eq!(layout::<OriginalStruct>(), layout::<other::Renamed>());
+    assert_ne!(layout::<OriginalStruct>(), layout::<StructWithSwappedFields>());
+    assert_ne!(layout::<Vec<OriginalStruct>>(), layout::<Option<OriginalStruct>>());
 }
 
 #[test]

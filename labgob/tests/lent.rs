@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+/// A numbered record whose payload can share the buffer of the message from which it is decoded.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct Letter {
     number: u64,
@@ -10,7 +11,7 @@ struct Letter {
     text: Bytes,
 }
 
-/// Returns a hundred numbered `Letter` values that all have `text` as their payload.
+/// Returns a hundred numbered records that all have `text` as their payload.
 fn hundred_records_with_payload(text: &'static [u8]) -> Vec<Letter> {
     (0..100).map(|number| Letter { number, text: text.into() }).collect()
 }
@@ -67,6 +68,7 @@ mod sealed {
     }
 }
 
+/// A message that contains another message in encoded form.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct Envelope {
     #[serde(with = "sealed")]

@@ -28,7 +28,7 @@ struct SkipsFieldWhenEncoding {
 }
 
 #[test]
-fn each_type_is_reported_once() {
+fn a_type_that_fails_a_round_trip_causes_only_one_warning() {
     let healthy = Healthy { term: 1, name: "s0".to_owned() };
     assert!(check_round_trip(&healthy));
     assert_eq!(warnings(), 0, "a correct type must not cause a warning");

@@ -50,14 +50,15 @@ impl Peer {
         while !self.shared.dead.load(Ordering::Relaxed) {
             for to in 0..self.shared.peers.len() {
                 // Go: `go func() { … }()`. A dead peer then blocks only this task.
-                tokio::spawn(self.clone().ask(to));
+                tokio::spawn(self.clone().send_greeting(to));
             }
             sleep(Duration::from_millis(100)).await;
         }
     }
 
-    /// Go: `ok := p.peers[to].Call("Peer.Greet", &args, &reply)`.
-    async fn ask(self, to: usize) {
+    /// Calls `greet` on peer `to`, and prints the reply. Go: `ok := p.peers[to].Call("Peer.Greet",
+    /// &args, &reply)`.
+    async fn send_greeting(self, to: usize) {
         match self.shared.peers[to].greet(context::current(), self.shared.me).await {
             Ok(reply) => println!("{to} says: {reply}"),
             Err(_) => println!("{to} did not answer"),

@@ -77,7 +77,7 @@ fn deliver(
     async move {
         wait_for_link_latency(hop).await;
         let held = shared.state().release_signal_if_held(call.end, MessageDirection::Request);
-        if is_lost_while_held(held).await {
+        if wait_while_held_and_check_if_dropped(held).await {
             return record_missing_reply(call.id, "request lost");
         }
         let Route { slot, name, server, modes, passage } = match accept_and_route(&shared, &call) {
@@ -121,7 +121,7 @@ fn deliver(
         let Some(server) = server else { return record_missing_reply(call.id, "undeliverable") };
         record_arrived(&shared, &call, "deliver");
         let mut handler = call.dispatch(&server, name.clone());
-        let is_dead = || shared.state().is_dead(call.end, slot, &server);
+        let is_dead = || shared.state().is_end_disabled_or_server_gone(call.end, slot, &server);
         let reply = tokio::select! {
             biased;
             reply = &mut handler => reply,
@@ -189,7 +189,9 @@ pub(crate) async fn deliver_and_drop_reply(
     }
     let (name, server) = {
         let state = shared.state();
-        if only_to.is_some_and(|server| state.is_dead(call.end, slot, &server)) {
+        if only_to
+            .is_some_and(|server| state.is_end_disabled_or_server_gone(call.end, slot, &server))
+        {
             return;
         }
         state.server_at(slot)
@@ -232,7 +234,7 @@ async fn deliver_reply(
 ) -> Reply {
     record_handler_returned(call, true);
     let held = shared.state().release_signal_if_held(call.end, MessageDirection::Reply);
-    if is_lost_while_held(held).await {
+    if wait_while_held_and_check_if_dropped(held).await {
         return record_missing_reply(call.id, "reply lost");
     }
     let (DeliveryDecision { lost, delay, .. }, hop) = {
@@ -263,7 +265,7 @@ fn record_missing_reply(call: u64, why: &str) -> Reply {
 }
 
 /// Waits for as long as the test holds this message back. Returns true if the test then drops it.
-async fn is_lost_while_held(held: Option<oneshot::Receiver<()>>) -> bool {
+async fn wait_while_held_and_check_if_dropped(held: Option<oneshot::Receiver<()>>) -> bool {
     match held {
         Some(released) => released.await.is_err(),
         None => false,

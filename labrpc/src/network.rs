@@ -45,7 +45,7 @@ impl Network {
 
     /// Connects an end to a server name. The server need not exist yet.
     pub fn connect(&self, end: impl Display, server: impl Display) {
-        self.shared.state().bind(&end.to_string(), server.to_string());
+        self.shared.state().connect_end(&end.to_string(), server.to_string());
     }
 
     /// Records which server or client sends through an end, so that the run's events can name it.
@@ -62,14 +62,14 @@ impl Network {
 
     /// Adds a server under a name, replacing any server that had that name.
     pub fn add_server(&self, name: impl Display, server: Server) {
-        *self.shared.state().server(name.to_string()) = Some(Arc::new(server));
+        *self.shared.state().server_slot_mut(name.to_string()) = Some(Arc::new(server));
         self.shared.changed.notify_waiters();
     }
 
     /// Removes the server with this name. Calls that it is handling fail at their next liveness
     /// check.
     pub fn delete_server(&self, name: impl Display) {
-        *self.shared.state().server(name.to_string()) = None;
+        *self.shared.state().server_slot_mut(name.to_string()) = None;
         self.shared.changed.notify_waiters();
     }
 
@@ -100,7 +100,7 @@ impl Network {
     /// received.
     pub fn count(&self, server: impl Display) -> u64 {
         let name = server.to_string();
-        let server = self.shared.state().server(name.clone()).clone();
+        let server = self.shared.state().server_slot_mut(name.clone()).clone();
         server.unwrap_or_else(|| panic!("labrpc: no server is called {name}")).count()
     }
 

@@ -36,7 +36,7 @@ pub struct Message<'a> {
 }
 
 /// A callback that receives each message that arrives in a traced run.
-pub(crate) type Reader = Arc<dyn Fn(Message<'_>) + Send + Sync>;
+pub(crate) type MessageTraceCallback = Arc<dyn Fn(Message<'_>) + Send + Sync>;
 
 /// Returns whether the run's messages are being traced.
 pub(crate) fn is_tracing_enabled() -> bool {

@@ -65,8 +65,9 @@ impl Random {
     ) -> DeliveryDecision {
         if let Some(faults) = &modes.faults {
             let lost = self.true_with_probability(faults.lost);
-            let delay = Some(self.delay(faults));
-            let copy = self.true_with_probability(faults.doubled).then(|| self.delay(faults));
+            let delay = Some(self.delay_under_faults(faults));
+            let copy =
+                self.true_with_probability(faults.doubled).then(|| self.delay_under_faults(faults));
             return DeliveryDecision { lost, delay, copy };
         }
         let wait = (modes.unreliable && leg == MessageDirection::Request)
@@ -100,7 +101,7 @@ impl Random {
     }
 
     /// Returns a random delay for one message under these faults.
-    fn delay(&mut self, faults: &Faults) -> Duration {
+    fn delay_under_faults(&mut self, faults: &Faults) -> Duration {
         let longest =
             if self.true_with_probability(faults.late) { faults.late_up_to } else { FAULTY_DELAY };
         self.duration_in_millis_range(0..=longest.as_millis() as u64)

@@ -17,7 +17,7 @@ use crate::{
     call::Call,
     chooser::{Chance, Chooser, Draw},
     faults::{DeliveryDecision, FaultModes, MessageDirection},
-    observer::{Listener, Reader},
+    observer::{Listener, MessageTraceCallback},
     pace::{self, RequestRateCounter},
     random::{Latency, Random},
     server::Server,
@@ -46,7 +46,7 @@ pub(crate) struct State {
     pub(crate) random: Random,
     /// If set, makes the decisions that would otherwise be random.
     pub(crate) chooser: Option<Arc<dyn Chooser>>,
-    pub(crate) reader: Option<Reader>,
+    pub(crate) reader: Option<MessageTraceCallback>,
     pub(crate) modes: FaultModes,
     pub(crate) closed: bool,
     /// The number of requests accepted so far.
@@ -148,12 +148,12 @@ impl State {
     }
 
     /// Connects an end to a server name.
-    pub(crate) fn bind(&mut self, end: &str, server: String) {
+    pub(crate) fn connect_end(&mut self, end: &str, server: String) {
         self.end_state(end).slot = Some(self.slot_id(server));
     }
 
     /// Returns the slot for the server with this name.
-    pub(crate) fn server(&mut self, name: String) -> &mut Option<Arc<Server>> {
+    pub(crate) fn server_slot_mut(&mut self, name: String) -> &mut Option<Arc<Server>> {
         let slot = self.slot_id(name);
         &mut self.slots[slot].1
     }
@@ -184,7 +184,12 @@ impl State {
 
     /// Returns whether a call in flight must fail, because its end is disabled or the server that
     /// received it has been removed or replaced.
-    pub(crate) fn is_dead(&self, end: usize, slot: usize, server: &Arc<Server>) -> bool {
+    pub(crate) fn is_end_disabled_or_server_gone(
+        &self,
+        end: usize,
+        slot: usize,
+        server: &Arc<Server>,
+    ) -> bool {
         let same = self.slots[slot].1.as_ref().is_some_and(|now| Arc::ptr_eq(now, server));
         !(self.ends[end].enabled && same)
     }

@@ -160,7 +160,7 @@ async fn held_messages_can_be_dropped() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn requests_are_kept_by_their_size() {
+async fn requests_can_be_kept_back_according_to_their_size() {
     let (net, end, arrivals) = network(Latency::Jitter);
     let keeps: [fn(&Network, &'static str, usize); 2] =
         [Network::keep_requests_from, Network::keep_requests_below];
@@ -177,7 +177,7 @@ async fn requests_are_kept_by_their_size() {
 /// Keeps back three requests, then disables the end and replaces the server. After that, only
 /// `deliver_kept_all_the_same` can still deliver one of the requests.
 #[tokio::test(start_paused = true)]
-async fn a_kept_request_can_outlive_its_end_and_server() {
+async fn a_kept_request_can_be_delivered_after_its_endpoint_and_server_are_gone() {
     let (net, end, arrivals) = network(Latency::Jitter);
     net.keep_requests("end", 0);
     for request in [1, 2, 3] {

@@ -24,7 +24,7 @@ impl Subscriber for NoOpSubscriber {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_reader_sees_requests_and_replies() {
+async fn the_trace_callback_receives_requests_and_replies() {
     let _recorded = tracing::subscriber::set_default(NoOpSubscriber);
     let net = Network::new(1, Latency::Jitter);
     net.add_server(

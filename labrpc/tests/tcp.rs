@@ -52,7 +52,8 @@ impl Count for Counter {
     }
 }
 
-fn party(name: &str) -> Party {
+/// Returns the identity of a process with this name in the test cluster.
+fn process_identity(name: &str) -> Party {
     Party::new("test", name).expect("a name")
 }
 
@@ -65,7 +66,7 @@ fn serve(listener: Listener, counter: &Counter) -> JoinHandle<()> {
 }
 
 async fn listen(address: &str) -> (Listener, String) {
-    let listener = party("server").listen(address).await.expect("the address is free");
+    let listener = process_identity("server").listen(address).await.expect("the address is free");
     let address = listener.address().to_string();
     (listener, address)
 }
@@ -75,17 +76,17 @@ async fn listen(address: &str) -> (Listener, String) {
 async fn a_call_succeeds_if_the_peer_defines_its_types_in_another_module() {
     let (listener, address) = listen("127.0.0.1:0").await;
     serve(listener, &Counter::default());
-    let client = moved::CountClient::from(party("client").end(&address).client());
+    let client = moved::CountClient::from(process_identity("client").end(&address).client());
     assert_eq!(client.count(context::current(), false).await.ok(), Some(1));
 }
 
 /// Cancelling a call must not cancel its handler.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_handler_that_has_begun_runs_to_its_end() {
+async fn cancelling_a_call_does_not_cancel_its_handler() {
     let counter = Counter::default();
     let (listener, address) = listen("127.0.0.1:0").await;
     serve(listener, &counter);
-    let client = CountClient::from(party("client").end(&address).client());
+    let client = CountClient::from(process_identity("client").end(&address).client());
     let given_up = tokio::spawn(async move { client.count(context::current(), true).await });
     while counter.calls.load(Ordering::SeqCst) == 0 {
         tokio::task::yield_now().await;
@@ -102,7 +103,7 @@ async fn a_client_connects_once_the_server_is_up() {
     let counter = Counter::default();
     let (listener, address) = listen("127.0.0.1:0").await;
     drop(listener);
-    let client = CountClient::from(party("client").end(&address).client());
+    let client = CountClient::from(process_identity("client").end(&address).client());
     client.count(context::current(), false).await.expect_err("the server is down");
     let (listener, _) = listen(&address).await;
     serve(listener, &counter);
@@ -122,8 +123,9 @@ async fn a_request_is_not_sent_again_when_its_connection_breaks() {
     let (listener, address) = listen("127.0.0.1:0").await;
     serve(listener, &counter);
     let proxy = TcpListener::bind("127.0.0.1:0").await.expect("any port");
-    let client =
-        party("client").end(&proxy.local_addr().expect("the socket is bound").to_string()).client();
+    let client = process_identity("client")
+        .end(&proxy.local_addr().expect("the socket is bound").to_string())
+        .client();
     let (client, calls) = (CountClient::from(client), counter.calls.clone());
     tokio::spawn(async move {
         for connection in 0.. {
@@ -160,7 +162,7 @@ async fn a_request_is_not_sent_again_when_its_connection_breaks() {
 async fn a_call_to_a_silent_or_misnamed_server_fails() {
     let silent = TcpListener::bind("127.0.0.1:0").await.expect("any port");
     let address = silent.local_addr().expect("the socket is bound").to_string();
-    let client = CountClient::from(party("client").end(&address).client());
+    let client = CountClient::from(process_identity("client").end(&address).client());
     let answer = tokio::time::timeout(
         CALL_MAX + Duration::from_secs(1),
         client.count(context::current(), false),
@@ -169,7 +171,7 @@ async fn a_call_to_a_silent_or_misnamed_server_fails() {
     let counter = Counter::default();
     let (listener, address) = listen("127.0.0.1:0").await;
     serve(listener, &counter);
-    let client = CountClient::from(party("client").end_to("another", &address).client());
+    let client = CountClient::from(process_identity("client").end_to("another", &address).client());
     client.count(context::current(), false).await.expect_err("the server has another name");
     assert_eq!(counter.calls.load(Ordering::SeqCst), 0);
 }
@@ -181,7 +183,7 @@ async fn requests_of_one_connection_do_not_wait_for_each_other() {
     let counter = Counter::default();
     let (listener, address) = listen("127.0.0.1:0").await;
     serve(listener, &counter);
-    let client = CountClient::from(party("client").end(&address).client());
+    let client = CountClient::from(process_identity("client").end(&address).client());
     let (slow, quick) = tokio::join!(client.count(context::current(), true), async {
         while counter.calls.load(Ordering::SeqCst) == 0 {
             tokio::task::yield_now().await;
@@ -195,11 +197,11 @@ async fn requests_of_one_connection_do_not_wait_for_each_other() {
 
 /// A flood of idle connections must evict only connections that have not greeted.
 #[tokio::test]
-async fn a_peer_that_has_greeted_is_not_evicted() {
+async fn a_connection_is_not_evicted_after_its_greeting() {
     let counter = Counter::default();
     let (listener, address) = listen("127.0.0.1:0").await;
     serve(listener, &counter);
-    let client = CountClient::from(party("client").end(&address).client());
+    let client = CountClient::from(process_identity("client").end(&address).client());
     let (answer, _idle_connections) = tokio::join!(client.count(context::current(), true), async {
         while counter.calls.load(Ordering::SeqCst) == 0 {
             tokio::task::yield_now().await;

@@ -27,7 +27,7 @@ const PART_TAGS: [Tag; 3] =
 /// The tag of the encoded [`Saved`] value in the checkpoint's last part. It must never change.
 const SAVED_JOB_TAG: Tag = Tag::new("mapreduce::checkpoint::Saved");
 
-/// Identifies a job. Every field affects what the tasks do.
+/// The inputs and settings that identify a job. Every field affects what the tasks do.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Plan {
     pub(crate) inputs: Vec<Input>,
@@ -35,7 +35,7 @@ pub(crate) struct Plan {
     pub(crate) split_bytes: Option<u64>,
 }
 
-/// A job and its progress.
+/// The contents of a checkpoint: a job and its progress.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Saved {
     pub(crate) job: u64,
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn any_damage_is_noticed() {
+    fn a_truncated_or_corrupted_checkpoint_is_rejected() {
         let bytes = encode_checkpoint(&example_saved_job()).unwrap();
         assert_eq!(parse(&bytes), Some(example_saved_job()));
         for index in 0..bytes.len() {

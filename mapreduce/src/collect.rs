@@ -30,7 +30,7 @@ struct Entry {
 }
 
 /// A key with all its values.
-pub(crate) type Group<'a> = (&'a str, &'a Values);
+pub(crate) type KeyGroup<'a> = (&'a str, &'a Values);
 
 impl Collector {
     /// Creates a collector. If `combine` is true and the application has a combiner, values are
@@ -83,7 +83,7 @@ impl Collector {
     }
 
     /// Returns the groups of each of `count` partitions, sorted by key.
-    pub(crate) fn partitions(&mut self, count: u32) -> Vec<Vec<Group<'_>>> {
+    pub(crate) fn partitions(&mut self, count: u32) -> Vec<Vec<KeyGroup<'_>>> {
         self.merge_counted_values();
         let mut partitions = vec![Vec::new(); count as usize];
         for (key, values) in &self.groups {
@@ -177,7 +177,7 @@ mod tests {
 
         /// No value is lost, with or without the combiner.
         #[test]
-        fn all_values_arrive(pairs in prop::collection::vec(("[ab]{0,3}|[ab]{15,17}", "[xy]"), 0..50), combine: bool) {
+        fn the_collector_loses_no_value(pairs in prop::collection::vec(("[ab]{0,3}|[ab]{15,17}", "[xy]"), 0..50), combine: bool) {
             let mut collector = Collector::new(&ConcatenatingApp, combine);
             pairs.iter().for_each(|(key, value)| collector.emit(key, value));
             let mut found = 0;

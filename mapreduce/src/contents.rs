@@ -20,14 +20,14 @@ use crate::{
     words::{Category, is_letter},
 };
 
-/// The number of bytes read at a time when searching for a border (a place where the file may be
-/// cut). It is a whole number of code units in every encoding.
-const BORDER_SEARCH_BYTES: u64 = 4 << 10;
+/// The number of bytes read at a time when searching for a position at which the file may be cut.
+/// It is a whole number of code units in every encoding.
+const CUT_POSITION_SEARCH_BYTES: u64 = 4 << 10;
 /// The number of leading bytes needed to detect a file's type and encoding.
 const ENCODING_DETECTION_BYTES: u64 = 16;
 
-/// The input for an application, with an optional note for the user.
-pub(crate) struct Contents {
+/// The input for an application's map function, with an optional note for the user.
+pub(crate) struct MapInput {
     pub(crate) text: Vec<u8>,
     /// Explains why the input is not entirely text, and how it is treated.
     pub(crate) note: Option<String>,
@@ -36,7 +36,7 @@ pub(crate) struct Contents {
 /// Reads `split` from the file at the local path `path`. Both ends of its byte range are moved
 /// forward to the next place where the application allows a cut, so that the pieces cover the file
 /// exactly and no word or line is cut.
-pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<Contents> {
+pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<MapInput> {
     let name = escaped_file_name(&split.file);
     let cannot = || format!("cannot read {name}");
     let mut file = File::open(path).with_context(cannot)?;
@@ -65,7 +65,7 @@ pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<
         ))
     };
     let note = kind.or(invalid).or_else(split_mark);
-    Ok(Contents { text, note })
+    Ok(MapInput { text, note })
 }
 
 /// Returns the first combining mark that follows a letter, and its line.
@@ -137,7 +137,7 @@ impl SplittableFile {
                 "this application must see whole files, so the coordinator must not use --split-bytes"
             );
         }
-        let (start, end) = (self.next_border(start)?, self.next_border(end)?);
+        let (start, end) = (self.next_cut_position(start)?, self.next_cut_position(end)?);
         self.file.seek(SeekFrom::Start(start))?;
         contents.reserve_exact(usize::try_from(end - start)?);
         self.file.take(end - start).read_to_end(&mut contents)?;
@@ -146,7 +146,7 @@ impl SplittableFile {
 
     /// Returns the first position at or after `from` at which the file may be cut, that is,
     /// directly after a border character such as a space or a line break.
-    fn next_border(&mut self, from: u64) -> Result<u64> {
+    fn next_cut_position(&mut self, from: u64) -> Result<u64> {
         let unit_bytes = if self.encoding == Encoding::Utf8 { 1 } else { 2 };
         let from = from.next_multiple_of(unit_bytes);
         if from <= self.mark {
@@ -158,7 +158,7 @@ impl SplittableFile {
         let mut buffer = Vec::new();
         loop {
             buffer.clear();
-            self.file.by_ref().take(BORDER_SEARCH_BYTES).read_to_end(&mut buffer)?;
+            self.file.by_ref().take(CUT_POSITION_SEARCH_BYTES).read_to_end(&mut buffer)?;
             if let Some(found) =
                 buffer.chunks(unit_bytes as usize).position(|unit| self.allows_cut_after(unit))
             {
@@ -217,7 +217,7 @@ mod tests {
         [text.into(), marked.into_bytes(), little_endian, big_endian]
     }
 
-    fn read_all(bytes: &[u8], step: Option<u64>, border: Border) -> Vec<Contents> {
+    fn read_all(bytes: &[u8], step: Option<u64>, border: Border) -> Vec<MapInput> {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("input");
         std::fs::write(&path, bytes).unwrap();

@@ -21,7 +21,7 @@ use crate::{
     input,
     job::Job,
     journal::{Event, Journal},
-    progress::{Progress, ProgressSnapshot},
+    progress::{ProgressDisplay, ProgressSnapshot},
     rpc::{Coordinator, Order, Report},
     signals::TerminationSignals,
     transport::{Listener, REPLY_TAG, REQUEST_TAG, Wire, transport},
@@ -90,13 +90,13 @@ pub async fn run(options: Options) -> Result<Summary> {
         tokio::select! {
             never = &mut workers => match never {},
             () = service.show_progress_until_job_ends() => {}
-            () = interruption.wait_for_any() => service.end(JobStatus::Failed("interrupted".into())),
+            () = interruption.wait_for_any() => service.end_job(JobStatus::Failed("interrupted".into())),
         }
         tokio::select! {
             // Accept connections first, so that no worker that has already connected is missed.
             biased;
             never = &mut workers => match never {},
-            _ = tokio::time::timeout(SHUTDOWN_GRACE_PERIOD, service.until_all_workers_left(options.workers)) => {}
+            _ = tokio::time::timeout(SHUTDOWN_GRACE_PERIOD, service.wait_until_all_workers_have_left(options.workers)) => {}
         }
     }
     drop(listener);
@@ -207,7 +207,7 @@ impl Service {
 
     /// Serves a connection if the peer identifies itself as a worker.
     async fn serve_connection(self: Arc<Self>, mut wire: Box<dyn Wire>) {
-        if let Ok(process) = greeting::exchange(&mut wire).await {
+        if let Ok(process) = greeting::exchange_greetings(&mut wire).await {
             self.serve_worker(process, wire).await;
         }
         self.state().connections -= 1;
@@ -243,7 +243,7 @@ impl Service {
     }
 
     /// Ends the job, unless it has ended already.
-    fn end(&self, end: JobStatus) {
+    fn end_job(&self, end: JobStatus) {
         let mut state = self.state();
         if state.end == JobStatus::Running {
             state.end = end;
@@ -256,7 +256,7 @@ impl Service {
     /// Shows the job's progress until the job is over.
     async fn show_progress_until_job_ends(&self) {
         let mut changes = self.changes.subscribe();
-        let mut progress = Progress::new();
+        let mut progress = ProgressDisplay::new();
         loop {
             let (snapshot, is_over) = {
                 let state = self.state();
@@ -271,7 +271,7 @@ impl Service {
 
     /// Waits until `expected` workers have connected and all workers have disconnected. A worker
     /// disconnects when it learns that the job is over.
-    async fn until_all_workers_left(&self, expected: usize) {
+    async fn wait_until_all_workers_have_left(&self, expected: usize) {
         let mut changes = self.changes.subscribe();
         loop {
             // Let the accept loop admit workers that have connected in the meantime.
@@ -337,7 +337,7 @@ impl Service {
                 if let Assignment::Run(task) = state.scheduler.assign(worker, now) {
                     drop(state);
                     self.notify_state_changed();
-                    return Order::Run(self.job.order(task));
+                    return Order::Run(self.job.order_for_task(task));
                 }
                 state.scheduler.next_deadline(now).map(|at| self.start + at)
             };
@@ -378,7 +378,7 @@ impl Service {
             _ => return,
         };
         drop(state);
-        self.end(end);
+        self.end_job(end);
     }
 }
 

@@ -26,7 +26,7 @@ pub(crate) struct DescriptorBudget {
 
 /// Returns the budget for running up to `tasks` tasks in parallel. The limit (`ulimit -n`) is not
 /// raised.
-pub(crate) fn budget(tasks: NonZeroUsize) -> DescriptorBudget {
+pub(crate) fn descriptor_budget_for(tasks: NonZeroUsize) -> DescriptorBudget {
     divide_descriptors(open_file_limit(), tasks)
 }
 

@@ -16,7 +16,7 @@ use anyhow::{Context, Result, bail, ensure};
 use labgob::Tag;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::{Values, collect::Group, values::length};
+use crate::{Values, collect::KeyGroup, values::length};
 
 pub(crate) mod rounds;
 
@@ -50,7 +50,7 @@ struct Block {
 /// Writes one file: the header, then one record per value, in the order given. Returns the number
 /// of bytes written. Any format that [`Reader`] can read will do (§3.1, steps 4 and 5). The fields
 /// of `Block` and `Reader` suit the reference format, and you may change them.
-pub(crate) fn write(file: &mut File, header: Header, groups: &[Group<'_>]) -> Result<u64> {
+pub(crate) fn write(file: &mut File, header: Header, groups: &[KeyGroup<'_>]) -> Result<u64> {
     let records = groups.iter().map(|(_, values)| values.len() as u64).sum();
     let mut out = BlockWriter::begin(file, header, records)?;
     for (key, values) in groups {

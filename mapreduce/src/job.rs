@@ -36,7 +36,7 @@ impl Job {
             options.files.iter().map(|file| Input::look(file)).collect::<Result<Vec<_>>>()?;
         let split_bytes = options.split_bytes.map(NonZeroU64::get);
         let plan = Plan { inputs, reduces: options.reduces.get(), split_bytes };
-        check_size(&plan, options.split_bytes)?;
+        check_intermediate_file_count(&plan, options.split_bytes)?;
         plan.inputs.iter().try_for_each(Input::check_shareable)?;
         let of_input = |input: &Input| {
             let bytes = |split: &Split| split.range.map_or(input.bytes, |(start, end)| end - start);
@@ -80,7 +80,8 @@ impl Job {
     /// intermediate files next to the results and did not mark the results.
     fn adopt_files_of_earlier_release(&self, done: &[Task], place: &JobPaths) -> Result<()> {
         let adopt = |map, reduce| {
-            let (theirs, ours) = (intermediate_name(map, reduce), place.intermediate(map, reduce));
+            let (theirs, ours) =
+                (intermediate_name(map, reduce), place.intermediate_path(map, reduce));
             let header = Header { job: self.number, map, reduce };
             let is_there = !ours.exists() && Reader::open(theirs.as_ref(), header).is_ok();
             if is_there { fs::rename(theirs, ours) } else { Ok(()) }
@@ -91,7 +92,10 @@ impl Job {
                     (0..self.plan.reduces).try_for_each(|reduce| adopt(map, reduce))?;
                 }
                 Task::Reduce(reduce) => {
-                    ownership::mark_as_written_by_job(&place.result(reduce), &place.result(reduce));
+                    ownership::mark_as_written_by_job(
+                        &place.output_path(reduce),
+                        &place.output_path(reduce),
+                    );
                 }
             }
         }
@@ -130,7 +134,7 @@ impl Job {
         for map in 0..self.maps() {
             for reduce in 0..self.plan.reduces {
                 let (file, kept) =
-                    (place.intermediate(map, reduce), intermediate_name(map, reduce));
+                    (place.intermediate_path(map, reduce), intermediate_name(map, reduce));
                 if file.exists() {
                     ownership::prepare_rename_to_target(&file, kept.as_ref())?;
                     fs::rename(file, kept)?;
@@ -162,7 +166,7 @@ impl Job {
     }
 
     /// Returns the message that tells a worker to run `task`.
-    pub(crate) fn order(&self, task: Task) -> TaskOrder {
+    pub(crate) fn order_for_task(&self, task: Task) -> TaskOrder {
         let (job, split) = (self.number, self.map_input(task).map(|(split, _)| split.clone()));
         TaskOrder { job, task, split, maps: self.maps(), reduces: self.plan.reduces }
     }
@@ -177,7 +181,7 @@ impl Job {
 }
 
 /// Rejects a job that is too large to finish, before any file is created for it.
-fn check_size(plan: &Plan, split_bytes: Option<NonZeroU64>) -> Result<()> {
+fn check_intermediate_file_count(plan: &Plan, split_bytes: Option<NonZeroU64>) -> Result<()> {
     let mut maps = 0_u64;
     for input in &plan.inputs {
         maps = maps.saturating_add(input.map_task_count(split_bytes)?);
@@ -199,7 +203,7 @@ fn can_resume(saved: &Saved) -> bool {
     // checkpoint may remain to be done.
     !saved.has_folder
         || reduced == saved.plan.reduces as usize
-        || JobPaths::of(Path::new(""), saved.job).exists()
+        || JobPaths::of(Path::new(""), saved.job).private_directory_exists()
 }
 
 /// Returns the tasks in `done` whose files all exist. Intermediate files are not required once all
@@ -213,7 +217,7 @@ fn tasks_with_intact_files(
 ) -> Vec<Task> {
     let is_reduced = |task: &&Task| matches!(task, Task::Reduce(reduce) if exists(output_name(*reduce).as_ref()));
     let all_reduced = done.iter().filter(is_reduced).count() == reduces as usize;
-    let has_files = |map| (0..reduces).all(|reduce| exists(&place.intermediate(map, reduce)));
+    let has_files = |map| (0..reduces).all(|reduce| exists(&place.intermediate_path(map, reduce)));
     let is_mapped = |task: &&Task| matches!(task, Task::Map(map) if all_reduced || has_files(*map));
     done.iter().filter(|task| is_reduced(task) || is_mapped(task)).copied().collect()
 }

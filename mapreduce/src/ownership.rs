@@ -182,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_names_that_a_job_could_write_are_parsed() {
+    fn a_file_name_is_recognised_only_if_a_job_could_have_chosen_it() {
         assert_eq!(
             ["mr-out-12", "mr-3-0"].map(classify_file_name),
             [Some(FileNameKind::Result), Some(FileNameKind::Intermediate)]

@@ -92,14 +92,14 @@ pub struct Summary {
 }
 
 /// Displays snapshots of a job's progress.
-pub(crate) struct Progress {
+pub(crate) struct ProgressDisplay {
     /// A bar for each phase, if there is a terminal.
     bars: Option<(MultiProgress, [ProgressBar; 2])>,
     /// How many phases are over.
     over: usize,
 }
 
-impl Progress {
+impl ProgressDisplay {
     pub(crate) fn new() -> Self {
         let bars = io::stderr().is_terminal().then(|| {
             let style = ProgressStyle::with_template("{prefix:7} {bar:30} {pos}/{len} {msg}");

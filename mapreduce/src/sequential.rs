@@ -11,7 +11,7 @@ use anyhow::{Context, Result};
 use crate::{
     Application, Input, Split,
     collect::Collector,
-    contents::{self, Contents},
+    contents::{self, MapInput},
     files::output_name,
     input, ownership,
     workplace::{self, LockedJobDirectory},
@@ -30,19 +30,19 @@ pub fn run(app: &dyn Application, files: &[PathBuf]) -> Result<()> {
     ownership::check_inputs(&inputs)?;
     for file in files {
         let whole = Split { file: file.clone(), range: None };
-        let Contents { text, note } = contents::read(file, &whole, app)?;
+        let MapInput { text, note } = contents::read(file, &whole, app)?;
         if let Some(note) = note {
             eprintln!("note: {note}");
         }
         app.map(&input::escaped_file_name(file), &text, &mut |key, value| {
-            collector.emit(key, value)
+            collector.emit(key, value);
         });
     }
     let name = output_name(0);
     let held = LockedJobDirectory::begin(rand::random())
         .with_context(|| format!("cannot write {name}"))?;
     workplace::remove_folders_of_killed_jobs(&held.place)?;
-    let mut pending = held.place.begin(held.place.result(0))?;
+    let mut pending = held.place.begin(held.place.output_path(0))?;
     let mut out = BufWriter::new(pending.file());
     let cannot = || format!("cannot write {name}");
     for (key, values) in collector.partitions(1).into_iter().flatten() {

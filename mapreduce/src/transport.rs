@@ -131,7 +131,7 @@ pub(crate) async fn connect(address: &Address) -> io::Result<Box<dyn Wire>> {
             Box::new(stream)
         }
     };
-    greeting::exchange(&mut wire).await?;
+    greeting::exchange_greetings(&mut wire).await?;
     Ok(wire)
 }
 

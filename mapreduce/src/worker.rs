@@ -24,7 +24,7 @@ use crate::{
     Address, Application,
     descriptors::{self, DescriptorBudget},
     rpc::{CoordinatorClient, Order, Report, TaskOrder},
-    task::{KillSwitch, TaskRunner},
+    task::{KillAfterRenames, TaskRunner},
     transport::{REPLY_TAG, REQUEST_TAG, Wire, connect, transport},
     workplace::JobPaths,
 };
@@ -74,7 +74,7 @@ async fn run_with_app_name(
     app: Box<dyn Application>,
     options: Options,
 ) -> Result<()> {
-    let DescriptorBudget { tasks, read_max } = descriptors::budget(options.threads);
+    let DescriptorBudget { tasks, read_max } = descriptors::descriptor_budget_for(options.threads);
     if tasks < options.threads {
         eprintln!(
             "running {tasks} task(s) at a time instead of {}, because the limit on open files \
@@ -87,7 +87,7 @@ async fn run_with_app_name(
         app_name,
         combine: options.combine,
         open_max: read_max,
-        kill_switch: KillSwitch::new(options.die_before_rename),
+        kill_switch: KillAfterRenames::new(options.die_before_rename),
         noted: Mutex::default(),
         inputs: Mutex::default(),
     };
@@ -229,7 +229,7 @@ impl Worker {
         let result = ended.unwrap_or_else(|panic| {
             Err(anyhow!("the application panicked: {}", panic_text(&*panic)))
         });
-        if result.is_err() && !place.exists() {
+        if result.is_err() && !place.private_directory_exists() {
             return Ok(None);
         }
         Ok(Some(Report {
@@ -247,7 +247,9 @@ impl Worker {
             Address::Tcp(_) => None,
         };
         let folders = [Some(Path::new("")), next_to_socket].into_iter().flatten();
-        let place = folders.map(|folder| JobPaths::of(folder, job)).find(JobPaths::exists);
+        let place = folders
+            .map(|folder| JobPaths::of(folder, job))
+            .find(JobPaths::private_directory_exists);
         let missed_twice = place.is_none() && self.missed.swap(job, Ordering::Relaxed) == job;
         ensure!(!missed_twice, "this job runs in another directory: start the worker there");
         // A worker that runs a different application than the job exits, so that its task goes to

@@ -58,13 +58,14 @@ impl JobPaths {
         Self { folder: folder.to_owned(), own, intermediate }
     }
 
-    /// Returns whether the job is still running or can be resumed.
-    pub(crate) fn exists(&self) -> bool {
+    /// Returns whether the job's private directory exists, which means that the job is still
+    /// running or can be resumed.
+    pub(crate) fn private_directory_exists(&self) -> bool {
         self.own.is_dir()
     }
 
     /// Resolves the name of an input file that was passed to the coordinator.
-    pub(crate) fn input(&self, file: &Path) -> PathBuf {
+    pub(crate) fn input_path(&self, file: &Path) -> PathBuf {
         self.folder.join(file)
     }
 
@@ -79,7 +80,7 @@ impl JobPaths {
     }
 
     /// Returns the path of the file that map task `map` writes for reduce task `reduce`.
-    pub(crate) fn intermediate(&self, map: u32, reduce: u32) -> PathBuf {
+    pub(crate) fn intermediate_path(&self, map: u32, reduce: u32) -> PathBuf {
         self.intermediate.join(intermediate_name(map, reduce))
     }
 
@@ -89,7 +90,7 @@ impl JobPaths {
     }
 
     /// Returns the path of the output file of reduce task `reduce`.
-    pub(crate) fn result(&self, reduce: u32) -> PathBuf {
+    pub(crate) fn output_path(&self, reduce: u32) -> PathBuf {
         self.folder.join(output_name(reduce))
     }
 
@@ -148,7 +149,7 @@ impl JobPaths {
     /// Checks that this process finds `file` as the coordinator found it.
     pub(crate) fn check_input(&self, file: &Path, recorded: &RecordedInputs) -> Result<()> {
         let Some(then) = recorded.0.get(file) else { return Ok(()) };
-        let now = Input::look(&self.input(file))?;
+        let now = Input::look(&self.input_path(file))?;
         let difference = if now.bytes == then.bytes {
             "its modification time differs".to_owned()
         } else {
@@ -192,7 +193,7 @@ impl LockedJobDirectory {
     /// Fails if the working directory is not writable.
     pub(crate) fn begin(job: u64) -> Result<Self> {
         let mut place = JobPaths::of(Path::new(""), job);
-        let stays = place.exists();
+        let stays = place.private_directory_exists();
         let cannot = "cannot write files in this directory";
         let lock = create_and_lock_folder(&place.own).context(cannot)?;
         place.intermediate = place.own.join(INTERMEDIATE_FOLDER);

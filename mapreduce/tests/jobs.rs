@@ -154,7 +154,7 @@ fn a_restarted_coordinator_removes_old_results() {
 
 /// With `--keep`, only the last job's intermediate files remain, and their size is reported.
 #[test]
-fn kept_files_belong_to_the_last_job() {
+fn the_keep_option_keeps_only_the_intermediate_files_of_the_last_job() {
     let place = JobDirectory::new();
     let keep = |reduces| {
         run(coordinator::Options { keep: true, ..options(reduces) }).expect("the job succeeds")
@@ -168,7 +168,7 @@ fn kept_files_belong_to_the_last_job() {
 
 /// Kept intermediate files never overwrite a user's file of the same name.
 #[test]
-fn kept_files_overwrite_no_user_files() {
+fn the_keep_option_never_overwrites_a_user_file() {
     let place = JobDirectory::new();
     for name in ["mr-0-1", "mr-1-0", "mr-2-0"] {
         fs::write(name, "mine").expect("the write succeeds");
@@ -187,7 +187,7 @@ fn kept_files_overwrite_no_user_files() {
 /// Earlier releases kept them next to the inputs, or in a folder if those names were taken. The
 /// first release's checkpoint has another format number.
 #[test]
-fn only_the_jobs_own_files_are_taken_over() {
+fn a_job_from_an_earlier_release_adopts_only_its_own_files() {
     let place = JobDirectory::new();
     let job = || coordinator::Options { checkpoint: Some("save".into()), ..options(1) };
     for (number, folder) in [("2", ""), ("4", ""), ("4", "intermediate")] {
@@ -226,7 +226,7 @@ fn only_the_jobs_own_files_are_taken_over() {
 
 /// A job fails if a result cannot be renamed, here because its temporary file has been deleted.
 #[test]
-fn a_lost_result_fails_the_job() {
+fn a_job_fails_if_its_temporary_output_file_is_deleted() {
     let place = JobDirectory::new();
     let cleaning = Functions {
         map: |_: &str, _: &[u8], emit: &mut Emit<'_>| emit("a", ""),

@@ -155,7 +155,7 @@ fn a_file_without_fixed_contents_is_refused() {
 }
 
 #[test]
-fn an_input_that_changes_fails_the_job() {
+fn a_job_fails_if_an_input_file_changes() {
     // The second text has the same size as the original contents of `b`, so only the modification
     // time reveals that change.
     for text in ["fig date\n", "nut\n"] {

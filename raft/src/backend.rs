@@ -1,6 +1,6 @@
 //! The few steps of [`node`](crate::node) that depend on where the server stores its state.
 //!
-//! The labs use [`InMemory`], for which a save is complete when the call returns. A server with a
+//! The labs use [`InMemoryBackend`], for which a save is complete when the call returns. A server with a
 //! disk has to wait for its saves, and so uses another implementation of [`Backend`].
 
 use std::{fmt::Debug, sync::Arc};
@@ -50,13 +50,13 @@ pub(crate) trait Backend: Debug + Send + Sync {
 
 /// The backend of the labs.
 #[derive(Debug)]
-pub(crate) struct InMemory {
+pub(crate) struct InMemoryBackend {
     /// Needed because [`Raft::read_index`] and [`Raft::piece_service`] also work without a disk.
     #[cfg(feature = "server")]
     pub(crate) real_server: real_server::State,
 }
 
-impl Backend for InMemory {
+impl Backend for InMemoryBackend {
     fn send(&self, shared: Arc<Shared>, message: Message) {
         tokio::spawn(shared.send(message));
     }
@@ -81,11 +81,11 @@ pub(crate) fn choose(
 ) -> (Box<dyn Backend>, Core) {
     let state = real_server::State::new(peers, persister, core.me);
     if persister.is_on_disk() {
-        (Box::new(real_server::Durable(state)), core.saved_later())
+        (Box::new(real_server::DurableBackend(state)), core.saved_later())
     } else if state.may_lose_data() {
-        (Box::new(real_server::Durable(state)), core)
+        (Box::new(real_server::DurableBackend(state)), core)
     } else {
-        (Box::new(InMemory { real_server: state }), core)
+        (Box::new(InMemoryBackend { real_server: state }), core)
     }
 }
 

@@ -228,7 +228,7 @@ fn truncation_within_the_snapshot_panics() {
 
 /// Compaction at an entry of the log keeps what follows it.
 #[test]
-fn compaction_removes_the_front() {
+fn compaction_keeps_only_the_entries_after_the_snapshot() {
     for_random_logs(|rng, mut model, mut log| {
         if model.dropped < model.all.len() {
             model.dropped = rng.random_range(model.dropped + 1..=model.all.len());

@@ -77,7 +77,7 @@ async fn a_leader_rejects_a_command_that_does_not_fit() {
 /// A new leader needs one entry of its own to commit older entries, even if the store is full.
 #[cfg(feature = "server")]
 #[tokio::test(start_paused = true)]
-async fn a_full_store_accepts_a_new_leaders_first_entry() {
+async fn a_new_leader_can_append_its_first_entry_even_if_the_storage_is_full() {
     let persister = Persister::new();
     let (before, applied) = leader(&persister).await;
     before.start("a");

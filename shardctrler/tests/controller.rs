@@ -113,7 +113,7 @@ fn when_the_last_group_leaves_no_shard_has_an_owner() {
 }
 
 #[test]
-fn a_gid_can_be_used_again_and_history_stays_as_it_was() {
+fn reusing_a_gid_leaves_earlier_configurations_unchanged() {
     let mut ctrler = two_groups();
     let first = newest_config(&mut ctrler);
     ctrler.apply(leave(&[1])).expect("group 1 is there");
@@ -158,7 +158,7 @@ fn a_snapshot_holds_all_configurations() {
 }
 
 #[test]
-fn servers_of_returns_the_owners_servers() {
+fn a_config_lists_the_servers_of_the_group_that_owns_a_shard() {
     let mut ctrler = two_groups();
     let config = newest_config(&mut ctrler);
     assert_eq!(config.servers_of(0), Some(&["1a".to_owned(), "1b".to_owned()][..]));

@@ -79,7 +79,7 @@ fn fewest_moves_over_all_assignments(before: &Shards, groups: &[Gid]) -> usize {
 }
 
 #[test]
-fn two_ways_to_find_the_optimum_agree() {
+fn both_searches_for_the_fewest_moves_give_the_same_result() {
     let before = [
         [NO_GROUP; N_SHARDS],
         [1; N_SHARDS],
@@ -102,7 +102,7 @@ fn two_ways_to_find_the_optimum_agree() {
 /// order of the shards. Rebalances each distribution for every subset of six groups: those four and
 /// two new ones.
 #[test]
-fn the_optimum_is_reached_in_all_small_cases() {
+fn rebalancing_moves_the_fewest_shards_in_all_small_cases() {
     let mut cases = 0;
     for unowned in 0..=N_SHARDS {
         for of_1 in 0..=N_SHARDS - unowned {
@@ -195,7 +195,7 @@ proptest! {
 
     /// Checks ten thousand random histories, each with up to twenty changes.
     #[test]
-    fn every_step_of_a_history_is_even_and_minimal(changes in proptest::collection::vec(random_change(), 1..=20)) {
+    fn every_rebalance_spreads_the_shards_evenly_with_the_fewest_moves(changes in proptest::collection::vec(random_change(), 1..=20)) {
         prop_assert_eq!(apply_changes_and_check(&changes), apply_changes_and_check(&changes));
     }
 

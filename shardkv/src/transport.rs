@@ -15,7 +15,7 @@ use crate::{
 
 /// The transport that this build uses.
 #[cfg(not(feature = "servers"))]
-pub(crate) type ActiveTransport = SingleMessage;
+pub(crate) type ActiveTransport = SingleMessageTransport;
 /// The transport that this build uses.
 #[cfg(feature = "servers")]
 pub(crate) type ActiveTransport = crate::real_server::ChunkedTransport;
@@ -67,9 +67,9 @@ pub(crate) trait Transport: Default {
 
 /// The transport of the lab, where every shard and request fits into one message and one log entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct SingleMessage;
+pub(crate) struct SingleMessageTransport;
 
-impl Transport for SingleMessage {
+impl Transport for SingleMessageTransport {
     fn encode(_id: HandOver, shard: &Shard) -> Bytes {
         crate::SHARD.encode(shard).expect("a shard can be encoded").into()
     }

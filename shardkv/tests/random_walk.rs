@@ -18,7 +18,9 @@ const GROUPS: usize = 3;
 const WALKS: u64 = 1000;
 const STEPS: usize = 1000;
 
-struct Groups {
+/// The state machines of several groups, which the test drives with random configurations, messages
+/// and client requests.
+struct SimulatedCluster {
     rng: SmallRng,
     configs: Vec<Config>,
     groups: Vec<ShardKv>,
@@ -32,9 +34,9 @@ struct Groups {
     serial: u64,
 }
 
-impl Groups {
-    fn new(seed: u64) -> Groups {
-        Groups {
+impl SimulatedCluster {
+    fn new(seed: u64) -> SimulatedCluster {
+        SimulatedCluster {
             rng: SmallRng::seed_from_u64(seed),
             configs: vec![Config::default()],
             groups: (1..=GROUPS).map(|gid| ShardKv::new(gid as u64)).collect(),
@@ -174,7 +176,7 @@ impl Groups {
 fn no_append_is_lost_or_duplicated_and_no_shard_is_served_by_two_groups() {
     let mut appends = 0;
     for seed in 0..WALKS {
-        let mut groups = Groups::new(seed);
+        let mut groups = SimulatedCluster::new(seed);
         (0..STEPS).for_each(|_| groups.step());
         groups.move_all_shards_to_group_1();
         groups.check_final_state();

@@ -38,7 +38,7 @@ async fn is_tls_client(stream: &TcpStream) -> io::Result<bool> {
 }
 
 /// A port that is bound but not served yet.
-pub(super) struct Port {
+pub(super) struct BoundPort {
     socket: TcpListener,
     party: Party,
     /// Whether clients may connect without TLS even if the server has certificates.
@@ -70,13 +70,17 @@ pub(super) async fn reject_unprotected_public_address(
     .into())
 }
 
-impl Port {
-    pub(super) async fn open(address: &str, party: &Party, insecure: bool) -> anyhow::Result<Port> {
+impl BoundPort {
+    pub(super) async fn open(
+        address: &str,
+        party: &Party,
+        insecure: bool,
+    ) -> anyhow::Result<BoundPort> {
         reject_unprotected_public_address(address, party, insecure).await?;
         let socket = TcpListener::bind(address)
             .await
             .with_context(|| format!("cannot listen at {address}"))?;
-        Ok(Port {
+        Ok(BoundPort {
             socket,
             party: party.clone(),
             allows_plaintext: false,
@@ -89,9 +93,9 @@ impl Port {
     ///
     /// # Errors
     /// Returns an error if the socket's address cannot be read.
-    pub(super) fn allow_plaintext_on_loopback(self) -> io::Result<Port> {
+    pub(super) fn allow_plaintext_on_loopback(self) -> io::Result<BoundPort> {
         let allows_plaintext = self.address()?.ip().is_loopback();
-        Ok(Port { allows_plaintext, ..self })
+        Ok(BoundPort { allows_plaintext, ..self })
     }
 
     /// Returns the bound address, which has the actual port even if port 0 was requested.
@@ -162,9 +166,9 @@ mod tests {
 
     use super::*;
 
-    async fn open_test_port(address: &str) -> Port {
+    async fn open_test_port(address: &str) -> BoundPort {
         let party = Party::new("lab", "me").expect("the names are valid");
-        Port::open(address, &party, true).await.expect("a free port")
+        BoundPort::open(address, &party, true).await.expect("a free port")
     }
 
     /// Metrics must not leave this machine unencrypted.
@@ -195,7 +199,7 @@ mod tests {
     /// With a limit of one client, a second client is rejected until the first has disconnected.
     #[tokio::test]
     async fn a_client_beyond_the_connection_limit_is_rejected() {
-        let port = Port { clients_max: 1, ..open_test_port("127.0.0.1:0").await };
+        let port = BoundPort { clients_max: 1, ..open_test_port("127.0.0.1:0").await };
         let address = port.address().expect("the socket is bound");
         tokio::spawn(port.serve("test", "full", |mut wire| async move {
             wire.write_all(b"here").await?;

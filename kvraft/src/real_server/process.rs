@@ -13,7 +13,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::{
     Settings, Usage, log, metrics,
-    port::{self, Port},
+    port::{self, BoundPort},
     redis::{Store, StoreAdapter},
     settings::FollowerMode,
     status::StatusReporter,
@@ -32,10 +32,10 @@ pub struct ServerProcess {
     pub persister: Persister,
     name: String,
     listener: Listener,
-    redis: Option<Port>,
+    redis: Option<BoundPort>,
     /// The address at which Redis clients reach this server.
     advertised: Option<String>,
-    metrics: Option<Port>,
+    metrics: Option<BoundPort>,
     client_options: ClientOptions,
     /// The lock with which a shutdown waits until Redis clients have been sent their replies.
     shutdown_lock: ShutdownLock,
@@ -67,7 +67,7 @@ impl ServerProcess {
         let listener =
             party.listen(&own).await.with_context(|| format!("cannot listen at {own}"))?;
         let open = async |address: &Option<String>| match address {
-            Some(address) => Port::open(address, &party, settings.insecure).await.map(Some),
+            Some(address) => BoundPort::open(address, &party, settings.insecure).await.map(Some),
             None => Ok(None),
         };
         let persister = match &settings.data {
@@ -95,8 +95,8 @@ impl ServerProcess {
             persister.snapshot_size() >> 20
         );
         let (redis, metrics) = (open(&settings.redis).await?, open(&settings.metrics).await?);
-        let metrics = metrics.map(Port::allow_plaintext_on_loopback).transpose()?;
-        let address = redis.as_ref().map(Port::address).transpose()?;
+        let metrics = metrics.map(BoundPort::allow_plaintext_on_loopback).transpose()?;
+        let address = redis.as_ref().map(BoundPort::address).transpose()?;
         let advertised = settings
             .advertise
             .or(address.map(|address| advertised_address(address, &settings.peers[me])));

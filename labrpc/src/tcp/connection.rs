@@ -212,7 +212,7 @@ mod tests {
 
     /// A timeout must not be mistaken for a sign of life.
     #[tokio::test(start_paused = true)]
-    async fn a_timed_out_call_counts_as_silence() {
+    async fn a_call_that_times_out_does_not_reset_the_silence_timer() {
         let (ours, _theirs) = duplex(1 << 16);
         let connection = Connection::with_stream(Box::new(ours));
         let answer = connection.call("Echo", "x".into()).await;
@@ -222,7 +222,7 @@ mod tests {
 
     /// A connection that is idle after its last call was answered must not count as dead.
     #[tokio::test(start_paused = true)]
-    async fn an_answer_ends_the_silence() {
+    async fn a_reply_stops_the_silence_timer() {
         let (ours, theirs) = duplex(1 << 16);
         let connection = Connection::with_stream(Box::new(ours));
         tokio::spawn(async move { serve_requests(Box::new(theirs), "us", &echo_server()).await });

@@ -22,7 +22,7 @@ use crate::frames::Wire;
 const BACK_OFF_MIN: Duration = Duration::from_millis(10);
 
 /// The connections to one server.
-pub(crate) struct Link {
+pub(crate) struct ServerConnections {
     us: Party,
     address: Arc<str>,
     /// The name that the server must have, if it is known.
@@ -47,16 +47,22 @@ impl ConnectionSlot {
     }
 }
 
-impl fmt::Debug for Link {
+impl fmt::Debug for ServerConnections {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Link").field(&self.server_name()).finish()
     }
 }
 
-impl Link {
-    pub(super) fn new(us: Party, address: &str, name: Option<&str>) -> Arc<Link> {
+impl ServerConnections {
+    pub(super) fn new(us: Party, address: &str, name: Option<&str>) -> Arc<ServerConnections> {
         let (address, name) = (address.into(), name.map(Arc::from));
-        Arc::new(Link { us, address, name, small: Mutex::default(), large: Mutex::default() })
+        Arc::new(ServerConnections {
+            us,
+            address,
+            name,
+            small: Mutex::default(),
+            large: Mutex::default(),
+        })
     }
 
     /// Returns the server's name, or its address if the name is not known.
@@ -159,8 +165,11 @@ mod tests {
     /// A call during the backoff delay must fail without trying to connect.
     #[tokio::test(start_paused = true)]
     async fn no_connection_is_attempted_during_the_backoff() {
-        let link =
-            Link::new(Party::new("test", "us").expect("the names are valid"), "nowhere", None);
+        let link = ServerConnections::new(
+            Party::new("test", "us").expect("the names are valid"),
+            "nowhere",
+            None,
+        );
         let (start, failures) = (Instant::now(), 3);
         *link.small.lock().await =
             ConnectionSlot { connection: None, failures, not_before: Some(start + SECOND) };
@@ -179,8 +188,11 @@ mod tests {
     /// Connects to an invalid address repeatedly, and checks that the delay grows.
     #[tokio::test(start_paused = true)]
     async fn each_failure_is_followed_by_a_longer_pause() {
-        let link =
-            Link::new(Party::new("test", "us").expect("the names are valid"), "nowhere", None);
+        let link = ServerConnections::new(
+            Party::new("test", "us").expect("the names are valid"),
+            "nowhere",
+            None,
+        );
         for failures in 1..=8 {
             assert!(link.get_or_connect(&link.small).await.is_none());
             let lane = link.small.lock().await;
@@ -201,7 +213,7 @@ mod tests {
     async fn a_successful_connection_resets_the_backoff() {
         let party = Party::new("test", "us").expect("the names are valid");
         let listener = party.listen("127.0.0.1:0").await.expect("any port");
-        let link = Link::new(party, &listener.address().to_string(), None);
+        let link = ServerConnections::new(party, &listener.address().to_string(), None);
         tokio::spawn(listener.serve(crate::Server::new()));
         *link.small.lock().await = ConnectionSlot { failures: 5, ..ConnectionSlot::default() };
         assert!(link.get_or_connect(&link.small).await.is_some(), "it listens");
@@ -215,8 +227,11 @@ mod tests {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("any port");
         let address = listener.local_addr().expect("the socket is bound").to_string();
         drop(listener);
-        let link =
-            Link::new(Party::new("test", "us").expect("the names are valid"), &address, None);
+        let link = ServerConnections::new(
+            Party::new("test", "us").expect("the names are valid"),
+            &address,
+            None,
+        );
         let connection = Connection::with_stream(Box::new(duplex(1).0));
         link.small.lock().await.connection = Some(connection.clone());
         assert!(
@@ -231,7 +246,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_the_broken_connection_is_forgotten() {
+    async fn only_the_broken_connection_is_discarded() {
         let [old, new] = [(); 2].map(|()| Connection::with_stream(Box::new(duplex(1).0)));
         let mut lane =
             ConnectionSlot { connection: Some(new.clone()), ..ConnectionSlot::default() };
@@ -244,8 +259,11 @@ mod tests {
     /// On a shared connection, a heartbeat could wait behind a snapshot.
     #[test]
     fn large_requests_use_a_separate_connection() {
-        let link =
-            Link::new(Party::new("test", "us").expect("the names are valid"), "nowhere:1", None);
+        let link = ServerConnections::new(
+            Party::new("test", "us").expect("the names are valid"),
+            "nowhere:1",
+            None,
+        );
         let lanes = [0, UNSPLIT_BYTES_MAX, UNSPLIT_BYTES_MAX + 1]
             .map(|bytes| std::ptr::eq(link.connection_slot_for(bytes), &link.large));
         assert_eq!(lanes, [false, false, true]);
@@ -253,7 +271,7 @@ mod tests {
 
     /// The limit on the backoff delay ensures that a server is found soon after it comes back.
     #[test]
-    fn pauses_grow_up_to_a_limit() {
+    fn the_backoff_delay_grows_up_to_a_limit() {
         for (failures, milliseconds) in [(0, 10), (1, 20), (4, 160), (6, 500), (u32::MAX, 500)] {
             let (pause, most) = (back_off_delay(failures), Duration::from_millis(milliseconds));
             assert!((most / 2..=most).contains(&pause), "{pause:?} after {failures} failures");

@@ -28,9 +28,9 @@ use crate::{
     frames::{LastProgress, Wire, accept_with_retry, transport},
 };
 
-/// A connection that has not greeted yet is closed once this many newer ones have arrived.
-/// Otherwise idle connections could use up the server's file descriptors.
-const UNGREETED_CONNECTIONS_MAX: usize = 128;
+/// A connection whose peer has not sent its greeting yet is closed once this many newer connections
+/// have arrived. Otherwise idle connections could use up the server's file descriptors.
+const CONNECTIONS_AWAITING_GREETING_MAX: usize = 128;
 
 /// Waits for the next connection, and returns it with the client's address. Retries after errors,
 /// such as running out of file descriptors.
@@ -78,14 +78,14 @@ impl Listener {
     }
 }
 
-/// The most recent connections, at most [`UNGREETED_CONNECTIONS_MAX`] of them.
+/// The most recent connections, at most [`CONNECTIONS_AWAITING_GREETING_MAX`] of them.
 #[derive(Default)]
 struct RecentConnections(VecDeque<DropGuard>);
 
 impl RecentConnections {
     /// Adds a connection. The returned token is cancelled once the connection is no longer recent.
     fn add(&mut self) -> CancellationToken {
-        if self.0.len() == UNGREETED_CONNECTIONS_MAX {
+        if self.0.len() == CONNECTIONS_AWAITING_GREETING_MAX {
             self.0.pop_front();
         }
         let evicted = CancellationToken::new();
@@ -214,7 +214,8 @@ mod tests {
     #[test]
     fn the_oldest_connection_is_evicted_first() {
         let mut recent = RecentConnections::default();
-        let all: Vec<_> = (0..UNGREETED_CONNECTIONS_MAX + 2).map(|_| recent.add()).collect();
+        let all: Vec<_> =
+            (0..CONNECTIONS_AWAITING_GREETING_MAX + 2).map(|_| recent.add()).collect();
         let dropped: Vec<bool> = all.iter().map(CancellationToken::is_cancelled).collect();
         assert_eq!(dropped[..3], [true, true, false]);
         assert!(!dropped[2..].contains(&true), "the recent connections are kept");

@@ -67,7 +67,7 @@ use tarpc::{client::RpcError, context::Context};
 use tokio::{net::TcpStream, time::timeout};
 use tokio_rustls::rustls;
 
-use self::link::Link;
+use self::link::ServerConnections;
 use crate::{End, Server, end, no_answer};
 
 /// A call fails after this long without a reply or any progress.
@@ -82,7 +82,7 @@ pub const GREETING_MAX: Duration = Duration::from_secs(3);
 /// The means by which a real server's calls are delivered.
 #[derive(Clone)]
 pub(crate) enum Transport {
-    Tcp(Arc<Link>),
+    Tcp(Arc<ServerConnections>),
     /// A direct call to a server in this process.
     Local(Arc<Server>),
 }
@@ -161,13 +161,13 @@ impl Party {
 
     /// Creates an end that calls the process at `address` (`host:port`). It connects on first use.
     pub fn end(&self, address: &str) -> End {
-        Transport::Tcp(Link::new(self.clone(), address, None)).into()
+        Transport::Tcp(ServerConnections::new(self.clone(), address, None)).into()
     }
 
     /// Like [`Party::end`], but also checks that the process is called `name`. This keeps a mistake
     /// in a list of addresses from sending votes to the wrong server.
     pub fn end_to(&self, name: &str, address: &str) -> End {
-        Transport::Tcp(Link::new(self.clone(), address, Some(name))).into()
+        Transport::Tcp(ServerConnections::new(self.clone(), address, Some(name))).into()
     }
 
     /// Listens at `address` (`host:port`). Port 0 selects any free port.

@@ -52,7 +52,7 @@ async fn run_worker_session(service: &Arc<Service>, say: impl AsyncFnOnce(&Coord
     service.state().connections += 1;
     let worker = async {
         let mut wire: Box<dyn Wire> = Box::new(theirs);
-        greeting::exchange(&mut wire).await.expect("the coordinator sends its greeting");
+        greeting::exchange_greetings(&mut wire).await.expect("the coordinator sends its greeting");
         let NewClient { client, dispatch } = CoordinatorClient::new(
             client::Config::default(),
             transport(wire, REPLY_TAG, REQUEST_TAG),
@@ -177,9 +177,12 @@ async fn a_failed_job_reports_its_first_failure() {
 async fn the_coordinator_waits_until_the_last_worker_has_left() {
     let (service, _folder) = service();
     let know = async |expected| {
-        tokio::time::timeout(SHUTDOWN_GRACE_PERIOD, service.until_all_workers_left(expected))
-            .await
-            .is_ok()
+        tokio::time::timeout(
+            SHUTDOWN_GRACE_PERIOD,
+            service.wait_until_all_workers_have_left(expected),
+        )
+        .await
+        .is_ok()
     };
     assert!(!know(1).await, "the expected worker has not connected yet");
     let short = async |_: &CoordinatorClient| tokio::time::sleep(SHUTDOWN_GRACE_PERIOD / 2).await;

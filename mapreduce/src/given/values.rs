@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_come_back_as_they_were() {
+    fn pushed_values_are_read_back_unchanged() {
         let values: Values = ["b", "", "a c\n", "é"].into_iter().collect();
         assert_eq!(values.len(), 4);
         assert_eq!(values.iter().collect::<Vec<_>>(), ["b", "", "a c\n", "é"]);

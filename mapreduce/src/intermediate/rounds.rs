@@ -10,17 +10,17 @@ use crate::{Values, workplace::JobPaths};
 
 /// A sorted file that is waiting to be merged. If the file is the temporary result of an earlier
 /// merge, dropping this value removes it.
-pub(crate) struct Source {
+pub(crate) struct MergeInput {
     path: PathBuf,
     header: Header,
     /// Removes the temporary file when dropped.
     _temporary: Option<TempPath>,
 }
 
-impl Source {
+impl MergeInput {
     /// Refers to the file that map task `header.map` wrote for reduce task `header.reduce`.
     pub(crate) fn new(header: Header, place: &JobPaths) -> Self {
-        Self { path: place.intermediate(header.map, header.reduce), header, _temporary: None }
+        Self { path: place.intermediate_path(header.map, header.reduce), header, _temporary: None }
     }
 }
 
@@ -29,7 +29,7 @@ impl Source {
 /// open for writing. If there are more files, it works in rounds, each of which merges several
 /// sorted files into one.
 pub(crate) fn merge_in_rounds(
-    mut sources: VecDeque<Source>,
+    mut sources: VecDeque<MergeInput>,
     open_max: usize,
     place: &JobPaths,
     each: impl FnMut(&str, &Values) -> Result<()>,
@@ -44,7 +44,7 @@ pub(crate) fn merge_in_rounds(
 /// Replaces several of the `sources` with one merged file. It merges no more files than necessary
 /// and takes the oldest first, so that no record is copied much more often than another.
 fn merge_oldest_sources(
-    sources: &mut VecDeque<Source>,
+    sources: &mut VecDeque<MergeInput>,
     open_max: usize,
     place: &JobPaths,
 ) -> Result<()> {
@@ -56,7 +56,7 @@ fn merge_oldest_sources(
 
 // lab: 1, helper
 /// Merges sorted files into one file of the same format.
-fn merge_into_file(sources: Vec<Source>, place: &JobPaths) -> Result<Source> {
+fn merge_into_file(sources: Vec<MergeInput>, place: &JobPaths) -> Result<MergeInput> {
     let header = sources[0].header;
     let readers = open_readers(&sources)?;
     let records = readers.iter().map(|reader| reader.left).sum();
@@ -64,12 +64,12 @@ fn merge_into_file(sources: Vec<Source>, place: &JobPaths) -> Result<Source> {
     let mut out = BlockWriter::begin(file.as_file_mut(), header, records)?;
     merge(readers, |key, values| values.iter().try_for_each(|value| out.write_record(key, value)))?;
     out.finish()?;
-    Ok(Source { path: file.path().to_owned(), header, _temporary: Some(file.into_temp_path()) })
+    Ok(MergeInput { path: file.path().to_owned(), header, _temporary: Some(file.into_temp_path()) })
 }
 
 // lab: 1, helper
 /// Opens a reader for each source.
-fn open_readers(sources: &[Source]) -> Result<Vec<Reader>> {
+fn open_readers(sources: &[MergeInput]) -> Result<Vec<Reader>> {
     sources.iter().map(|source| Reader::open(&source.path, source.header)).collect()
 }
 
@@ -89,11 +89,11 @@ mod tests {
         let values = Values::from_iter(["1"]);
         let source = |map| {
             let header = Header { map, ..HEADER };
-            let mut file = File::create(place.intermediate(map, header.reduce)).unwrap();
+            let mut file = File::create(place.intermediate_path(map, header.reduce)).unwrap();
             write(&mut file, header, &[("a", &values)]).unwrap();
-            Source::new(header, &place)
+            MergeInput::new(header, &place)
         };
-        let mut sources: VecDeque<Source> = (0..9).map(source).collect();
+        let mut sources: VecDeque<MergeInput> = (0..9).map(source).collect();
         while sources.len() > 3 {
             merge_oldest_sources(&mut sources, 3, &place).unwrap();
             assert!(

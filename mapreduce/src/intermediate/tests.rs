@@ -5,7 +5,7 @@ const HEADER: Header = Header { job: 7, map: 1, reduce: 2 };
 fn write_intermediate_file(groups: &[(&str, &[&str])]) -> tempfile::NamedTempFile {
     let groups: Vec<(&str, Values)> =
         groups.iter().map(|(key, values)| (*key, values.iter().copied().collect())).collect();
-    let groups: Vec<Group<'_>> = groups.iter().map(|(key, values)| (*key, values)).collect();
+    let groups: Vec<KeyGroup<'_>> = groups.iter().map(|(key, values)| (*key, values)).collect();
     let mut file = tempfile::NamedTempFile::new().unwrap();
     let bytes = write(file.as_file_mut(), HEADER, &groups).unwrap();
     assert_eq!(bytes, file.path().metadata().unwrap().len());

@@ -259,7 +259,7 @@ proptest! {
 
     /// The rules hold for any sequence of events, and one reliable worker can then finish the job.
     #[test]
-    fn rules_hold_and_the_job_ends(maps in 0..6_u32, reduces in 1..5_u32, timeout in 10..60_u64, events in events()) {
+    fn the_scheduler_matches_the_model_and_the_job_finishes(maps in 0..6_u32, reduces in 1..5_u32, timeout in 10..60_u64, events in events()) {
         let settings = Settings { timeout: seconds(timeout), ..Settings::default() };
         let job = Scheduler::new(maps, reduces, settings);
         let mut model = Model { job, maps, now: Duration::ZERO, running: Vec::new(), done: BTreeSet::new() };

@@ -79,7 +79,7 @@ impl Fixture {
     async fn collect_worker_requests(&self, order: Order, count: usize) -> Vec<WorkerRequest> {
         let (heard, mut all) = unbounded_channel();
         let mut wire: Box<dyn Wire> = Box::new(self.socket.accept().await.expect("a worker").0);
-        greeting::exchange(&mut wire).await.expect("the worker sends its greeting");
+        greeting::exchange_greetings(&mut wire).await.expect("the worker sends its greeting");
         let mock = MockCoordinator { order, silence: self.silence, heard };
         let requests = BaseChannel::with_defaults(transport(wire, REQUEST_TAG, REPLY_TAG))
             .execute(mock.serve());

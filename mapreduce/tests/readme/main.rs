@@ -18,7 +18,7 @@ const APPLICATION_TABLE: &[(&str, &str, Make)] = &[
 
 /// The code in the README is the code that is compiled here, and it counts words correctly.
 #[test]
-fn the_readmes_application_compiles_and_counts() {
+fn the_application_in_the_readme_compiles_and_counts_word_lengths() {
     let readme = include_str!("../../README.md");
     let row = include_str!("main.rs").lines().find(|line| line.contains("\"lengths\""));
     for code in [include_str!("lengths.rs"), row.expect("this file contains the table row")] {

@@ -28,9 +28,9 @@ const NO_SEQUENCE_NUMBER: u64 = u64::MAX;
 
 /// The backend for storage that is on a disk, or that may be replaced.
 #[derive(Debug)]
-pub(crate) struct Durable(pub(crate) State);
+pub(crate) struct DurableBackend(pub(crate) State);
 
-impl Backend for Durable {
+impl Backend for DurableBackend {
     fn send(&self, shared: Arc<Shared>, message: Message) {
         tokio::spawn(shared.send_when_allowed(message));
     }

@@ -36,7 +36,7 @@ mod rejoin;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use self::durable::Durable;
+pub(crate) use self::durable::DurableBackend;
 #[cfg(feature = "disk")]
 pub use self::rejoin::Mismatch;
 use crate::{Persister, RaftEnd, ServerId, node::Shared};
@@ -48,7 +48,7 @@ pub(crate) struct State {
     in_flight: durable::InFlightWork,
     pieces: pieces::PieceTransferState,
     #[cfg(feature = "disk")]
-    rejoining: Option<rejoin::Rejoining>,
+    rejoining: Option<rejoin::RejoinState>,
 }
 
 impl State {
@@ -59,7 +59,7 @@ impl State {
             in_flight: durable::InFlightWork::new(peers.len()),
             pieces: pieces::PieceTransferState::new(peers),
             #[cfg(feature = "disk")]
-            rejoining: rejoin::Rejoining::new(persister, peers, me),
+            rejoining: rejoin::RejoinState::new(persister, peers, me),
         }
     }
 

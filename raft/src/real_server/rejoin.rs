@@ -67,7 +67,7 @@ type RejoinClient = RejoinServiceClient<ClientEnd<RejoinServiceRequest, RejoinSe
 
 /// The recovery state of a server whose disk may be replaced.
 #[derive(Debug)]
-pub(super) struct Rejoining {
+pub(super) struct RejoinState {
     peers: Vec<RejoinClient>,
     /// The server's progress through the recovery rule. If both locks are needed, take this lock
     /// after the core's lock, never before it.
@@ -78,10 +78,14 @@ pub(super) struct Rejoining {
     changed: watch::Sender<()>,
 }
 
-impl Rejoining {
+impl RejoinState {
     /// Creates the recovery state from the persister's note, a small file next to the log. Returns
     /// `None` if the storage never loses data.
-    pub(super) fn new(persister: &Persister, peers: &[RaftEnd], me: ServerId) -> Option<Rejoining> {
+    pub(super) fn new(
+        persister: &Persister,
+        peers: &[RaftEnd],
+        me: ServerId,
+    ) -> Option<RejoinState> {
         if !persister.is_replaceable() {
             return None;
         }
@@ -104,7 +108,7 @@ impl Rejoining {
         if record.membership == Membership::Recovering {
             log_membership_change(Membership::Member, record.membership);
         }
-        Some(Rejoining {
+        Some(RejoinState {
             peers: peers.iter().map(|end| end.untyped().client().into()).collect(),
             recovery: Mutex::new(Recovery::new(
                 me,
@@ -124,7 +128,7 @@ impl Rejoining {
     /// Returns the role to report for a server that is not a full member yet.
     pub(super) fn role(&self) -> Option<&'static str> {
         let recovery = self.recovery();
-        match recovery.record().membership {
+        match recovery.membership_record().membership {
             Membership::Member => None,
             _ if recovery.majority_has_lost_data() => Some("lost"),
             _ if recovery.may_follow_leader() => Some("learner"),
@@ -199,7 +203,7 @@ impl Shared {
             let has_saved = self.advance_recovery_and_save(rejoining).await;
             let (round, may_campaign, record) = {
                 let recovery = rejoining.recovery();
-                (recovery.round(), recovery.may_campaign(), recovery.record())
+                (recovery.round(), recovery.may_campaign(), recovery.membership_record())
             };
             if has_saved {
                 first_paused_round = round + 2;
@@ -243,7 +247,7 @@ impl Shared {
         let Some(rejoining) = &self.real_server().rejoining else { return };
         let (round, question) = {
             let recovery = rejoining.recovery();
-            (recovery.round(), recovery.question())
+            (recovery.round(), recovery.state_request())
         };
         let no_answer = || {
             rejoining.recovery().record_failed_call(server);
@@ -260,14 +264,14 @@ impl Shared {
             }
         };
         self.update_recovery(rejoining, |recovery, core, now| {
-            recovery.receive(round, server, answer, core, now);
+            recovery.handle_state_reply(round, server, answer, core, now);
         });
         rejoining.answered.notify_one();
     }
 
     /// Applies the recovery rule, and saves the record if it has changed. Returns whether the
     /// record was saved.
-    async fn advance_recovery_and_save(self: &Arc<Self>, rejoining: &Rejoining) -> bool {
+    async fn advance_recovery_and_save(self: &Arc<Self>, rejoining: &RejoinState) -> bool {
         self.update_recovery(rejoining, Recovery::advance);
         let Some(record) = rejoining.recovery().unsaved_record() else { return false };
         self.persister.flushed().await;
@@ -279,15 +283,15 @@ impl Shared {
     /// Changes the recovery state together with the core, and logs what the operator should know.
     fn update_recovery(
         self: &Arc<Self>,
-        rejoining: &Rejoining,
+        rejoining: &RejoinState,
         change: impl FnOnce(&mut Recovery, &mut Core, Time),
     ) {
         self.handle_reply(|core, now| {
             let mut recovery = rejoining.recovery();
             let (membership, was_lost) =
-                (recovery.record().membership, recovery.majority_has_lost_data());
+                (recovery.membership_record().membership, recovery.majority_has_lost_data());
             change(&mut recovery, core, now);
-            log_membership_change(membership, recovery.record().membership);
+            log_membership_change(membership, recovery.membership_record().membership);
             if recovery.majority_has_lost_data() && !was_lost {
                 tracing::error!("{MAJORITY_LOST_DATA_MESSAGE}");
             }
@@ -357,7 +361,7 @@ impl Raft {
     /// happen. The program should then exit.
     pub async fn mismatch(&self) -> Mismatch {
         let Some(rejoining) = &self.shared.real_server().rejoining else { return pending().await };
-        rejoining.wait_for(Recovery::mismatch).await
+        rejoining.wait_for(Recovery::group_mismatch_error).await
     }
 
     /// Waits until the group has been founded, and returns its random id. Never returns if the
@@ -365,9 +369,9 @@ impl Raft {
     pub async fn group_id(&self) -> u64 {
         let Some(rejoining) = &self.shared.real_server().rejoining else { return pending().await };
         let founded = |record: Record| {
-            record.identity.group.filter(|_| record.membership.knows_group_is_founded())
+            record.identity.group.filter(|_| record.membership.knows_group_has_formed())
         };
-        rejoining.wait_for(|recovery| founded(recovery.record())).await
+        rejoining.wait_for(|recovery| founded(recovery.membership_record())).await
     }
 
     /// The RPC service that answers other servers when they start. Real servers offer it in
@@ -425,7 +429,7 @@ impl Raft {
 impl RejoinService for Raft {
     async fn rejoin(self, _: context::Context, question: Question) -> Answer {
         let answer = self.shared.step(|core, _| match &self.shared.real_server().rejoining {
-            Some(rejoining) => rejoining.recovery().answer(&question, core),
+            Some(rejoining) => rejoining.recovery().answer_state_request(&question, core),
             None => {
                 let record = Record::new(Membership::Member, core.servers);
                 Answer {

@@ -46,16 +46,16 @@ fn assert_snapshots_were_installed(total: EventCounts) {
 
 /// Three servers with all kinds of faults.
 #[test]
-fn three_servers_with_all_faults() {
-    let total = simulate(3, &Faults::MANY);
+fn three_servers_survive_all_kinds_of_faults() {
+    let total = simulate(3, &Faults::ALL_KINDS);
     assert_enough_elections_commits_and_crashes(total);
     assert_snapshots_were_installed(total);
 }
 
 /// Five servers with all kinds of faults.
 #[test]
-fn five_servers_with_all_faults() {
-    let total = simulate(5, &Faults::MANY);
+fn five_servers_survive_all_kinds_of_faults() {
+    let total = simulate(5, &Faults::ALL_KINDS);
     assert_enough_elections_commits_and_crashes(total);
     assert_snapshots_were_installed(total);
 }
@@ -63,7 +63,7 @@ fn five_servers_with_all_faults() {
 /// Leaders crash before their entries are fully replicated, so later leaders inherit entries from
 /// older terms, as in Figure 8 (§5.4.2).
 #[test]
-fn five_servers_whose_leaders_crash() {
+fn five_servers_survive_repeated_leader_crashes() {
     assert_enough_elections_commits_and_crashes(simulate(5, &Faults::FIGURE_8));
 }
 

@@ -50,7 +50,7 @@ impl Faults {
         idle_for: Duration::from_millis(100),
     };
     /// All kinds of faults.
-    pub(crate) const MANY: Faults = Faults {
+    pub(crate) const ALL_KINDS: Faults = Faults {
         lost: 80,
         doubled: 80,
         late: 80,

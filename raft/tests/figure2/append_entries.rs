@@ -93,7 +93,7 @@ fn step_2_a_heartbeat_can_be_refused() {
 
 /// §7, step 2: the last entry in the snapshot still has a term to compare.
 #[test]
-fn step_2_the_end_of_the_snapshot_is_part_of_the_log() {
+fn step_2_prev_log_term_is_compared_with_the_last_term_of_the_snapshot() {
     let mut server = follower_with_snapshot(5, (9, 3), &[]);
     assert!(receive(&mut server, append_request(5, (9, 3), &[5], 0)).success);
     assert_eq!(log_terms(&server), [5]);

@@ -60,7 +60,7 @@ fn the_leader_backs_up_to_the_end_of_a_shared_term() {
 
 /// §5.3: a follower without any entry is sent everything.
 #[test]
-fn an_empty_follower_is_sent_everything() {
+fn a_follower_with_an_empty_log_is_sent_all_entries() {
     assert_eq!(prev_entry_of_retry(&mut leader(7, &[2, 2, 5]), (0, 0)), (0, 0));
 }
 
@@ -116,7 +116,7 @@ fn the_leader_ignores_the_reply_to_a_request_from_an_older_term() {
     server.tick(SECOND_ELECTION_TIME);
     drop(take_requests(&mut server, SECOND_ELECTION_TIME));
     [1, 2].into_iter().for_each(|voter| {
-        server.request_vote_reply(voter, 4, granted_vote(4), SECOND_ELECTION_TIME)
+        server.request_vote_reply(voter, 4, granted_vote(4), SECOND_ELECTION_TIME);
     });
     server.start(command(2, 4));
     old.iter().for_each(|message| deliver_success(&mut server, message, SECOND_ELECTION_TIME));

@@ -47,7 +47,7 @@ fn step_1_an_older_leader_is_refused() {
 /// Steps 2 to 4 assemble a snapshot from chunks. This implementation sends the whole snapshot in
 /// one request, so a single request installs it.
 #[test]
-fn steps_2_to_4_one_request_is_enough() {
+fn steps_2_to_4_a_single_request_installs_the_whole_snapshot() {
     let mut server = follower(5, &[]);
     receive(&mut server, snapshot_request(5, (3, 3)));
     assert_eq!(take_changes_to_save(&mut server).unwrap().snapshot, Some(service_state_at(3)));
@@ -145,7 +145,7 @@ fn step_7_a_log_that_is_too_short_is_discarded() {
 
 /// Step 8: the state machine is reset with the snapshot, once.
 #[test]
-fn step_8_the_service_is_reset() {
+fn step_8_the_state_machine_is_reset_from_the_snapshot() {
     let mut server = follower(5, &[]);
     receive(&mut server, snapshot_request(5, (7, 4)));
     assert!(server.take_ready(ELECTION_TIME).committed);

@@ -53,7 +53,7 @@ fn a_request_holds_the_whole_snapshot() {
 
 /// §7: after the snapshot the entries that follow it are sent, at once.
 #[test]
-fn after_the_snapshot_the_entries_follow() {
+fn the_leader_sends_the_remaining_entries_after_the_snapshot() {
     let (mut leader, request) = leader_and_request((0, 0));
     deliver_success(&mut leader, &request, ELECTION_TIME);
     let entries_after = take_request_to(&mut leader, 1, ELECTION_TIME);
@@ -128,7 +128,7 @@ fn the_leader_ignores_the_reply_to_a_request_from_an_older_term() {
     server.tick(SECOND_ELECTION_TIME);
     drop(take_requests(&mut server, SECOND_ELECTION_TIME));
     [1, 2].into_iter().for_each(|voter| {
-        server.request_vote_reply(voter, 7, granted_vote(7), SECOND_ELECTION_TIME)
+        server.request_vote_reply(voter, 7, granted_vote(7), SECOND_ELECTION_TIME);
     });
     let heartbeat = take_request_to(&mut server, 1, SECOND_ELECTION_TIME);
     deliver_refusal(&mut server, &heartbeat, (0, 0), SECOND_ELECTION_TIME);

@@ -83,7 +83,7 @@ fn step_2_a_server_can_vote_again_in_a_new_term() {
 
 /// §5.2, step 2: candidates and leaders have voted for themselves.
 #[test]
-fn step_2_candidates_and_leaders_have_voted() {
+fn step_2_candidates_and_leaders_have_already_voted_for_themselves() {
     assert!(!grants_vote(candidate(5, &[]), 5, (9, 4)));
     assert!(!grants_vote(leader(5, &[]), 5, (9, 4)));
 }
@@ -111,7 +111,7 @@ fn step_2_an_equal_log_is_enough() {
 
 /// §5.4.1, §7, step 2: the entries in the voter's snapshot count when the logs are compared.
 #[test]
-fn step_2_a_snapshot_is_part_of_the_log() {
+fn step_2_entries_in_the_snapshot_count_when_logs_are_compared() {
     let server = || follower_with_snapshot(5, (9, 3), &[]);
     assert!(grants_vote(server(), 5, (9, 3)));
     assert!(!grants_vote(server(), 5, (8, 3)));

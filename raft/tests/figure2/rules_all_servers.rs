@@ -91,7 +91,7 @@ fn a_newer_term_in_an_append_is_adopted() {
 
 /// §5.1: an InstallSnapshot of a newer term turns any server into a follower.
 #[test]
-fn a_newer_term_with_a_snapshot_is_adopted() {
+fn a_newer_term_in_a_snapshot_request_is_adopted() {
     for mut server in server_in_each_role(5) {
         server.install_snapshot(snapshot_request(6, (4, 4)), ELECTION_TIME);
         assert_follower_in(&server, 6);
@@ -178,7 +178,7 @@ fn a_deposed_leader_stops_acting_as_leader() {
 /// §5.1: a refusal with a newer term makes the leader step down instead of retrying with earlier
 /// entries.
 #[test]
-fn a_deposed_leader_does_not_back_up() {
+fn a_deposed_leader_does_not_retry_with_earlier_entries() {
     let mut server = leader(5, &[1, 1]);
     let heartbeat = take_request_to(&mut server, 1, ELECTION_TIME);
     let conflict = Some(Conflict { conflict_index: 0, conflict_term: 0 });

@@ -67,7 +67,7 @@ fn a_candidate_requests_votes_from_all_other_servers() {
 
 /// §5.2: a candidate wins with the votes of a majority, including its own. That is three of five.
 #[test]
-fn a_majority_makes_a_leader() {
+fn a_candidate_with_a_majority_of_votes_becomes_the_leader() {
     assert!(!wins_election_with(&[(1, 5)]));
     assert!(wins_election_with(&[(1, 5), (4, 5)]));
 }
@@ -131,7 +131,7 @@ fn a_lone_server_elects_itself() {
 
 /// §5.2: half of an even number of servers is not a majority.
 #[test]
-fn half_of_four_is_not_a_majority() {
+fn two_votes_out_of_four_are_not_a_majority() {
     let mut server = Core::new(0, 4, Saved::default(), 1, Time::ZERO);
     server.tick(ELECTION_TIME);
     server.request_vote_reply(1, 1, granted_vote(1), ELECTION_TIME);

@@ -48,7 +48,7 @@ fn heartbeats_do_not_wait_for_answers() {
 
 /// §5.2: a request with entries counts as a heartbeat.
 #[test]
-fn entries_are_heartbeats_too() {
+fn a_request_with_entries_counts_as_a_heartbeat() {
     let mut leader = established_leader(5, &[]);
     leader.start(command(1, 5));
     let later = ELECTION_TIME + HEARTBEAT_INTERVAL / 2;
@@ -62,7 +62,7 @@ fn entries_are_heartbeats_too() {
 
 /// §5.2: a leader has no election timeout.
 #[test]
-fn a_leader_stays_leader() {
+fn a_leader_has_no_election_timeout() {
     let mut leader = leader(5, &[]);
     leader.tick(100 * SECOND_ELECTION_TIME);
     assert_eq!(leader.state(), (5, true));
@@ -196,7 +196,7 @@ fn the_leader_decreases_next_index_after_a_refusal() {
 
 /// §5.3: `next_index` decreases one term at a time, down to 1 if necessary.
 #[test]
-fn repeated_failures_back_up_to_index_1() {
+fn repeated_refusals_decrease_next_index_to_1() {
     let mut leader = leader(5, &[1, 2, 3]);
     for (conflict, next) in [((3, 2), 2), ((2, 1), 1), ((0, 0), 0)] {
         let message = take_request_to(&mut leader, 1, ELECTION_TIME);

@@ -84,7 +84,7 @@ fn an_entry_of_an_older_term_is_not_committed_by_counting_replicas() {
 /// §5.4.2: `needs_entry_of_own` is true only for a leader whose uncommitted entries are all from
 /// older terms.
 #[test]
-fn a_leader_needs_one_entry_of_its_own() {
+fn a_leader_needs_an_entry_of_its_own_term_to_commit_older_entries() {
     assert!(!follower(4, &[1, 2]).needs_entry_of_own());
     assert!(!established_leader(4, &[]).needs_entry_of_own());
     let mut leader = established_leader(4, &[1, 2]);
@@ -118,7 +118,7 @@ fn followers_learn_what_is_committed() {
 /// §5.3: if there is nothing else to send, the leader soon sends one request to announce the
 /// commit.
 #[test]
-fn followers_learn_soon_what_is_committed() {
+fn an_idle_leader_announces_a_commit_soon() {
     let mut leader = leader_with_command_accepted_by(5, &[], &[1, 2, 3, 4]);
     assert!(take_requests(&mut leader, ELECTION_TIME).is_empty());
     let soon = ELECTION_TIME + COMMIT_NOTICE_DELAY;
@@ -187,7 +187,7 @@ fn a_lone_leader_commits_what_it_saves() {
 /// Dissertation, section 10.2.1: with a disk, a leader counts towards the majority only once its
 /// own save has finished.
 #[test]
-fn a_leader_counts_itself_when_it_has_saved() {
+fn a_leader_counts_towards_the_majority_only_after_its_save_finishes() {
     let mut leader = established_leader(5, &[]).saved_later();
     leader.start(command(1, 5));
     for message in take_requests(&mut leader, ELECTION_TIME)

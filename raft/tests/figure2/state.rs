@@ -92,7 +92,7 @@ fn a_newer_term_is_saved_before_the_answer() {
 /// §5.2, persistent state: a candidate saves its term and its own vote before it sends its
 /// requests.
 #[test]
-fn a_candidacy_is_saved_before_the_requests() {
+fn a_candidate_saves_its_term_and_vote_before_it_requests_votes() {
     let mut server = follower(1, &[]);
     server.tick(ELECTION_TIME);
     let ready = server.take_ready(ELECTION_TIME);
@@ -238,7 +238,7 @@ fn match_index_is_reset_after_an_election() {
     server.tick(SECOND_ELECTION_TIME);
     drop(take_requests(&mut server, SECOND_ELECTION_TIME));
     [1, 2].into_iter().for_each(|voter| {
-        server.request_vote_reply(voter, 4, granted_vote(4), SECOND_ELECTION_TIME)
+        server.request_vote_reply(voter, 4, granted_vote(4), SECOND_ELECTION_TIME);
     });
     server.start(command(2, 4));
     let to_2 = take_request_to(&mut server, 2, SECOND_ELECTION_TIME);

@@ -81,7 +81,7 @@ impl Cluster {
     }
 
     /// Creates a clerk of the controller.
-    pub(crate) fn controller(&self) -> shardctrler::Clerk {
+    pub(crate) fn controller_clerk(&self) -> shardctrler::Clerk {
         shardctrler::Clerk::new(&self.ends.endpoints_for_group("controller"))
     }
 
@@ -93,22 +93,27 @@ impl Cluster {
     /// Adds a group through the controller, and returns the new configuration.
     pub(crate) async fn join(&self, gid: Gid) -> Config {
         let servers = (0..SERVERS).map(|i| format!("{gid}-{i}")).collect();
-        self.controller().join([(gid, servers)].into()).await.expect("the group has not joined yet")
+        self.controller_clerk()
+            .join([(gid, servers)].into())
+            .await
+            .expect("the group has not joined yet")
     }
 
     /// Removes a group through the controller, and returns the new configuration.
     pub(crate) async fn leave(&self, gid: Gid) -> Config {
-        self.controller().leave(&[gid]).await.expect("the group has joined")
+        self.controller_clerk().leave(&[gid]).await.expect("the group has joined")
     }
 
     /// Waits until the leader of each group serves all the shards that `config` assigns to it.
     pub(crate) async fn wait_until_served(&self, config: &Config) {
-        while !self.is_served(config) {
+        while !self.are_all_shards_served(config) {
             tokio::time::sleep(std::time::Duration::from_millis(1)).await;
         }
     }
 
-    fn is_served(&self, config: &Config) -> bool {
+    /// Returns whether the leader of each group serves all the shards that `config` assigns to that
+    /// group.
+    fn are_all_shards_served(&self, config: &Config) -> bool {
         config.shards.iter().enumerate().all(|(shard, &gid)| {
             let servers = &self.groups[gid as usize - 1];
             let leader = servers.iter().find(|server| server.raft().get_state().1);

@@ -22,7 +22,7 @@ use crate::{
     directory::ServerRpcClient,
     rpc,
     shared::Shared,
-    transport::{SingleMessage, Transport},
+    transport::{SingleMessageTransport, Transport},
 };
 
 /// The type tag of a chunk.
@@ -97,7 +97,7 @@ impl ChunkedTransport {
 impl Transport for ChunkedTransport {
     /// Encodes the first chunk of a large shard, or all of a small one.
     fn encode(id: HandOver, shard: &Shard) -> Bytes {
-        Chunk::encode(id, shard, 0).unwrap_or_else(|| SingleMessage::encode(id, shard))
+        Chunk::encode(id, shard, 0).unwrap_or_else(|| SingleMessageTransport::encode(id, shard))
     }
 
     async fn pull(
@@ -107,7 +107,7 @@ impl Transport for ChunkedTransport {
     ) -> Option<Bytes> {
         match destination.rsm.inspect(|group| group.transport.next_chunk(id)) {
             Some(number) => source.ask_all(|server| pull_chunk(server, id, number)).await,
-            None => SingleMessage::pull(destination, id, source).await,
+            None => SingleMessageTransport::pull(destination, id, source).await,
         }
     }
 
@@ -116,7 +116,7 @@ impl Transport for ChunkedTransport {
     fn receive(&mut self, id: HandOver, contents: &[u8]) -> Option<Shard> {
         let Ok(chunk) = CHUNK_TAG.decode::<Chunk>(contents) else {
             self.0.remove(&id);
-            return SingleMessage.receive(id, contents);
+            return SingleMessageTransport.receive(id, contents);
         };
         if !self.is_expected_chunk(id, &chunk) {
             return None;
@@ -141,9 +141,9 @@ impl Transport for ChunkedTransport {
         F: Future<Output = Result<Option<Result<String, E>>, RpcError>>,
     {
         let Some(probe) = request.probe() else {
-            return SingleMessage::send(group, request, attempt).await;
+            return SingleMessageTransport::send(group, request, attempt).await;
         };
-        if let Err(refusal) = SingleMessage::send(group, &probe, &attempt).await? {
+        if let Err(refusal) = SingleMessageTransport::send(group, &probe, &attempt).await? {
             return Some(Err(refusal));
         }
         group.ask_last(request, |server| attempt(server, request.clone())).await

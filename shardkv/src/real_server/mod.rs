@@ -256,7 +256,7 @@ mod tests {
 
     /// A leader must stop claiming a slot once its shard has moved, so that clients are redirected.
     #[tokio::test(start_paused = true)]
-    async fn a_leader_claims_only_the_slots_of_its_group() {
+    async fn a_leader_reports_ownership_of_only_the_redis_slots_of_its_group() {
         let group = transfers::tests::leader().await;
         let directory = Directory::new(Party::new("lab", "test").expect("the names are valid"));
         let store = ShardStore::new(group.server().clone(), directory, Vec::new());

@@ -237,7 +237,7 @@ pub(super) mod tests {
 
     /// A partitioned server's state may be stale, so it must not answer.
     #[tokio::test(start_paused = true)]
-    async fn only_a_leader_answers_about_a_transfer() {
+    async fn only_a_leader_reports_the_state_of_a_transfer() {
         let id = HandOver { shard: 0, num: 0 };
         assert_eq!(start_isolated_server(3).awaits(current(), id).await, Err(Refusal::WrongLeader));
     }

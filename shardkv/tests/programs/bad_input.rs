@@ -65,7 +65,7 @@ fn kvctl_explains_why_a_server_does_not_answer() {
 
 /// All ports are in use, so `kvctl cluster` must fail.
 #[test]
-fn a_cluster_that_cannot_start_is_a_failure() {
+fn kvctl_fails_if_the_cluster_cannot_start() {
     let host = random_loopback_host();
     let taken =
         [7100, 7101, 7102].map(|port| TcpListener::bind((&*host, port)).expect("it is free"));

@@ -226,8 +226,9 @@ fn kill_leaders(group: &mut Group, mut programs: Vec<ClientProgram>, own: Option
 /// Each client is connected to one follower. When the leader is killed, no write may be lost or
 /// duplicated.
 #[test]
-fn clients_of_one_server_lose_no_write_when_the_leader_is_killed() {
-    let mut group = Group::with_default_timeout("kvserver", &random_loopback_host(), 7000, &[]);
+fn clients_of_a_follower_lose_no_write_when_the_leader_is_killed() {
+    let mut group =
+        Group::start_with_default_write_timeout("kvserver", &random_loopback_host(), 7000, &[]);
     let leader = group.kill_leader();
     group.restart(leader);
     // The server that has just been restarted is a follower.
@@ -249,7 +250,7 @@ fn clients_of_one_server_lose_no_write_when_the_leader_is_killed() {
 /// without losing a write.
 #[test]
 fn cluster_aware_clients_find_the_next_leader() {
-    let mut group = Group::with_default_timeout(
+    let mut group = Group::start_with_default_write_timeout(
         "kvserver",
         &random_loopback_host(),
         7000,

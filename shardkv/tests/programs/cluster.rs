@@ -5,8 +5,8 @@ use std::process::{Child, Command, Stdio};
 use serde_json::Value;
 
 use crate::harness::{
-    create_two_authorities, kvctl, kvctl_output, program, random_loopback_host, tls_folder,
-    wait_until_healthy,
+    command_for_program, create_two_authorities, kvctl, kvctl_output, random_loopback_host,
+    tls_folder, wait_until_healthy,
 };
 
 /// A running `kvctl cluster`. Dropping it stops the command and all its servers.
@@ -14,7 +14,7 @@ struct Cluster(Child);
 
 impl Cluster {
     fn start(host: &str, data: &str, more: &[&str]) -> Cluster {
-        let mut command = program("kvctl");
+        let mut command = command_for_program("kvctl");
         command
             .args(["cluster", "--lab", "4", "--host", host, "--data", data])
             .args(more)

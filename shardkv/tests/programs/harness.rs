@@ -20,7 +20,7 @@ const WAIT_MAX: Duration = Duration::from_secs(120);
 
 /// Returns a command for one of the programs. Cargo builds each program only with the tests of its
 /// own crate, which is why `make test-cluster` tests all those crates together.
-pub(crate) fn program(name: &str) -> Command {
+pub(crate) fn command_for_program(name: &str) -> Command {
     let path = Path::new(env!("CARGO_BIN_EXE_kvctl")).with_file_name(name);
     assert!(path.exists(), "{} is not built: run `make test-cluster`", path.display());
     Command::new(path)
@@ -135,13 +135,13 @@ impl Group {
         arguments: &[&str],
     ) -> Group {
         let arguments = [arguments, &["--answer-ms-max", "60000"]].concat();
-        Group::with_default_timeout(program, host, first_port, &arguments)
+        Group::start_with_default_write_timeout(program, host, first_port, &arguments)
     }
 
     /// Starts a new group with the default time limit for Redis writes, and waits until it is
     /// healthy. A new server needs all its peers before it can vote, so a test must not kill one
     /// earlier.
-    pub(crate) fn with_default_timeout(
+    pub(crate) fn start_with_default_write_timeout(
         program: &'static str,
         host: &str,
         first_port: u16,
@@ -179,7 +179,7 @@ impl Group {
     }
 
     pub(crate) fn command(&self, id: u16) -> Command {
-        let mut command = program(self.program);
+        let mut command = command_for_program(self.program);
         command.args(["--id", &id.to_string(), "--peers", &self.addresses()]);
         command.args(["--data", &self.folders[usize::from(id)]]);
         if self.program != "ctrlerd" {
@@ -247,7 +247,7 @@ impl Group {
 }
 
 pub(crate) fn kvctl(arguments: &[&str]) -> Output {
-    program("kvctl").args(arguments).output().expect("the program starts")
+    command_for_program("kvctl").args(arguments).output().expect("the program starts")
 }
 
 /// Waits until `kvctl status` with these arguments succeeds, and returns the output of that run.
@@ -308,7 +308,7 @@ pub(crate) fn reconfigure_directly(
 }
 
 #[test]
-fn a_line_that_is_logged_before_the_server_listens_is_found() {
+fn the_harness_finds_log_lines_from_before_the_server_listens() {
     let script = "{ echo first; echo listens at; echo second; } >&2";
     let mut server = Server::start(Command::new("sh").args(["-c", script]));
     server.wait_for_log("first");

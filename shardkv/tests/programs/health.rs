@@ -11,8 +11,8 @@ use std::{
 use redis::Commands;
 
 use crate::harness::{
-    Group, Server, create_two_authorities, kvctl, kvctl_output, program, random_loopback_host,
-    tls_folder, wait_until_healthy,
+    Group, Server, command_for_program, create_two_authorities, kvctl, kvctl_output,
+    random_loopback_host, tls_folder, wait_until_healthy,
 };
 
 /// Returns the standard output, standard error and exit code of `kvctl status`.
@@ -25,7 +25,7 @@ fn run_kvctl_status(target: &[&str]) -> (String, String, Option<i32>) {
 /// `kvctl status` must fail if a server is down, and also if the server that replaces it cannot
 /// reach its peers.
 #[test]
-fn status_fails_if_a_server_is_down_or_cannot_catch_up() {
+fn the_status_command_fails_if_a_server_is_down_or_cannot_catch_up() {
     let mut group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let addresses = group.addresses();
     let target = ["--servers", &*addresses];
@@ -43,7 +43,7 @@ fn status_fails_if_a_server_is_down_or_cannot_catch_up() {
     let peers = (0..3).map(|peer| {
         if peer == id { address.into() } else { format!("{}:{}", group.host, 1 + peer) }
     });
-    let mut alone = program("kvserver");
+    let mut alone = command_for_program("kvserver");
     alone.args(["--id", &id.to_string(), "--peers", &peers.collect::<Vec<String>>().join(",")]);
     let _alone = Server::start(&mut alone);
     let (_, problem, code) = run_kvctl_status(&target);
@@ -74,7 +74,7 @@ fn shards_without_an_owner_are_reported() {
 fn metrics_tell_how_full_a_store_is() {
     let (host, size) = (random_loopback_host(), 1_000_000);
     let metrics = format!("{host}:9000");
-    let mut server = program("kvserver");
+    let mut server = command_for_program("kvserver");
     server.args([
         "--id",
         "0",
@@ -133,8 +133,9 @@ fn certificates_support_ipv6_addresses_and_have_subject_names() {
     };
     let address = free.local_addr().expect("the socket is bound").to_string();
     drop(free);
-    let _server =
-        Server::start(program("kvserver").args(["--id", "0", "--peers", &address, "--tls", &own]));
+    let _server = Server::start(
+        command_for_program("kvserver").args(["--id", "0", "--peers", &address, "--tls", &own]),
+    );
     let ask =
         |args: &[&str]| kvctl_output(&[&["--servers", &address, "--tls", &own], args].concat());
     ask(&["put", "k", "v"]);
@@ -145,7 +146,7 @@ fn certificates_support_ipv6_addresses_and_have_subject_names() {
 /// that supports credentials. That version expands variables, but not the `%` specifiers that later
 /// versions added.
 #[test]
-fn the_unit_for_systemd_starts_a_server() {
+fn the_example_systemd_unit_starts_a_server() {
     let host = random_loopback_host();
     let [folder, _] = create_two_authorities(&host);
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/examples/cluster");
@@ -157,7 +158,7 @@ fn the_unit_for_systemd_starts_a_server() {
         .replace("${CREDENTIALS_DIRECTORY}", &tls_folder(&folder, &host));
     let line = line.replace("/etc/kvserver", &examples.to_string_lossy());
     let (data, address) = (tempfile::tempdir().expect("a folder"), format!("{host}:7000"));
-    let mut server = program("kvserver");
+    let mut server = command_for_program("kvserver");
     server
         .args(line.split(' '))
         .args(["--peers", &address, "--listen", &address, "--data"])

@@ -3,7 +3,9 @@
 
 use std::{collections::BTreeMap, ffi::OsString, fs, path::Path, process::Command};
 
-use crate::harness::{Group, Server, kvctl, kvctl_output, program, random_loopback_host};
+use crate::harness::{
+    Group, Server, command_for_program, kvctl, kvctl_output, random_loopback_host,
+};
 
 /// Returns the names and contents of all files in a directory.
 fn read_all_files(directory: &Path) -> BTreeMap<OsString, Vec<u8>> {
@@ -21,7 +23,7 @@ fn group_with_server_0_stopped(value: &str) -> Group {
 }
 
 fn command_for_server_0(peers: &str, directory: &Path) -> Command {
-    let mut server = program("kvserver");
+    let mut server = command_for_program("kvserver");
     server.args(["--id", "0", "--peers", peers, "--data"]).arg(directory);
     server
 }

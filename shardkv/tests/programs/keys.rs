@@ -83,7 +83,7 @@ fn cluster_clients_are_redirected_to_the_leader() {
 /// election never ends here, because only one server is left.
 #[test]
 fn the_previous_master_is_reported_during_an_election() {
-    let mut group = Group::with_default_timeout(
+    let mut group = Group::start_with_default_write_timeout(
         "kvserver",
         &random_loopback_host(),
         7000,
@@ -112,7 +112,8 @@ fn the_previous_master_is_reported_during_an_election() {
 /// the next successful reply must show whether it took effect.
 #[test]
 fn a_write_fails_before_the_client_times_out_if_there_is_no_majority() {
-    let group = Group::with_default_timeout("kvserver", &random_loopback_host(), 7000, &[]);
+    let group =
+        Group::start_with_default_write_timeout("kvserver", &random_loopback_host(), 7000, &[]);
     kvctl_output(&["--servers", &group.addresses(), "put", "other", "1"]);
     let leader = group.leader();
     let mut client = connect(&group.redis_address(leader as u16));
@@ -186,7 +187,7 @@ fn a_shutdown_answers_every_command_that_has_started() {
 
 /// The manual lists every command that `COMMAND` reports.
 #[test]
-fn the_manual_has_all_commands() {
+fn the_manual_lists_every_supported_redis_command() {
     let server = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let commands: Vec<Vec<redis::Value>> =
         cmd("COMMAND").query(&mut connect(&server.redis_address(0))).expect("a list");

@@ -39,7 +39,7 @@ fn log_bytes(group: &Group) -> u64 {
 /// Writes a large value through each server while other clients are active. The term must not
 /// change, and the log must contain each value only once, however often its clerk retried.
 #[test]
-fn a_large_value_is_one_entry_and_causes_no_election() {
+fn a_large_value_is_appended_to_the_log_once_and_causes_no_election() {
     let group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let before = leader_term(&group);
     let (value, is_over) = ("v".repeat(4 << 20), AtomicBool::new(false));

@@ -13,7 +13,7 @@ use kvraft::{KvClerk, real_server::text};
 use labrpc::{End, tcp::Party};
 use shardkv::real_server::{AnyClerk, Directory};
 
-use crate::harness::{Group, kvctl_output, program, random_loopback_host};
+use crate::harness::{Group, command_for_program, kvctl_output, random_loopback_host};
 
 /// The prefixes of the archives' names, one per release.
 const RELEASE_ARCHIVE_PREFIXES: [&str; 3] = ["", "c895a2b-", "1494174-"];
@@ -130,7 +130,7 @@ fn data_of_a_newer_version_is_refused() {
     assert!(bytes.starts_with(b"raft log v1\n"));
     bytes[10] = b'9';
     fs::write(&log, &bytes).expect("the file can be written");
-    let mut server = program("kvserver");
+    let mut server = command_for_program("kvserver");
     let output = server.args(["--id", "0", "--peers", "127.0.0.1:0", "--data", &folder]).output();
     let output = output.expect("the program starts");
     let message = String::from_utf8_lossy(&output.stderr);
@@ -148,7 +148,7 @@ fn data_of_a_newer_version_is_refused() {
 fn the_server_accepts_the_configuration_file_of_an_earlier_release() {
     let file = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../tests/real-servers/compatibility/data/kvserver.toml");
-    let mut server = program("kvserver");
+    let mut server = command_for_program("kvserver");
     let output = server
         .arg("--config")
         .arg(&file)

@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, process::Stdio};
 
 use crate::harness::{
-    Group, Server, kvctl, kvctl_output, program, random_loopback_host, reconfigure_directly,
-    wait_until,
+    Group, Server, command_for_program, kvctl, kvctl_output, random_loopback_host,
+    reconfigure_directly, wait_until,
 };
 
 /// A controller, and one group that owns all shards and stores some keys.
@@ -96,7 +96,7 @@ fn only_a_group_that_answers_gets_shards() {
     );
     assert!(lab.run_kvctl(&["query"]).starts_with("configuration 1\n"));
     let second = format!("{0}:7200,{0}:7201,{0}:7202", lab.host);
-    let mut join = program("kvctl");
+    let mut join = command_for_program("kvctl");
     join.args(["join", "2", &second, "--timeout", "60", "--controller", &controller])
         .stdout(Stdio::null());
     let mut join = join.spawn().expect("the program starts");

@@ -15,8 +15,8 @@ use tokio_rustls::rustls::{
 };
 
 use crate::harness::{
-    Group, Server, create_two_authorities, kvctl, kvctl_output, program, random_loopback_host,
-    tls_folder,
+    Group, Server, command_for_program, create_two_authorities, kvctl, kvctl_output,
+    random_loopback_host, tls_folder,
 };
 
 /// The server keeps working after it has received another protocol, an oversized frame, and a
@@ -62,7 +62,7 @@ fn a_server_of_another_release_is_refused() {
 fn idle_clients_cannot_use_up_the_file_descriptors() {
     let (host, folder) = (random_loopback_host(), tempfile::tempdir().expect("a folder"));
     let (address, redis) = (format!("{host}:7000"), format!("{host}:8000"));
-    let kvserver = program("kvserver").get_program().to_owned();
+    let kvserver = command_for_program("kvserver").get_program().to_owned();
     let mut server = Command::new("sh");
     server.args(["-c", "ulimit -n 200 && exec \"$0\" \"$@\""]).arg(kvserver).args(["--id", "0"]);
     server.args(["--peers", &address, "--redis", &redis, "--data"]).arg(folder.path());
@@ -164,7 +164,7 @@ fn metrics_on_a_loopback_address_need_no_certificate() {
     let host = random_loopback_host();
     let [folder, _] = create_two_authorities(&host);
     let (address, metrics) = (format!("{host}:7000"), format!("{host}:7180"));
-    let mut server = program("kvserver");
+    let mut server = command_for_program("kvserver");
     server.args([
         "--id",
         "0",
@@ -188,7 +188,7 @@ fn metrics_on_a_loopback_address_need_no_certificate() {
 
 /// Strict clients, such as Python 3.13, require the authority key identifier extension.
 #[test]
-fn a_certificate_names_its_authority() {
+fn a_certificate_contains_the_authority_key_identifier() {
     let host = random_loopback_host();
     let [folder, _] = create_two_authorities(&host);
     let file = Path::new(&tls_folder(&folder, &host)).join(CERTIFICATE_FILE);
@@ -198,10 +198,11 @@ fn a_certificate_names_its_authority() {
 }
 
 #[test]
-fn another_cluster_is_refused() {
+fn a_client_with_another_cluster_name_is_refused() {
     let host = random_loopback_host();
     let address = format!("{host}:7000");
-    let mut server = Server::start(program("kvserver").args(["--id", "0", "--peers", &address]));
+    let mut server =
+        Server::start(command_for_program("kvserver").args(["--id", "0", "--peers", &address]));
     let output =
         kvctl(&["--servers", &address, "--cluster", "other", "--timeout", "1", "get", "k"]);
     assert_eq!(output.status.code(), Some(1));

@@ -25,7 +25,7 @@ struct Record {
 }
 
 /// Another controller has completed the change that this controller was working on.
-struct Superseded;
+struct ChangeAlreadyCompleted;
 
 /// A controller. It is a client with no state of its own, so any controller can replace any other.
 pub struct ShardCtrler {
@@ -81,7 +81,9 @@ impl ShardCtrler {
         version: Version,
     ) {
         for shard in (0..SHARDS).filter(|&shard| current.shards[shard] != next.shards[shard]) {
-            if let Err(Superseded) = self.move_shard(shard, current, &next, version).await {
+            if let Err(ChangeAlreadyCompleted) =
+                self.move_shard(shard, current, &next, version).await
+            {
                 return;
             }
         }
@@ -97,7 +99,7 @@ impl ShardCtrler {
         from: &ShardConfig,
         to: &ShardConfig,
         version: Version,
-    ) -> Result<(), Superseded> {
+    ) -> Result<(), ChangeAlreadyCompleted> {
         let num = to.num;
         let frozen = self.send(from, shard, Command::Freeze { shard, num }, version).await?;
         if let Output::Frozen(store) = frozen {
@@ -118,7 +120,7 @@ impl ShardCtrler {
         shard: usize,
         command: Command,
         version: Version,
-    ) -> Result<Output, Superseded> {
+    ) -> Result<Output, ChangeAlreadyCompleted> {
         let mut request = Request::new(command);
         loop {
             let group =
@@ -127,7 +129,7 @@ impl ShardCtrler {
                 return Ok(output);
             }
             if self.read().await.1 != version {
-                return Err(Superseded);
+                return Err(ChangeAlreadyCompleted);
             }
             sleep(RETRY_PAUSE).await;
         }

@@ -6,7 +6,7 @@ use kvraft1::group::GroupClerk;
 use labrpc::End;
 
 use crate::{
-    server::Shards,
+    server::GroupState,
     shardcfg::{Gid, ShardConfig},
 };
 
@@ -16,7 +16,7 @@ pub type MakeEnd = Arc<dyn Fn(&str) -> End + Send + Sync>;
 /// One client per group. The clients are kept because each remembers its group's leader.
 pub(crate) struct GroupClerks {
     make_end: MakeEnd,
-    clerks: BTreeMap<Gid, GroupClerk<Shards>>,
+    clerks: BTreeMap<Gid, GroupClerk<GroupState>>,
 }
 
 impl GroupClerks {
@@ -30,7 +30,7 @@ impl GroupClerks {
         &mut self,
         config: &ShardConfig,
         shard: usize,
-    ) -> Option<&mut GroupClerk<Shards>> {
+    ) -> Option<&mut GroupClerk<GroupState>> {
         let gid = config.shards[shard];
         let names = config.groups.get(&gid)?;
         Some(self.clerks.entry(gid).or_insert_with(|| {

@@ -49,18 +49,18 @@ pub(crate) enum Output {
 }
 
 /// The state of one group.
-pub(crate) struct Shards {
+pub(crate) struct GroupState {
     shards: [Shard; SHARDS],
 }
 
-impl Shards {
-    fn new(gid: Gid) -> Shards {
+impl GroupState {
+    fn new(gid: Gid) -> GroupState {
         let shard = |_| if gid == FIRST_GID { Shard::initial() } else { Shard::default() };
-        Shards { shards: std::array::from_fn(shard) }
+        GroupState { shards: std::array::from_fn(shard) }
     }
 }
 
-impl StateMachine for Shards {
+impl StateMachine for GroupState {
     type Command = Command;
     type Output = Output;
 
@@ -103,7 +103,7 @@ impl StateMachine for Shards {
 /// One server of a group. Clones are handles to the same server.
 #[derive(Clone)]
 pub struct ShardServer {
-    rsm: Rsm<Shards>,
+    rsm: Rsm<GroupState>,
 }
 
 impl ShardServer {
@@ -117,7 +117,7 @@ impl ShardServer {
         persister: Persister,
         maxraftstate: Option<usize>,
     ) -> ShardServer {
-        ShardServer { rsm: Rsm::make(peers, me, persister, maxraftstate, Shards::new(gid)) }
+        ShardServer { rsm: Rsm::make(peers, me, persister, maxraftstate, GroupState::new(gid)) }
     }
 
     /// Returns the underlying Raft server.

@@ -141,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_loop_that_waits_until_a_deadline_has_passed_ends() {
+    fn time_advances_if_a_loop_keeps_sleeping_until_the_same_deadline() {
         let runtime =
             real::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
         runtime.expect("a runtime can be built").block_on(async {

@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn read_damaged_keeps_invalid_lines() {
+    fn lenient_reading_keeps_lines_with_invalid_utf8() {
         let path = std::env::temp_dir().join(format!("plain-text-{}", std::process::id()));
         let read = |bytes: &[u8]| {
             std::fs::write(&path, bytes).unwrap();

@@ -33,10 +33,11 @@ pub struct Persister {
     pub(crate) bytes_max: Option<usize>,
     /// The disk to which changes are also written, if there is one.
     #[cfg(feature = "disk")]
-    pub(crate) disk: Option<Arc<disk::Disk>>,
+    pub(crate) disk: Option<Arc<disk::DiskWriterHandle>>,
 }
 
-/// The Raft state as it is stored.
+/// The Raft state as it is stored: a head, which every save replaces, and consecutively numbered
+/// records, which a save can append or drop.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RaftState {
     /// The part that is saved whole each time.
@@ -59,20 +60,20 @@ pub(crate) struct StoredData {
     #[cfg(feature = "disk")]
     pub(crate) note: disk::NoteAndRecoverySettings,
     pub(crate) saves: u64,
-    pub(crate) watcher: Option<Watcher<Persister>>,
-    pub(crate) listener: Option<Watcher<Change>>,
+    pub(crate) watcher: Option<SaveCallback<Persister>>,
+    pub(crate) listener: Option<SaveCallback<Change>>,
 }
 
 /// A callback that runs on each save.
-pub(crate) struct Watcher<T>(Arc<dyn Fn(&T) + Send + Sync>);
+pub(crate) struct SaveCallback<T>(Arc<dyn Fn(&T) + Send + Sync>);
 
-impl<T> Clone for Watcher<T> {
+impl<T> Clone for SaveCallback<T> {
     fn clone(&self) -> Self {
-        Watcher(self.0.clone())
+        SaveCallback(self.0.clone())
     }
 }
 
-impl<T> fmt::Debug for Watcher<T> {
+impl<T> fmt::Debug for SaveCallback<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Watcher")
     }
@@ -181,14 +182,14 @@ impl Persister {
     /// Registers `watcher`, which the saving task calls after each save. This lets a test crash the
     /// server between two saves.
     pub fn watch(&self, watcher: impl Fn(&Persister) + Send + Sync + 'static) {
-        self.lock().watcher = Some(Watcher(Arc::new(watcher)));
+        self.lock().watcher = Some(SaveCallback(Arc::new(watcher)));
     }
 
     /// Registers `listener`, which is called with each change before any watcher. This is for a
     /// server that runs in a separate process from its storage. The listener must not use this
     /// storage.
     pub fn listen(&self, listener: impl Fn(&Change) + Send + Sync + 'static) {
-        self.lock().listener = Some(Watcher(Arc::new(listener)));
+        self.lock().listener = Some(SaveCallback(Arc::new(listener)));
     }
 
     /// Saves one change atomically. With a disk, the change is durable when this method returns.
@@ -199,7 +200,7 @@ impl Persister {
         self.save_later(change);
         #[cfg(feature = "disk")]
         if let Some(disk) = &self.disk {
-            disk.wait();
+            disk.block_until_durable();
         }
     }
 
@@ -213,7 +214,7 @@ impl Persister {
             let mut stored = self.lock();
             stored.saves += 1;
             stored.apply(&change);
-            if let Some(Watcher(notify)) = &stored.listener {
+            if let Some(SaveCallback(notify)) = &stored.listener {
                 notify(&change);
             }
             #[cfg(feature = "disk")]
@@ -223,7 +224,7 @@ impl Persister {
             stored.watcher.clone()
         };
         // The lock is released first, because the watcher may read the storage.
-        if let Some(Watcher(notify)) = watcher {
+        if let Some(SaveCallback(notify)) = watcher {
             notify(self);
         }
     }

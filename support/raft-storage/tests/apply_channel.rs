@@ -280,7 +280,7 @@ async fn messages_arrive_in_order_across_threads() {
 /// Closing wakes a waiting sender. The message of every successful send was taken, and the message
 /// of the final, failed send may have been taken too.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn closing_from_elsewhere_wakes_the_sender() {
+async fn closing_the_channel_wakes_a_waiting_sender() {
     for taken in 0..50 {
         let (sender, receiver) = apply_channel();
         let sender = std::sync::Arc::new(sender);
@@ -301,7 +301,7 @@ async fn closing_from_elsewhere_wakes_the_sender() {
 /// A proxy for a receiver in another process can see the offered messages, and count the sender's
 /// changes. Taking a message does not count as a change.
 #[test]
-fn a_proxy_sees_each_change_of_the_offer() {
+fn a_proxy_can_observe_each_change_to_the_offered_messages() {
     let (sender, receiver) = apply_channel();
     let seen = || (receiver.turns(), receiver.offered());
     assert_eq!(seen(), (0, Some(vec![])));

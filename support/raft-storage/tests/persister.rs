@@ -73,7 +73,7 @@ fn state_and_snapshot_are_saved_together() {
 
 /// Saving the whole state deletes all records.
 #[test]
-fn a_whole_state_replaces_the_records() {
+fn saving_the_whole_state_deletes_all_records() {
     let persister = persister_with_example_data();
     persister.save_raft_state(b"whole");
     assert_eq!((format_records(&persister), persister.raft_state_size()), (String::new(), 5));
@@ -115,7 +115,7 @@ fn records_are_dropped_at_the_front() {
 /// If no record is kept, numbering can continue anywhere, because a snapshot may end far beyond the
 /// log.
 #[test]
-fn numbering_can_jump_if_nothing_is_kept() {
+fn record_numbers_can_jump_if_no_record_is_kept() {
     for from in [0, 2, 5, 90] {
         let persister = persister_with_example_data();
         persister.save(change("h", from..from, &["x", "y"]));
@@ -126,7 +126,7 @@ fn numbering_can_jump_if_nothing_is_kept() {
 
 /// A change without records changes the head only.
 #[test]
-fn the_head_is_replaced_each_time() {
+fn a_change_without_records_replaces_only_the_head() {
     let persister = persister_with_example_data();
     persister.save(change("new head", 1..5, &[]));
     assert_eq!(
@@ -248,7 +248,7 @@ fn a_watcher_sees_completed_saves_but_not_those_of_a_copy() {
 
 /// A clone is a second handle to the same storage.
 #[test]
-fn a_clone_is_shared() {
+fn a_clone_shares_the_storage_of_the_original() {
     let original = Persister::new();
     let clone = original.clone();
     original.save_state_and_snapshot(b"state", b"snapshot");

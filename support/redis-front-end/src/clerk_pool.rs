@@ -162,7 +162,7 @@ mod tests {
     /// A store whose clerks reply with their own number. A batch for the key `wait` blocks until
     /// the test releases it.
     #[derive(Default)]
-    struct NumberingStore {
+    struct StoreWithNumberedClerks {
         clerks: AtomicI64,
         release: Arc<Notify>,
         /// The executed batches, each with the number of its clerk.
@@ -172,7 +172,7 @@ mod tests {
 
     type ExecutedBatches = Arc<Mutex<Vec<(i64, Batch)>>>;
 
-    impl Store for NumberingStore {
+    impl Store for StoreWithNumberedClerks {
         type Clerk = (i64, Arc<Notify>, ExecutedBatches);
         const TRIES_LOCAL_FIRST: bool = true;
 
@@ -212,8 +212,8 @@ mod tests {
     }
 
     async fn execute(
-        store: &NumberingStore,
-        clerks: &Arc<ClerkPool<<NumberingStore as Store>::Clerk>>,
+        store: &StoreWithNumberedClerks,
+        clerks: &Arc<ClerkPool<<StoreWithNumberedClerks as Store>::Clerk>>,
         route: (usize, Option<(u16, Term, &RetryOrder)>),
         batch: Batch,
     ) -> Result<i64, String> {
@@ -233,7 +233,7 @@ mod tests {
     /// Until then no command starts on that shard, while other shards continue.
     #[tokio::test(start_paused = true)]
     async fn a_timed_out_write_blocks_its_shard_until_a_no_op_is_executed() {
-        let (store, clerks) = (NumberingStore::default(), Arc::default());
+        let (store, clerks) = (StoreWithNumberedClerks::default(), Arc::default());
         let execute_write = |shard, key| execute(&store, &clerks, (shard, None), write_batch(key));
         assert_eq!(execute_write(0, "wait").await, Err(OUTCOME_UNKNOWN_ERROR.into()));
         assert_eq!(execute_write(0, "k").await, Err(NOT_EXECUTED_ERROR.into()));
@@ -250,7 +250,7 @@ mod tests {
     /// A read changes nothing, so its outcome is never uncertain.
     #[tokio::test(start_paused = true)]
     async fn a_timed_out_read_does_not_block_later_commands() {
-        let (store, clerks) = (NumberingStore::default(), Arc::default());
+        let (store, clerks) = (StoreWithNumberedClerks::default(), Arc::default());
         let read = Batch { routing_key: "wait".into(), steps: vec![Step::Get("wait".into())] };
         assert_eq!(execute(&store, &clerks, (0, None), read).await, Err(NOT_EXECUTED_ERROR.into()));
         assert_eq!(execute(&store, &clerks, (0, None), write_batch("k")).await, Ok(0));
@@ -260,7 +260,7 @@ mod tests {
     /// that may have found another leader must not be used for them.
     #[tokio::test(start_paused = true)]
     async fn a_clerk_that_may_know_another_leader_is_pooled_separately() {
-        let (store, clerks) = (NumberingStore::default(), Arc::default());
+        let (store, clerks) = (StoreWithNumberedClerks::default(), Arc::default());
         let retry_order = RetryOrder::default();
         let execute_write = |term: Option<Term>| {
             execute(

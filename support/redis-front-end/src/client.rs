@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transaction_is_no_larger_than_a_command() {
+    fn a_transaction_over_the_command_size_limit_is_aborted() {
         let client = &mut Client::new();
         assert_reply(client, "MULTI", "OK");
         let append = || {

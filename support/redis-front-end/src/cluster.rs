@@ -99,7 +99,7 @@ pub(crate) fn cluster_nodes_reply(groups: &[Group], own: &str) -> Frame {
             let Some((host, port)) = redis_address(server) else { continue };
             let (name, term) = (&server.name, server.term);
             let myself = if name == own { "myself," } else { "" };
-            let master = master(group).map_or("-", |master| &master.name);
+            let master = leader_or_previous_leader(group).map_or("-", |master| &master.name);
             let (role, master_name) =
                 if name == master { ("master", "-") } else { ("slave", master) };
             let link = if server.is_down { "disconnected" } else { "connected" };
@@ -156,13 +156,13 @@ fn leader(group: &Group) -> Option<&NodeStatus> {
 
 /// Returns the leader or, during an election, the previous one. Redis does the same, and some
 /// clients give up if a group has no master.
-fn master(group: &Group) -> Option<&NodeStatus> {
+fn leader_or_previous_leader(group: &Group) -> Option<&NodeStatus> {
     leader(group).or(group.servers.first())
 }
 
 /// Returns the group's servers, with the master first.
 fn servers_with_master_first(group: &Group) -> impl Iterator<Item = &NodeStatus> {
-    let master = master(group);
+    let master = leader_or_previous_leader(group);
     let is_master =
         move |server: &&NodeStatus| master.is_some_and(|master| master.name == server.name);
     master.into_iter().chain(group.servers.iter().filter(move |server| !is_master(server)))
@@ -183,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_has_no_brackets() {
+    fn split_address_removes_ipv6_brackets() {
         assert_eq!(split_address("[fd00::7]:6379"), Some(("fd00::7".into(), 6379)));
         assert_eq!(split_address("kv-0.example:6379"), Some(("kv-0.example".into(), 6379)));
     }
@@ -217,7 +217,7 @@ mod tests {
 
     /// Clients must send the commands for a slot to its leader only.
     #[test]
-    fn only_the_leader_has_slots() {
+    fn cluster_nodes_assigns_slots_only_to_the_leader() {
         let group = |servers: [(&str, &str); 3]| {
             let servers = servers.map(|(name, role)| server(name, role)).into();
             Group { slots: vec![0..=99], servers }

@@ -10,7 +10,7 @@ pub(crate) struct CommandSpec {
     /// The number of arguments, including the name. A negative number means "at least".
     arity: i64,
     keys: KeyArguments,
-    access: Access,
+    access: KeyAccess,
     /// A topic in the help of `redis-cli`.
     group: &'static str,
     summary: &'static str,
@@ -28,21 +28,22 @@ enum KeyArguments {
     Pairs,
 }
 
+/// Whether a command reads keys, writes keys, or does neither.
 #[derive(Clone, Copy)]
-enum Access {
+enum KeyAccess {
     Read,
     Write,
     /// The command does not access keys.
     Other,
 }
 
-use Access::{Other, Read, Write};
+use KeyAccess::{Other, Read, Write};
 use KeyArguments::{All, None as No, One, Pairs};
 
 /// Creates one row of the table of commands.
 const fn spec(
     (name, arity): (&'static str, i64),
-    (keys, access): (KeyArguments, Access),
+    (keys, access): (KeyArguments, KeyAccess),
     group: &'static str,
     summary: &'static str,
 ) -> CommandSpec {
@@ -134,9 +135,9 @@ impl CommandSpec {
     /// Returns this command's entry in the reply to `COMMAND`.
     fn description(&self) -> Frame {
         let flags = match self.access {
-            Access::Read => &["readonly"][..],
-            Access::Write => &["write", "denyoom"],
-            Access::Other => &["loading", "stale"],
+            KeyAccess::Read => &["readonly"][..],
+            KeyAccess::Write => &["write", "denyoom"],
+            KeyAccess::Other => &["loading", "stale"],
         };
         let flags = flags.iter().map(|flag| Frame::bulk(*flag)).collect();
         let key_positions = self.key_positions().map(Frame::Integer);
@@ -234,7 +235,7 @@ mod tests {
             let Ok(crate::Command::Data(step, _)) = crate::parse(&args) else {
                 panic!("{} is not a data command", spec.name)
             };
-            assert_eq!(step.is_read(), matches!(spec.access, Access::Read), "{}", spec.name);
+            assert_eq!(step.is_read(), matches!(spec.access, KeyAccess::Read), "{}", spec.name);
         }
     }
 }

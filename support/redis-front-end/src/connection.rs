@@ -18,7 +18,7 @@ use tokio::{
 use crate::{
     Frame, Store, block_if_large,
     client::Client,
-    dispatcher::{CommandFuture, Dispatcher, LocalOrder, PostponedCommand, Reply},
+    dispatcher::{CommandFuture, Dispatcher, LocalOrderingKey, PostponedCommand, Reply},
     encode::{self, Version},
     reader::CommandReader,
     retry_order::RetryOrder,
@@ -41,7 +41,7 @@ struct Pipeline<'a, S: Store, W> {
     replies: Vec<(ReplyInProgress<'a>, Version, Option<PostponedCommand<'a>>)>,
     retry_order: &'a RetryOrder,
     /// The slots that have commands in flight, and how those commands are ordered.
-    slots: HashMap<u16, LocalOrder>,
+    slots: HashMap<u16, LocalOrderingKey>,
     /// Delays the server's shutdown until the replies have been sent.
     shutdown_lock: Option<RwLockReadGuard<'a, ()>>,
 }
@@ -103,12 +103,12 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
     async fn start_command(
         &mut self,
         reader: &mut CommandReader<ReadHalf<W>>,
-        slots: Vec<(u16, LocalOrder)>,
+        slots: Vec<(u16, LocalOrderingKey)>,
         (reply, version): (Reply<'a>, Version),
     ) -> io::Result<()> {
         // Two writes to one slot keep their order if this server appends both to its own log. If
         // they are forwarded, or if one of them is a read, one could overtake the other.
-        let may_overtake = |(slot, local_order): &(u16, LocalOrder)| {
+        let may_overtake = |(slot, local_order): &(u16, LocalOrderingKey)| {
             self.slots
                 .get(slot)
                 .is_some_and(|before| before != local_order || local_order.is_none())

@@ -66,10 +66,11 @@ struct Route {
     leader_term: Option<Term>,
 }
 
-/// How a command is ordered on this server. If this server executes the command itself, this holds
-/// the term and whether the command is a read (which may bypass the log). Two commands for one slot
-/// keep their order only if their `LocalOrder` values are equal and not `None`.
-pub(crate) type LocalOrder = Option<(Term, bool)>;
+/// The value that decides whether this server keeps two commands in order. If this server executes
+/// the command itself, the value holds the term and whether the command is a read (which may bypass
+/// the log). Two commands for one slot keep their order only if their values are equal and not
+/// `None`.
+pub(crate) type LocalOrderingKey = Option<(Term, bool)>;
 
 /// A command that is executed when this future is polled.
 pub(crate) type CommandFuture<'a> = Pin<Box<dyn Future<Output = Frame> + Send + 'a>>;
@@ -110,7 +111,7 @@ impl<S: Store> Dispatcher<S> {
         args: &[Bytes],
         since: Instant,
         is_pipelined: bool,
-    ) -> (Vec<(u16, LocalOrder)>, Reply<'a>) {
+    ) -> (Vec<(u16, LocalOrderingKey)>, Reply<'a>) {
         let task = client.handle(parse(args));
         let arrival = (since, client.reads_anywhere);
         match task {
@@ -172,7 +173,7 @@ impl<S: Store> Dispatcher<S> {
         retry_order: &'a RetryOrder,
         is_pipelined: bool,
         to_reply: impl FnOnce(vec::IntoIter<Frame>) -> Frame + Clone + Send + 'a,
-    ) -> (Vec<(u16, LocalOrder)>, Reply<'a>) {
+    ) -> (Vec<(u16, LocalOrderingKey)>, Reply<'a>) {
         let is_read = steps.iter().all(Step::is_read);
         if !is_pipelined || !is_read && steps.iter().all(|step| step.values_returned() == 0) {
             return self.begin_steps(steps, arrival, retry_order, false, to_reply);
@@ -208,7 +209,7 @@ impl<S: Store> Dispatcher<S> {
         retry_order: &'a RetryOrder,
         is_pipelined: bool,
         to_reply: impl FnOnce(vec::IntoIter<Frame>) -> Frame + Send + 'a,
-    ) -> (Vec<(u16, LocalOrder)>, Reply<'a>) {
+    ) -> (Vec<(u16, LocalOrderingKey)>, Reply<'a>) {
         if steps.is_empty() {
             return (Vec::new(), Reply::Ready(to_reply(Vec::new().into_iter())));
         }

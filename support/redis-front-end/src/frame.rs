@@ -29,8 +29,9 @@ impl Frame {
     /// The reply that reports success.
     pub const OK: Frame = Frame::Simple("OK");
 
-    /// Returns the result of a batch that was not executed because of
-    /// [`Step::Limits`](crate::Step::Limits). It is never sent to a client.
+    /// Returns the result of a batch that was not executed because its reply would exceed the limit
+    /// in its `Step::Limits`. The command is tried again after the earlier replies have been sent,
+    /// so this result never reaches a client.
     pub fn postponed() -> Frame {
         Frame::Error(POSTPONED.into())
     }

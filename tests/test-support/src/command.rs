@@ -7,19 +7,19 @@ use tempfile::TempDir;
 use super::programs::lab_program_path;
 
 /// Runs `lab` in a temporary folder, without the user's `LAB_` environment variables.
-pub struct Lab {
+pub struct LabRunner {
     /// The working directory.
     pub folder: TempDir,
 }
 
-impl Default for Lab {
+impl Default for LabRunner {
     /// Creates an empty working directory.
     fn default() -> Self {
         Self { folder: tempfile::tempdir().expect("a temporary folder can be made") }
     }
 }
 
-impl Lab {
+impl LabRunner {
     /// Creates an empty working directory.
     pub fn new() -> Self {
         Self::default()
@@ -48,7 +48,7 @@ impl Lab {
 /// Runs `lab`, checks its exit code, and returns its standard output.
 #[track_caller]
 pub fn run_lab_expecting_code(code: i32, arguments: &[&str]) -> String {
-    let output = Lab::new().run(arguments);
+    let output = LabRunner::new().run(arguments);
     let (stdout, stderr) = (output_to_string(&output.stdout), output_to_string(&output.stderr));
     assert_eq!(output.status.code(), Some(code), "lab {arguments:?}\n{stdout}{stderr}");
     stdout
@@ -57,7 +57,7 @@ pub fn run_lab_expecting_code(code: i32, arguments: &[&str]) -> String {
 /// Runs `lab` with arguments that it must refuse, and returns its error message.
 #[track_caller]
 pub fn run_lab_expecting_refusal(code: i32, arguments: &[&str]) -> String {
-    let output = Lab::new().run(arguments);
+    let output = LabRunner::new().run(arguments);
     let (stdout, stderr) = (output_to_string(&output.stdout), output_to_string(&output.stderr));
     assert_eq!(output.status.code(), Some(code), "lab {arguments:?}\n{stdout}{stderr}");
     assert_eq!(stdout, "", "a refused command must print nothing on standard output");

@@ -18,7 +18,8 @@ mod visit;
 
 pub use browser::load_page_in_browser;
 pub use command::{
-    Lab, assert_contains_all, output_to_string, run_lab_expecting_code, run_lab_expecting_refusal,
+    LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code,
+    run_lab_expecting_refusal,
 };
 pub use figure_8::play_figure_8;
 pub use processes::{descendants, poll_until_some, wait_until_all_exit};

@@ -17,7 +17,7 @@ pub fn programs_folder() -> &'static Path {
 }
 
 fn build_all_programs() -> PathBuf {
-    let programs = build::programs(suites::all_crates().chain([
+    let programs = build::programs_needed_by_suites(suites::all_crates().chain([
         "own-suite",
         "lab",
         "lab-watch",
@@ -29,7 +29,7 @@ fn build_all_programs() -> PathBuf {
         "lab-hand-in",
     ]));
     let mut command = cargo::command();
-    command.args(build::arguments(&programs)).args(["--quiet", cargo::JSON_MESSAGES]);
+    command.args(build::cargo_build_arguments(&programs)).args(["--quiet", cargo::JSON_MESSAGES]);
     // The test's working directory may be outside the workspace.
     command.current_dir(env!("CARGO_MANIFEST_DIR"));
     let output = command.stderr(Stdio::inherit()).output().expect("cargo can be started");

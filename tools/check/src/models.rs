@@ -197,7 +197,10 @@ impl CasTranslator {
     }
 
     /// Returns the request and the answer of a compare-and-set.
-    fn compare_and_set(&mut self, line: &HistoryLine) -> Result<(RegisterInput, RegisterOutput)> {
+    fn translate_compare_and_set(
+        &mut self,
+        line: &HistoryLine,
+    ) -> Result<(RegisterInput, RegisterOutput)> {
         let Some([old, new]) = line.written_value()?.as_pair() else {
             bail!("the `value` of a cas must be [old, new], not {}", line.written_value()?);
         };
@@ -223,7 +226,7 @@ impl Translator for CasTranslator {
     fn operation(&mut self, line: &HistoryLine) -> TranslationResult<CasModel> {
         let is_refused = line.outcome == Outcome::NotDone { by_ok_field: true };
         let (what, output) = match line.canonical_op_name() {
-            "cas" if is_refused => self.compare_and_set(line)?,
+            "cas" if is_refused => self.translate_compare_and_set(line)?,
             "read" | "write" | "cas" if line.is_irrelevant()? => return Ok(None),
             "read" => (
                 RegisterInput::Read,
@@ -233,7 +236,7 @@ impl Translator for CasTranslator {
                 RegisterInput::Write(self.intern_value(line.written_value()?)),
                 RegisterOutput::Done(true),
             ),
-            "cas" => self.compare_and_set(line)?,
+            "cas" => self.translate_compare_and_set(line)?,
             _ => return Err(unsupported_operation_error(line, "read, write, cas")),
         };
         Ok(Some(operation(line, CasInput { key: line.key.clone(), what }, output)))

@@ -2,12 +2,15 @@
 
 use std::{fs, process::Output};
 
-use test_support::{Lab, text_in_each_encoding};
+use test_support::{LabRunner, text_in_each_encoding};
 
 /// Runs `lab check` on a file that contains `history`. Returns the exit code, the standard output,
 /// the standard error, and the `Lab` whose temporary folder holds the files.
-fn check(history: impl AsRef<[u8]>, arguments: &[&str]) -> (Option<i32>, String, String, Lab) {
-    let lab = Lab::new();
+fn check(
+    history: impl AsRef<[u8]>,
+    arguments: &[&str],
+) -> (Option<i32>, String, String, LabRunner) {
+    let lab = LabRunner::new();
     fs::write(lab.folder.path().join("history.jsonl"), history).expect("a temporary folder");
     let output = lab.run(&[&["check", "history.jsonl"], arguments].concat());
     let Output { status, stdout, stderr } = output;
@@ -98,7 +101,7 @@ fn a_wrong_answer_is_reported_and_shown_on_the_page() {
 /// Goal: a malformed line is reported by its number and exits with status 2, as a missing file
 /// does.
 #[test]
-fn malformed_lines_are_reported_by_number() {
+fn malformed_lines_are_reported_with_their_line_numbers() {
     for (line, words) in [
         (r#"{"client":3"#, ["line 3: ", "EOF"]),
         (
@@ -128,7 +131,7 @@ fn malformed_lines_are_reported_by_number() {
     let (code, _, complaints, _) = check("\n", &[]);
     assert_eq!(code, Some(2), "an empty file must not pass");
     assert_contains_all(&complaints, &["the history contains no operations"]);
-    let absent = Lab::new().run(&["check", "absent.jsonl"]);
+    let absent = LabRunner::new().run(&["check", "absent.jsonl"]);
     assert_eq!(absent.status.code(), Some(2));
     assert_contains_all(
         &String::from_utf8_lossy(&absent.stderr),
@@ -260,7 +263,7 @@ fn the_file_encoding_does_not_change_the_verdict() {
     let (code, _, complaints, _) = check(latin, &[]);
     assert_eq!(code, Some(2));
     assert_contains_all(&complaints, &["line 3: byte 0xE9 is not UTF-8; save the file as UTF-8"]);
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let file = fs::File::create(lab.folder.path().join("large.jsonl")).expect("a temporary folder");
     file.set_len(256_000_001).expect("a sparse file needs no disk space");
     let large = lab.run(&["check", "large.jsonl"]);
@@ -327,7 +330,7 @@ fn an_undecided_history_reports_the_limit_that_was_reached() {
 /// Goal: the help shows what a line looks like. Method: its example must be a valid line.
 #[test]
 fn the_help_contains_a_valid_example_line() {
-    let help = Lab::new().run(&["check", "--help"]);
+    let help = LabRunner::new().run(&["check", "--help"]);
     let text = String::from_utf8_lossy(&help.stdout).into_owned();
     assert_contains_all(&text, &["--model", "--out", "Exit codes: 0 linearizable, 1 not"]);
     let example =

@@ -203,7 +203,7 @@ fn a_pair_is_either_one_value_or_a_key_with_a_value() {
 }
 
 #[test]
-fn a_key_value_history_has_its_keys_in_a_field() {
+fn keys_are_read_from_the_key_field_of_each_event() {
     let writes = r#"0 invoke put "a" :key "k" | 0 ok put "a" | 0 invoke append "b" :key "k" | 0 ok append "b""#;
     for (key, seen, code) in [("k", "ab", 0), ("k", "ba", 1), ("other", "", 0)] {
         let history = expand_to_edn(&format!(
@@ -239,7 +239,7 @@ fn a_model_that_fits_is_chosen_or_suggested() {
 }
 
 #[test]
-fn an_invalid_history_is_refused_with_its_line() {
+fn the_error_for_an_invalid_history_gives_the_line_number() {
     for (history, message) in [
         (
             expand_to_edn("0 ok write 7"),

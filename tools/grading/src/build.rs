@@ -144,7 +144,7 @@ impl Builder<'_> {
     /// Runs Cargo and returns the paths of the executables, or the build error.
     async fn run_cargo(&self, programs: &[&str]) -> io::Result<Result<Vec<PathBuf>, BuildError>> {
         let mut command = self.command()?;
-        command.args(build::arguments(programs));
+        command.args(build::cargo_build_arguments(programs));
         command.args(["--profile=grade", "--offline", "--quiet"]);
         if !self.builds_tests_without_submission() {
             command.arg("--locked");

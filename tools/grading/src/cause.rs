@@ -10,7 +10,7 @@
 use std::{cell::RefCell, fs, io, path::Path, process::Stdio, time::Duration};
 
 use futures::{StreamExt, stream};
-use protocol::{Clock, Failure, FailureKind, Kind, TraceMode, course};
+use protocol::{Clock, Failure, FailureKind, TestKind, TraceMode, course};
 use runner::{child, family, order::new_run_spec, suites};
 use serde_json::Value;
 use tokio::{
@@ -59,7 +59,7 @@ impl Grader {
             let planned = sheet.borrow().planned_test(index);
             if let Ok((lines, page)) = self.find_failure_cause(&program, &planned, seed).await {
                 // Failing to write the page does not affect the points.
-                sheet.borrow_mut().add_cause(index, lines, page).ok();
+                sheet.borrow_mut().add_shrunk_failure(index, lines, page).ok();
             }
         });
         let until =
@@ -114,12 +114,14 @@ impl Grader {
             TraceMode::File(own.join(name)),
             Some(planned.wall),
         );
-        child::run(self.command(own, planned, slot, RunMode::Shared)?, &spec, None).await;
+        child::run(self.command_for_run(own, planned, slot, RunMode::Shared)?, &spec, None).await;
         // Check the file first, because the code under test can write to this folder.
         if file_in(own, name, TRACE_BYTES_MAX).is_none() {
             return Ok(Vec::new());
         }
-        let cause = trace::history::cause(&Trace::read(&own.join(name)).map_err(io::Error::other)?);
+        let cause = trace::history::diagnosis_text(
+            &Trace::read(&own.join(name)).map_err(io::Error::other)?,
+        );
         Ok(cause
             .lines()
             .map(|line| shorten(line, PartToKeep::Start(LINE_BYTES_MAX)))
@@ -152,7 +154,7 @@ fn failures_to_explain(sheet: &ScoreSheet) -> Vec<(usize, (u64, bool))> {
     let is_shown = |failure: &Failure| can_be(failure.kind) || waits(failure);
     lost.filter(|(index, _)| {
         let case = sheet.planned_test(*index).case;
-        case.kind != Kind::World && !case.real_clock && course::lab_of_part(case.part).simulated
+        case.kind != TestKind::World && !case.real_clock && course::lab_of_part(case.part).simulated
     })
     .filter_map(|(index, test)| {
         let (run, failure) =

@@ -17,7 +17,7 @@ use super::{
     report::GRADE_JSON,
     report_usage_error,
     result::{Grade, Status, TestGrade},
-    text::{clean, first_line},
+    text::{first_line, strip_control_characters},
 };
 
 /// Help text shown below the options.
@@ -66,7 +66,12 @@ pub fn compare(options: &Options) -> io::Result<u8> {
 fn read_grades(folder: &Path) -> Result<Grades> {
     let graded = fs::read_dir(folder.join("graded")).into_iter().flatten().flatten();
     let mut files = graded
-        .map(|one| (clean(&one.file_name().to_string_lossy()), one.path().join(GRADE_JSON)))
+        .map(|one| {
+            (
+                strip_control_characters(&one.file_name().to_string_lossy()),
+                one.path().join(GRADE_JSON),
+            )
+        })
         .collect_vec();
     if folder.join(GRADE_JSON).is_file() {
         // Use an empty name, so that two single grades are compared whatever their folders' names.
@@ -99,7 +104,9 @@ fn describe_differences(old: &Grades, new: &Grades) -> (String, usize) {
             .map(|grade| (&grade.version.tests, &grade.version.policy))
             .sorted()
             .dedup();
-        clean(&versions.map(|(tests, policy)| format!("tests {tests}, policy {policy}")).join("; "))
+        strip_control_characters(
+            &versions.map(|(tests, policy)| format!("tests {tests}, policy {policy}")).join("; "),
+        )
     });
     let rules = if old == new {
         String::new()
@@ -116,8 +123,9 @@ fn describe_differences(old: &Grades, new: &Grades) -> (String, usize) {
 fn describe_grade_change(old: &Grade, new: &Grade) -> Option<String> {
     let tests = new.tests.iter().chain(&old.tests).unique_by(|test| test.key());
     let tests: String = tests.filter_map(|test| describe_test_change(test, [old, new])).collect();
-    let why =
-        new.build.error().map_or_else(String::new, |why| format!(": {}", first_line(&clean(why))));
+    let why = new.build.error().map_or_else(String::new, |why| {
+        format!(": {}", first_line(&strip_control_characters(why)))
+    });
     let build = match (old.build.state_name(), new.build.state_name()) {
         (old, new) if old == new => String::new(),
         (old, new) => format!("; build {old} -> {new}{why}"),
@@ -132,14 +140,18 @@ fn describe_test_change(test: &TestGrade, grades: [&Grade; 2]) -> Option<String>
     let [old, new] = grades.map(|grade| grade.tests.iter().find(|one| one.key() == test.key()));
     let why =
         new.and_then(|test| test.failures().next()).map_or_else(String::new, |(run, failure)| {
-            format!("      seed {}: {}\n", run.seed, first_line(&clean(&failure.message)))
+            format!(
+                "      seed {}: {}\n",
+                run.seed,
+                first_line(&strip_control_characters(&failure.message))
+            )
         });
     let [old, new] = [old, new].map(|test| {
         test.map_or(("not in the policy", 0.0, 0.0), |test| {
             (status_label(test.status), test.points, test.points_max)
         })
     });
-    let (part, name) = (clean(&test.part), clean(&test.name));
+    let (part, name) = (strip_control_characters(&test.part), strip_control_characters(&test.name));
     (old != new).then(|| {
         format!("  {part:3} {name:40} {} -> {}, {:.2} -> {:.2}\n{why}", old.0, new.0, old.1, new.1)
     })

@@ -96,7 +96,7 @@ fn format_time_estimate(labs: &str, last: &[&Timing], runs: usize, cores: usize)
     let other = median(last.iter().map(|one| one.other_seconds));
     let seconds = (other + run * runs as f64) / cores as f64;
     let classes = EXAMPLE_CLASS_SIZES.map(|size| {
-        format!("{size} submissions take {}", format_rounded(seconds * f64::from(size)))
+        format!("{size} submissions take {}", format_as_minutes_or_hours(seconds * f64::from(size)))
     });
     format!(
         "Lab {labs}: {} (estimated from the last {} submissions on this machine, with {cores} cores)\n",
@@ -111,7 +111,7 @@ fn median(figures: impl Iterator<Item = f64>) -> f64 {
 }
 
 /// Rounds a duration up to minutes or hours, since an estimate is no more precise than that.
-fn format_rounded(seconds: f64) -> String {
+fn format_as_minutes_or_hours(seconds: f64) -> String {
     let minutes = (seconds / 60.0).ceil();
     if minutes < 100.0 {
         format!("{minutes} min")

@@ -5,7 +5,7 @@
 
 use std::cell::RefCell;
 
-use protocol::Kind;
+use protocol::TestKind;
 use runner::suites;
 use tokio::time::{Instant, timeout_at};
 
@@ -32,7 +32,7 @@ impl Grader {
                 };
                 let (part, name, seed) = (test.case.part, test.case.name, run.seed);
                 let what = first_line(&failure.message);
-                sheet.borrow_mut().add_finding(format!(
+                sheet.borrow_mut().add_note_for_student_and_staff(format!(
                     "{part}: an extra test fails, which costs no points: {what}; replay: make test-{part} TEST={name} SEED={seed}"
                 ));
             }
@@ -48,7 +48,7 @@ fn plan_extra_tests(sheet: &ScoreSheet) -> Vec<PlannedTest> {
         sheet.grade.parts().any(|part| part.name == name && part.totals.passed == part.tests.len())
     };
     let mut cases = suites::cases();
-    cases.retain(|case| case.early && case.kind == Kind::Extra && is_whole(case.part));
+    cases.retain(|case| case.early && case.kind == TestKind::Extra && is_whole(case.part));
     cases.retain(|case| tests.iter().all(|test| test.name != case.name));
     let like_its_part = |case: protocol::TestCase| {
         let one = sheet.planned_test(tests.iter().position(|test| test.part == case.part)?);

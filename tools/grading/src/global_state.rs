@@ -106,7 +106,7 @@ mod tests {
     /// resembles it, or who start from a handout with its types, would get the slower isolated runs
     /// and wait longer for grading than others.
     #[test]
-    fn the_reference_of_lab_2_has_no_global_state() {
+    fn the_reference_raft_has_no_global_state() {
         let root = handout::find().expect("the tests run in the workspace");
         let student_files = super::super::student_files::StudentFileRules::load();
         let pristine = super::super::scratch::read_original_files(&root).expect("it can be read");

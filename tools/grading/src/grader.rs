@@ -14,7 +14,8 @@ use nix::sys::{
     time::TimeValLike,
 };
 use protocol::{
-    Clock, FailureKind, Kind, Play, RunSpec, SearchOrder, THREADS_FORBIDDEN_MESSAGE, TraceMode,
+    Clock, FailureKind, FaultSelection, RunSpec, SearchParameters, THREADS_FORBIDDEN_MESSAGE,
+    TestKind, TraceMode,
     course::{MY_TESTS_SUITE, is_my_test},
 };
 use runner::{bar::Bar, child, machine::describe_resource_shortage, order::new_run_spec, suites};
@@ -29,7 +30,7 @@ use super::{
     score_sheet::{ScoreSheet, run_that_could_not_start, to_run_grade},
     strays,
     submission::Files,
-    text::points,
+    text::format_points,
 };
 use handout::Lab;
 
@@ -133,7 +134,7 @@ impl Grader {
             done.set(done.get() + 1);
             bar.show(
                 done.get(),
-                format!("{} points", points(sheet.borrow().grade.totals().points)),
+                format!("{} points", format_points(sheet.borrow().grade.totals().points)),
             );
             Ok(())
         });
@@ -145,7 +146,9 @@ impl Grader {
         self.add_failure_causes(sheet, deadline).await;
         self.run_extra_tests(sheet, deadline).await;
         if self.has_threads.get() {
-            sheet.borrow_mut().add_finding(THREADS_PREVENT_ISOLATION_NOTE.to_owned());
+            sheet
+                .borrow_mut()
+                .add_note_for_student_and_staff(THREADS_PREVENT_ISOLATION_NOTE.to_owned());
         }
         let (seconds, unit) = (
             self.total_limit.as_secs_f64(),
@@ -299,7 +302,7 @@ impl Grader {
     ) -> RunGrade {
         let started = self
             .create_run_folder()
-            .and_then(|own| Ok((self.command(own.path(), planned, slot, mode)?, own)));
+            .and_then(|own| Ok((self.command_for_run(own.path(), planned, slot, mode)?, own)));
         let run = match started {
             Ok((command, own)) => {
                 let spec = build_run_spec(planned, seed, faults, own.path());
@@ -327,7 +330,7 @@ impl Grader {
     }
 
     /// Returns the command that starts a run in the folder `own`.
-    pub(super) fn command(
+    pub(super) fn command_for_run(
         &self,
         own: &Path,
         planned: &PlannedTest,
@@ -394,7 +397,7 @@ fn failed_to_start_thread(run: &RunGrade) -> bool {
 
 /// Builds the specification of a run.
 fn build_run_spec(planned: &PlannedTest, seed: Seed, faults: usize, own: &Path) -> RunSpec {
-    if planned.case.kind != Kind::World {
+    if planned.case.kind != TestKind::World {
         let usual = new_run_spec(
             &planned.case,
             seed.value,
@@ -406,7 +409,7 @@ fn build_run_spec(planned: &PlannedTest, seed: Seed, faults: usize, own: &Path) 
     }
     // The search stops by itself, but only after it finishes the current schedule.
     let wall = planned.wall + SEARCH_GRACE_PERIOD;
-    let search = SearchOrder {
+    let search = SearchParameters {
         faults,
         share: 0,
         shares: 1,
@@ -418,7 +421,7 @@ fn build_run_spec(planned: &PlannedTest, seed: Seed, faults: usize, own: &Path) 
         start: None,
     };
     RunSpec {
-        play: Play::Search(search),
+        play: FaultSelection::Search(search),
         ..new_run_spec(&planned.case, seed.value, Clock::Virtual, TraceMode::Off, Some(wall))
     }
 }

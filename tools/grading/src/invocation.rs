@@ -52,12 +52,12 @@ pub(super) struct Invocation<'a> {
     labs: Vec<Lab>,
     workspace: PathBuf,
     out: PathBuf,
-    upload: Upload,
+    upload: SubmittedFolderOrArchive,
     student_files: StudentFileRules,
 }
 
 /// A submission as it was given: a folder, or an archive.
-struct Upload {
+struct SubmittedFolderOrArchive {
     /// The name of the submission's folder or archive.
     name: String,
     /// The folder that contains the submission's files.
@@ -66,7 +66,7 @@ struct Upload {
     unpacked: Option<Result<TempDir>>,
 }
 
-impl Upload {
+impl SubmittedFolderOrArchive {
     /// Opens the submission at the path `given`, and unpacks it if it is an archive.
     fn open(given: &Path) -> Result<Self> {
         let place = given.canonicalize().unwrap_or_else(|_| given.to_owned());
@@ -126,7 +126,7 @@ impl<'a> Invocation<'a> {
         }
         let (given, student_files) =
             (options.submission.as_ref().unwrap_or(&workspace), StudentFileRules::load());
-        let upload = Upload::open(given)
+        let upload = SubmittedFolderOrArchive::open(given)
             .map_err(|why| anyhow!("--submission {}: {why}", given.display()))?;
         let found = Submission::find(&upload.dir).default_labs();
         let likely = if options.lab.is_empty() { &found } else { &options.lab };

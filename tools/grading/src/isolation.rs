@@ -9,7 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use protocol::{Kind, TestCase, course::is_my_test};
+use protocol::{TestCase, TestKind, course::is_my_test};
 
 use super::{
     options::IsolationSetting,
@@ -83,7 +83,7 @@ impl Isolation {
         match self.setting {
             // A bounded scenario (a search of all schedules with a few faults) consists of about a
             // thousand runs, and starting the server processes would take longer than each run.
-            _ if case.kind == Kind::World => &[RunMode::Shared],
+            _ if case.kind == TestKind::World => &[RunMode::Shared],
             _ if is_my_test(case.name) || !Lab::of_part(case.part).is_some_and(can_be_isolated) => {
                 &[RunMode::Shared]
             }
@@ -107,12 +107,12 @@ fn can_be_isolated(lab: Lab) -> bool {
 /// Returns the programs that each host one server of these labs.
 pub(super) fn server_host_programs(labs: &[Lab]) -> Vec<&'static str> {
     let isolated = labs.iter().filter(|lab| can_be_isolated(**lab));
-    isolated.flat_map(|lab| lab.row().server_programs).copied().collect()
+    isolated.flat_map(|lab| lab.course_table_entry().server_programs).copied().collect()
 }
 
 /// Returns the test programs that are built without the code of these labs.
 pub(super) fn isolated_test_programs(labs: &[Lab]) -> Vec<&'static str> {
-    labs.iter().copied().filter(|lab| can_be_isolated(*lab)).map(Lab::suite).collect()
+    labs.iter().copied().filter(|lab| can_be_isolated(*lab)).map(Lab::suite_crate_name).collect()
 }
 
 /// Returns the workspace in which the tests are built without the submission. The crates in

@@ -64,9 +64,9 @@ pub use compare::{HELP as COMPARE_HELP, Options as CompareOptions, compare};
 pub use hand_in::{HELP as HAND_IN_HELP, Options as HandInOptions, hand_in};
 pub use lock::Lock;
 pub use options::{HELP, Options};
-pub use step::{HELP as STEP_HELP, Options as StepOptions, step};
+pub use step::{HELP as STEP_HELP, Options as StepOptions, run_grade_step};
 
-use handout::{Files, Lab, Rules};
+use handout::{Files, Lab, PublicGradingRules};
 use protocol::{TestCase, course};
 use runner::{
     exit::{PASSED, USAGE},
@@ -166,7 +166,7 @@ fn hidden_seeds_from_env() -> Result<Option<String>> {
 ///
 /// # Errors
 /// Fails if the policy is invalid.
-pub fn rules_for_students(policy: &Path, lab: Lab) -> Result<Rules> {
+pub fn rules_for_students(policy: &Path, lab: Lab) -> Result<PublicGradingRules> {
     let workspace =
         handout::find().context("no workspace was found; run this command inside the workspace")?;
     let all = all_test_cases(&workspace)?;

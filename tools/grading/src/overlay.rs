@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use handout::{Lab, Scope, remove_examples, white_box};
+use handout::{HandoutScope, Lab, remove_examples, white_box};
 use protocol::course::Edition;
 use toml_edit::{DocumentMut, Item, Table, value};
 use xtask::old_layouts;
@@ -48,11 +48,12 @@ pub(super) fn overlay(
     files.retain(|path, _| !labs.iter().any(|&lab| rules.includes(lab, path)));
     files.extend(submitted.clone());
     let mut with_own_design = Vec::new();
-    for lab in labs.iter().map(|lab| lab.original()) {
+    for lab in labs.iter().map(|lab| lab.first_lab_with_same_solution()) {
         let path = Path::new(lab.folder()).join("Cargo.toml");
         let manifest = forbid_unsafe_code(parse_toml_file(&files, &path)?);
         files.insert(path, manifest.into_bytes());
-        if !lab.row().known_to.is_empty() && !is_from_guided_handout(lab, &files, pristine, rules)?
+        if !lab.course_table_entry().known_to.is_empty()
+            && !is_from_guided_handout(lab, &files, pristine, rules)?
         {
             white_box::disable(&mut files, lab);
             with_own_design.push(lab);
@@ -67,7 +68,7 @@ pub(super) fn overlay(
     hide_other_crates(&mut files, &visible, pristine)?;
     // The staff's own tests share a crate with example tests for all labs. Remove the examples that
     // need the labs whose sources were just emptied, so that the crate compiles.
-    let is_present = |other| visible.iter().any(|&lab| Scope::blank(lab).contains(other));
+    let is_present = |other| visible.iter().any(|&lab| HandoutScope::blank(lab).contains(other));
     remove_examples(&mut files, is_present, |lab| with_own_design.contains(&lab));
     Ok(files)
 }
@@ -115,7 +116,7 @@ fn add_old_mapreduce_paths(files: &mut Files, pristine: &Files) {
 /// Adds the provided modules at the paths where a Raft from an older handout expects them.
 fn add_old_raft_paths(files: &mut Files, submitted: &Files) {
     let sources = source_files_of_lab(submitted, Lab::RAFT).map(|(_, bytes)| &**bytes);
-    let in_src = old_layouts::expects_provided_in_src(sources);
+    let in_src = old_layouts::is_from_oldest_handout(sources);
     for (name, text) in old_layouts::re_exports(in_src) {
         files.insert(Path::new(Lab::RAFT.folder()).join(name), text.into());
     }
@@ -125,7 +126,8 @@ fn add_old_raft_paths(files: &mut Files, submitted: &Files) {
 /// submission then cannot use another lab's solution, or make the compiler print it. The files
 /// remain, because Cargo looks for them.
 fn hide_other_crates(files: &mut Files, labs: &[Lab], pristine: &Files) -> io::Result<()> {
-    let mut needed: Vec<&str> = labs.iter().flat_map(|&lab| Scope::blank(lab).folders()).collect();
+    let mut needed: Vec<&str> =
+        labs.iter().flat_map(|&lab| HandoutScope::blank(lab).folders()).collect();
     for &lab in labs {
         // Staff try their policy on the reference solution, which may use further crates.
         if source_files_of_lab(files, lab).eq(source_files_of_lab(pristine, lab)) {
@@ -174,7 +176,7 @@ mod tests {
     }
 
     /// Returns the files that are built if a student submits this handout unchanged.
-    fn overlay_of_handout((root, pristine): &(PathBuf, Files), scope: Scope) -> Files {
+    fn overlay_of_handout((root, pristine): &(PathBuf, Files), scope: HandoutScope) -> Files {
         let (lab, rules) = (scope.lab(), StudentFileRules::load());
         let handout = Handout::lab_folder_only(root, &scope).expect("the handout can be made");
         let sources = handout.files().filter(|(path, _)| rules.includes(lab, path));
@@ -187,25 +189,26 @@ mod tests {
     #[test]
     fn white_box_tests_run_for_guided_submissions_only() {
         let workspace = workspace();
-        for lab in Lab::ALL.into_iter().filter(|lab| !lab.row().known_to.is_empty()) {
+        for lab in Lab::ALL.into_iter().filter(|lab| !lab.course_table_entry().known_to.is_empty())
+        {
             let runs_white_box_tests = |scope| {
-                let manifest = Path::new(lab.row().suite_folder).join("Cargo.toml");
+                let manifest = Path::new(lab.course_table_entry().suite_folder).join("Cargo.toml");
                 let manifest = overlay_of_handout(&workspace, scope).remove(&manifest);
                 String::from_utf8_lossy(&manifest.expect("it exists"))
                     .contains(r#"default = ["inside"]"#)
             };
-            assert!(Scope::guided(lab, None).is_none_or(runs_white_box_tests), "{lab}");
-            assert!(!runs_white_box_tests(Scope::blank(lab)), "{lab}");
+            assert!(HandoutScope::guided(lab, None).is_none_or(runs_white_box_tests), "{lab}");
+            assert!(!runs_white_box_tests(HandoutScope::blank(lab)), "{lab}");
         }
     }
 
     /// The reference `kvraft1` gets its `Rsm` from `kvraft`. A student must write it.
     #[test]
-    fn only_the_reference_of_kvraft1_can_use_kvraft() {
+    fn a_student_solution_of_kvraft1_cannot_use_the_kvraft_crate() {
         let (workspace, rules) = (workspace(), StudentFileRules::load());
         let lab = Lab::named("kvraft1").expect("the lab exists");
         let has_kvraft = |files: &Files| !files[Path::new("kvraft/src/rsm.rs")].is_empty();
-        assert!(!has_kvraft(&overlay_of_handout(&workspace, Scope::blank(lab))));
+        assert!(!has_kvraft(&overlay_of_handout(&workspace, HandoutScope::blank(lab))));
         let mut reference = workspace.1.clone();
         reference.retain(|path, _| rules.includes(lab, path));
         let built = overlay(&workspace.1, &[lab], &reference, &rules);
@@ -215,7 +218,7 @@ mod tests {
     #[test]
     fn submitted_applications_of_lab_1_are_replaced_by_the_provided_ones() {
         let workspace = workspace();
-        let built = overlay_of_handout(&workspace, Scope::blank(Lab::MAPREDUCE));
+        let built = overlay_of_handout(&workspace, HandoutScope::blank(Lab::MAPREDUCE));
         let ours = &workspace.1[Path::new("mapreduce/src/given/apps/timing.rs")];
         for path in ["mapreduce/src/given/apps/timing.rs", "mapreduce/given/apps/timing.rs"] {
             assert_eq!(&built[Path::new(path)], ours, "{path}");

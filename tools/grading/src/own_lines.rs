@@ -7,7 +7,7 @@ use std::{
     path::Path,
 };
 
-use handout::{Handout, Lab, Scope};
+use handout::{Handout, HandoutScope, Lab};
 use sha2::{Digest, Sha256};
 
 use super::{
@@ -46,7 +46,7 @@ pub(super) fn copied_solution_note(
     {
         let name = entry.file_name().to_string_lossy().into_owned();
         let (folder, mut solution) = (format!("{TEST_SOLUTIONS_FOLDER}/{name}"), Files::new());
-        if name.ends_with(&format!("-{}", lab.solution()))
+        if name.ends_with(&format!("-{}", lab.solution_crate_name()))
             && read_folder(workspace, Path::new(&folder), &mut solution).is_ok()
         {
             solutions.push((folder, line_hashes(&solution, "").collect()));
@@ -62,7 +62,9 @@ pub(super) fn copied_solution_note(
     if solutions.is_empty() {
         return None;
     }
-    for scope in [Scope::guided(lab, None), Some(Scope::blank(lab))].into_iter().flatten() {
+    for scope in
+        [HandoutScope::guided(lab, None), Some(HandoutScope::blank(lab))].into_iter().flatten()
+    {
         let handout = Handout::lab_folder_only(workspace, &scope).ok()?;
         let given =
             handout.files().map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect();
@@ -143,9 +145,10 @@ mod tests {
             output(of_lab(&other, "tests/solutions/classic-raft/src"))
                 .is_some_and(|output| output.ends_with(name))
         );
-        for scope in
-            [Scope::guided(Lab::RAFT, None).expect("there is a Lab 2"), Scope::blank(Lab::RAFT)]
-        {
+        for scope in [
+            HandoutScope::guided(Lab::RAFT, None).expect("there is a Lab 2"),
+            HandoutScope::blank(Lab::RAFT),
+        ] {
             let handout = Handout::new(&root, &scope).expect("a handout");
             let files =
                 handout.files().map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect();

@@ -34,7 +34,8 @@ impl Grader {
         if is_new {
             note("building the tests, which takes a few minutes the first time on this machine");
         }
-        let mut wanted = build::programs(self.labs.iter().map(|lab| lab.suite()));
+        let mut wanted =
+            build::programs_needed_by_suites(self.labs.iter().map(|lab| lab.suite_crate_name()));
         if self.isolation.is_some() {
             wanted.extend(isolation::server_host_programs(&self.labs));
         }

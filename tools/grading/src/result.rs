@@ -7,7 +7,7 @@
 use protocol::{Clock, Failure, FailureKind, Section};
 use serde::{Deserialize, Serialize};
 
-use crate::summary::{self, Part, Scored, Totals};
+use crate::summary::{self, Part, ScoredTest, Totals};
 
 /// A submission with its points.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -227,7 +227,7 @@ impl Build {
     }
 }
 
-impl Scored for TestGrade {
+impl ScoredTest for TestGrade {
     fn part(&self) -> &str {
         &self.part
     }

@@ -109,20 +109,21 @@ impl ScoreSheet {
         }
         let replay = report::replay_command(test, &RunGrade { strict: true, ..run.clone() });
         let warning = run.warning.as_deref().unwrap_or_default();
-        self.add_finding(format!(
+        self.add_note_for_student_and_staff(format!(
             "{}: a warning, which costs no points: {warning}; replay: {replay}",
             test.part
         ));
     }
 
-    /// Records a finding that costs no points, for both the student and staff.
-    pub(super) fn add_finding(&mut self, finding: String) {
+    /// Records a note that costs no points, and that both the student and staff see.
+    pub(super) fn add_note_for_student_and_staff(&mut self, finding: String) {
         self.grade.notes.push(finding.clone());
         self.grade.findings.push(finding);
     }
 
-    /// Records the smallest cause of the failure of the test at `index`, and a page that shows it.
-    pub(super) fn add_cause(
+    /// Records the faults and events that remain after shrinking the failure of the test at
+    /// `index`, and a page that shows them. Reports call them the smallest cause.
+    pub(super) fn add_shrunk_failure(
         &mut self,
         index: usize,
         lines: Vec<String>,
@@ -178,7 +179,7 @@ fn initial_test_grade(test: &PlannedTest) -> TestGrade {
             .strip_prefix(&format!("Test ({}): ", test.case.part))
             .unwrap_or(title)
             .to_owned(),
-        official: test.case.kind == protocol::Kind::Official,
+        official: test.case.kind == protocol::TestKind::Official,
         clock: test.clock,
         status: Status::NotRun,
         points: 0.0,

@@ -10,7 +10,7 @@ use std::{
 };
 
 use toml_edit::DocumentMut;
-use xtask::files::{Mirror, list_files_to_copy};
+use xtask::files::{FolderSynchronizer, list_files_to_copy};
 
 use super::{lock::Lock, submission::Files};
 
@@ -101,7 +101,7 @@ const LOCK_FILE: &str = "lock";
 /// Makes a folder contain exactly these files, by writing changed files and removing extra ones.
 /// Returns whether anything changed.
 fn sync_folder(workspace: &Path, files: &Files) -> io::Result<bool> {
-    let mut mirror = Mirror::new(workspace);
+    let mut mirror = FolderSynchronizer::new(workspace);
     files.iter().try_for_each(|(path, bytes)| mirror.write(path, bytes))?;
     mirror.finish()
 }

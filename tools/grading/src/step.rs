@@ -57,7 +57,7 @@ pub struct Options {
 ///
 /// # Errors
 /// If standard output is closed, or a file cannot be written.
-pub fn step(options: &Options) -> io::Result<u8> {
+pub fn run_grade_step(options: &Options) -> io::Result<u8> {
     let part = match read_part_result(&options.out, &options.part) {
         Ok(part) => part,
         Err(problem) => return report_usage_error(problem),
@@ -115,12 +115,14 @@ mod tests {
     /// The exit code tells the CI workflow whether the part passed, and the step's output `result`
     /// contains the points.
     #[test]
-    fn the_exit_code_is_the_verdict() {
+    fn the_exit_code_shows_whether_the_part_passed() {
         let folder = tempfile::tempdir().expect("a folder");
         write_all(&grade_with_mixed_results(), folder.path()).expect("written");
         let output = folder.path().join("github-output");
-        let ask =
-            |part| step(&options(folder.path(), part, Some(output.clone()))).expect("output works");
+        let ask = |part| {
+            run_grade_step(&options(folder.path(), part, Some(output.clone())))
+                .expect("output works")
+        };
         assert_eq!((ask("2A"), ask("2B")), (PASSED, FAILED));
         let lines = fs::read_to_string(&output).expect("a file");
         assert_eq!(
@@ -144,6 +146,6 @@ mod tests {
         );
         fs::write(folder.path().join(CLASSROOM_JSON), "{").expect("written");
         assert!(complaint("2A").contains("is not a valid report of `lab grade`"));
-        assert_eq!(step(&options(folder.path(), "2A", None)).expect("no output"), USAGE);
+        assert_eq!(run_grade_step(&options(folder.path(), "2A", None)).expect("no output"), USAGE);
     }
 }

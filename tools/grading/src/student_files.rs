@@ -57,7 +57,7 @@ impl StudentFileRules {
     /// Returns the source files of an earlier version of the lab's guided handout, or `None` if the
     /// white-box tests support no earlier version.
     pub(super) fn files_of_older_guided_handout(&self, lab: Lab) -> Option<Vec<PathBuf>> {
-        let names = self.earlier_guided.get(lab.solution())?;
+        let names = self.earlier_guided.get(lab.solution_crate_name())?;
         Some(names.iter().map(|name| source_folder(lab).join(name)).collect())
     }
 }

@@ -5,7 +5,7 @@ use serde::Serialize;
 use crate::result::Status;
 
 /// A test that is worth points: one that is graded, or one that a policy plans.
-pub(crate) trait Scored {
+pub(crate) trait ScoredTest {
     /// Returns the test's part of the course, such as `2A`.
     fn part(&self) -> &str;
     /// Returns the test's status, the points earned, and the maximum points.
@@ -26,7 +26,9 @@ pub(crate) struct Totals {
 
 impl Totals {
     /// Sums these tests.
-    pub(crate) fn sum_tests<'a, T: Scored + 'a>(tests: impl IntoIterator<Item = &'a T>) -> Self {
+    pub(crate) fn sum_tests<'a, T: ScoredTest + 'a>(
+        tests: impl IntoIterator<Item = &'a T>,
+    ) -> Self {
         let mut all = Self::default();
         for (status, points, points_max) in tests.into_iter().map(T::score) {
             all.points += points;
@@ -54,7 +56,7 @@ pub(crate) struct Part<'a, T> {
 }
 
 /// Groups tests by part. They must be in the course's order.
-pub(crate) fn parts<T: Scored>(tests: &[T]) -> impl Iterator<Item = Part<'_, T>> {
+pub(crate) fn parts<T: ScoredTest>(tests: &[T]) -> impl Iterator<Item = Part<'_, T>> {
     let parts = tests.chunk_by(|one, next| one.part() == next.part());
     parts.map(|tests| Part { name: tests[0].part(), tests, totals: Totals::sum_tests(tests) })
 }

@@ -21,7 +21,7 @@ const FORBIDDEN_IN_XML: [char; 2] = ['\u{FFFE}', '\u{FFFF}'];
 
 /// Removes escape sequences and control characters other than line breaks and tabs, which makes the
 /// text safe for a terminal and for every report.
-pub(crate) fn clean(raw: &str) -> String {
+pub(crate) fn strip_control_characters(raw: &str) -> String {
     let lines = strip_ansi_codes(raw).replace("\r\n", "\n").replace(FORBIDDEN_IN_XML, "\u{FFFD}");
     let turns =
         |letter: &char| TEXT_DIRECTION_CHARACTERS.iter().any(|range| range.contains(letter));
@@ -72,7 +72,7 @@ pub(crate) fn first_line(text: &str) -> &str {
 }
 
 /// Formats a number of points with at most two decimals.
-pub(crate) fn points(points: f64) -> String {
+pub(crate) fn format_points(points: f64) -> String {
     format!("{points:.2}").trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 
@@ -93,10 +93,16 @@ mod tests {
 
     #[test]
     fn colours_and_control_characters_are_removed() {
-        assert_eq!(clean("\u{1b}[31mred\u{1b}[0m\u{7}\u{0}\tand\r\nnext\u{9b}"), "red\tand\nnext");
-        assert_eq!(clean("\u{1b}]8;;http://x\u{7}link\u{1b}]8;;\u{7} ü"), "link ü");
-        assert_eq!(clean("a\u{fffe}b\u{ffff}"), "a\u{fffd}b\u{fffd}");
-        assert_eq!(clean("\u{202e}dessap\u{202c} \u{2067}x"), "dessap x");
+        assert_eq!(
+            strip_control_characters("\u{1b}[31mred\u{1b}[0m\u{7}\u{0}\tand\r\nnext\u{9b}"),
+            "red\tand\nnext"
+        );
+        assert_eq!(
+            strip_control_characters("\u{1b}]8;;http://x\u{7}link\u{1b}]8;;\u{7} ü"),
+            "link ü"
+        );
+        assert_eq!(strip_control_characters("a\u{fffe}b\u{ffff}"), "a\u{fffd}b\u{fffd}");
+        assert_eq!(strip_control_characters("\u{202e}dessap\u{202c} \u{2067}x"), "dessap x");
     }
 
     #[test]

@@ -3,7 +3,7 @@
 
 use std::{fs, path::Path};
 
-use crate::{Error, Files, Lab, Scope, white_box, workspace};
+use crate::{Error, Files, HandoutScope, Lab, white_box, workspace};
 
 /// The empty implementations, with one folder for each solution crate.
 const BLANK_SOLUTIONS_FOLDER: &str = "tools/handout/blank-solutions";
@@ -13,12 +13,12 @@ const HOW_TO_TEST_HINT_FILE: &str = "tests.rs";
 
 /// Returns the folder of a lab's empty implementation.
 pub(crate) fn folder(lab: Lab) -> String {
-    format!("{BLANK_SOLUTIONS_FOLDER}/{}", lab.solution())
+    format!("{BLANK_SOLUTIONS_FOLDER}/{}", lab.solution_crate_name())
 }
 
 /// Returns the reference's files and folders that are provided whatever the student's design.
 fn provided_paths(lab: Lab) -> &'static [&'static str] {
-    match lab.original() {
+    match lab.first_lab_with_same_solution() {
         Lab::MAPREDUCE => &["examples/corpus.rs", "src/given"],
         Lab::SHARDKV => &["src/place.rs"],
         _ => &[],
@@ -30,7 +30,7 @@ fn provided_paths(lab: Lab) -> &'static [&'static str] {
 pub(crate) fn replace_with_blank_solution(
     files: &mut Files,
     workspace: &Path,
-    scope: &Scope,
+    scope: &HandoutScope,
 ) -> Result<(), Error> {
     let lab = scope.lab();
     replace_solution(files, lab, &workspace.join(folder(lab)), provided_paths(lab))?;

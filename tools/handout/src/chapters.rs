@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::{Files, Lab, Scope};
+use crate::{Files, HandoutScope, Lab};
 
 const CHAPTERS_FOLDER: &str = "docs/src";
 const IMAGES_FOLDER: &str = "docs/src/img";
@@ -38,8 +38,8 @@ const EXAMPLE_SCHEDULE_FILES: [(Lab, &str); 3] = [
 ];
 
 /// Returns the handout's chapters that are not about one particular lab.
-fn general_chapters(scope: &Scope) -> impl Iterator<Item = Chapter> {
-    let lab = scope.lab().original().row();
+fn general_chapters(scope: &HandoutScope) -> impl Iterator<Item = Chapter> {
+    let lab = scope.lab().first_lab_with_same_solution().course_table_entry();
     COMMON_CHAPTERS
         .into_iter()
         .chain(lab.is_playable().then_some(PLAY_CHAPTER))
@@ -47,12 +47,17 @@ fn general_chapters(scope: &Scope) -> impl Iterator<Item = Chapter> {
 }
 
 /// Returns the files to be handed out: chapters, all pictures, and schedules.
-pub(crate) fn files(scope: &Scope) -> Vec<PathBuf> {
+pub(crate) fn files(scope: &HandoutScope) -> Vec<PathBuf> {
     let lab = scope.lab();
     // The crates of Spring 2026 have no READMEs, so include the task pages of the earlier labs
     // instead.
     let earlier = lab.prerequisites().map(Lab::task_page);
-    let own = lab.row().pages.iter().chain(lab.original().row().pages).map(ToString::to_string);
+    let own = lab
+        .course_table_entry()
+        .pages
+        .iter()
+        .chain(lab.first_lab_with_same_solution().course_table_entry().pages)
+        .map(ToString::to_string);
     let general = general_chapters(scope).map(|(name, ..)| format!("{CHAPTERS_FOLDER}/{name}.md"));
     let schedules = EXAMPLE_SCHEDULE_FILES.iter().filter(|(lab, _)| scope.contains(*lab));
     let pages = own.chain(earlier).chain(general).map(PathBuf::from);
@@ -60,12 +65,12 @@ pub(crate) fn files(scope: &Scope) -> Vec<PathBuf> {
 }
 
 /// Returns the reading list, as Markdown links relative to the root.
-pub(crate) fn reading_list(scope: &Scope) -> String {
+pub(crate) fn reading_list(scope: &HandoutScope) -> String {
     let mut list = String::new();
-    let original = scope.lab().original();
+    let original = scope.lab().first_lab_with_same_solution();
     if original.has_guided_style() {
         // In Spring 2022 each part has a chapter.
-        let chapters = original.parts().iter().zip(original.row().pages);
+        let chapters = original.parts().iter().zip(original.course_table_entry().pages);
         let is_wanted = |part: &&str| original != scope.lab() || scope.parts().contains(part);
         let edition = if original == scope.lab() { "" } else { " of Spring 2022" };
         for (part, page) in chapters.filter(|(part, _)| is_wanted(part)) {

@@ -11,7 +11,7 @@ use runner::{
     output::note,
 };
 
-use crate::{Error, KvraftKind, Lab, Rules, Scope, Style};
+use crate::{Error, HandoutScope, HandoutStyle, KvraftKind, Lab, PublicGradingRules};
 
 /// The options of `lab handout`.
 #[derive(Args)]
@@ -24,7 +24,7 @@ pub struct Options {
     part: Option<String>,
     /// How much of the design is provided [default: guided for Spring 2022, blank for Spring 2026]
     #[arg(long, value_enum, ignore_case = true, value_name = "STYLE")]
-    style: Option<Style>,
+    style: Option<HandoutStyle>,
     /// Which solution of Lab 3 a blank handout of Lab 4A or 4B contains
     #[arg(long, value_enum, ignore_case = true, value_name = "KIND", default_value = "layers")]
     kvraft: KvraftKind,
@@ -36,18 +36,23 @@ pub struct Options {
 impl Options {
     /// Returns the lab, parts and style that the options select, or an error if no such handout
     /// exists.
-    fn scope(&self) -> Result<Scope, Error> {
+    fn scope(&self) -> Result<HandoutScope, Error> {
         let (lab, part) = (self.lab, self.part.as_deref());
         let no_such_part = || Error::NoSuchPart(lab, part.unwrap_or_default().to_owned());
         let is_part = |name: &str| part.is_none_or(|part| part.eq_ignore_ascii_case(name));
         if !lab.parts().iter().copied().any(is_part) {
             return Err(no_such_part());
         }
-        let default = if lab.has_guided_style() { Style::Guided } else { Style::Blank };
+        let default =
+            if lab.has_guided_style() { HandoutStyle::Guided } else { HandoutStyle::Blank };
         let scope = match self.style.unwrap_or(default) {
-            Style::Guided => Scope::guided(lab, part).ok_or(Error::NoGuidedStyle(lab))?,
-            Style::Blank if is_part(lab.parts()[0]) => Scope::blank(lab),
-            Style::Blank => return Err(Error::BlankPart(lab, part.unwrap_or_default().to_owned())),
+            HandoutStyle::Guided => {
+                HandoutScope::guided(lab, part).ok_or(Error::NoGuidedStyle(lab))?
+            }
+            HandoutStyle::Blank if is_part(lab.parts()[0]) => HandoutScope::blank(lab),
+            HandoutStyle::Blank => {
+                return Err(Error::BlankPart(lab, part.unwrap_or_default().to_owned()));
+            }
         };
         match self.kvraft {
             KvraftKind::Layers => Ok(scope),
@@ -60,7 +65,7 @@ impl Options {
 ///
 /// # Errors
 /// Fails if standard output cannot be written.
-pub fn hand_out(options: &Options, rules: Option<&Rules>) -> io::Result<u8> {
+pub fn hand_out(options: &Options, rules: Option<&PublicGradingRules>) -> io::Result<u8> {
     match options.scope().and_then(|scope| crate::hand_out(&scope, rules, &options.dir)) {
         Ok(message) => io::stdout().write_all(message.as_bytes()).map(|()| PASSED),
         Err(error) => {

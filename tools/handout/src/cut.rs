@@ -13,7 +13,7 @@ use crate::{
     edits::Edits,
     mark::{self, BodyReplacement, LabComment},
     modules::{GatedItems, Module, is_cfg_requiring_one_of},
-    scope::Scope,
+    scope::HandoutScope,
 };
 
 /// The maximum line width of the code that replaces a body.
@@ -49,7 +49,7 @@ pub(crate) struct StubbedFile {
 /// mark would hand out the solution.
 pub(crate) fn stub_out_solution(
     text: &str,
-    scope: &Scope,
+    scope: &HandoutScope,
     module_text: &dyn Fn(&Module) -> String,
 ) -> syn::Result<StubbedFile> {
     let file = syn::parse_file(text)?;
@@ -88,7 +88,7 @@ pub(crate) fn stub_out_solution(
 
 /// Finds the functions of a file that have a `// lab:` comment, and removes their bodies.
 struct SolutionRemover<'a> {
-    scope: &'a Scope,
+    scope: &'a HandoutScope,
     text: &'a str,
     edits: Edits<'a>,
     cut: StubbedFile,

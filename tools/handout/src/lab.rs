@@ -54,55 +54,55 @@ impl Lab {
     }
 
     /// Returns the lab's entry in the table `course::LABS`.
-    pub fn row(self) -> &'static course::Lab {
+    pub fn course_table_entry(self) -> &'static course::Lab {
         &LABS[self.0]
     }
 
     /// Returns the name that `LAB=` and `--lab` accept.
     pub fn name(self) -> &'static str {
-        self.row().name
+        self.course_table_entry().name
     }
 
     /// Returns the edition that the lab belongs to.
     pub fn edition(self) -> Edition {
-        self.row().edition
+        self.course_table_entry().edition
     }
 
     /// Returns the name of the solution's crate.
-    pub fn solution(self) -> &'static str {
-        self.row().solution
+    pub fn solution_crate_name(self) -> &'static str {
+        self.course_table_entry().solution
     }
 
     /// Returns the folder of the solution's crate.
     pub fn folder(self) -> &'static str {
-        self.row().solution_folder
+        self.course_table_entry().solution_folder
     }
 
     /// Returns the name of the crate with the lab's tests.
-    pub fn suite(self) -> &'static str {
-        self.row().suite
+    pub fn suite_crate_name(self) -> &'static str {
+        self.course_table_entry().suite
     }
 
     /// Returns the names of the lab's parts.
     pub fn parts(self) -> &'static [&'static str] {
-        self.row().parts
+        self.course_table_entry().parts
     }
 
     /// Returns the first lab with the same solution. It differs from `self` for the labs that a
     /// later edition has taken over, such as `raft1`.
-    pub fn original(self) -> Lab {
+    pub fn first_lab_with_same_solution(self) -> Lab {
         Lab::ALL.into_iter().find(|lab| lab.folder() == self.folder()).unwrap_or(self)
     }
 
     /// Returns the labs that this one builds on, directly or indirectly.
     pub fn prerequisites(self) -> impl Iterator<Item = Lab> {
-        self.row().prerequisites().filter_map(|row| Lab::named(row.name))
+        self.course_table_entry().prerequisites().filter_map(|row| Lab::named(row.name))
     }
 
     /// Returns the labs whose solutions this lab's reference solution uses, although the lab does
     /// not build on them.
     pub fn labs_used_by_reference(self) -> impl Iterator<Item = Lab> {
-        self.row().reference_uses.iter().filter_map(|name| Lab::named(name))
+        self.course_table_entry().reference_uses.iter().filter_map(|name| Lab::named(name))
     }
 
     /// Returns whether the lab has a guided handout as well as a blank one.
@@ -112,14 +112,15 @@ impl Lab {
 
     /// Returns whether grading can run each of the lab's servers in a process of its own.
     pub fn supports_isolation(self) -> bool {
-        self.edition() == Edition::Spring2022 && !self.row().server_programs.is_empty()
+        self.edition() == Edition::Spring2022
+            && !self.course_table_entry().server_programs.is_empty()
     }
 
     /// Returns the page that describes the task, relative to the workspace root.
     pub fn task_page(self) -> String {
         match self.edition() {
             Edition::Spring2022 => format!("{}/README.md", self.folder()),
-            Edition::Spring2026 => self.row().pages[0].to_owned(),
+            Edition::Spring2026 => self.course_table_entry().pages[0].to_owned(),
         }
     }
 }
@@ -136,7 +137,12 @@ impl fmt::Display for Lab {
         if self.edition() == Edition::default() {
             write!(f, "Lab {}", self.name())
         } else {
-            write!(f, "Lab {} of Spring {}", self.row().number, self.edition().year())
+            write!(
+                f,
+                "Lab {} of Spring {}",
+                self.course_table_entry().number,
+                self.edition().year()
+            )
         }
     }
 }
@@ -151,7 +157,7 @@ impl ValueEnum for Lab {
         // so they must stay in lowercase.
         static NAMES: LazyLock<[String; LABS.len()]> =
             LazyLock::new(|| Lab::ALL.map(|lab| lab.name().to_lowercase()));
-        let help = format!("{} ({self})", self.row().title);
+        let help = format!("{} ({self})", self.course_table_entry().title);
         Some(PossibleValue::new(NAMES[self.0].as_str()).help(help))
     }
 }

@@ -63,8 +63,8 @@ pub use lab::Lab;
 pub use links::{link_targets, resolve_link_target};
 pub use manifest::lab_of_handout;
 pub use real_servers::remove_from_sources as remove_real_servers;
-pub use rules::{POLICY, Rules};
-pub use scope::{KvraftKind, Scope, Style};
+pub use rules::{POLICY_FILE, PublicGradingRules};
+pub use scope::{HandoutScope, HandoutStyle, KvraftKind};
 pub use workspace::{Files, enclosing_workspace, find, is_handout};
 
 use cut::StubbedFile;
@@ -87,7 +87,7 @@ impl Handout {
     ///
     /// # Errors
     /// Fails if the folder is not the reference, or no function is marked for a requested part.
-    pub fn new(workspace: &Path, scope: &Scope) -> Result<Handout, Error> {
+    pub fn new(workspace: &Path, scope: &HandoutScope) -> Result<Handout, Error> {
         let mut handout = Self::without_solution(workspace, scope, |_| true)?;
         handout.adapt_workspace_files(scope)?;
         handout.remove_dead_references(workspace, scope)?;
@@ -98,7 +98,7 @@ impl Handout {
             .filter(|part| !has_stub(part))
             .map(|&part| part.to_owned())
             .collect();
-        let is_complete = missing.is_empty() || scope.style() == Style::Blank;
+        let is_complete = missing.is_empty() || scope.style() == HandoutStyle::Blank;
         if is_complete { Ok(handout) } else { Err(Error::NothingMarked(missing)) }
     }
 
@@ -106,7 +106,7 @@ impl Handout {
     ///
     /// # Errors
     /// Fails if `workspace` is not the reference.
-    pub fn lab_folder_only(workspace: &Path, scope: &Scope) -> Result<Handout, Error> {
+    pub fn lab_folder_only(workspace: &Path, scope: &HandoutScope) -> Result<Handout, Error> {
         Self::without_solution(workspace, scope, |path| path.starts_with(scope.lab().folder()))
     }
 
@@ -114,7 +114,7 @@ impl Handout {
     /// write.
     fn without_solution(
         workspace: &Path,
-        scope: &Scope,
+        scope: &HandoutScope,
         is_wanted: impl Fn(&Path) -> bool,
     ) -> Result<Handout, Error> {
         if is_handout(workspace) {
@@ -128,7 +128,7 @@ impl Handout {
             features::remove(&mut files, Path::new(tool), &[features::TEST_PSEUDO_FEATURE])?;
         }
         let mut handout = Handout { files, stubs: Vec::new(), removed: Vec::new() };
-        if scope.style() == Style::Blank {
+        if scope.style() == HandoutStyle::Blank {
             blank::replace_with_blank_solution(&mut handout.files, workspace, scope)?;
         } else {
             handout.stub_out_student_code(scope)?;
@@ -140,7 +140,7 @@ impl Handout {
     }
 
     /// Adds the course's grading rules.
-    pub fn add_rules(&mut self, rules: &Rules) {
+    pub fn add_rules(&mut self, rules: &PublicGradingRules) {
         rules::add(&mut self.files, rules);
     }
 
@@ -155,7 +155,7 @@ impl Handout {
     }
 
     /// Returns the text of the function bodies and helper functions that were removed.
-    pub fn removed(&self) -> &[String] {
+    pub fn removed_code(&self) -> &[String] {
         &self.removed
     }
 
@@ -177,7 +177,7 @@ impl Handout {
 
     /// Removes the code that the student must write from the lab's source files, and records what
     /// was removed.
-    fn stub_out_student_code(&mut self, scope: &Scope) -> Result<(), Error> {
+    fn stub_out_student_code(&mut self, scope: &HandoutScope) -> Result<(), Error> {
         let src = Path::new(scope.lab().folder()).join("src");
         let is_solution =
             |path: &&PathBuf| path.extension() == Some(OsStr::new("rs")) && path.starts_with(&src);
@@ -200,7 +200,7 @@ impl Handout {
 
     /// Adapts the manifests, the lock file and the example tests, and generates `README.md` and
     /// `HANDOUT.md`.
-    fn adapt_workspace_files(&mut self, scope: &Scope) -> Result<(), Error> {
+    fn adapt_workspace_files(&mut self, scope: &HandoutScope) -> Result<(), Error> {
         let Some(root) = self.text(Path::new("Cargo.toml"))? else { return Ok(()) };
         let omitted = manifest::omitted_crates(&root, scope)
             .map_err(|error| Error::Invalid("Cargo.toml".into(), error.to_string()))?;
@@ -211,7 +211,8 @@ impl Handout {
             self.edit_toml(&path, |tool| manifest::remove_dependencies(tool, &omitted))?;
         }
         let has_own_design = |lab| {
-            scope.style() == Style::Blank && lab == scope.lab().original()
+            scope.style() == HandoutStyle::Blank
+                && lab == scope.lab().first_lab_with_same_solution()
                 || scope.kvraft() == KvraftKind::Course && lab == Lab::KVRAFT
         };
         remove_examples(&mut self.files, |lab| scope.contains(lab), has_own_design);
@@ -233,7 +234,11 @@ impl Handout {
     }
 
     /// Removes the documentation's references to anything that the handout omits.
-    fn remove_dead_references(&mut self, workspace: &Path, scope: &Scope) -> Result<(), Error> {
+    fn remove_dead_references(
+        &mut self,
+        workspace: &Path,
+        scope: &HandoutScope,
+    ) -> Result<(), Error> {
         let is_page = |path: &&PathBuf| path.extension() == Some(OsStr::new("md"));
         let (tests, targets) = (self.test_names(), self.omitted_targets(scope));
         let is_unknown = |word: &str| match word.strip_prefix("make ") {
@@ -264,7 +269,7 @@ impl Handout {
     }
 
     /// Returns the targets of `make` that this handout does not support.
-    fn omitted_targets(&self, scope: &Scope) -> Vec<&'static str> {
+    fn omitted_targets(&self, scope: &HandoutScope) -> Vec<&'static str> {
         let is_omitted = |needed: &str| !self.files.keys().any(|path| path.starts_with(needed));
         let omitted = xtask::targets::all().filter(|target| target.needs.is_some_and(is_omitted));
         omitted.map(|target| target.name).chain(pages::omitted_course_targets(scope)).collect()
@@ -325,7 +330,11 @@ fn check_destination(dir: &Path) -> Result<(), Error> {
 /// # Errors
 /// Fails if the handout cannot be made or written. A handout that cannot be made leaves no
 /// files behind.
-pub fn hand_out(scope: &Scope, rules: Option<&Rules>, dir: &Path) -> Result<String, Error> {
+pub fn hand_out(
+    scope: &HandoutScope,
+    rules: Option<&PublicGradingRules>,
+    dir: &Path,
+) -> Result<String, Error> {
     check_destination(dir)?;
     let reference = find().ok_or(Error::NoWorkspace)?;
     let mut handout = Handout::new(&reference, scope)?;
@@ -333,10 +342,10 @@ pub fn hand_out(scope: &Scope, rules: Option<&Rules>, dir: &Path) -> Result<Stri
     handout.write(dir)?;
     let (parts, first) = (scope.parts().join(", "), scope.parts()[0]);
     let task = match scope.style() {
-        Style::Guided => {
+        HandoutStyle::Guided => {
             format!("your task is to write {} functions of part {parts}", handout.stubs.len())
         }
-        Style::Blank => format!("your task is to design and write part {parts}"),
+        HandoutStyle::Blank => format!("your task is to design and write part {parts}"),
     };
     let make = format!("make -C {}", shell::quote_path(dir));
     let mut text = format!("{}: {task}\n", dir.display());

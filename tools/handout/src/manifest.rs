@@ -4,7 +4,7 @@ use std::path::Path;
 
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, TableLike, TomlError, Value, value};
 
-use crate::{Error, Files, Lab, Scope};
+use crate::{Error, Files, HandoutScope, Lab};
 
 /// Parses one of the files as TOML.
 pub(crate) fn parse(files: &Files, path: &Path) -> Result<DocumentMut, Error> {
@@ -27,7 +27,10 @@ pub(crate) fn edit(
 
 /// Returns the names of the workspace's crates that the handout omits, given the workspace's
 /// manifest.
-pub(crate) fn omitted_crates(manifest: &str, scope: &Scope) -> Result<Vec<String>, TomlError> {
+pub(crate) fn omitted_crates(
+    manifest: &str,
+    scope: &HandoutScope,
+) -> Result<Vec<String>, TomlError> {
     let manifest: DocumentMut = manifest.parse()?;
     let (workspace, present) = (&manifest["workspace"], scope.folders());
     let members = workspace["members"].as_array().into_iter().flatten().filter_map(Value::as_str);
@@ -44,7 +47,11 @@ fn crate_name<'a>(dependencies: &'a Item, folder: &'a str) -> &'a str {
 }
 
 /// Adapts the workspace's `Cargo.toml`.
-pub(crate) fn adapt_workspace(manifest: &mut DocumentMut, scope: &Scope, omitted: &[String]) {
+pub(crate) fn adapt_workspace(
+    manifest: &mut DocumentMut,
+    scope: &HandoutScope,
+    omitted: &[String],
+) {
     // Cargo warns about profiles for crates that do not exist.
     remove_keys(&mut manifest["profile"]["dev"]["package"], omitted);
     let workspace = &mut manifest["workspace"];

@@ -2,20 +2,23 @@
 
 use std::path::Path;
 
-use crate::{KvraftKind, Lab, Scope, Stub, Style, blank, chapters};
+use crate::{HandoutScope, HandoutStyle, KvraftKind, Lab, Stub, blank, chapters};
 
 /// Returns the `make` targets of the omitted labs, other than those that end in a part's name.
-pub(crate) fn omitted_course_targets(scope: &Scope) -> impl Iterator<Item = &'static str> {
-    scope.omitted_labs().flat_map(|lab| lab.row().course_targets).copied()
+pub(crate) fn omitted_course_targets(scope: &HandoutScope) -> impl Iterator<Item = &'static str> {
+    scope.omitted_labs().flat_map(|lab| lab.course_table_entry().course_targets).copied()
 }
 
 /// Returns the handout's README.
-pub(crate) fn readme(scope: &Scope) -> String {
+pub(crate) fn readme(scope: &HandoutScope) -> String {
     let (lab, page) = (scope.lab(), scope.lab().task_page());
-    let (title, parts, first) = (lab.row().title, scope.parts().join(", "), scope.parts()[0]);
+    let (title, parts, first) =
+        (lab.course_table_entry().title, scope.parts().join(", "), scope.parts()[0]);
     let task = match scope.style() {
-        Style::Blank => "The lab's interface is provided. You design and write the rest.".into(),
-        Style::Guided => format!(
+        HandoutStyle::Blank => {
+            "The lab's interface is provided. You design and write the rest.".into()
+        }
+        HandoutStyle::Guided => format!(
             "You write part {parts}. Its types and functions are provided, without their bodies."
         ),
     };
@@ -50,8 +53,8 @@ pub(crate) fn replace_section(text: &str, name: &str, replacement: Option<&str>)
 
 /// Removes a page's sections about omitted labs. For a blank handout, also removes those about the
 /// reference's functions, and points links to the handout's empty implementation.
-pub(crate) fn adapt_page_to_scope(text: &str, scope: &Scope) -> String {
-    let is_blank = scope.style() == Style::Blank;
+pub(crate) fn adapt_page_to_scope(text: &str, scope: &HandoutScope) -> String {
+    let is_blank = scope.style() == HandoutStyle::Blank;
     let mut text = replace_section(text, "guided", is_blank.then_some(""));
     for lab in Lab::ALL {
         let replacement = (!scope.contains(lab)).then_some("");
@@ -68,13 +71,13 @@ pub(crate) fn adapt_page_to_scope(text: &str, scope: &Scope) -> String {
 }
 
 /// Returns `HANDOUT.md`, with the commands and all functions that are left to be written.
-pub(crate) fn render_task_page(scope: &Scope, stubs: &[(&Path, &Stub)]) -> String {
+pub(crate) fn render_task_page(scope: &HandoutScope, stubs: &[(&Path, &Stub)]) -> String {
     let (lab, first) = (scope.lab(), scope.parts()[0]);
     let mut steps =
-        if scope.style() == Style::Blank { BLANK_INSTRUCTIONS } else { GUIDED_INSTRUCTIONS }
+        if scope.style() == HandoutStyle::Blank { BLANK_INSTRUCTIONS } else { GUIDED_INSTRUCTIONS }
             .to_owned();
-    if lab.has_guided_style() || lab.original() != lab {
-        steps += if scope.style() == Style::Blank { INTERFACE_FILE_PARAGRAPH } else { "" };
+    if lab.has_guided_style() || lab.first_lab_with_same_solution() != lab {
+        steps += if scope.style() == HandoutStyle::Blank { INTERFACE_FILE_PARAGRAPH } else { "" };
     }
     if scope.kvraft() == KvraftKind::Course {
         steps += PLAIN_KVRAFT_PARAGRAPH;
@@ -95,8 +98,8 @@ pub(crate) fn render_task_page(scope: &Scope, stubs: &[(&Path, &Stub)]) -> Strin
     let mut page = page
         .replace("TASK_PAGE", &lab.task_page())
         .replace("FOLDER", lab.folder())
-        .replace("SUITE", lab.row().suite_folder);
-    for part in scope.parts().iter().filter(|_| scope.style() == Style::Guided) {
+        .replace("SUITE", lab.course_table_entry().suite_folder);
+    for part in scope.parts().iter().filter(|_| scope.style() == HandoutStyle::Guided) {
         page +=
             &format!("\n## Part {part}\n\n| file | function | what to do |\n| --- | --- | --- |\n");
         for (file, stub) in stubs.iter().filter(|(_, stub)| stub.part == *part) {

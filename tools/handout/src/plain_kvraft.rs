@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use toml_edit::{DocumentMut, InlineTable, Value, value};
 
-use crate::{Error, Files, Lab, Scope, blank, manifest::edit, white_box};
+use crate::{Error, Files, HandoutScope, Lab, blank, manifest::edit, white_box};
 
 /// The folder of the plain key/value service that replaces our Lab 3.
 const PLAIN_KVRAFT_FOLDER: &str = "tests/solutions/classic-kvraft";
@@ -19,7 +19,7 @@ const KVRAFT_COPY_CRATE_NAME: &str = "controller-layers";
 pub(crate) fn replace_with_plain_kvraft(
     files: &mut Files,
     workspace: &Path,
-    scope: &Scope,
+    scope: &HandoutScope,
 ) -> Result<(), Error> {
     if scope.lab() == Lab::SHARDKV {
         copy_reference_kvraft(files)?;
@@ -46,7 +46,7 @@ fn copy_reference_kvraft(files: &mut Files) -> Result<(), Error> {
     edit(files, Path::new("shardctrler/Cargo.toml"), |manifest| {
         depend_on_kvraft_copy(manifest, "layers");
     })?;
-    let suite = Path::new(Lab::SHARDKV.row().suite_folder).join("Cargo.toml");
+    let suite = Path::new(Lab::SHARDKV.course_table_entry().suite_folder).join("Cargo.toml");
     edit(files, &suite, |manifest| {
         depend_on_kvraft_copy(manifest, &format!("../../../{KVRAFT_COPY_FOLDER}"));
     })

@@ -5,13 +5,13 @@ use std::path::Path;
 use crate::{Files, pages};
 
 /// The policy file's path in a handout.
-pub const POLICY: &str = "policy.toml";
+pub const POLICY_FILE: &str = "policy.toml";
 /// The page that describes the policy.
 const HAND_IN_PAGE: &str = "docs/src/hand-in.md";
 
 /// The part of a policy that students may see.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Rules {
+pub struct PublicGradingRules {
     /// The policy as TOML, for `lab grade`.
     pub policy: String,
     /// A description of the policy, as Markdown.
@@ -19,8 +19,8 @@ pub struct Rules {
 }
 
 /// Adds the rules to a handout's files.
-pub(crate) fn add(files: &mut Files, rules: &Rules) {
-    files.insert(POLICY.into(), rules.policy.clone().into_bytes());
+pub(crate) fn add(files: &mut Files, rules: &PublicGradingRules) {
+    files.insert(POLICY_FILE.into(), rules.policy.clone().into_bytes());
     let Some(page) = files.get_mut(Path::new(HAND_IN_PAGE)) else { return };
     *page =
         pages::replace_section(&String::from_utf8_lossy(page), "policy", Some(&rules.description))

@@ -8,7 +8,7 @@ use crate::Lab;
 
 /// How much of the design a handout provides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Style {
+pub enum HandoutStyle {
     /// The reference solution's files, types and functions, without the function bodies
     Guided,
     /// Only the interface and an empty implementation, so you choose the design, as in the course
@@ -61,42 +61,45 @@ const SUPPORT_CRATES: &[(&str, &[&str])] = &[
 
 /// The contents of one handout: a lab, and the labs that it builds on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Scope {
+pub struct HandoutScope {
     lab: Lab,
     /// The index of the first part that the student must write.
     first_part: usize,
-    style: Style,
+    style: HandoutStyle,
     kvraft: KvraftKind,
 }
 
-impl Scope {
+impl HandoutScope {
     /// Returns the scope of a guided handout of `part` and the later parts of `lab`, or of all of
     /// `lab` if `part` is `None`. Returns `None` if the lab has no such part or no guided style.
-    pub fn guided(lab: Lab, part: Option<&str>) -> Option<Scope> {
+    pub fn guided(lab: Lab, part: Option<&str>) -> Option<HandoutScope> {
         let first_part = match part {
             None => 0,
             Some(part) => lab.parts().iter().position(|known| known.eq_ignore_ascii_case(part))?,
         };
-        let scope = Scope { first_part, style: Style::Guided, ..Scope::blank(lab) };
+        let scope =
+            HandoutScope { first_part, style: HandoutStyle::Guided, ..HandoutScope::blank(lab) };
         lab.has_guided_style().then_some(scope)
     }
 
     /// Returns the scope of a blank handout of all of `lab`.
-    pub fn blank(lab: Lab) -> Scope {
-        Scope { lab, first_part: 0, style: Style::Blank, kvraft: KvraftKind::Layers }
+    pub fn blank(lab: Lab) -> HandoutScope {
+        HandoutScope { lab, first_part: 0, style: HandoutStyle::Blank, kvraft: KvraftKind::Layers }
     }
 
     /// Returns this scope with a plain key/value service as Lab 3. Returns `None` unless the lab
     /// builds on Lab 3 and the handout is blank, because a guided one needs the reference's Lab 3.
-    pub fn with_plain_kvraft(self) -> Option<Scope> {
-        let is_possible = self.builds_on(Lab::KVRAFT) && self.style == Style::Blank;
-        is_possible.then_some(Scope { kvraft: KvraftKind::Course, ..self })
+    pub fn with_plain_kvraft(self) -> Option<HandoutScope> {
+        let is_possible = self.builds_on(Lab::KVRAFT) && self.style == HandoutStyle::Blank;
+        is_possible.then_some(HandoutScope { kvraft: KvraftKind::Course, ..self })
     }
 
     /// Returns the scope of each kind of handout that covers the whole of `lab`.
-    pub fn all_kinds(lab: Lab) -> impl Iterator<Item = Scope> {
-        let blank = Scope::blank(lab);
-        [Some(blank), blank.with_plain_kvraft(), Scope::guided(lab, None)].into_iter().flatten()
+    pub fn all_kinds(lab: Lab) -> impl Iterator<Item = HandoutScope> {
+        let blank = HandoutScope::blank(lab);
+        [Some(blank), blank.with_plain_kvraft(), HandoutScope::guided(lab, None)]
+            .into_iter()
+            .flatten()
     }
 
     /// Returns which solution of Lab 3 the handout contains.
@@ -105,7 +108,7 @@ impl Scope {
     }
 
     /// Returns how much of the design is provided.
-    pub fn style(&self) -> Style {
+    pub fn style(&self) -> HandoutStyle {
         self.style
     }
 
@@ -140,7 +143,7 @@ impl Scope {
         // The earlier labs are our reference solutions, so also include the crates that they use.
         let used = self.lab.prerequisites().flat_map(Lab::labs_used_by_reference);
         let solutions = labs().chain(used).map(Lab::folder);
-        let suites = labs().map(|lab| lab.row().suite_folder);
+        let suites = labs().map(|lab| lab.course_table_entry().suite_folder);
         let support = SUPPORT_CRATES.iter().filter(|(_, needed_by)| {
             needed_by.is_empty() || labs().any(|lab| needed_by.contains(&lab.name()))
         });
@@ -158,7 +161,7 @@ impl Scope {
         for lab in self.omitted_labs() {
             names.extend(lab.parts().iter().map(|part| (*part).to_owned()));
             if lab.edition() == Edition::default() {
-                names.push(lab.row().number.to_string());
+                names.push(lab.course_table_entry().number.to_string());
             }
         }
         names

@@ -14,7 +14,7 @@ const WHITE_BOX_FEATURES: [&str; 2] = ["inside", "redis"];
 
 /// Turns off the white-box tests of `lab`'s solution in the manifest of every suite that has some.
 pub fn disable(files: &mut Files, lab: Lab) {
-    for suite in lab.row().known_to.iter().filter_map(|suite| lab_of_crate(suite)) {
+    for suite in lab.course_table_entry().known_to.iter().filter_map(|suite| lab_of_crate(suite)) {
         disable_in_suite(files, Path::new(suite.suite_folder));
     }
 }
@@ -27,7 +27,7 @@ fn disable_in_suite(files: &mut Files, suite: &Path) {
 
 /// Removes the code of the white-box tests from the suite of `lab`.
 pub(crate) fn remove(files: &mut Files, lab: Lab) -> Result<(), Error> {
-    let suite = Path::new(lab.row().suite_folder);
+    let suite = Path::new(lab.course_table_entry().suite_folder);
     disable_in_suite(files, suite);
     features::remove(files, suite, &WHITE_BOX_FEATURES)
 }

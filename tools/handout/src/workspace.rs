@@ -8,7 +8,7 @@ use std::{
 
 use runner::workspace::list_source_entries;
 
-use crate::{Lab, Scope, chapters, modules::Module};
+use crate::{HandoutScope, Lab, chapters, modules::Module};
 
 /// The page that lists the student's commands and the functions to write. Only a handout has it.
 pub(crate) const TASK_PAGE: &str = "HANDOUT.md";
@@ -86,7 +86,7 @@ fn is_workspace(folder: &Path) -> bool {
 }
 
 /// Reads the files that are handed out, unchanged. This needs neither git nor a repository.
-pub(crate) fn read(workspace: &Path, scope: &Scope) -> io::Result<Files> {
+pub(crate) fn read(workspace: &Path, scope: &HandoutScope) -> io::Result<Files> {
     let mut files = Files::new();
     for name in GENERAL_WORKSPACE_FILES {
         if workspace.join(name).is_file() {

@@ -4,11 +4,11 @@
 use protocol::{Clock, TraceMode};
 use runner::child::SectionEventCallback;
 
-use super::{determinism, plan::Job, replay, report::Outcome, session::Session};
+use super::{determinism, plan::Job, replay, report::Outcome, session::JobContext};
 
 /// Executes `job`, and repeats the run if that is needed to check determinism or to record a trace.
 pub(crate) async fn execute_job(
-    session: &Session,
+    session: &JobContext,
     job: &Job,
     live: Option<&SectionEventCallback>,
 ) -> Outcome {

@@ -9,7 +9,9 @@ use std::{
     time::Duration,
 };
 
-use protocol::{Clock, Failure, FailureKind, Kind, TestCase, shell::variables_for_make_command};
+use protocol::{
+    Clock, Failure, FailureKind, TestCase, TestKind, shell::variables_for_make_command,
+};
 use runner::{select, suites};
 use trace::{Trace, history::diagnose};
 
@@ -46,8 +48,10 @@ fn unrequested_tests_of_fully_selected_parts(plan: &Plan) -> impl Iterator<Item 
 fn fully_selected_parts(plan: &Plan) -> BTreeSet<&'static str> {
     let all = suites::cases();
     let whole = |part: &&str| {
-        let mut official =
-            all.iter().filter(|case| case.part == *part && case.kind == Kind::Official).peekable();
+        let mut official = all
+            .iter()
+            .filter(|case| case.part == *part && case.kind == TestKind::Official)
+            .peekable();
         official.peek().is_some() && official.all(|case| plan.cases.contains(case))
     };
     plan.cases.iter().map(|case| case.part).filter(whole).collect()
@@ -145,7 +149,7 @@ impl ExtraTestResults {
             if played == 1 { ("extra test", "passes") } else { ("extra tests", "pass") };
         if self.failed.is_empty() {
             let slow = unrequested_tests_of_fully_selected_parts(plan)
-                .filter(|case| case.kind == Kind::Extra && !case.early)
+                .filter(|case| case.kind == TestKind::Extra && !case.early)
                 .count();
             let slow = (slow > 0).then(|| {
                 format!("  not run: {slow} slow extra test(s); ARGS=--extra runs them too\n")
@@ -176,7 +180,7 @@ impl ExtraTestResults {
                 text += &diagnosis_text(&diagnosis);
                 is_explained = diagnosis.cause.is_some();
             }
-            let name = select::pattern(case, []);
+            let name = select::unique_pattern_for_test(case, []);
             text += &format!(
                 "    make test-{} TEST={name} SEED={seed}{}\n",
                 case.part,

@@ -122,13 +122,13 @@ pub(super) struct HintArgs {
     #[arg(value_name = "PATTERN", required = true)]
     pub(super) patterns: Vec<String>,
     /// Which level of the hint to show
-    #[arg(long, value_enum, ignore_case = true, default_value_t = Level::One)]
-    pub(super) level: Level,
+    #[arg(long, value_enum, ignore_case = true, default_value_t = HintLevel::One)]
+    pub(super) level: HintLevel,
 }
 
 /// How much of a hint is shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(super) enum Level {
+pub(super) enum HintLevel {
     /// What the test checks, and how
     #[value(name = "1")]
     One,
@@ -142,7 +142,7 @@ pub(super) enum Level {
     All,
 }
 
-impl Level {
+impl HintLevel {
     /// Returns whether hint level number `level` (1 to 3) is shown with this setting.
     pub(super) fn includes(self, level: usize) -> bool {
         self == Self::All || self.number() == level

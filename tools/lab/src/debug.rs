@@ -41,7 +41,8 @@ pub(super) fn debug(args: &cli::DebugArgs) -> io::Result<u8> {
         .test
         .as_deref()
         .map_or_else(|| suites::all_crates().collect(), suites::crates_for_pattern);
-    let Some(folder) = build_for_debugging(&root, &build::programs(wanted))? else {
+    let Some(folder) = build_for_debugging(&root, &build::programs_needed_by_suites(wanted))?
+    else {
         return Ok(BUILD_FAILED);
     };
     let built = suites::load_from_folder(&folder);

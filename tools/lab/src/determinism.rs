@@ -9,7 +9,7 @@ use std::{
 use protocol::{Failure, FailureKind, RunRecord, TraceMode};
 use runner::child::SectionEventCallback;
 
-use super::{plan::Job, replay::is_hang, report::Outcome, session::Session};
+use super::{plan::Job, replay::is_hang, report::Outcome, session::JobContext};
 
 /// Events longer than this are truncated in messages.
 const EVENT_CHARS_MAX: usize = 400;
@@ -20,7 +20,7 @@ pub(super) const NONDETERMINISM_CAUSES_NOTE: &str = "the seed does not control t
 
 /// Runs `job` twice and compares the runs.
 pub(super) async fn run_twice_and_compare(
-    session: &Session,
+    session: &JobContext,
     job: &Job,
     scratch: &Path,
     live: Option<&SectionEventCallback>,
@@ -52,7 +52,7 @@ pub(super) async fn run_twice_and_compare(
 /// Copies the trace `file` to the folder of kept traces, and returns the path of the copy. Returns
 /// `None` if enough traces are kept already, or after an error, which is added to `notes`.
 fn keep_trace_copy(
-    session: &Session,
+    session: &JobContext,
     job: &Job,
     file: &Path,
     suffix: &str,
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_differing_line_is_named() {
+    fn the_first_differing_line_is_returned_with_its_number() {
         assert_eq!(differing_line_of_strings("a\nb\n", "a\nb\n"), None);
         assert_eq!(
             differing_line_of_strings("a\nb\nc\n", "a\nx\ny\n"),

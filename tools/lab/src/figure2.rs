@@ -8,7 +8,7 @@ use std::{
     io::{self, Write},
 };
 
-use protocol::Sentence;
+use protocol::RuleStatistics;
 use runner::bar::Bar;
 
 use super::{
@@ -29,7 +29,7 @@ pub(super) struct Figure2Reporter<W> {
 
 /// One rule of Figure 2, with its results from all runs so far.
 struct RuleResults {
-    sentence: Sentence,
+    sentence: RuleStatistics,
     /// The first run that broke this rule, if any.
     broken: Option<FailedRun>,
 }
@@ -88,8 +88,8 @@ impl<W: Write> Reporter for Figure2Reporter<W> {
             self.unexplained.get_or_insert_with(|| replay_command_for_outcome(job, &outcome));
         }
         if self.rows.is_empty() {
-            let unseen = |sentence: &Sentence| RuleResults {
-                sentence: Sentence { kept: 0, ..sentence.clone() },
+            let unseen = |sentence: &RuleStatistics| RuleResults {
+                sentence: RuleStatistics { kept: 0, ..sentence.clone() },
                 broken: None,
             };
             self.rows = sentences.iter().map(unseen).collect();
@@ -188,7 +188,7 @@ mod tests {
     /// Returns three sample rules: one obeyed, one broken and one untested.
     fn sample_rules() -> [RuleResults; 3] {
         let row = |says: &str, place: &str, kept, broken| RuleResults {
-            sentence: Sentence {
+            sentence: RuleStatistics {
                 place: format!("Figure 2, {place}"),
                 says: says.into(),
                 kept,

@@ -56,9 +56,9 @@ pub(super) fn why_command_if_no_leader(trace: &Trace, file: &Path, report: &str)
 /// Formats the history of the key that the failure is about. Returns `None` if there is no such
 /// history, as in a run without shards.
 fn key_history(trace: &Trace) -> Option<String> {
-    let way = trace::history::way(trace, HISTORY_LINES)?;
+    let way = trace::history::history_before_failure(trace, HISTORY_LINES)?;
     let cut = |line: &Line| {
-        format!("      {}", line.printed().trim_end())
+        format!("      {}", line.format_with_time().trim_end())
             .chars()
             .take(LINE_CHARS_MAX)
             .chain(['\n'])

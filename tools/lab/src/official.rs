@@ -3,7 +3,7 @@
 
 use std::io::{self, Write};
 
-use protocol::{Failure, Message, TestCase};
+use protocol::{Failure, RunMessage, TestCase};
 use runner::{
     child::SectionEvent,
     words::{
@@ -222,10 +222,10 @@ fn without_panics(printed: &str, failure: Option<&Failure>) -> String {
 
 /// Returns the line to print when a section of a test begins or passes. Other messages give an
 /// empty string.
-fn section_progress_line(message: &Message) -> String {
+fn section_progress_line(message: &RunMessage) -> String {
     match message {
-        Message::Begin(title) => title_line(title),
-        Message::Passed(section) => passed_line(section),
-        Message::Alive | Message::Done(_) => String::new(),
+        RunMessage::Begin(title) => title_line(title),
+        RunMessage::Passed(section) => passed_line(section),
+        RunMessage::Alive | RunMessage::Done(_) => String::new(),
     }
 }

@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use protocol::{Clock, Kind, Play, RunSpec, TestCase, TraceMode, schedule::Schedule};
+use protocol::{Clock, FaultSelection, RunSpec, TestCase, TestKind, TraceMode, schedule::Schedule};
 use runner::{
     exit::{NOTHING_MATCHED, USAGE},
     order::new_run_spec,
@@ -176,7 +176,7 @@ impl Plan {
     pub(super) fn ignores_job_limit(&self, job: &Job) -> bool {
         self.jobs > NonZeroUsize::MIN
             && self.runs == NonZeroU64::MIN
-            && job.case.kind == Kind::Threaded
+            && job.case.kind == TestKind::Threaded
     }
 
     /// Returns whether each test runs with many seeds and the results are written as text, without
@@ -206,7 +206,9 @@ impl Plan {
 
     /// Returns the specification for one run of `job`.
     pub(super) fn spec(&self, job: &Job, trace: TraceMode) -> RunSpec {
-        let play = self.schedule.map_or(Play::Chance, |file| Play::Schedule(file.to_owned()));
+        let play = self
+            .schedule
+            .map_or(FaultSelection::Chance, |file| FaultSelection::Schedule(file.to_owned()));
         RunSpec {
             play,
             strict: job.strict,
@@ -264,7 +266,7 @@ fn check_writable(file: &Path) -> io::Result<()> {
 /// test takes a second, which is as long as a thousand runs of other tests.
 fn without_threaded_tests(mut cases: Vec<TestCase>) -> Vec<TestCase> {
     if cases.iter().any(|case| !case.real_clock) {
-        cases.retain(|case| case.kind != Kind::Threaded);
+        cases.retain(|case| case.kind != TestKind::Threaded);
     }
     cases
 }
@@ -286,7 +288,7 @@ fn group_by_package(cases: Vec<TestCase>) -> Vec<TestCase> {
 fn fully_selected_packages(all: &[TestCase], cases: &[TestCase]) -> Vec<&'static str> {
     let is_missing = |package: &str| {
         let mut official =
-            all.iter().filter(|case| case.package() == package && case.kind == Kind::Official);
+            all.iter().filter(|case| case.package() == package && case.kind == TestKind::Official);
         official.any(|case| !cases.contains(case))
     };
     let mut packages: Vec<_> = cases.iter().map(TestCase::package).collect();

@@ -2,13 +2,13 @@
 //! record its trace.
 
 use protocol::{
-    Clock, Failure, FailureKind, Kind, TestCase, TraceMode,
+    Clock, Failure, FailureKind, TestCase, TestKind, TraceMode,
     course::{self, Edition},
     shell::{self, variables_for_make_command},
 };
 use runner::{child::FinishedRun, failure::is_handout_todo_panic};
 
-use super::{determinism, hints, plan::Job, report::Outcome, session::Session, view};
+use super::{determinism, hints, plan::Job, report::Outcome, session::JobContext, view};
 
 /// Returns the `make` command that replays the run. If `twice` is true, the command also checks
 /// determinism.
@@ -58,7 +58,7 @@ pub(super) fn explore_command(job: &Job, failure: &Failure) -> Option<String> {
     let is_relevant = job.case.part == "4B"
         && !failure.kind.is_framework_or_machine_fault()
         && !is_handout_todo_panic(failure);
-    (is_relevant && job.case.kind != Kind::World)
+    (is_relevant && job.case.kind != TestKind::World)
         .then(|| format!("make explore-4B{}", variables_for_make_command()))
 }
 
@@ -93,7 +93,7 @@ pub(super) fn hint_command(case: &TestCase) -> Option<String> {
 
 /// Repeats a failed run with tracing, which is too expensive to be always on.
 pub(super) async fn rerun_failure_with_tracing(
-    session: &Session,
+    session: &JobContext,
     job: &Job,
     outcome: &mut Outcome,
 ) {

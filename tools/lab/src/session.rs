@@ -45,7 +45,7 @@ impl Drop for TemporaryFolder {
 }
 
 /// Everything that is needed to execute a job.
-pub(crate) struct Session {
+pub(crate) struct JobContext {
     pub(crate) plan: Plan,
     pub(crate) traces: TraceFileAllocator,
     /// The folder for traces that are only compared, and not kept.
@@ -53,7 +53,7 @@ pub(crate) struct Session {
     pub(crate) hangs: HangCounts,
 }
 
-impl Session {
+impl JobContext {
     pub(crate) fn new(plan: Plan) -> io::Result<Self> {
         let scratch = if plan.check_determinism { Some(TemporaryFolder::new()?) } else { None };
         Ok(Self { plan, traces: TraceFileAllocator::new(), scratch, hangs: HangCounts::default() })

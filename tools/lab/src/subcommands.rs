@@ -47,14 +47,14 @@ pub(crate) fn help() -> String {
 /// If this `lab` is an installed copy, without test suites in its folder, replaces this process
 /// with the `lab` that `make` has built in the current workspace.
 pub(crate) fn exec_workspace_lab() {
-    let Some(built) = workspace_lab() else { return };
+    let Some(built) = workspace_lab_executable() else { return };
     let error = Command::new(&built).args(env::args_os().skip(1)).exec();
     note(&format!("error: {} cannot be started: {error}", built.display()));
     std::process::exit(USAGE.into());
 }
 
 /// Returns the path of the workspace's `lab` if that program should run instead of this process.
-fn workspace_lab() -> Option<PathBuf> {
+fn workspace_lab_executable() -> Option<PathBuf> {
     let program = env::current_exe().ok()?;
     let folder = program.parent()?;
     // Cargo writes `lab.d` next to the `lab` that it builds, so a build folder is recognized even

@@ -23,7 +23,7 @@ use super::{
     beyond::{self, ExtraTestResults},
     plan::{Job, Plan},
     report::{Reporter, Totals, WorkerEvent},
-    session::Session,
+    session::JobContext,
     smallest,
     writers::reporter,
 };
@@ -71,7 +71,7 @@ async fn run_plan(plan: Plan) -> io::Result<u8> {
     // Install the handlers before the first run, so that `collect_results` handles Ctrl-C and the
     // runs are ended too.
     let mut signals = Signals::new()?;
-    let session = Arc::new(Session::new(plan)?);
+    let session = Arc::new(JobContext::new(plan)?);
     let mut totals = Totals::new(&session.plan);
     let mut reporter = reporter(&session.plan);
     reporter.start(&session.plan)?;
@@ -99,7 +99,7 @@ async fn run_plan(plan: Plan) -> io::Result<u8> {
 /// Starts as many workers as runs may execute in parallel. Each worker takes the next job when it
 /// has finished one. A run that is exempt from this limit gets its own worker.
 fn start_workers(
-    session: &Arc<Session>,
+    session: &Arc<JobContext>,
     events: &mpsc::Sender<WorkerEvent>,
     steps: bool,
 ) -> JoinSet<()> {
@@ -123,7 +123,7 @@ fn start_workers(
 
 /// Executes runs and reports them.
 struct Worker {
-    session: Arc<Session>,
+    session: Arc<JobContext>,
     events: mpsc::Sender<WorkerEvent>,
     steps: bool,
 }
@@ -145,7 +145,7 @@ impl Worker {
             WorkerEvent::LeftOut(job)
         } else {
             let steps = self.steps && self.session.plan.is_requested(&job);
-            let live = steps.then(|| step_forwarding_callback(job.index, self.events.clone()));
+            let live = steps.then(|| section_event_forwarder(job.index, self.events.clone()));
             WorkerEvent::Finished(
                 job,
                 Box::new(execute_job(&self.session, &job, live.as_deref()).await),
@@ -155,8 +155,9 @@ impl Worker {
     }
 }
 
-/// Returns a callback that forwards a run's steps.
-fn step_forwarding_callback(
+/// Returns a callback that sends an event to the reporter whenever a section of the run begins or
+/// ends.
+fn section_event_forwarder(
     index: u64,
     events: mpsc::Sender<WorkerEvent>,
 ) -> Box<SectionEventCallback> {

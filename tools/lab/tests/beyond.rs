@@ -3,7 +3,7 @@
 
 use std::{fs, os::unix::fs::PermissionsExt};
 
-use test_support::{Lab, assert_contains_all, output_to_string, run_lab_expecting_code};
+use test_support::{LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code};
 
 /// The name of a quick extra test of part 2A.
 const QUICK_EXTRA_TEST: &str = "TestNewerTermInAppendReply2A";
@@ -48,7 +48,7 @@ fn run_part_with_edited_test_list(edits: &str, part: &str) -> (Option<i32>, Stri
     let script = format!("#!/bin/sh\n'{}' \"$@\" | sed{edits}\n", real.display());
     fs::write(&suite, script).expect("it can be written");
     fs::set_permissions(&suite, fs::Permissions::from_mode(0o755)).expect("it is ours");
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let mut command = lab.command(&["test", part, "--seed", "1"]);
     let output = command
         .env("LAB_SUITES", folder.path())
@@ -80,7 +80,7 @@ fn an_extra_test_that_fails_is_reported_and_not_counted() {
 /// Checks that an extra test that was skipped or not run is never reported as passed. A skipped
 /// fixture is listed as an extra test, with and without a second extra test that fails.
 #[test]
-fn extra_tests_that_did_not_run_are_named() {
+fn the_report_lists_extra_tests_that_did_not_run() {
     let extra =
         r#" -E -e 's/("TestFixtureSkipped2A"[^}]*)"fixture"([^}]*"early":)false/\1"extra"\2true/'"#;
     let skipped =

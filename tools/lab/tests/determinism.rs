@@ -56,7 +56,7 @@ fn unseeded_randomness_is_detected() {
 
 /// Even if every message arrives, thirty seeds must give many different interleavings.
 #[test]
-fn seeds_differ_even_on_a_reliable_network() {
+fn different_seeds_give_different_traces_on_a_reliable_network() {
     let records = run_and_parse_records(
         0,
         &["TestBasicAgree2B", "--runs", "30", "--seed", "1", "--check-determinism"],

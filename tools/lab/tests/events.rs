@@ -3,20 +3,20 @@
 
 use std::collections::BTreeSet;
 
-use protocol::Kind;
-use test_support::{Lab, all_test_cases, output_to_string};
+use protocol::TestKind;
+use test_support::{LabRunner, all_test_cases, output_to_string};
 use trace::{EventKind, TOPICS, Trace};
 
 /// Decodes every event of one run of each part. Together, the runs must cover all topics.
 #[test]
 fn every_event_of_every_part_can_be_decoded() {
     let (mut parts, mut topics) = (BTreeSet::new(), BTreeSet::new());
-    for case in all_test_cases().iter().filter(|case| case.kind == Kind::Official) {
+    for case in all_test_cases().iter().filter(|case| case.kind == TestKind::Official) {
         // Lab 1 and the codec have no network, and so no events.
         if !case.part.starts_with(['2', '3', '4']) || !parts.insert(case.part) {
             continue;
         }
-        let (lab, name) = (Lab::new(), format!("{}/{}", case.part, case.name));
+        let (lab, name) = (LabRunner::new(), format!("{}/{}", case.part, case.name));
         let output = lab.run(&["test", &name, "--seed=1", "--trace=run.jsonl"]);
         assert_eq!(output.status.code(), Some(0), "{name}: {}", output_to_string(&output.stderr));
         let trace =
@@ -40,9 +40,9 @@ fn every_event_of_every_part_can_be_decoded() {
 /// A client has the same number in the events and in the values that it appends, even in tests that
 /// create their own clients.
 #[test]
-fn a_client_appends_its_own_number() {
+fn a_client_has_the_same_id_in_events_and_in_appended_values() {
     for test in ["TestUnreliableOneKey3A", "TestLateAfterSnapshotStrict3B"] {
-        let lab = Lab::new();
+        let lab = LabRunner::new();
         assert_eq!(
             lab.run(&["test", test, "--seed=1", "--trace=run.jsonl"]).status.code(),
             Some(0)

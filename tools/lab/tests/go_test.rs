@@ -7,7 +7,7 @@ use std::{
 };
 
 use regex_lite::{Regex, escape};
-use test_support::{Lab, run_lab_expecting_code};
+use test_support::{LabRunner, run_lab_expecting_code};
 
 /// Panics unless `printed` matches `shown`, in which `#` stands for a number, `*` for a path, and
 /// a line `…` for any indented lines.
@@ -24,7 +24,7 @@ fn assert_matches_template(printed: &str, shown: &str) {
 /// Runs are printed in their planned order, and each package gets its own verdict. Three tests run
 /// in parallel, and the second takes longest.
 #[test]
-fn a_single_pass_prints_the_same_lines_as_go_test() {
+fn running_each_test_once_prints_the_same_lines_as_go_test() {
     let shown = "\
 seed 7 (virtual clock; replay with SEED=7)
 --- PASS: TestGOB (#s)
@@ -49,7 +49,7 @@ runs: 3 passed, 0 failed
 }
 
 #[test]
-fn a_failure_fails_its_package_only() {
+fn a_failed_test_marks_only_its_own_package_as_failed() {
     let shown = "\
 seed 7 (virtual clock; replay with SEED=7)
 --- PASS: TestGOB (#s)
@@ -77,7 +77,7 @@ runs: 1 passed, 1 failed
 /// appear before the report that its time limit was exceeded.
 #[test]
 fn a_title_is_printed_when_its_test_starts() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let mut command = lab.command(&["test", "TestFixtureSpin", "--timeout", "30"]);
     let mut child = command.stdout(Stdio::piped()).spawn().expect("lab can be started");
     let mut lines =

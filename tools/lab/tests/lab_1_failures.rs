@@ -12,7 +12,7 @@ use std::{
     process::Command,
 };
 
-use test_support::{Lab, assert_contains_all, output_to_string};
+use test_support::{LabRunner, assert_contains_all, output_to_string};
 
 /// Builds the programs of Lab 1, because the test needs `mrsequential`.
 fn build_lab_1_programs() {
@@ -38,7 +38,7 @@ fn run_wc_test_with_scripts(coordinator: &str, worker: &str) -> String {
         &format!("now=$(date +%s)\n{coordinator}"),
     );
     write_shell_script(&folder.path().join("mrworker"), worker);
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let output = lab.command(&["test", "--", "1/wc"]).env("LAB_SUITES", folder.path()).output();
     let output = output.expect("lab can be started");
     let printed = output_to_string(&output.stdout);

@@ -18,7 +18,7 @@ use nix::{
 };
 use serde_json::Value;
 use test_support::{
-    Lab, assert_contains_all, descendants, output_to_string, poll_until_some,
+    LabRunner, assert_contains_all, descendants, output_to_string, poll_until_some,
     run_lab_expecting_code, run_lab_expecting_refusal, wait_until_all_exit,
 };
 
@@ -30,7 +30,7 @@ fn last_line(text: &str) -> &str {
 }
 
 #[test]
-fn a_pass_exits_with_0_and_prints_the_summary_line() {
+fn a_passing_run_exits_with_status_0_and_prints_the_summary_line() {
     let text = run_lab_expecting_code(0, &["test", "TestCarelessCode", "--seed", "7"]);
     assert_eq!(text.lines().next(), Some("seed 7 (virtual clock; replay with SEED=7)"));
     assert_contains_all(&text, &["PASS\nok  \ttests/suites/ground-suite\t"]);
@@ -39,7 +39,7 @@ fn a_pass_exits_with_0_and_prints_the_summary_line() {
 
 #[test]
 fn figure_2_is_printed_and_written_as_a_page() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let output = lab.run(&["test", "--figure2", "TestInitialElection2A", "--seed", "1"]);
     let printed = output_to_string(&output.stdout);
     let count =
@@ -83,7 +83,7 @@ fn a_failure_exits_with_1_and_prints_its_location_and_replay_command() {
 /// A copy of `lab` in an otherwise empty folder runs the tests of the workspace in which it is
 /// called.
 #[test]
-fn an_installed_lab_finds_the_tests_of_its_workspace() {
+fn an_installed_lab_executable_finds_the_tests_of_the_current_workspace() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let installed = folder.path().join("lab");
     fs::copy(test_support::lab_program_path(), &installed).expect("a program can be copied");
@@ -102,7 +102,7 @@ fn an_installed_lab_finds_the_tests_of_its_workspace() {
 /// If the workspace's own `lab` has no suites in its folder, it must not execute itself in an
 /// endless loop.
 #[test]
-fn a_lab_without_suites_does_not_exec_itself() {
+fn a_lab_executable_without_suites_does_not_exec_itself() {
     let target = tempfile::tempdir().expect("a folder can be made");
     let lab = target.path().join("debug/lab");
     fs::create_dir(target.path().join("debug")).expect("it can be made");
@@ -118,7 +118,7 @@ fn a_lab_without_suites_does_not_exec_itself() {
 /// run.
 #[test]
 fn the_replay_command_repeats_the_make_variables() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let mut command = lab.command(&["test", "TestFixtureCheck", "--seed", "42"]);
     let output =
         command.env("RAFT", "my raft").env("DISK", "1").output().expect("lab can be started");
@@ -181,7 +181,7 @@ fn one_failure_does_not_keep_the_others_from_running() {
 }
 
 #[test]
-fn unseeded_randomness_is_a_framework_fault() {
+fn unseeded_randomness_is_reported_as_a_framework_error() {
     let text = run_lab_expecting_code(
         5,
         &["test", "TestFixtureRace", "--check-determinism", "--seed", "1"],
@@ -242,7 +242,7 @@ fn conflicting_options_exit_with_2() {
 }
 
 #[test]
-fn an_unknown_name_exits_with_4_and_suggests_names() {
+fn an_unknown_test_name_gives_exit_status_4_and_suggestions() {
     assert_contains_all(
         &run_lab_expecting_refusal(4, &["test", "TestCarelesCode"]),
         &["no test matches `TestCarelesCode`", "TestCarelessCode"],
@@ -268,8 +268,8 @@ fn a_trace_that_cannot_be_written_is_reported_before_anything_runs() {
 }
 
 #[test]
-fn a_trace_is_json_lines() {
-    let lab = Lab::new();
+fn a_trace_is_written_in_json_lines_format() {
+    let lab = LabRunner::new();
     assert!(lab.run(&["test", "TestCarelessCode", "--trace", "trace.jsonl"]).status.success());
     let lines = json_lines(
         &fs::read_to_string(lab.folder.path().join("trace.jsonl")).expect("it was written"),
@@ -279,7 +279,7 @@ fn a_trace_is_json_lines() {
 
 #[test]
 fn a_failed_run_saves_its_trace_and_prints_the_path() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let text = output_to_string(&lab.run(&["test", "TestFixtureCheck", "--seed", "3"]).stdout);
     let named = text.lines().find_map(|line| line.trim().strip_prefix("events: "));
     let file = Path::new(named.unwrap_or_else(|| panic!("no file is named in:\n{text}")));
@@ -290,7 +290,7 @@ fn a_failed_run_saves_its_trace_and_prints_the_path() {
 /// at the path of the trace folder. In the second case, the disk is full.
 #[test]
 fn an_unwritable_trace_causes_a_note_but_does_not_change_the_result() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     fs::write(lab.folder.path().join("lab"), "").expect("it can be written");
     for arguments in
         [&["test", "TestFixtureCheck"][..], &["test", "TestFixtureCheck", "--check-determinism"]]
@@ -399,7 +399,7 @@ fn the_seed_is_random_unless_the_user_sets_it() {
 
 #[test]
 fn environment_variables_set_defaults_unless_empty() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let output = |name: &str, value: &str| {
         let mut command = lab.command(&["test", "TestCarelessCode"]);
         command.env(name, value).output().expect("lab can be started")
@@ -442,7 +442,7 @@ fn lab_list_shows_extra_tests_but_no_fixtures() {
 /// Runs `lab` with its standard output closed, as `lab … | head -0` does. Returns its exit status
 /// and its standard error.
 fn run_with_closed_stdout(arguments: &[&str]) -> (Option<i32>, String) {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let mut command = lab.command(arguments);
     let mut child =
         command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("lab can be started");
@@ -468,9 +468,9 @@ fn send_signal(signal: Signal, process: u32) {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn ctrl_c_ends_the_runs_and_shows_the_table() {
+fn ctrl_c_stops_the_runs_and_prints_the_summary_table() {
     for (signal, code) in [(Signal::SIGINT, 130), (Signal::SIGTERM, 143)] {
-        let lab = Lab::new();
+        let lab = LabRunner::new();
         let arguments =
             ["test", "TestCarelessCode", "TestFixtureSpin", "--jobs", "2", "--timeout", "600"];
         let child =
@@ -499,7 +499,7 @@ fn ctrl_c_ends_the_runs_and_shows_the_table() {
 #[cfg(target_os = "linux")]
 #[test]
 fn runs_end_even_if_lab_is_killed() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let mut command = lab.command(&["test", "TestFixtureSpin", "--timeout", "600"]);
     let mut child = command.stdout(Stdio::null()).spawn().expect("lab can be started");
     let runs = || Some(descendants(child.id())).filter(|runs| !runs.is_empty());
@@ -512,7 +512,7 @@ fn runs_end_even_if_lab_is_killed() {
 #[cfg(target_os = "linux")]
 #[test]
 fn json_output_stays_valid_after_a_kill() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let arguments = ["test", "TestCarelessCode", "--runs", "100000", "--format", "jsonl"];
     let mut child =
         lab.command(&arguments).stdout(Stdio::piped()).spawn().expect("lab can be started");

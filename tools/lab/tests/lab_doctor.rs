@@ -11,12 +11,13 @@ use std::{
 };
 
 use test_support::{
-    Lab, assert_contains_all, output_to_string, run_lab_expecting_code, run_lab_expecting_refusal,
+    LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code,
+    run_lab_expecting_refusal,
 };
 
 /// Runs `lab doctor` with these programs, each of which prints the given version.
 fn run_doctor_with_mock_programs(programs: &[(&str, &str)]) -> Output {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let path = create_mock_program_folder(&lab, programs);
     lab.command(&["doctor"])
         .env("PATH", path)
@@ -28,7 +29,7 @@ fn run_doctor_with_mock_programs(programs: &[(&str, &str)]) -> Output {
 
 /// Creates a folder of mock programs, each of which prints the given version, and returns it for
 /// use as `PATH`.
-fn create_mock_program_folder(lab: &Lab, programs: &[(&str, &str)]) -> PathBuf {
+fn create_mock_program_folder(lab: &LabRunner, programs: &[(&str, &str)]) -> PathBuf {
     let path = lab.folder.path().join("path");
     fs::create_dir(&path).expect("it is not there yet");
     for (name, version) in programs {
@@ -53,7 +54,7 @@ fn find_check_line_and_fix<'a>(text: &'a str, what: &str) -> (&'a str, &'a str) 
 
 /// Asserts that the check called `what` has this state and suggests this fix.
 #[track_caller]
-fn expect_line(text: &str, state: &str, what: &str, fix: &str) {
+fn assert_check_state_and_fix(text: &str, state: &str, what: &str, fix: &str) {
     let (line, found) = find_check_line_and_fix(text, what);
     assert!(
         line.starts_with(&format!("{state} ")) && found == fix,
@@ -67,7 +68,7 @@ const RUSTUP_INSTALL_COMMAND: &str =
 
 #[test]
 fn every_check_prints_its_state_and_any_fix() {
-    let output = Lab::new().run(&["doctor"]);
+    let output = LabRunner::new().run(&["doctor"]);
     let text = output_to_string(&output.stdout);
     assert_contains_all(
         &text,
@@ -89,14 +90,14 @@ fn with_an_empty_path_every_program_is_reported_as_absent() {
     let output = run_doctor_with_mock_programs(&[]);
     let text = output_to_string(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");
-    expect_line(&text, "missing", "rust ", RUSTUP_INSTALL_COMMAND);
-    expect_line(&text, "missing", "cargo", RUSTUP_INSTALL_COMMAND);
-    expect_line(&text, "missing", "cc", "install gcc");
-    expect_line(&text, "missing", "make", "install make");
-    expect_line(&text, "optional", "rustfmt", "rustup component add rustfmt");
-    expect_line(&text, "optional", "clippy", "rustup component add clippy");
-    expect_line(&text, "optional", "git", "install git");
-    expect_line(&text, "optional", "chromium", "install chromium");
+    assert_check_state_and_fix(&text, "missing", "rust ", RUSTUP_INSTALL_COMMAND);
+    assert_check_state_and_fix(&text, "missing", "cargo", RUSTUP_INSTALL_COMMAND);
+    assert_check_state_and_fix(&text, "missing", "cc", "install gcc");
+    assert_check_state_and_fix(&text, "missing", "make", "install make");
+    assert_check_state_and_fix(&text, "optional", "rustfmt", "rustup component add rustfmt");
+    assert_check_state_and_fix(&text, "optional", "clippy", "rustup component add clippy");
+    assert_check_state_and_fix(&text, "optional", "git", "install git");
+    assert_check_state_and_fix(&text, "optional", "chromium", "install chromium");
     // The checks that need no other program still pass.
     assert_contains_all(&text, &["labgob and labrpc pass", "\n4 things are missing, see above\n"]);
 }
@@ -106,7 +107,7 @@ fn fixes_use_the_installed_package_manager() {
     for (manager, fix) in [("apt-get", "sudo apt-get install -y gcc"), ("apk", "sudo apk add gcc")]
     {
         let output = run_doctor_with_mock_programs(&[(manager, "1.0")]);
-        expect_line(&output_to_string(&output.stdout), "missing", "cc", fix);
+        assert_check_state_and_fix(&output_to_string(&output.stdout), "missing", "cc", fix);
     }
 }
 
@@ -121,14 +122,14 @@ fn an_old_rustc_and_a_non_gnu_make_count_as_missing() {
     let output = run_doctor_with_mock_programs(&present);
     let text = output_to_string(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");
-    expect_line(&text, "missing", "rust ", "rustup update stable");
+    assert_check_state_and_fix(&text, "missing", "rust ", "rustup update stable");
     assert_contains_all(find_check_line_and_fix(&text, "rust ").0, &["rustc 1.60.0 (old), but "]);
-    expect_line(&text, "missing", "make", "install make");
+    assert_check_state_and_fix(&text, "missing", "make", "install make");
     assert_contains_all(
         find_check_line_and_fix(&text, "make").0,
         &["bmake 2024, which is not GNU make"],
     );
-    expect_line(&text, "ok", "cc", "");
+    assert_check_state_and_fix(&text, "ok", "cc", "");
     assert_contains_all(&text, &["\n2 things are missing, see above\n"]);
 }
 
@@ -144,13 +145,13 @@ fn missing_optional_tools_are_not_an_error() {
     let output = run_doctor_with_mock_programs(&all);
     let text = output_to_string(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{text}");
-    expect_line(&text, "optional", "git", "install git");
+    assert_check_state_and_fix(&text, "optional", "git", "install git");
     assert_contains_all(&text, &["this machine is ready; begin with: make test-2A\n"]);
 }
 
 #[test]
 fn a_low_file_limit_and_a_missing_temporary_folder_are_reported() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let script = "ulimit -n 512; ulimit -S -n 200; exec \"$0\" doctor";
     let mut command = Command::new("/bin/sh");
     command
@@ -160,18 +161,18 @@ fn a_low_file_limit_and_a_missing_temporary_folder_are_reported() {
     let output = command.env("TMPDIR", "/not/there").output().expect("a shell can be started");
     let text = output_to_string(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");
-    expect_line(&text, "missing", "open files", "ulimit -n 512");
+    assert_check_state_and_fix(&text, "missing", "open files", "ulimit -n 512");
     assert_contains_all(
         find_check_line_and_fix(&text, "open files").0,
         &["only 200 allowed, 256 needed"],
     );
-    expect_line(&text, "missing", "temporary", "export TMPDIR=/var/tmp");
+    assert_check_state_and_fix(&text, "missing", "temporary", "export TMPDIR=/var/tmp");
 }
 
 /// Without cargo, `lab` cannot be built, so make itself must report the problem.
 #[test]
-fn make_says_that_cargo_is_missing() {
-    let lab = Lab::new();
+fn the_makefile_reports_that_cargo_is_missing() {
+    let lab = LabRunner::new();
     let path = create_mock_program_folder(&lab, &[]);
     let Some(make) = find_in_path("make") else { return };
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");

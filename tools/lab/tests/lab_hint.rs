@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use protocol::{
-    Kind,
+    TestKind,
     course::{Edition, edition_of},
 };
 use test_support::{
-    Lab, assert_contains_all, output_to_string, run_lab_expecting_code, run_lab_expecting_refusal,
+    LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code,
+    run_lab_expecting_refusal,
 };
 
 #[test]
@@ -52,8 +53,8 @@ fn asking_for_a_missing_hint_is_an_error() {
 }
 
 #[test]
-fn the_hint_of_an_extra_test_is_its_goal() {
-    let lab = Lab::new();
+fn the_hint_for_an_extra_test_states_the_goal_of_the_test() {
+    let lab = LabRunner::new();
     let mut command = lab.command(&["hint", "TestHealedGetStrict3A"]);
     let output =
         command.current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("lab can be started");
@@ -73,7 +74,7 @@ fn the_hint_of_an_extra_test_is_its_goal() {
 #[test]
 fn hints_and_official_tests_correspond_one_to_one() {
     let all = test_support::all_test_cases();
-    let official: Vec<_> = all.iter().filter(|case| case.kind == Kind::Official).collect();
+    let official: Vec<_> = all.iter().filter(|case| case.kind == TestKind::Official).collect();
     let parts: BTreeSet<&str> = official.iter().map(|case| case.part).collect();
     for part in parts {
         let printed = run_lab_expecting_code(0, &["hint", part]);
@@ -96,16 +97,15 @@ fn hints_and_official_tests_correspond_one_to_one() {
 #[test]
 fn every_extra_test_has_a_hint() {
     let hint = |pattern: &str| {
-        let mut command = Lab::new().command(&["hint", pattern]);
+        let mut command = LabRunner::new().command(&["hint", pattern]);
         // Run inside the workspace, because the hints of extra tests are read from the sources.
         let output =
             command.current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("lab can be started");
         (output.status.code(), output_to_string(&output.stdout))
     };
-    for case in test_support::all_test_cases()
-        .iter()
-        .filter(|case| matches!(case.kind, Kind::Threaded | Kind::Extra | Kind::Scenario))
-    {
+    for case in test_support::all_test_cases().iter().filter(|case| {
+        matches!(case.kind, TestKind::Threaded | TestKind::Extra | TestKind::Scenario)
+    }) {
         let (code, printed) = hint(case.name);
         assert_eq!(code, Some(0), "{} has no goal", case.name);
         assert_contains_all(

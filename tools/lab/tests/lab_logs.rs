@@ -55,7 +55,7 @@ fn vote_line(t: u64, server: u64, candidate: u64, theirs: (u64, u64), ours: (u64
 }
 
 #[test]
-fn a_run_can_be_recorded_and_looked_at() {
+fn lab_logs_prints_the_trace_of_a_recorded_run() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
     let run = Command::new(test_support::lab_program_path())
@@ -78,7 +78,7 @@ fn a_run_can_be_recorded_and_looked_at() {
 /// Checks that a trace can be read in every form in which an editor may save it. Also checks that
 /// if a killed run left its last line unfinished, only that line is lost.
 #[test]
-fn a_trace_is_read_however_it_is_saved() {
+fn a_trace_saved_by_an_editor_or_cut_short_is_still_readable() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let path = folder.path().join("trace.jsonl");
     let elected = event_line(5, 2, 3, "LEADER", "elected", "");
@@ -104,7 +104,7 @@ fn a_trace_is_read_however_it_is_saved() {
 }
 
 #[test]
-fn the_first_wrong_event_is_found_and_named() {
+fn the_first_event_that_violates_an_invariant_is_reported() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let cases = [
         (vec![vote_line(5, 1, 0, (4, 2), (9, 1)), vote_line(6, 2, 0, (4, 1), (2, 2))], "§5.4.1"),
@@ -140,7 +140,7 @@ fn the_first_wrong_event_is_found_and_named() {
 }
 
 #[test]
-fn a_violation_found_by_the_referee_is_marked_at_its_event() {
+fn the_event_that_violates_a_figure_2_rule_is_marked() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let events = [(1000, 1), (1000, 2), (9000, 1)]
         .map(|(t, server)| event_line(t, server, 1, "TIMER", "election timeout", ""));
@@ -209,7 +209,7 @@ fn invalid_files_and_options_are_explained() {
 /// Checks that the message of a failed check is in the trace and is shown by every command that
 /// reads traces. The test uses a real trace of the fixture whose check fails.
 #[test]
-fn a_failed_check_is_found_in_its_trace() {
+fn the_trace_contains_the_message_of_a_failed_check() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
     let lab = |arguments: &[&str]| {
@@ -235,7 +235,7 @@ fn a_failed_check_is_found_in_its_trace() {
 /// Checks that `--first-bad` works even if the servers' columns do not fit. A trace of Lab 4B has
 /// twelve servers, which is too many for any terminal.
 #[test]
-fn the_first_bad_option_works_even_if_the_columns_do_not_fit() {
+fn the_first_bad_event_is_shown_even_if_the_columns_do_not_fit() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
     let run = Command::new(test_support::lab_program_path())
@@ -285,7 +285,7 @@ fn a_refused_vote_is_shown_with_its_reason() {
 /// uses a real run in which a leader is disconnected and reconnected.
 #[test]
 fn the_reason_why_a_leader_steps_down_is_shown() {
-    let lab = test_support::Lab::new();
+    let lab = test_support::LabRunner::new();
     let run = lab.run(&["test", "TestReElection2A", "--seed=1", "--trace=run.jsonl"]);
     assert_eq!(run.status.code(), Some(0), "{}", stdout(&run));
     let leaders = stdout(&lab.run(&["logs", "run.jsonl", "--topic=leader", "--list"]));
@@ -304,7 +304,7 @@ fn the_reason_why_a_leader_steps_down_is_shown() {
 /// a real run in which all shards move.
 #[test]
 fn lab_logs_shows_the_history_of_a_key_shard_or_client() {
-    let lab = test_support::Lab::new();
+    let lab = test_support::LabRunner::new();
     assert!(
         lab.run(&["test", "4B/TestJoinLeave", "--seed=1", "--trace=run.jsonl"]).status.success()
     );

@@ -6,7 +6,7 @@ use std::{
     process::{Command, Output},
 };
 
-use protocol::Kind;
+use protocol::TestKind;
 use regex_lite::Regex;
 use tempfile::TempDir;
 
@@ -41,10 +41,10 @@ fn scenario_names() -> Vec<String> {
 /// Each scenario writes its trace and page to the paths that it prints, and the command that it
 /// suggests shows some events.
 #[test]
-fn every_scenario_is_reported_and_can_be_looked_at() {
+fn every_scenario_writes_a_trace_and_an_html_page() {
     let names = scenario_names();
     let cases =
-        test_support::all_test_cases().into_iter().filter(|case| case.kind == Kind::Scenario);
+        test_support::all_test_cases().into_iter().filter(|case| case.kind == TestKind::Scenario);
     assert_eq!(names.len(), cases.count(), "{names:?}");
     let scene = Regex::new(r"(?m)^ +\d+\.\d{3} s  \S").expect("a regular expression");
     for name in names {
@@ -76,7 +76,7 @@ fn every_scenario_is_reported_and_can_be_looked_at() {
 
 /// The same seed gives the same output, and another seed gives different output.
 #[test]
-fn a_seed_decides_what_is_printed() {
+fn the_seed_determines_the_output() {
     let folder = temporary_folder();
     let play = |seed| {
         bytes_to_string(&run_lab_scenario(folder.path(), &["two-leaders", "--seed", seed]).stdout)

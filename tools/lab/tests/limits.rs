@@ -11,7 +11,7 @@ use std::{
 };
 
 use nix::unistd::geteuid;
-use test_support::{Lab, assert_contains_all, output_to_string, run_lab_expecting_code};
+use test_support::{LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code};
 
 /// The UID of an unprivileged user without any processes. It is needed because the process limit
 /// does not apply to root.
@@ -19,7 +19,7 @@ const UNPRIVILEGED_UID: &str = "64117";
 
 #[test]
 fn a_message_storm_is_reported_with_its_sender_and_request_type() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let output = lab.run(&["test", "TestFixtureStorm", "--seed", "1"]);
     let printed = output_to_string(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{printed}");
@@ -63,7 +63,7 @@ fn a_busy_loop_is_distinguished_from_a_blocking_call() {
 
 /// Blocking calls are also detected in a graded submission, which cannot read `/proc`.
 #[test]
-fn a_blocking_call_is_detected_without_proc() {
+fn a_blocking_call_is_detected_without_the_proc_file_system() {
     let limited = UlimitFixture::new();
     let suite = limited.lab.folder.path().join("ground-suite");
     let real = suite.with_extension("real");
@@ -138,13 +138,13 @@ fn a_slow_history_check_is_not_reported_as_a_hang() {
 
 /// A copy of `lab` and of one suite that any user can execute, for tests under a `ulimit`.
 struct UlimitFixture {
-    lab: Lab,
+    lab: LabRunner,
     program: PathBuf,
 }
 
 impl UlimitFixture {
     fn new() -> Self {
-        let lab = Lab::new();
+        let lab = LabRunner::new();
         let folder = lab.folder.path();
         for name in ["lab", "ground-suite"] {
             fs::copy(test_support::programs_folder().join(name), folder.join(name))
@@ -194,7 +194,7 @@ impl UlimitFixture {
 }
 
 #[test]
-fn too_few_open_files_are_the_machines_fault() {
+fn a_low_open_file_limit_is_reported_as_a_machine_problem() {
     let limits: Vec<String> = (6..24).map(|count| format!("ulimit -n {count}")).collect();
     UlimitFixture::new().assert_pass_or_reported_shortage(
         &limits,
@@ -204,7 +204,7 @@ fn too_few_open_files_are_the_machines_fault() {
 }
 
 #[test]
-fn too_few_processes_are_the_machines_fault() {
+fn a_low_process_limit_is_reported_as_a_machine_problem() {
     // The process limit does not apply to root, so use another user.
     let other = if geteuid().is_root() {
         format!("exec setpriv --reuid {UNPRIVILEGED_UID} --clear-groups")
@@ -223,7 +223,7 @@ fn too_few_processes_are_the_machines_fault() {
 }
 
 #[test]
-fn too_little_memory_is_the_machines_fault() {
+fn a_low_memory_limit_is_reported_as_a_machine_problem() {
     let limited = UlimitFixture::new();
     let output = limited
         .run("ulimit -v 20000", &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"]);
@@ -279,8 +279,8 @@ fn an_oom_kill_is_reported_as_a_lack_of_memory() {
 
 /// Lab 1 writes files. A file size limit acts like a full disk, and needs no privileges.
 #[test]
-fn too_little_disk_space_is_the_machines_fault() {
-    let lab = Lab::new();
+fn a_lack_of_disk_space_is_reported_as_a_machine_problem() {
+    let lab = LabRunner::new();
     let script = "ulimit -f 100; exec \"$0\" test 1/wc --seed 1";
     let mut command = Command::new("bash");
     command

@@ -10,7 +10,7 @@ use std::{
 };
 
 use test_support::{
-    Lab, assert_contains_all, load_page_in_browser, output_to_string, run_lab_expecting_code,
+    LabRunner, assert_contains_all, load_page_in_browser, output_to_string, run_lab_expecting_code,
 };
 
 /// The browser option that grants 3000 ms of virtual time, without which a headless browser
@@ -55,7 +55,7 @@ fn body_tag_after_script(
 }
 
 /// Runs a fixture that fails, and returns its trace.
-fn trace_of_failing_test(lab: &Lab, test: &str) -> PathBuf {
+fn trace_of_failing_test(lab: &LabRunner, test: &str) -> PathBuf {
     let output = lab.run(&["test", test, "--seed=1"]);
     assert_eq!(
         output.status.code(),
@@ -68,14 +68,14 @@ fn trace_of_failing_test(lab: &Lab, test: &str) -> PathBuf {
 }
 
 /// Runs `lab view` on a trace, and returns the path of the page.
-fn run_lab_view(lab: &Lab, trace: &Path) -> PathBuf {
+fn run_lab_view(lab: &LabRunner, trace: &Path) -> PathBuf {
     let output = lab.run(&["view", &trace.display().to_string()]);
     assert_eq!(output.status.code(), Some(0), "{}", output_to_string(&output.stderr));
     trace.with_extension("html")
 }
 
 /// Runs `lab logs` on a trace with the options `more`, and returns its output.
-fn run_lab_logs(lab: &Lab, trace: &Path, more: &[&str]) -> String {
+fn run_lab_logs(lab: &LabRunner, trace: &Path, more: &[&str]) -> String {
     let output = lab.run(&[&["logs", &trace.display().to_string()], more].concat());
     output_to_string(&output.stdout)
 }
@@ -84,7 +84,7 @@ fn run_lab_logs(lab: &Lab, trace: &Path, more: &[&str]) -> String {
 /// time in the diagram and back.
 #[test]
 fn the_history_page_and_the_diagram_link_to_each_other() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let trace = trace_of_failing_test(&lab, "TestFixtureStale3A");
     let history = trace.with_file_name("3A-TestFixtureStale3A-1-history.html");
     let script = "
@@ -170,7 +170,7 @@ fn attribute(body: &str, name: &str) -> String {
 /// page. The test also covers the shortcuts and a narrow window.
 #[test]
 fn two_minutes_of_failed_elections_are_folded_into_a_few_lines() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let trace = trace_of_failing_test(&lab, "TestFixtureNoMajority3A");
     for more in [&["--list"][..], &["--list", "--messages"], &["--list", "--first-bad"]] {
         let shown = run_lab_logs(&lab, &trace, more);
@@ -244,8 +244,8 @@ fn two_minutes_of_failed_elections_are_folded_into_a_few_lines() {
 
 /// The pages follow the system's dark mode, but print on one white sheet.
 #[test]
-fn pages_follow_dark_mode_but_print_on_white() {
-    let lab = Lab::new();
+fn pages_support_dark_mode_and_have_a_white_background_when_printed() {
+    let lab = LabRunner::new();
     let trace = trace_of_failing_test(&lab, "TestFixtureStale3A");
     let script = "
         const ground = () => getComputedStyle(document.body).backgroundColor;

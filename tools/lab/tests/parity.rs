@@ -1,7 +1,7 @@
 //! Checks that every test of the course exists here as an official test, with the same name, title
 //! and order.
 
-use protocol::Kind;
+use protocol::TestKind;
 
 /// Name and title of the official tests of one part, in order.
 type TestNamesAndTitles = &'static [(&'static str, &'static str)];
@@ -10,7 +10,7 @@ type TestNamesAndTitles = &'static [(&'static str, &'static str)];
 #[track_caller]
 fn assert_official_tests(part: &str, expected: TestNamesAndTitles) {
     let all = test_support::all_test_cases();
-    let official = all.iter().filter(|case| case.kind == Kind::Official && case.part == part);
+    let official = all.iter().filter(|case| case.kind == TestKind::Official && case.part == part);
     let found: Vec<_> = official.map(|case| (case.name, case.title)).collect();
     assert_eq!(found, expected, "part {part}");
 }
@@ -36,7 +36,8 @@ fn labrpc() {
         "TestBenchmark",
     ];
     let all = test_support::all_test_cases();
-    let official = all.iter().filter(|case| case.kind == Kind::Official && case.part == "labrpc");
+    let official =
+        all.iter().filter(|case| case.kind == TestKind::Official && case.part == "labrpc");
     assert_eq!(official.map(|case| case.name).collect::<Vec<_>>(), names);
 }
 

@@ -5,7 +5,7 @@
 
 use std::{fs, path::Path, process::Command};
 
-use test_support::{Lab, assert_contains_all, output_to_string, run_lab_expecting_code};
+use test_support::{LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code};
 
 /// Returns `file:line` for the first line that contains `code` after the line that contains
 /// `after`.
@@ -63,7 +63,7 @@ fn a_call_of_thread_sleep_is_reported_with_advice() {
 #[test]
 fn a_timeout_reports_the_lines_where_the_test_and_the_servers_wait() {
     let text = run_lab_expecting_code(1, &["test", "TestFixtureNoAnswer2A"]);
-    let test = find_source_location(RAFT_FIXTURES, "async fn no_answer_2a", "answer.await");
+    let test = find_source_location(RAFT_FIXTURES, "async fn test_never_ends_2a", "answer.await");
     assert_contains_all(
         &text,
         &[
@@ -92,7 +92,7 @@ fn the_report_shows_where_a_server_waits_on_the_apply_channel() {
 /// Checks that tasks are located however they were spawned. The fixture starts one task with each
 /// of tokio's spawn functions, and each task waits at a different line.
 #[test]
-fn a_task_is_found_however_it_was_started() {
+fn the_report_locates_tasks_from_every_tokio_spawn_function() {
     let text = run_lab_expecting_code(1, &["test", "TestFixtureTasks"]);
     for code in
         ["spawned.notified()", "of_module.notified()", "in_set.notified()", "tokio::select!"]
@@ -149,7 +149,7 @@ fn a_panic_caused_by_a_request_names_the_line_that_sent_it() {
 
 #[test]
 fn the_full_backtrace_is_printed_on_request() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let run = |value: &str| {
         let mut command = lab.command(&["test", "TestFixturePanic"]);
         output_to_string(
@@ -219,7 +219,7 @@ fn a_test_that_needs_a_missing_optional_feature_is_reported_as_skipped() {
 /// beginning of the trace.
 #[test]
 fn a_truncated_trace_is_reported_as_incomplete() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let folder = lab.folder.path().join("lab");
     fs::create_dir(&folder).expect("it is ours");
     let mut command = Command::new("unshare");

@@ -9,7 +9,7 @@ use std::{
 };
 
 use tempfile::TempDir;
-use test_support::{Lab, assert_contains_all, output_to_string};
+use test_support::{LabRunner, assert_contains_all, output_to_string};
 
 /// Creates a temporary folder.
 fn temporary_folder() -> TempDir {
@@ -24,7 +24,7 @@ fn write_shell_script(file: &Path, lines: &str) {
 
 /// Runs `lab` with the suites in `folder`.
 fn run_lab_with_suites_in(folder: &Path, arguments: &[&str]) -> Output {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     lab.command(arguments).env("LAB_SUITES", folder).output().expect("lab can be started")
 }
 
@@ -107,7 +107,7 @@ fn an_external_subcommand_reports_its_missing_program() {
         "--help should not list a command whose program is missing"
     );
     assert_contains_all(
-        &output_to_string(&Lab::new().run(&["--help"]).stdout),
+        &output_to_string(&LabRunner::new().run(&["--help"]).stdout),
         &["lab watch, lab explore, lab shrink, lab check, lab hand-in, lab handout, lab grade"],
     );
     assert_eq!(run(&["test", "2A"]).status.code(), Some(4), "no test matches without a suite");
@@ -151,7 +151,7 @@ fn the_debugger_is_started_with_the_test_and_seed() {
         &debugger,
         "echo \"$@\"; while [ \"$1\" != --args ]; do shift; done; shift; exec \"$@\"",
     );
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let debug = |arguments: &[&str]| {
         let mut command = lab.command(&[&["debug"], arguments].concat());
         // Use the real workspace, whose third-party crates are already compiled.
@@ -190,7 +190,7 @@ fn the_build_only_option_prints_how_to_start_each_suite() {
         &cargo,
         &format!("{metadata}\necho '{{\"executable\":\"{}\"}}'", suite.display()),
     );
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let mut command = lab.command(&["debug", "--build-only"]);
     let output = command.current_dir(env!("CARGO_MANIFEST_DIR")).env("CARGO", &cargo).output();
     let output = output.expect("lab can be started");

@@ -169,7 +169,7 @@ fn synthetic_trace(events: u64) -> String {
 /// Even with 200,000 events, the page draws no more than a screen can show, at any zoom level.
 /// Times are printed, but not checked.
 #[test]
-fn a_huge_trace_draws_only_what_fits() {
+fn the_page_of_a_huge_trace_draws_only_the_events_that_fit_on_screen() {
     let folder = folder_with_trace(&synthetic_trace(200_000));
     let Some(body) = body_tag_after_interaction(&folder) else { return };
     let (all, near) =
@@ -239,7 +239,7 @@ fn bad_files_are_refused() {
 
 /// A trace without events gives a valid, empty page.
 #[test]
-fn an_empty_trace_is_an_empty_page() {
+fn an_empty_trace_produces_a_valid_empty_page() {
     let folder = folder_with_trace(&format!("{TRACE_HEADER}\n"));
     run_lab_expecting_status(0, &folder, &["view", "run.jsonl"]);
     let Some((dom, log)) =

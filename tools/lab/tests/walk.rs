@@ -94,7 +94,7 @@ fn assert_suggested_commands_reveal_cause(fault: &FailingFixture) {
 }
 
 #[test]
-fn the_report_leads_to_a_failed_check() {
+fn suggested_commands_reveal_a_failed_check() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureCheck",
@@ -108,7 +108,7 @@ fn the_report_leads_to_a_failed_check() {
 }
 
 #[test]
-fn the_report_leads_to_a_broken_invariant() {
+fn suggested_commands_reveal_a_broken_invariant() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixturePromise",
@@ -118,7 +118,7 @@ fn the_report_leads_to_a_broken_invariant() {
 }
 
 #[test]
-fn the_report_leads_to_a_panic_in_a_task() {
+fn suggested_commands_reveal_a_panic_in_a_task() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureTaskPanic",
@@ -128,7 +128,7 @@ fn the_report_leads_to_a_panic_in_a_task() {
 }
 
 #[test]
-fn the_report_leads_to_the_cause_of_a_panic_in_a_provided_crate() {
+fn suggested_commands_reveal_the_cause_of_a_panic_in_a_provided_crate() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "2A",
         test: "TestFixtureNoService2A",
@@ -138,7 +138,7 @@ fn the_report_leads_to_the_cause_of_a_panic_in_a_provided_crate() {
 }
 
 #[test]
-fn the_report_leads_to_a_wait_that_never_ends() {
+fn suggested_commands_reveal_a_wait_that_never_ends() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureHang",
@@ -150,7 +150,7 @@ fn the_report_leads_to_a_wait_that_never_ends() {
 }
 
 #[test]
-fn the_report_leads_to_a_lock_that_is_taken_twice() {
+fn suggested_commands_reveal_a_lock_that_is_taken_twice() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureDeadlock",
@@ -160,7 +160,7 @@ fn the_report_leads_to_a_lock_that_is_taken_twice() {
 }
 
 #[test]
-fn the_report_leads_to_an_endless_loop() {
+fn suggested_commands_reveal_an_endless_loop() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureSpin",
@@ -170,7 +170,7 @@ fn the_report_leads_to_an_endless_loop() {
 }
 
 #[test]
-fn the_report_leads_to_a_read_that_is_not_linearizable() {
+fn suggested_commands_reveal_a_read_that_is_not_linearizable() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "3A",
         test: "TestFixtureStale3A",
@@ -196,7 +196,7 @@ fn the_report_explains_why_a_test_exceeds_two_minutes() {
 }
 
 #[test]
-fn the_report_leads_to_the_sender_of_a_message_storm() {
+fn suggested_commands_reveal_the_sender_of_a_message_storm() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureStorm",
@@ -212,7 +212,7 @@ fn the_report_leads_to_the_sender_of_a_message_storm() {
 }
 
 #[test]
-fn the_report_leads_to_code_that_is_too_slow() {
+fn suggested_commands_reveal_code_that_is_too_slow() {
     assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureWork",

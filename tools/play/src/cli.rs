@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_definition_is_consistent() {
+    fn clap_accepts_the_command_line_definition() {
         Cli::command().debug_assert();
     }
 }

@@ -6,7 +6,7 @@ use std::{convert::Infallible, fs, io, sync::Arc, time::Duration};
 use bytes::Bytes;
 use futures::{FutureExt, Stream, StreamExt, channel::mpsc, future, stream};
 use hyper::body::Frame;
-use protocol::Start;
+use protocol::SearchStartPoint;
 use search::{Search, SearchOptions, cores};
 use serde::Serialize;
 
@@ -67,7 +67,7 @@ async fn search(
         time: SEARCH_TIME_LIMIT,
         unreduced: false,
         jobs: cores(),
-        start: Some(Start { schedule, at_ms: order.at_ms }),
+        start: Some(SearchStartPoint { schedule, at_ms: order.at_ms }),
     };
     let mut search = Search::new(&options, [(program.case, &program.suite)]);
     Ok(match search.search_all_levels(send).await? {

@@ -29,7 +29,11 @@ impl RequestGuard {
     }
 
     /// Returns the part of the path after the secret, or `None` if the request is rejected.
-    pub(crate) fn route<'a>(&self, path: &'a str, headers: &HeaderMap) -> Option<&'a str> {
+    pub(crate) fn authorize_and_strip_secret<'a>(
+        &self,
+        path: &'a str,
+        headers: &HeaderMap,
+    ) -> Option<&'a str> {
         let text = |name| headers.get(name).map(|value| value.to_str().unwrap_or_default());
         let is_our_host = text(header::HOST) == Some(&self.host);
         let is_our_origin = text(header::ORIGIN)
@@ -52,7 +56,7 @@ mod tests {
             if let Some(origin) = origin {
                 headers.insert(header::ORIGIN, origin.parse().expect("a header"));
             }
-            guard.route(path, &headers)
+            guard.authorize_and_strip_secret(path, &headers)
         };
         assert_eq!(route("/abc/", "127.0.0.1:7", None), Some(""));
         assert_eq!(route("/abc/run", "127.0.0.1:7", Some("http://127.0.0.1:7")), Some("run"));

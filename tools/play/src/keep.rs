@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn a_module_is_added_to_the_list() {
+    fn a_new_module_is_declared_and_its_tests_are_registered() {
         let text =
             "mod a;\nmod b;\n\npub fn cases() -> Vec<Case> {\n    let mut all = a();\n    all\n}\n";
         let longer = "mod a;\nmod b;\nmod c;\n\npub fn cases() -> Vec<Case> {\n    let mut all = a();\n    all.extend(c::cases());\n    all\n}\n";

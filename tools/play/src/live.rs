@@ -73,7 +73,8 @@ impl ProgramRebuilder {
             let file = saved.wait_for_change().await;
             let file = file.strip_prefix(root).unwrap_or(&file).display().to_string();
             self.publish_build_status(&file, true, String::new());
-            let built = build::build_quietly(root, &build::programs([&*suite])).await?;
+            let built =
+                build::build_quietly(root, &build::programs_needed_by_suites([&*suite])).await?;
             let errors = match built {
                 Ok(folder) => match self.program().reload_after_rebuild(&folder) {
                     Some(program) => {

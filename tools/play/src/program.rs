@@ -3,7 +3,7 @@
 use std::{fs, io, path::Path, time::Instant};
 
 use protocol::{
-    Clock, Failure, FailureKind, Kind, Play, RunSpec, TestCase, TraceMode,
+    Clock, Failure, FailureKind, FaultSelection, RunSpec, TestCase, TestKind, TraceMode,
     course::{self, Edition},
     schedule::Schedule,
 };
@@ -63,7 +63,7 @@ pub(crate) struct RunRequest {
     pub(crate) faults: usize,
 }
 
-/// The result of a run.
+/// The result of a run, which the server sends to the page in response to a `RunRequest`.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Answer {
     /// The run's failure message, or `None` if it passed.
@@ -110,7 +110,7 @@ impl InitialRun {
                 edition.year()
             )));
         }
-        if case.real_clock || case.kind == Kind::Threaded {
+        if case.real_clock || case.kind == TestKind::Threaded {
             return Err(usage(format!(
                 "{} runs in real time, so its runs cannot be replayed",
                 case.name
@@ -192,7 +192,7 @@ impl TestProgram {
         let folder = tempfile::tempdir()?;
         let recorded = folder.path().join("noted");
         let usual = new_run_spec(&self.case, seed, Clock::Virtual, TraceMode::Off, None);
-        let spec = RunSpec { play: Play::Noted(recorded.clone()), strict: true, ..usual };
+        let spec = RunSpec { play: FaultSelection::Noted(recorded.clone()), strict: true, ..usual };
         child::run(self.suite.command().into(), &spec, None).await;
         self.random_decisions = fs::read_to_string(recorded)?;
         Ok(())
@@ -230,7 +230,7 @@ impl TestProgram {
         let reading = TraceReader::start_reading(folder.path().join("trace"))?;
         let mode = TraceMode::Picture(reading.file.clone());
         let usual = new_run_spec(&self.case, request.seed, Clock::Virtual, mode, None);
-        let spec = RunSpec { play: Play::Schedule(schedule), strict: true, ..usual };
+        let spec = RunSpec { play: FaultSelection::Schedule(schedule), strict: true, ..usual };
         let ended = child::run(self.suite.command().into(), &spec, None).await;
         let trace = reading.finish_reading().await?;
         let output = ended.output.text();

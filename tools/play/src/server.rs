@@ -103,7 +103,7 @@ impl Server {
 impl SharedServerState {
     async fn handle_request(&self, request: Request<Incoming>) -> HttpResponse {
         let path = request.uri().path().to_owned();
-        let Some(route) = self.guard.route(&path, request.headers()) else {
+        let Some(route) = self.guard.authorize_and_strip_secret(&path, request.headers()) else {
             return response(
                 StatusCode::FORBIDDEN,
                 "text/plain",

@@ -7,7 +7,7 @@ use nix::unistd::{Pid, SysconfVar, sysconf};
 
 /// What the processes of a group are doing.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Activity {
+pub(crate) struct ProcessGroupActivity {
     /// Whether any of their threads is running or runnable.
     pub(crate) is_runnable: bool,
     /// The CPU time that the living processes have used so far.
@@ -15,7 +15,7 @@ pub(crate) struct Activity {
 }
 
 /// Returns the activity of a process group.
-pub(crate) fn process_group_activity(group: Pid) -> Activity {
+pub(crate) fn process_group_activity(group: Pid) -> ProcessGroupActivity {
     if Path::new("/proc/self").exists() {
         activity_from_proc(group)
     } else {
@@ -24,8 +24,8 @@ pub(crate) fn process_group_activity(group: Pid) -> Activity {
 }
 
 /// Gets the activity of a process group from `ps`, for systems without `/proc` such as macOS.
-fn activity_from_ps(group: Pid) -> Activity {
-    let mut activity = Activity::default();
+fn activity_from_ps(group: Pid) -> ProcessGroupActivity {
+    let mut activity = ProcessGroupActivity::default();
     let Ok(table) =
         Command::new("ps").args(["-A", "-o", "pgid=", "-o", "state=", "-o", "time="]).output()
     else {
@@ -46,8 +46,8 @@ fn activity_from_ps(group: Pid) -> Activity {
 }
 
 /// Reads the activity of a process group from `/proc`.
-fn activity_from_proc(group: Pid) -> Activity {
-    let (mut activity, mut ticks) = (Activity::default(), 0);
+fn activity_from_proc(group: Pid) -> ProcessGroupActivity {
+    let (mut activity, mut ticks) = (ProcessGroupActivity::default(), 0);
     for process in numbered_subfolders(Path::new("/proc")) {
         let Some(stat) = read_process_stat(&process).filter(|stat| stat.group == group.as_raw())
         else {
@@ -108,7 +108,7 @@ mod tests {
                 Command::new("sh").args(["-c", script]).process_group(0).spawn().expect("a shell");
             let group = Pid::from_raw(child.id().cast_signed());
             let start = Instant::now();
-            let is_seen = |activity: Activity| {
+            let is_seen = |activity: ProcessGroupActivity| {
                 activity.is_runnable == works && (!works || activity.used > Duration::ZERO)
             };
             while !is_seen(process_group_activity(group))

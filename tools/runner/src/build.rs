@@ -11,7 +11,7 @@ use tokio::process::Command;
 use xtask::cargo::{JSON_MESSAGES, Metadata, last_executable};
 
 /// Returns the programs that these suites need: the suites themselves, and the programs they start.
-pub fn programs<'a>(suites: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
+pub fn programs_needed_by_suites<'a>(suites: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
     let started = |suite: &'a str| lab_of_crate(suite).map_or(&[][..], |lab| lab.programs);
     let with_programs = |suite| std::iter::once(suite).chain(started(suite).iter().copied());
     let mut programs: Vec<&str> = suites.into_iter().flat_map(with_programs).collect();
@@ -23,7 +23,7 @@ pub fn programs<'a>(suites: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
 /// Returns the Cargo arguments that build these programs. `--workspace` gives each third-party
 /// crate the same features whichever programs are built, so it is compiled only once. The build
 /// driver, `xtask`, passes `--workspace` too.
-pub fn arguments<'a>(programs: &[&'a str]) -> Vec<&'a str> {
+pub fn cargo_build_arguments<'a>(programs: &[&'a str]) -> Vec<&'a str> {
     ["build", "--workspace"]
         .into_iter()
         .chain(programs.iter().flat_map(|name| ["--bin", *name]))
@@ -36,7 +36,7 @@ pub fn arguments<'a>(programs: &[&'a str]) -> Vec<&'a str> {
 /// # Errors
 /// If cargo cannot be started.
 pub async fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>> {
-    build_and_return_folder(cargo_command(root, &arguments(programs))).await
+    build_and_return_folder(cargo_command(root, &cargo_build_arguments(programs))).await
 }
 
 /// Like `build`, but for a copy of a workspace. The copy's crates must have a different version
@@ -51,7 +51,7 @@ pub async fn build_workspace_copy(
     shared: &Path,
     target: &Path,
 ) -> io::Result<Option<PathBuf>> {
-    let mut command = cargo_command(root, &arguments(programs));
+    let mut command = cargo_command(root, &cargo_build_arguments(programs));
     command.env("CARGO_BUILD_BUILD_DIR", shared).env("CARGO_TARGET_DIR", target);
     build_and_return_folder(command).await
 }
@@ -85,7 +85,7 @@ pub async fn build_for_debugger(
     shared: &Path,
     target: &Path,
 ) -> io::Result<Option<PathBuf>> {
-    let mut command = cargo_command(root, &arguments(programs));
+    let mut command = cargo_command(root, &cargo_build_arguments(programs));
     command.env("CARGO_BUILD_BUILD_DIR", shared).env("CARGO_TARGET_DIR", target);
     command.env("CARGO_PROFILE_DEV_DEBUG", "full").env("CARGO_PROFILE_DEV_OPT_LEVEL", "0");
     build_and_return_folder(command).await
@@ -103,7 +103,7 @@ pub async fn build_quietly(
     root: &Path,
     programs: &[&str],
 ) -> io::Result<Result<PathBuf, CompileErrors>> {
-    let mut command = cargo_command(root, &arguments(programs));
+    let mut command = cargo_command(root, &cargo_build_arguments(programs));
     let output = command.arg(JSON_MESSAGES).output().await?;
     let errors = || CompileErrors(String::from_utf8_lossy(&output.stderr).into_owned());
     Ok(if output.status.success() {
@@ -161,12 +161,15 @@ mod tests {
 
     #[test]
     fn only_the_needed_programs_are_built() {
-        assert_eq!(programs(["raft-suite", "raft-suite"]), ["raft-suite"]);
-        let both = programs(["shardkv-suite", "mapreduce-suite"]);
+        assert_eq!(programs_needed_by_suites(["raft-suite", "raft-suite"]), ["raft-suite"]);
+        let both = programs_needed_by_suites(["shardkv-suite", "mapreduce-suite"]);
         assert_eq!(
             both,
             ["mapreduce-suite", "mrcoordinator", "mrsequential", "mrworker", "shardkv-suite"]
         );
-        assert_eq!(arguments(&["a", "b"]), ["build", "--workspace", "--bin", "a", "--bin", "b"]);
+        assert_eq!(
+            cargo_build_arguments(&["a", "b"]),
+            ["build", "--workspace", "--bin", "a", "--bin", "b"]
+        );
     }
 }

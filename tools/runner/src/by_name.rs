@@ -6,7 +6,7 @@
 
 use std::{env, path::Path, process::Command};
 
-use protocol::{Clock, Kind, LIST_ARGUMENT, Listing, TestCase, TraceMode};
+use protocol::{Clock, LIST_ARGUMENT, TestCase, TestKind, TestListing, TraceMode};
 use tokio::runtime::Builder;
 
 use crate::{child, failure, order::new_run_spec, seed, words::clock_option, workspace};
@@ -72,7 +72,7 @@ pub fn assert_lists_official_tests(program: &str, here: &[(&str, &str)]) {
         .map(|(part, identifier)| (*part, test_name_from_identifier(identifier)))
         .collect();
     let cases = cases(program);
-    let official = cases.iter().filter(|case| case.kind == Kind::Official);
+    let official = cases.iter().filter(|case| case.kind == TestKind::Official);
     let there: Vec<(&str, String)> =
         official.map(|case| (case.part, case.name.to_owned())).collect();
     assert_eq!(
@@ -90,7 +90,7 @@ fn test_name_from_identifier(identifier: &str) -> String {
 fn cases(program: &str) -> Vec<TestCase> {
     let output =
         Command::new(program).arg(LIST_ARGUMENT).output().expect("cargo has built the program");
-    Listing::from_json(&String::from_utf8_lossy(&output.stdout))
+    TestListing::from_json(&String::from_utf8_lossy(&output.stdout))
         .expect("a suite lists its tests")
         .tests
 }

@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use protocol::{Line, Message, RUN_ARGUMENT, RunRecord, RunSpec};
+use protocol::{JsonLine, RUN_ARGUMENT, RunMessage, RunRecord, RunSpec};
 use tokio::{
     net::UnixStream,
     process::{Child, ChildStderr, ChildStdout, Command},
@@ -17,7 +17,7 @@ use tokio::{
 };
 
 use crate::{
-    activity::Activity,
+    activity::ProcessGroupActivity,
     family::{self, ProcessGroup},
     machine::{oom_kill_count, peak_child_memory},
     source::{Output, StreamReader},
@@ -48,7 +48,7 @@ pub struct SectionEvent {
     /// The output since the previous step.
     pub printed: Output,
     /// The run's message, which names the section and states whether it began or passed.
-    pub message: Message,
+    pub message: RunMessage,
 }
 
 /// A callback that is told whenever a section of a run begins or ends. It returns no error, because
@@ -153,7 +153,7 @@ impl Process {
                 bytes = self.stderr.next() => self.output.stderr.push(&bytes),
                 status = self.child.wait() => break Exit::Ended(status),
                 () = &mut deadline => {
-                    let Activity { is_runnable, used: now } = self.group.activity();
+                    let ProcessGroupActivity { is_runnable, used: now } = self.group.activity();
                     // The process may be late only because it has not been given a CPU.
                     let is_starved = is_runnable && now.saturating_sub(*used.get_or_insert(now)) < EXIT_TIME_MAX;
                     if !is_starved || Instant::now() >= last {
@@ -203,7 +203,7 @@ impl Process {
             // roughly belongs to that section. When one begins, the pending output may already be
             // the new section's, so it is left to appear under its title.
             let printed = match message {
-                Message::Passed(_) => self.take_output(),
+                RunMessage::Passed(_) => self.take_output(),
                 _ => Output::default(),
             };
             live(SectionEvent { printed, message }).await;

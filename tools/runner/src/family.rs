@@ -12,7 +12,7 @@ use nix::{
 };
 use tokio::process::{Child, Command};
 
-use crate::activity::{self, Activity};
+use crate::activity::{self, ProcessGroupActivity};
 
 /// The PIDs of the processes that we have started, each kept until its group is killed.
 static STARTED: Mutex<BTreeSet<i32>> = Mutex::new(BTreeSet::new());
@@ -41,7 +41,7 @@ pub struct ProcessGroup(Option<Pid>);
 
 impl ProcessGroup {
     /// Samples the activity of the group's processes.
-    pub(crate) fn activity(&self) -> Activity {
+    pub(crate) fn activity(&self) -> ProcessGroupActivity {
         self.0.map(activity::process_group_activity).unwrap_or_default()
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use protocol::{Clock, Play, RunSpec, TestCase, TraceMode};
+use protocol::{Clock, FaultSelection, RunSpec, TestCase, TraceMode};
 
 /// The CPU time limit on the virtual clock: ten times what the slowest official test takes on a
 /// slow machine.
@@ -39,7 +39,7 @@ pub fn new_run_spec(
         trace,
         wall_limit_seconds: wall_limit.unwrap_or_else(|| default_time_limit(clock)).as_secs_f64(),
         seconds_max: None,
-        play: Play::Chance,
+        play: FaultSelection::Chance,
         strict: case.kind.is_strict(),
     }
 }

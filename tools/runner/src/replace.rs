@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_earlier_results_are_replaced() {
+    fn a_non_empty_file_is_overwritten_only_if_it_holds_earlier_output() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let file = folder.path().join("file");
         assert!(check_may_overwrite(&file, TRACE_MARKER).is_ok());

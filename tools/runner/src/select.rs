@@ -3,7 +3,7 @@
 use std::fmt;
 
 use protocol::{
-    Kind, TestCase,
+    TestCase, TestKind,
     course::{self, Edition, FOUNDATION, edition_of},
 };
 use regex_lite::Regex;
@@ -125,8 +125,8 @@ fn last_segment(path: &str) -> &str {
 /// Returns whether this test is selected when the user names its part, such as `2A`. `extra` is the
 /// option `--extra`.
 fn is_selected_with_its_part(case: &TestCase, extra: bool) -> bool {
-    matches!(case.kind, Kind::Official | Kind::Threaded)
-        || (extra && matches!(case.kind, Kind::Extra | Kind::Scenario))
+    matches!(case.kind, TestKind::Official | TestKind::Threaded)
+        || (extra && matches!(case.kind, TestKind::Extra | TestKind::Scenario))
 }
 
 /// Returns the indices of the tests that one pattern matches. The first interpretation that matches
@@ -182,14 +182,10 @@ fn match_by_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize> {
     let is_named = |case: &TestCase| {
         belongs_to(case, pattern) || (is_edition && is_test_of_provided_code(case))
     };
-    let found = indices_where(all, |case| {
-        is_named(case) && is_selected_with_its_part(case, extra)
-    });
+    let found = indices_where(all, |case| is_named(case) && is_selected_with_its_part(case, extra));
     // If a part has only extra tests, its name selects those tests.
     if found.is_empty() {
-        indices_where(all, |case| {
-            is_named(case) && is_selected_with_its_part(case, true)
-        })
+        indices_where(all, |case| is_named(case) && is_selected_with_its_part(case, true))
     } else {
         found
     }
@@ -216,7 +212,7 @@ fn match_within_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize>
 /// Returns the indices of the tests whose Rust function `pattern` names. Fixtures never match.
 fn match_by_function_name(all: &[TestCase], pattern: &str, _extra: bool) -> Vec<usize> {
     let wanted = last_segment(pattern);
-    indices_where(all, |case| case.kind != Kind::Fixture && case.function_name() == wanted)
+    indices_where(all, |case| case.kind != TestKind::Fixture && case.function_name() == wanted)
 }
 
 /// Matches a regular expression. As with `go test -run` and Cargo, the expression may match
@@ -227,7 +223,7 @@ fn match_by_regex(all: &[TestCase], pattern: &str) -> Result<Vec<usize>, Selecti
         reason: error.to_string(),
     };
     let expression = Regex::new(pattern).map_err(bad)?;
-    Ok(indices_where(all, |case| case.kind != Kind::Fixture && expression.is_match(case.name)))
+    Ok(indices_where(all, |case| case.kind != TestKind::Fixture && expression.is_match(case.name)))
 }
 
 /// Builds the error for a pattern that matches no test, with suggestions of similar names.
@@ -283,7 +279,10 @@ fn most_similar_names(all: &[TestCase], pattern: &str) -> Vec<String> {
 }
 
 /// Returns a pattern that matches only this test among `known`, and is safe for a shell and make.
-pub fn pattern<'a>(case: &TestCase, known: impl IntoIterator<Item = &'a TestCase>) -> String {
+pub fn unique_pattern_for_test<'a>(
+    case: &TestCase,
+    known: impl IntoIterator<Item = &'a TestCase>,
+) -> String {
     // Make would end the name at a space. In a regular expression, a dot matches the space instead.
     let name = case.name.replace(' ', ".");
     let is_in_default_edition = |case: &TestCase| edition_of(case.part) == Edition::default();
@@ -324,7 +323,7 @@ mod tests {
 
     const fn case(
         part: &'static str,
-        kind: Kind,
+        kind: TestKind,
         name: &'static str,
         function: &'static str,
     ) -> TestCase {
@@ -333,15 +332,20 @@ mod tests {
 
     /// The sample tests from which the tests below select.
     const SAMPLE_TESTS: [TestCase; 9] = [
-        case("labrpc", Kind::Official, "TestBasic", "suite::basic"),
-        case("2A", Kind::Official, "TestInitialElection2A", "basic_2a::initial_election_2a"),
-        case("2A", Kind::Extra, "TestVotes2A", "basic_2a::votes_2a"),
-        case("2C", Kind::Official, "TestFigure82C", "persist_2c::figure8_2c"),
-        case("2C", Kind::Official, "TestFigure8Unreliable2C", "persist_2c::figure8_unreliable_2c"),
-        case("3A", Kind::Official, "TestBasic3A", "kv::basic_3a"),
-        case("4A", Kind::Official, "TestBasic", "ctrler::basic_4a"),
-        case("sim", Kind::Extra, "TestCarelessCode", "sim_suite::careless_code"),
-        case("sim", Kind::Fixture, "TestFixtureSpin", "sim_suite::spin"),
+        case("labrpc", TestKind::Official, "TestBasic", "suite::basic"),
+        case("2A", TestKind::Official, "TestInitialElection2A", "basic_2a::initial_election_2a"),
+        case("2A", TestKind::Extra, "TestVotes2A", "basic_2a::votes_2a"),
+        case("2C", TestKind::Official, "TestFigure82C", "persist_2c::figure8_2c"),
+        case(
+            "2C",
+            TestKind::Official,
+            "TestFigure8Unreliable2C",
+            "persist_2c::figure8_unreliable_2c",
+        ),
+        case("3A", TestKind::Official, "TestBasic3A", "kv::basic_3a"),
+        case("4A", TestKind::Official, "TestBasic", "ctrler::basic_4a"),
+        case("sim", TestKind::Extra, "TestCarelessCode", "sim_suite::careless_code"),
+        case("sim", TestKind::Fixture, "TestFixtureSpin", "sim_suite::spin"),
     ];
 
     /// Returns the names of the sample tests that `patterns` select.
@@ -399,13 +403,13 @@ mod tests {
     }
 
     #[test]
-    fn the_default_edition_wins_unless_a_part_is_named() {
+    fn a_pattern_selects_the_default_course_edition_unless_it_specifies_a_part() {
         let all = [
             SAMPLE_TESTS[0],
             SAMPLE_TESTS[5],
             SAMPLE_TESTS[6],
-            case("rsm1", Kind::Official, "TestBasic4A", "rsm::basic_4a"),
-            case("raft1", Kind::Official, "TestBasic3A", "raft::basic_3a"),
+            case("rsm1", TestKind::Official, "TestBasic4A", "rsm::basic_4a"),
+            case("raft1", TestKind::Official, "TestBasic3A", "raft::basic_3a"),
         ];
         let parts = |all: &[TestCase], patterns: &[&str]| -> Vec<&str> {
             let patterns: Vec<String> = patterns.iter().map(|&text| text.to_owned()).collect();
@@ -420,8 +424,8 @@ mod tests {
         assert_eq!(parts(&all, &["2026"]), ["labrpc", "rsm1", "raft1"]);
         assert_eq!(parts(&all, &[]), ["labrpc", "3A", "4A"]);
         assert_eq!(parts(&all[3..], &[]), ["rsm1", "raft1"]);
-        assert_eq!(pattern(&all[1], &all), "TestBasic3A");
-        assert_eq!(pattern(&all[4], []), "raft1/TestBasic3A");
+        assert_eq!(unique_pattern_for_test(&all[1], &all), "TestBasic3A");
+        assert_eq!(unique_pattern_for_test(&all[4], []), "raft1/TestBasic3A");
     }
 
     #[test]

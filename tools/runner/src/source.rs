@@ -59,12 +59,12 @@ impl<T: AsyncRead + AsFd + Unpin> StreamReader<T> {
 
 /// The last bytes of an output stream of any length.
 #[derive(Debug, Default)]
-pub struct Tail {
+pub struct OutputTail {
     bytes: Vec<u8>,
     dropped: u64,
 }
 
-impl Tail {
+impl OutputTail {
     /// Appends `bytes`, and drops the oldest bytes if the buffer gets too long.
     pub fn push(&mut self, bytes: &[u8]) {
         self.bytes.extend_from_slice(bytes);
@@ -107,9 +107,9 @@ impl Tail {
 #[derive(Debug, Default)]
 pub struct Output {
     /// The end of its standard output.
-    pub stdout: Tail,
+    pub stdout: OutputTail,
     /// The end of its standard error.
-    pub stderr: Tail,
+    pub stderr: OutputTail,
 }
 
 impl Output {
@@ -126,16 +126,16 @@ mod tests {
 
     #[test]
     fn a_short_output_is_kept_whole() {
-        let mut tail = Tail::default();
+        let mut tail = OutputTail::default();
         tail.push(b"hello\nwor");
         tail.push(b"ld");
         assert_eq!(tail.text("x"), "hello\nworld\n");
-        assert_eq!(Tail::default().text("x"), "");
+        assert_eq!(OutputTail::default().text("x"), "");
     }
 
     #[test]
-    fn long_output_keeps_its_end_and_reports_the_loss() {
-        let mut tail = Tail::default();
+    fn long_output_is_truncated_at_the_start_with_a_note() {
+        let mut tail = OutputTail::default();
         for _ in 0..10 {
             tail.push(&[b'a'; KEPT_BYTES_MAX / 4]);
         }

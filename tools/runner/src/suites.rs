@@ -18,7 +18,7 @@ use std::{
 };
 
 use protocol::{
-    LIST_ARGUMENT, Listing, TestCase,
+    LIST_ARGUMENT, TestCase, TestListing,
     course::{self, Lab, MY_TESTS_SUITE, is_my_test, lab_of_part},
 };
 use xtask::labs;
@@ -69,7 +69,7 @@ pub struct Suite {
     /// The program's file name, such as `raft-suite`.
     pub name: String,
     /// The list of tests that the program printed.
-    pub listing: Listing,
+    pub listing: TestListing,
     location: PathBuf,
     image: OpenExecutable,
 }
@@ -238,7 +238,7 @@ impl PendingListing {
                 stderr.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
             return Err(io::Error::other(format!("{}: {}", output.status, lines.join(" "))));
         }
-        let listing = Listing::from_json(&String::from_utf8_lossy(&output.stdout));
+        let listing = TestListing::from_json(&String::from_utf8_lossy(&output.stdout));
         let listing = listing.map_err(io::Error::other)?;
         Ok(Suite {
             name: name(location),

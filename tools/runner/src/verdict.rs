@@ -2,7 +2,7 @@
 
 use std::{io, os::unix::process::ExitStatusExt, process::ExitStatus, time::Duration};
 
-use protocol::{Failure, FailureKind, Line, Message, RunRecord, RunSpec, Section};
+use protocol::{Failure, FailureKind, JsonLine, RunMessage, RunRecord, RunSpec, Section};
 
 use crate::machine::{self, KILLED_FOR_MEMORY, MEMORY_MIN};
 
@@ -56,13 +56,13 @@ impl ReceivedMessages {
 
     /// Consumes bytes from the socket. Returns the messages about the start or end of a section
     /// that have now arrived completely.
-    pub(crate) fn receive(&mut self, bytes: &[u8], spec: &RunSpec) -> Vec<Message> {
+    pub(crate) fn receive(&mut self, bytes: &[u8], spec: &RunSpec) -> Vec<RunMessage> {
         let mut messages = Vec::new();
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
             self.line.extend_from_slice(piece);
             if piece.ends_with(b"\n") {
                 // Ignore malformed lines, because the code under test can write to any open file.
-                let message = Message::from_line(&self.line).ok();
+                let message = RunMessage::from_line(&self.line).ok();
                 messages.extend(message.and_then(|message| self.record_message(message, spec)));
             }
             if piece.ends_with(b"\n") || self.line.len() > LINE_BYTES_MAX {
@@ -74,15 +74,15 @@ impl ReceivedMessages {
 
     /// Records a message. Returns it if it marks the start or end of a section, and `None` for a
     /// heartbeat or a result.
-    fn record_message(&mut self, message: Message, spec: &RunSpec) -> Option<Message> {
+    fn record_message(&mut self, message: RunMessage, spec: &RunSpec) -> Option<RunMessage> {
         match &message {
-            Message::Begin(title) => self.begun = Some(title.clone()),
-            Message::Passed(section) => self.sections.push(section.clone()),
-            Message::Alive => {
+            RunMessage::Begin(title) => self.begun = Some(title.clone()),
+            RunMessage::Passed(section) => self.sections.push(section.clone()),
+            RunMessage::Alive => {
                 self.heartbeats += 1;
                 return None;
             }
-            Message::Done(record) => {
+            RunMessage::Done(record) => {
                 self.store_result_if_authentic(record, spec);
                 return None;
             }
@@ -245,7 +245,7 @@ fn empty_record(spec: &RunSpec, wall: Duration) -> RunRecord {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use protocol::{Clock, Play, TraceMode};
+    use protocol::{Clock, FaultSelection, TraceMode};
 
     /// The wall time of every run in these tests.
     const WALL_TIME: Duration = Duration::from_secs(1);
@@ -260,7 +260,7 @@ mod tests {
             trace: TraceMode::Off,
             wall_limit_seconds: 1.0,
             seconds_max: None,
-            play: Play::Chance,
+            play: FaultSelection::Chance,
             strict: false,
         }
     }
@@ -272,7 +272,7 @@ mod tests {
 
     /// Judges a run that sent `messages` and ended with `exit`. Returns the kind of its failure, or
     /// `None` if it passed.
-    fn verdict(messages: &[Message], exit: &Exit) -> Option<FailureKind> {
+    fn verdict(messages: &[RunMessage], exit: &Exit) -> Option<FailureKind> {
         let (spec, mut inbox) = (spec(), ReceivedMessages::default());
         for message in messages {
             inbox.receive(&message.to_line(), &spec);
@@ -281,14 +281,14 @@ mod tests {
     }
 
     /// Returns the message that reports a passed run, after `change` has modified its record.
-    fn result_message(change: impl FnOnce(&mut RunRecord)) -> Message {
+    fn result_message(change: impl FnOnce(&mut RunRecord)) -> RunMessage {
         let mut record = empty_record(&spec(), WALL_TIME);
         change(&mut record);
-        Message::Done(Box::new(record))
+        RunMessage::Done(Box::new(record))
     }
 
     #[test]
-    fn a_pass_needs_a_record_and_a_clean_exit() {
+    fn a_run_passes_only_if_it_reports_success_and_exits_cleanly() {
         assert_eq!(verdict(&[result_message(|_| ())], &exit_with_raw_status(0)), None);
         assert_eq!(verdict(&[], &exit_with_raw_status(0)), Some(FailureKind::Died));
         assert_eq!(
@@ -337,7 +337,7 @@ mod tests {
     #[test]
     fn split_lines_are_joined_and_malformed_lines_are_ignored() {
         let (spec, mut inbox) = (spec(), ReceivedMessages::default());
-        let begin = Message::Begin("Test: x".into()).to_line();
+        let begin = RunMessage::Begin("Test: x".into()).to_line();
         let (first, second) = begin.split_at(5);
         assert!(inbox.receive(b"rubbish\n", &spec).is_empty());
         assert!(inbox.receive(first, &spec).is_empty());

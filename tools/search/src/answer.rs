@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::found::FailureReport;
 
-/// The result of a command.
+/// The result of `lab explore` or `lab shrink`.
 #[derive(Serialize)]
 pub(crate) struct Answer {
     /// The failure that was found, if any.

@@ -2,7 +2,7 @@
 
 use std::{io, time::Instant};
 
-use protocol::{Kind, TestCase};
+use protocol::{TestCase, TestKind};
 use runner::{
     exit::{FAILED, NOTHING_MATCHED, PASSED},
     output::note,
@@ -56,14 +56,14 @@ fn matching_scenarios(patterns: &[String]) -> Vec<TestCase> {
         is_lab || case.part.eq_ignore_ascii_case(pattern) || case.name == *pattern
     };
     let is_selected = |case: &TestCase| {
-        case.kind == Kind::World && patterns.iter().any(|pattern| matches(case, pattern))
+        case.kind == TestKind::World && patterns.iter().any(|pattern| matches(case, pattern))
     };
     suites::cases().into_iter().filter(is_selected).collect()
 }
 
 /// Returns the names of all scenarios, separated by commas, for an error message.
 fn all_scenario_names() -> String {
-    let scenarios = suites::cases().into_iter().filter(|case| case.kind == Kind::World);
+    let scenarios = suites::cases().into_iter().filter(|case| case.kind == TestKind::World);
     let names: Vec<&str> = scenarios.map(|case| case.name).collect();
     if names.is_empty() { "none in this build".to_owned() } else { names.join(", ") }
 }

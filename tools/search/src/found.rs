@@ -6,8 +6,8 @@ use std::{
 };
 
 use protocol::{
-    FailureKind, Play, TestCase, TraceMode, course,
-    schedule::{Decision, Schedule, Verb},
+    FailureKind, FaultSelection, TestCase, TraceMode, course,
+    schedule::{Decision, Schedule, ScheduleAction},
     shell::{self, variables_for_make_command},
 };
 use runner::{
@@ -15,7 +15,7 @@ use runner::{
     output::{format_with_commas, indented, note},
     select, suites,
 };
-use search::{FailingSchedule, Limits};
+use search::{FailingSchedule, TimeLimitOverrides};
 use serde::Serialize;
 use trace::Trace;
 
@@ -78,10 +78,11 @@ pub(crate) async fn replay_and_save(
         (replay_command(case, seed, &schedule), first_line(&found.failure.message));
     back_up_if_edited(&schedule, &events)?;
     write_creating_folder(&schedule, &format!("# {message}\n# {replay}\n{}", found.schedule))?;
-    let (play, mode) = (Play::Schedule(schedule.clone()), TraceMode::File(events.clone()));
+    let (play, mode) =
+        (FaultSelection::Schedule(schedule.clone()), TraceMode::File(events.clone()));
     let again = match traced {
         Some(trace) => fs::copy(trace, &events).map(|_| Some(found.failure.clone()))?,
-        None => run(case, seed, play, mode, Limits::default()).await.record.failure,
+        None => run(case, seed, play, mode, TimeLimitOverrides::default()).await.record.failure,
     };
     let is_same = again
         .as_ref()
@@ -92,7 +93,7 @@ pub(crate) async fn replay_and_save(
     let otherwise =
         again.map_or_else(|| "it passes".to_owned(), |again| first_line(&again.message).to_owned());
     let trace = Trace::read(&events).ok();
-    let cause = trace.as_ref().map(trace::history::cause).unwrap_or_default();
+    let cause = trace.as_ref().map(trace::history::diagnosis_text).unwrap_or_default();
     // The search wrote this schedule, so it is valid.
     let listed = Schedule::parse(&found.schedule).unwrap_or_default();
     let (decisions, delays) = decisions_to_show(&listed);
@@ -119,9 +120,9 @@ pub(crate) async fn replay_and_save(
 pub(crate) async fn run(
     case: &TestCase,
     seed: u64,
-    play: Play,
+    play: FaultSelection,
     trace: TraceMode,
-    limits: Limits,
+    limits: TimeLimitOverrides,
 ) -> FinishedRun {
     let suite = suites::suite_containing(case).expect("the caller has it from a suite");
     search::run(suite, case, seed, play, trace, limits).await
@@ -236,7 +237,7 @@ const SHOWN_DECISIONS_MAX: usize = 10;
 /// listed. The normal message delays follow if there are only a few decisions in total.
 fn decisions_to_show(schedule: &Schedule) -> (Vec<String>, usize) {
     let (delays, faults): (Vec<_>, Vec<_>) =
-        schedule.decisions().iter().partition(|decision| decision.verb == Verb::Takes);
+        schedule.decisions().iter().partition(|decision| decision.verb == ScheduleAction::Takes);
     let shown = if faults.len() + delays.len() <= SHOWN_DECISIONS_MAX { delays.len() } else { 0 };
     let decisions = faults.into_iter().chain(delays[..shown].iter().copied());
     (decisions.map(describe_decision).collect(), delays.len() - shown)
@@ -244,7 +245,7 @@ fn decisions_to_show(schedule: &Schedule) -> (Vec<String>, usize) {
 
 /// Formats a decision, with an explanation for cryptic lines such as `cut 2 of 0: happens`.
 fn describe_decision(decision: &Decision) -> String {
-    match decision.about.split_once(" of ").filter(|_| decision.verb == Verb::Happens) {
+    match decision.about.split_once(" of ").filter(|_| decision.verb == ScheduleAction::Happens) {
         Some((fault, "the servers")) => format!("{decision} (the test itself causes {fault})"),
         Some((fault, server)) => {
             format!("{decision} (the test itself causes {fault} of server {server})")
@@ -275,7 +276,7 @@ fn shorten_message(message: &str) -> String {
 }
 
 fn replay_command(case: &TestCase, seed: u64, schedule: &Path) -> String {
-    let pattern = select::pattern(case, &suites::cases());
+    let pattern = select::unique_pattern_for_test(case, &suites::cases());
     let schedule = shell::quote_path(schedule);
     format!(
         "make test-{} TEST={pattern} SEED={seed} ARGS='--schedule {schedule}'{}",
@@ -295,7 +296,7 @@ mod tests {
     /// If shrinking runs out of time, the report does not present the remaining faults as the
     /// cause.
     #[test]
-    fn an_unfinished_shrink_is_marked_as_such() {
+    fn the_report_states_that_shrinking_ran_out_of_time() {
         let report = FailureReport {
             part: "4B",
             test: "TestUnreliable2",

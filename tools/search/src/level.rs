@@ -7,12 +7,14 @@ use std::{
 };
 
 use futures::{StreamExt, stream::FuturesUnordered};
-use protocol::{FailureKind, Line, Play, SearchOrder, Searched, TestCase, TraceMode};
+use protocol::{
+    FailureKind, FaultSelection, JsonLine, SearchParameters, SearchReport, TestCase, TraceMode,
+};
 use runner::{child::FinishedRun, suites::Suite};
 
 use crate::{
     FailingSchedule, SearchOptions,
-    runs::{Limits, run},
+    runs::{TimeLimitOverrides, run},
 };
 
 /// The parameters of one level of the search. A level tries the schedules with one particular
@@ -57,7 +59,7 @@ impl SearchLevel<'_> {
             return Ok(Outcome { took: started.elapsed(), ..fault_free });
         }
         let shares = self.options.jobs as u64;
-        let order = |share: u64| SearchOrder {
+        let order = |share: u64| SearchParameters {
             faults: self.faults,
             share,
             shares,
@@ -88,7 +90,9 @@ impl SearchLevel<'_> {
     /// guard thread reports where it hangs.
     async fn run_without_faults(&self, file: &Path) -> io::Result<Outcome> {
         fs::write(file, "")?;
-        let ended = self.run(Play::Schedule(file.to_owned()), Limits::default()).await;
+        let ended = self
+            .run(FaultSelection::Schedule(file.to_owned()), TimeLimitOverrides::default())
+            .await;
         match ended.record.failure {
             Some(failure) if failure.kind.is_framework_or_machine_fault() => {
                 Err(io::Error::other(failure.message))
@@ -107,10 +111,13 @@ impl SearchLevel<'_> {
     }
 
     /// Runs one search process on its share of the schedules, and returns its outcome.
-    async fn run_search_process(&self, order: SearchOrder) -> io::Result<Outcome> {
+    async fn run_search_process(&self, order: SearchParameters) -> io::Result<Outcome> {
         let report = order.report.clone();
-        let limits = Limits { wall: Some(self.time + EXIT_GRACE_PERIOD), ..Limits::default() };
-        let ended = self.run(Play::Search(order), limits).await;
+        let limits = TimeLimitOverrides {
+            wall: Some(self.time + EXIT_GRACE_PERIOD),
+            ..TimeLimitOverrides::default()
+        };
+        let ended = self.run(FaultSelection::Search(order), limits).await;
         let outcome = read(&report)?;
         match ended.record.failure {
             Some(failure) if outcome.is_none() || failure.kind == FailureKind::Machine => {
@@ -120,7 +127,7 @@ impl SearchLevel<'_> {
         }
     }
 
-    async fn run(&self, play: Play, limits: Limits) -> FinishedRun {
+    async fn run(&self, play: FaultSelection, limits: TimeLimitOverrides) -> FinishedRun {
         run(self.suite, &self.case, self.options.seed, play, TraceMode::Off, limits).await
     }
 }
@@ -133,11 +140,11 @@ fn read(report: &Path) -> io::Result<Option<Outcome>> {
     };
     let (mut outcome, mut has_ended) = (Outcome::default(), false);
     for line in text.lines() {
-        match Searched::from_line(line.as_bytes())? {
-            Searched::Found { schedule, failure } => {
+        match SearchReport::from_line(line.as_bytes())? {
+            SearchReport::Found { schedule, failure } => {
                 outcome.found = Some(FailingSchedule { schedule, failure });
             }
-            Searched::Ended { tried, is_whole } => {
+            SearchReport::Ended { tried, is_whole } => {
                 (outcome.tried, outcome.is_whole, has_ended) = (tried, is_whole, true);
             }
         }

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use protocol::{Start, TestCase};
+use protocol::{SearchStartPoint, TestCase};
 use runner::{output::format_with_commas, suites::Suite};
 
 use crate::{FailingSchedule, level::SearchLevel};
@@ -34,7 +34,7 @@ pub struct SearchOptions {
     pub jobs: usize,
     /// The point from which faults are added, in a passing run with a given schedule. If `None`,
     /// the search uses a fault-free run, and starts as soon as the test allows faults.
-    pub start: Option<Start>,
+    pub start: Option<SearchStartPoint>,
 }
 
 /// How many of the schedules with one particular number of faults were tried.
@@ -242,7 +242,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_summary_claims_only_what_was_tried() {
+    fn the_summary_states_whether_all_or_only_some_schedules_were_tried() {
         let whole = |tried| LevelCoverage { tried, total: tried, is_whole: true };
         let fraction = LevelCoverage { tried: 1200, total: 2_345_678, is_whole: false };
         assert_eq!(

@@ -15,7 +15,7 @@ mod runs;
 use std::{num::NonZeroUsize, thread};
 
 pub use levels::{Search, SearchOptions};
-pub use runs::{Limits, run};
+pub use runs::{TimeLimitOverrides, run};
 
 /// A schedule that causes a failure.
 #[derive(Debug)]

@@ -9,8 +9,8 @@ use std::{
 
 use futures::future::join_all;
 use protocol::{
-    Failure, FailureKind, Play, TestCase, TraceMode,
-    schedule::{Decision, ListShrinker, Schedule, Verb},
+    Failure, FailureKind, FaultSelection, TestCase, TraceMode,
+    schedule::{Decision, ListShrinker, Schedule, ScheduleAction},
 };
 use runner::{
     exit::{FAILED, HARNESS_FAULT, NOTHING_MATCHED, PASSED, USAGE},
@@ -18,7 +18,7 @@ use runner::{
     select::select,
     suites,
 };
-use search::{FailingSchedule, Limits};
+use search::{FailingSchedule, TimeLimitOverrides};
 
 use crate::{
     answer::Answer,
@@ -53,8 +53,9 @@ pub(crate) async fn shrink(args: &cli::ShrinkArgs) -> io::Result<u8> {
     }
     let (folder, started) = (tempfile::tempdir()?, Instant::now());
     let (recorded, events) = (folder.path().join("noted"), folder.path().join("events"));
-    let (recording, mode) = (Play::Noted(recorded.clone()), TraceMode::File(events.clone()));
-    let first = run(&case, args.seed, recording, mode, Limits::default()).await;
+    let (recording, mode) =
+        (FaultSelection::Noted(recorded.clone()), TraceMode::File(events.clone()));
+    let first = run(&case, args.seed, recording, mode, TimeLimitOverrides::default()).await;
     let Some(failure) = first.record.failure else {
         note(&format!("{} passes with SEED={}: there is nothing to shrink", case.name, args.seed));
         return Ok(PASSED);
@@ -148,8 +149,9 @@ impl<'a> Shrinker<'a> {
     /// Returns the smallest schedule found in time, or `None` if not even the full schedule fails
     /// in the same way.
     async fn smallest_failing_schedule(&self, all: &[Decision]) -> io::Result<Option<Schedule>> {
-        let is_relevant =
-            |decision: &&Decision| self.with_test_faults || decision.verb != Verb::Happens;
+        let is_relevant = |decision: &&Decision| {
+            self.with_test_faults || decision.verb != ScheduleAction::Happens
+        };
         let all: Vec<Decision> = all.iter().filter(is_relevant).cloned().collect();
         if self.is_out_of_time()
             || self.first_equivalent_failure(std::slice::from_ref(&all)).await?.is_none()
@@ -158,7 +160,7 @@ impl<'a> Shrinker<'a> {
         }
         // Shrink the faults first, because they are few and interesting, while normal delays are
         // many.
-        let is_delay = |decision: &Decision| decision.verb == Verb::Takes;
+        let is_delay = |decision: &Decision| decision.verb == ScheduleAction::Takes;
         let (delays, faults) =
             self.remove_unneeded_decision_kinds(all).await?.into_iter().partition(is_delay);
         let (faults, is_whole) = self.minimize(faults, &delays).await?;
@@ -192,14 +194,20 @@ impl<'a> Shrinker<'a> {
         &self,
         mut kept: Vec<Decision>,
     ) -> io::Result<Vec<Decision>> {
-        let kinds: [&[Verb]; 5] = [
-            &[Verb::Takes, Verb::Fails, Verb::Waits, Verb::Again, Verb::Lost],
-            &[Verb::Takes, Verb::Fails, Verb::Waits],
-            &[Verb::Takes],
-            &[Verb::Fails],
-            &[Verb::Waits],
+        let kinds: [&[ScheduleAction]; 5] = [
+            &[
+                ScheduleAction::Takes,
+                ScheduleAction::Fails,
+                ScheduleAction::Waits,
+                ScheduleAction::Again,
+                ScheduleAction::Lost,
+            ],
+            &[ScheduleAction::Takes, ScheduleAction::Fails, ScheduleAction::Waits],
+            &[ScheduleAction::Takes],
+            &[ScheduleAction::Fails],
+            &[ScheduleAction::Waits],
         ];
-        let without = |kept: &[Decision], kinds: &[Verb]| -> Vec<Decision> {
+        let without = |kept: &[Decision], kinds: &[ScheduleAction]| -> Vec<Decision> {
             kept.iter().filter(|decision| !kinds.contains(&decision.verb)).cloned().collect()
         };
         for kinds in kinds {
@@ -221,7 +229,7 @@ impl<'a> Shrinker<'a> {
     /// up, or when it takes far more wall time than the original. For example, many clients on a
     /// fault-free network do ten times as much work, and such a run is not a simpler example of the
     /// failure.
-    fn candidate_time_limits(&self) -> Limits {
+    fn candidate_time_limits(&self) -> TimeLimitOverrides {
         const TIME_FACTOR: f64 = 1.5;
         const EXTRA_SECONDS: f64 = 5.0;
         let is_timeout =
@@ -233,7 +241,7 @@ impl<'a> Shrinker<'a> {
         let is_same = self.runs.get() == 1;
         let most =
             if is_same { left } else { left.min(Duration::from_secs_f64(2.0 * self.wall_seconds)) };
-        Limits { seconds, wall: Some(most.max(Duration::from_secs(1))) }
+        TimeLimitOverrides { seconds, wall: Some(most.max(Duration::from_secs(1))) }
     }
 
     /// Runs these schedules in parallel. Returns the index of the first one that fails like the
@@ -249,7 +257,7 @@ impl<'a> Shrinker<'a> {
             plays.push(run(
                 &self.case,
                 self.seed,
-                Play::Schedule(file),
+                FaultSelection::Schedule(file),
                 TraceMode::Off,
                 self.candidate_time_limits(),
             ));

@@ -5,7 +5,7 @@ use std::{
     collections::{BTreeSet, HashMap},
 };
 
-use protocol::schedule::{Decision, Schedule, Verb};
+use protocol::schedule::{Decision, Schedule, ScheduleAction};
 use trace::{
     Event, EventKind, Messages, Sentence, Trace, Weight, format_micros_as_seconds, history,
     paper_style_server_name,
@@ -37,7 +37,7 @@ struct SummaryLine<'a> {
 /// history replaces Raft's events.
 pub(crate) fn summary(trace: &Trace) -> Vec<String> {
     let mut lines = candidate_lines(trace);
-    let (mut texts, most) = match history::way(trace, AFFECTED_KEY_LINES_MAX) {
+    let (mut texts, most) = match history::history_before_failure(trace, AFFECTED_KEY_LINES_MAX) {
         None => (Vec::new(), LINES_MAX),
         Some(way) => {
             lines.retain(|line| line.sentence.weight >= Weight::Fault);
@@ -198,9 +198,9 @@ fn describe_message_faults(
 fn describe_fault(decision: &Decision) -> Option<String> {
     let ms = decision.time.as_millis();
     match decision.verb {
-        Verb::Lost => Some(LOST_PHRASE.to_owned()),
-        Verb::Waits if ms > 0 => Some(format!("{DELAYED_PHRASE} for {ms} ms")),
-        Verb::Again => Some(format!("arrives once more, {ms} ms later")),
+        ScheduleAction::Lost => Some(LOST_PHRASE.to_owned()),
+        ScheduleAction::Waits if ms > 0 => Some(format!("{DELAYED_PHRASE} for {ms} ms")),
+        ScheduleAction::Again => Some(format!("arrives once more, {ms} ms later")),
         _ => None,
     }
 }
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_are_reported_at_their_time() {
+    fn each_fault_is_listed_at_the_time_when_it_occurs() {
         let send = |t: u64, call: u64| json!({"t": t, "topic": "NET", "call": call, "from": "1", "to": "2", "method": "RaftService.request_vote", "bytes": 9, "event": "send"});
         let events = [
             send(1, 0),
@@ -300,7 +300,7 @@ mod tests {
     /// In a run with shards, the summary shows what happened to the key, and not who was leader.
     /// Here a key's shard moves while all servers of a group crash.
     #[test]
-    fn with_shards_the_summary_follows_the_affected_key() {
+    fn the_summary_of_a_sharded_run_shows_the_history_of_the_affected_key() {
         let crash =
             |server: &str| json!({"t": 30, "topic": "CRASH", "server": server, "event": "crash"});
         let events = [

@@ -2,16 +2,17 @@
 
 use std::{fs, time::Duration};
 
-use protocol::Start;
+use protocol::SearchStartPoint;
 use runner::suites;
 use search::{Search, SearchOptions};
 use test_support::{
-    Lab, assert_contains_all, output_to_string, run_lab_expecting_refusal, text_in_each_encoding,
+    LabRunner, assert_contains_all, output_to_string, run_lab_expecting_refusal,
+    text_in_each_encoding,
 };
 
 /// Runs `lab`, checks its exit code, and returns everything that it printed.
 #[track_caller]
-fn output_of(lab: &Lab, code: i32, arguments: &[&str]) -> String {
+fn output_of(lab: &LabRunner, code: i32, arguments: &[&str]) -> String {
     let output = lab.run(arguments);
     let printed = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
     assert_eq!(output.status.code(), Some(code), "lab {arguments:?}\n{printed}");
@@ -28,8 +29,8 @@ fn path_after_label(printed: &str, before: &str) -> String {
 /// The smallest failing schedule is found, reported and replayed. One lost reply makes the counter
 /// count twice.
 #[test]
-fn one_fault_is_found_and_can_be_played_again() {
-    let lab = Lab::new();
+fn a_failure_that_needs_one_fault_is_found_and_replayed() {
+    let lab = LabRunner::new();
     let report = output_of(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1"]);
     assert_contains_all(
         &report,
@@ -72,7 +73,7 @@ fn one_fault_is_found_and_can_be_played_again() {
 /// is refused.
 #[test]
 fn a_schedule_can_be_written_by_hand() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let file = lab.folder.path().join("by-hand");
     let file = file.to_str().expect("a plain name");
     let play = ["test", "TestWorldCounter", "--seed=1", "--schedule", file];
@@ -104,8 +105,8 @@ fn a_schedule_can_be_written_by_hand() {
 
 /// The first line of a schedule takes effect in every encoding, with or without a byte order mark.
 #[test]
-fn a_schedule_is_read_however_it_is_saved() {
-    let lab = Lab::new();
+fn a_schedule_file_is_readable_in_every_text_encoding() {
+    let lab = LabRunner::new();
     let file = lab.folder.path().join("by-hand");
     let play = [
         "test",
@@ -134,7 +135,7 @@ fn a_schedule_is_read_however_it_is_saved() {
 /// The client fails only after two particular losses, so a search with one fault finds nothing.
 #[test]
 fn a_failure_that_needs_two_faults_is_found() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let all = output_of(&lab, 0, &["explore", "TestWorldPatience", "--faults=1"]);
     // There are three calls with six faults each: a lost, late or duplicated (early or late)
     // request, and a lost or late reply.
@@ -154,8 +155,8 @@ fn a_failure_that_needs_two_faults_is_found() {
 /// A search disconnects servers, and crashes those that save their state. It tries both a short and
 /// a long outage.
 #[test]
-fn servers_crash_and_are_cut_off() {
-    let all = output_of(&Lab::new(), 0, &["explore", "TestWorldServers", "--faults=1"]);
+fn a_search_crashes_and_disconnects_servers() {
+    let all = output_of(&LabRunner::new(), 0, &["explore", "TestWorldServers", "--faults=1"]);
     assert_contains_all(
         &all,
         &["TestWorldServers: all 5 schedules with at most 1 fault tried, none breaks an invariant"],
@@ -166,13 +167,13 @@ fn servers_crash_and_are_cut_off() {
 #[test]
 fn a_skipped_scenario_is_reported() {
     let skipped = "\nnot tried: TestWorldAbsent: the solution lacks it";
-    let alone = output_of(&Lab::new(), 0, &["explore", "TestWorldAbsent"]);
+    let alone = output_of(&LabRunner::new(), 0, &["explore", "TestWorldAbsent"]);
     assert_contains_all(
         &alone,
         &["TestWorldAbsent: no scenario can be run with this solution", skipped],
     );
     let both = output_of(
-        &Lab::new(),
+        &LabRunner::new(),
         0,
         &["explore", "TestWorldAbsent", "TestWorldPatience", "--faults=1"],
     );
@@ -188,14 +189,14 @@ fn a_skipped_scenario_is_reported() {
 #[test]
 fn repeated_messages_get_faults_only_with_the_unreduced_option() {
     let explore = ["explore", "TestWorldRepetitions", "--faults=1"];
-    let few = output_of(&Lab::new(), 0, &explore);
+    let few = output_of(&LabRunner::new(), 0, &explore);
     assert_contains_all(
         &few,
         &[
             "TestWorldRepetitions: all 7 schedules with at most 1 fault tried, none breaks an invariant",
         ],
     );
-    let all = output_of(&Lab::new(), 0, &[&explore[..], &["--unreduced"]].concat());
+    let all = output_of(&LabRunner::new(), 0, &[&explore[..], &["--unreduced"]].concat());
     assert_contains_all(&all, &["all 25 schedules"]);
 }
 
@@ -224,7 +225,7 @@ async fn a_search_begins_in_the_middle_of_a_run() {
         ("", 5, ""),
     ] {
         fs::write(&file, schedule).expect("it can be written");
-        let start = Some(Start { schedule: file.clone(), at_ms });
+        let start = Some(SearchStartPoint { schedule: file.clone(), at_ms });
         let time = Duration::from_secs(60);
         let wanted = SearchOptions { faults: 1, seed: 1, time, unreduced: false, jobs: 1, start };
         let mut search = Search::new(&wanted, [scenario]);
@@ -244,7 +245,7 @@ async fn a_search_begins_in_the_middle_of_a_run() {
 #[test]
 fn an_endless_loop_is_found() {
     assert_contains_all(
-        &output_of(&Lab::new(), 1, &["explore", "TestWorldLoop"]),
+        &output_of(&LabRunner::new(), 1, &["explore", "TestWorldLoop"]),
         &["1 decision", "a loop that never waits"],
     );
 }
@@ -253,7 +254,7 @@ fn an_endless_loop_is_found() {
 /// remains.
 #[test]
 fn a_random_failure_shrinks_to_its_cause() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let report = output_of(&lab, 1, &["shrink", "TestFixtureRepetition", "--seed=1"]);
     assert_contains_all(&report, &["1 decision", ": lost\n", "the counter was asked to add"]);
     assert_contains_all(&report, &["      reply to add "]);
@@ -264,7 +265,7 @@ fn a_random_failure_shrinks_to_its_cause() {
 /// Shrinking keeps the schedule's number of servers. The fixture fails only with five.
 #[test]
 fn shrinking_keeps_the_server_count_of_a_saved_test() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let report = output_of(&lab, 1, &["shrink", "TestFixtureSaved", "--seed=1"]);
     assert_contains_all(
         &report,
@@ -280,7 +281,7 @@ fn shrinking_keeps_the_server_count_of_a_saved_test() {
 #[test]
 fn repeated_runs_report_the_shrunk_schedule_of_the_first_failure() {
     let soaked = output_of(
-        &Lab::new(),
+        &LabRunner::new(),
         1,
         &["test", "TestFixtureRepetition", "--runs=3", "--seed=1", "--jobs=1"],
     );
@@ -300,7 +301,7 @@ fn repeated_runs_report_the_shrunk_schedule_of_the_first_failure() {
 /// Once a run has been shrunk, `lab view` shows the shrunk run, unless `--whole` is given.
 #[test]
 fn view_shows_the_shrunk_run_by_default() {
-    let lab = Lab::new();
+    let lab = LabRunner::new();
     let trace = path_after_label(
         &output_of(&lab, 1, &["test", "TestFixtureRepetition", "--seed=1"]),
         "events: ",

@@ -28,8 +28,8 @@ pub(crate) enum Command {
     #[command(after_help = handout::command::HELP)]
     Handout(hand_out::Options),
     /// Run the mutation tests, which put typical bugs into the reference and find a test for each
-    #[command(after_help = ZOO_HELP)]
-    Zoo(ZooArgs),
+    #[command(after_help = MUTATION_TEST_HELP)]
+    Zoo(MutationTestArgs),
     /// Compare the figures of the official tests with those that the course has published
     #[command(after_help = STATISTICS_HELP)]
     Statistics(StatisticsArgs),
@@ -52,7 +52,7 @@ pub(crate) enum Command {
 
 /// `lab zoo`.
 #[derive(Args)]
-pub(crate) struct ZooArgs {
+pub(crate) struct MutationTestArgs {
     /// The mutants to run, or folders of mutants [default: all]
     #[arg(value_name = "NAME")]
     pub(crate) names: Vec<String>,
@@ -120,7 +120,8 @@ Exit codes:
   1    such a difference has no reason, a reason is no longer needed, or a test fails
   2    usage error, or FILE cannot be written";
 
-const ZOO_HELP: &str = "\
+/// The end of `lab zoo --help`.
+const MUTATION_TEST_HELP: &str = "\
 Each mutant is a file below tests/mutants that describes one bug. The bug is put into a copy of the
 workspace below target/zoo, which is built and tested seed by seed until the first failure. The
 mutants that are marked as harmless must pass.

@@ -34,7 +34,7 @@ pub fn main() -> ExitCode {
         cli::Command::GradeAll(options) => grading::grade_all(&options),
         cli::Command::GradeAccept(options) => grading::accept(&options),
         cli::Command::GradeCompare(options) => grading::compare(&options),
-        cli::Command::GradeStep(options) => grading::step(&options),
+        cli::Command::GradeStep(options) => grading::run_grade_step(&options),
     };
     code.unwrap_or_else(|error| report_io_error(&error)).into()
 }

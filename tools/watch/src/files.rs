@@ -24,12 +24,12 @@ const SCAN_PAUSE_MAX: Duration = Duration::from_secs(2);
 const EXTENSIONS: [&str; 5] = ["rs", "toml", "html", "css", "js"];
 
 /// The modification time and length of every source file.
-type Snapshot = BTreeMap<PathBuf, (SystemTime, u64)>;
+type SourceFileMetadata = BTreeMap<PathBuf, (SystemTime, u64)>;
 
 /// Watches the sources of a workspace.
 pub struct SourceWatcher {
     root: PathBuf,
-    known: Snapshot,
+    known: SourceFileMetadata,
 }
 
 impl SourceWatcher {
@@ -70,14 +70,14 @@ impl SourceWatcher {
 }
 
 /// Returns a file that was added, changed or removed between two scans.
-fn first_difference(old: &Snapshot, new: &Snapshot) -> Option<PathBuf> {
+fn first_difference(old: &SourceFileMetadata, new: &SourceFileMetadata) -> Option<PathBuf> {
     new.keys().chain(old.keys()).find(|file| old.get(*file) != new.get(*file)).cloned()
 }
 
 /// Finds the source files below `root`. Unreadable files and folders are skipped, because Cargo
 /// cannot build them either.
-fn scan(root: &Path) -> Snapshot {
-    let (mut files, mut links) = (Snapshot::new(), HashSet::new());
+fn scan(root: &Path) -> SourceFileMetadata {
+    let (mut files, mut links) = (SourceFileMetadata::new(), HashSet::new());
     let mut folders = vec![root.to_owned()];
     let real_root = root.canonicalize().unwrap_or_default();
     // Follow a symbolic link to a folder only once, and only if it points outside the workspace.
@@ -116,7 +116,7 @@ mod tests {
     /// Checks that a change is detected even without a file system event. The test writes through a
     /// hard link in another folder, which sends no event to the watched folder.
     #[tokio::test(start_paused = true)]
-    async fn a_save_without_an_event_is_reported_once() {
+    async fn a_change_without_a_file_system_event_is_reported_once() {
         let [watched, other] =
             [(); 2].map(|()| tempfile::tempdir().expect("a temporary folder can be made"));
         let (file, link) = (watched.path().join("rules.rs"), other.path().join("link"));

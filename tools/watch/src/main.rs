@@ -9,7 +9,7 @@
 //! | `round` | chooses the order and the seeds of the runs |
 //!
 //! This is a separate program so that the first `make test-2A` need not compile it. It leaves
-//! running and reporting to `lab`. Start reading at `Watch::build_and_test_after_each_save`.
+//! running and reporting to `lab`. Start reading at `WatchState::build_and_test_after_each_save`.
 
 mod cli;
 mod keyboard;
@@ -55,10 +55,10 @@ fn watch(args: cli::WatchArgs) -> io::Result<u8> {
 async fn watch_until_signal(args: cli::WatchArgs, root: PathBuf) -> io::Result<u8> {
     let mut signals = Signals::new()?;
     let mut saved = SourceWatcher::start_watching(&root)?;
-    let programs = build::programs(
+    let programs = build::programs_needed_by_suites(
         args.patterns.iter().flat_map(|pattern| suites::crates_for_pattern(pattern)),
     );
-    let mut watch = Watch {
+    let mut watch = WatchState {
         args,
         root,
         programs,
@@ -74,7 +74,7 @@ async fn watch_until_signal(args: cli::WatchArgs, root: PathBuf) -> io::Result<u
 }
 
 /// The state of `lab watch` that is kept from one build to the next.
-struct Watch {
+struct WatchState {
     args: cli::WatchArgs,
     root: PathBuf,
     programs: Vec<&'static str>,
@@ -82,7 +82,7 @@ struct Watch {
     keyboard: Keyboard,
 }
 
-impl Watch {
+impl WatchState {
     /// Builds and tests after every save. Returns only if no test matches the patterns.
     async fn build_and_test_after_each_save(
         &mut self,

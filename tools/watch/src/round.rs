@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_is_remembered_until_its_own_seed_passes() {
+    fn a_failure_is_remembered_until_the_test_passes_with_the_same_seed() {
         let mut memory = FailedRunTracker::default();
         memory.record_result(&run("2A/B", 7), false);
         memory.record_result(&run("2A/B", 8), true);

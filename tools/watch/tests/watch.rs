@@ -221,7 +221,7 @@ fn a_skipped_test_is_not_counted_as_passed() {
 
 /// After a failure, each Enter shows the next level of the hint. After a pass, no hint is offered.
 #[test]
-fn enter_shows_a_hint() {
+fn pressing_enter_shows_the_next_hint_level() {
     let mut watched = WatchProcess::start_with_setup("labgob", "red", |_, command| {
         command.stdin(Stdio::piped());
     });
@@ -315,7 +315,7 @@ fn watching_outside_a_workspace_is_refused() {
 }
 
 #[test]
-fn an_unknown_name_exits_with_4() {
+fn an_unknown_test_name_gives_exit_status_4() {
     let mut watched = WatchProcess::start("TestGOBB", "green");
     assert_eq!(watched.child.wait().expect("it ends").code(), Some(4));
     assert!(watched.output().contains("did you mean: TestGOB"), "{}", watched.output());

@@ -21,7 +21,7 @@ use crate::{
         BUILD_FAILED_EXIT_CODE, CommandRunExt, Failure, MACHINE_FAULT_EXIT_CODE, Result,
         print_to_stderr,
     },
-    request::{Request, format_option},
+    request::{MakeInvocation, format_option},
 };
 
 /// The features that make the labs' tests use the storage and front end of the real servers.
@@ -67,7 +67,7 @@ impl Programs {
 impl Build {
     /// Prepares a build with the settings that the make variable `DISK` and variables such as
     /// `RAFT` select.
-    pub(crate) fn new(request: &Request) -> Result<Self> {
+    pub(crate) fn new(request: &MakeInvocation) -> Result<Self> {
         let replacements = replacements(request)?;
         let on_disk = request.is_on("DISK");
         if on_disk && !Path::new(REAL_SERVER_TESTS_FOLDER).is_dir() {
@@ -92,13 +92,14 @@ impl Build {
             build.features = Some(format!("{DISK_FEATURES},kvraft/read-index,shardkv/servers"));
             build.clean_if_moved()?;
         } else if !replacements.is_empty() {
-            build = build.prepare_build_of_copy(&copy_name(&replacements), &replacements)?;
+            build =
+                build.prepare_build_of_copy(&workspace_copy_name(&replacements), &replacements)?;
         }
         Ok(build)
     }
 
     /// Like [`Build::new`], but fails if a variable such as `RAFT=folder` replaces a crate.
-    pub(crate) fn without_replacements(request: &Request) -> Result<Self> {
+    pub(crate) fn without_replacements(request: &MakeInvocation) -> Result<Self> {
         refuse_replacements(request)?;
         Self::new(request)
     }
@@ -243,7 +244,7 @@ fn replaceable_crate_names() -> impl Iterator<Item = &'static str> {
 }
 
 /// Fails if the user has set a variable such as `RAFT=folder`, which replaces a crate.
-pub(crate) fn refuse_replacements(request: &Request) -> Result {
+pub(crate) fn refuse_replacements(request: &MakeInvocation) -> Result {
     match replaceable_crate_names()
         .map(str::to_uppercase)
         .find(|variable| request.get(variable).is_some())
@@ -257,7 +258,7 @@ pub(crate) fn refuse_replacements(request: &Request) -> Result {
 }
 
 /// Returns the crates that `RAFT=folder` and similar variables name.
-pub(crate) fn replacements(request: &Request) -> Result<Vec<Replacement>> {
+pub(crate) fn replacements(request: &MakeInvocation) -> Result<Vec<Replacement>> {
     let mut replacements = Vec::new();
     for name in replaceable_crate_names() {
         let variable = name.to_uppercase();
@@ -303,7 +304,7 @@ fn describe_alternative_solutions(name: &str) -> String {
 
 /// Returns a name for the copy of the workspace with these replacements. The name is valid both as
 /// a file name and as part of a package's version number.
-fn copy_name(replacements: &[Replacement]) -> String {
+fn workspace_copy_name(replacements: &[Replacement]) -> String {
     const MAX_LENGTH: usize = 150;
     let folders: Vec<_> = replacements.iter().map(|other| other.folder.to_string_lossy()).collect();
     let joined = folders

@@ -18,7 +18,7 @@ use std::{
 };
 
 use crate::{
-    files::{self, Mirror, Origins},
+    files::{self, FolderSynchronizer, OriginalPathByCopyPath},
     old_layouts,
 };
 
@@ -57,7 +57,7 @@ pub struct Replacement {
 pub struct WorkspaceCopy {
     root: PathBuf,
     replaced: Vec<&'static str>,
-    files: Origins,
+    files: OriginalPathByCopyPath,
     /// Files that have no original, each with its text.
     generated: Vec<(PathBuf, String)>,
 }
@@ -89,7 +89,7 @@ impl WorkspaceCopy {
     }
 
     /// Returns the files of the copy and their originals.
-    pub fn files(&self) -> &Origins {
+    pub fn files(&self) -> &OriginalPathByCopyPath {
         &self.files
     }
 
@@ -106,7 +106,7 @@ impl WorkspaceCopy {
         tag: &str,
         read: &dyn Fn(&Path) -> io::Result<Vec<u8>>,
     ) -> io::Result<()> {
-        let mut mirror = Mirror::new(folder);
+        let mut mirror = FolderSynchronizer::new(folder);
         // A crate is copied instead if the file system has no symbolic links.
         let mut linked = self.unchanged_crates(read);
         linked.retain(|name| mirror.link(name, &self.root.join(name)).is_ok());
@@ -198,15 +198,17 @@ fn reference_solution_folder(name: &'static str) -> &'static str {
 }
 
 /// Returns the files that a Raft from an older handout needs in order to use today's storage.
-fn raft_re_exports(files: &Origins) -> Vec<(PathBuf, String)> {
+fn raft_re_exports(files: &OriginalPathByCopyPath) -> Vec<(PathBuf, String)> {
     let src = Path::new(RAFT).join("src");
     let is_provided = |name: &Path| {
-        old_layouts::PROVIDED_IN_SRC.iter().any(|provided| name.starts_with(src.join(provided)))
+        old_layouts::FILES_PROVIDED_IN_SRC
+            .iter()
+            .any(|provided| name.starts_with(src.join(provided)))
     };
     let own = files.iter().filter(|(name, _)| name.starts_with(&src) && !is_provided(name));
     // A file that is gone was an editor's temporary file.
     let sources: Vec<Vec<u8>> = own.filter_map(|(_, original)| fs::read(original).ok()).collect();
-    let in_src = old_layouts::expects_provided_in_src(sources.iter().map(Vec::as_slice));
+    let in_src = old_layouts::is_from_oldest_handout(sources.iter().map(Vec::as_slice));
     let re_exports = old_layouts::re_exports(in_src).into_iter();
     re_exports.map(|(name, text)| (Path::new(RAFT).join(name), text)).collect()
 }
@@ -282,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn only_path_dependencies_lose_their_version() {
+    fn version_requirements_are_removed_only_from_path_dependencies() {
         let manifest = "version = \"0.1.0\"\r\na = { path = \"a\", version = \"0.1.0\" }\nb = { x = 1, version = \"2\" }\n";
         let expected =
             "version = \"0.1.0\"\na = { path = \"a\" }\nb = { x = 1, version = \"2\" }\n";

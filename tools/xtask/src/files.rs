@@ -80,7 +80,7 @@ fn is_circular_link(folder: &Path, link: &Path) -> bool {
 }
 
 /// Maps the paths of files in a copy to the paths of their originals.
-pub type Origins = BTreeMap<PathBuf, PathBuf>;
+pub type OriginalPathByCopyPath = BTreeMap<PathBuf, PathBuf>;
 
 /// Lists the [sources](list_source_entries) at any depth below `from`, under the names they would
 /// have below `to`. Build folders are left out, and so is every name for which `skip` returns true.
@@ -91,8 +91,8 @@ pub fn list_files_to_copy(
     from: &Path,
     to: &Path,
     skip: &dyn Fn(&Path) -> bool,
-) -> io::Result<Origins> {
-    let mut files = Origins::new();
+) -> io::Result<OriginalPathByCopyPath> {
+    let mut files = OriginalPathByCopyPath::new();
     let mut folders = vec![(from.to_owned(), to.to_owned())];
     while let Some((from, to)) = folders.pop() {
         for source in list_source_entries(&from)? {
@@ -114,13 +114,13 @@ pub fn list_files_to_copy(
 /// Cargo decides by modification times what to rebuild, so a file is written only if its content
 /// differs. Every use compares all files, which also repairs what an interrupted use left behind.
 #[derive(Debug)]
-pub struct Mirror {
+pub struct FolderSynchronizer {
     folder: PathBuf,
     written: HashSet<PathBuf>,
     changed: bool,
 }
 
-impl Mirror {
+impl FolderSynchronizer {
     /// Starts to update `folder`, which need not exist.
     pub fn new(folder: &Path) -> Self {
         Self { folder: folder.to_owned(), written: HashSet::new(), changed: false }
@@ -132,7 +132,7 @@ impl Mirror {
     /// Fails if the file cannot be written.
     pub fn write(&mut self, name: &Path, content: &[u8]) -> io::Result<()> {
         let path = self.folder.join(name);
-        self.remove_links_on_the_way(name)?;
+        self.remove_symlinks_in_path(name)?;
         if fs::read(&path).ok().as_deref() != Some(content) {
             self.changed = true;
             // An earlier version may have had a folder in place of a file, or the reverse.
@@ -158,7 +158,7 @@ impl Mirror {
     /// Fails if the link cannot be created. Whatever was at `name` is then unchanged.
     pub fn link(&mut self, name: &Path, target: &Path) -> io::Result<()> {
         let path = self.folder.join(name);
-        self.remove_links_on_the_way(name.parent().unwrap_or(Path::new("")))?;
+        self.remove_symlinks_in_path(name.parent().unwrap_or(Path::new("")))?;
         if fs::read_link(&path).ok().as_deref() != Some(target) {
             self.changed = true;
             path.parent().map_or(Ok(()), fs::create_dir_all)?;
@@ -175,7 +175,7 @@ impl Mirror {
 
     /// Removes a link that an earlier use made at `name` or at a folder above it. Writing through
     /// that link would change the original files.
-    fn remove_links_on_the_way(&self, name: &Path) -> io::Result<()> {
+    fn remove_symlinks_in_path(&self, name: &Path) -> io::Result<()> {
         let mut path = self.folder.clone();
         for component in name.components() {
             path.push(component);
@@ -216,14 +216,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_mirror_never_changes_the_target_of_a_link() {
+    fn synchronizing_a_folder_never_writes_through_a_symlink() {
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         let [original, copy] = ["original", "copy"].map(|name| folder.path().join(name));
         fs::create_dir(&original).expect("the folder can be made");
         fs::write(original.join("lib.rs"), "original").expect("the file can be written");
         let read = |file: PathBuf| fs::read_to_string(file).expect("the file exists");
         for content in ["original", "changed", "original"] {
-            let mut mirror = Mirror::new(&copy);
+            let mut mirror = FolderSynchronizer::new(&copy);
             let result = match content {
                 "original" => mirror.link(Path::new("labs/raft"), &original),
                 _ => mirror.write(Path::new("labs/raft/lib.rs"), content.as_bytes()),
@@ -232,7 +232,7 @@ mod tests {
             assert_eq!(read(copy.join("labs/raft/lib.rs")), content);
             assert_eq!(read(original.join("lib.rs")), "original");
         }
-        Mirror::new(&copy).finish().expect("the copy can be emptied");
+        FolderSynchronizer::new(&copy).finish().expect("the copy can be emptied");
         assert_eq!(read(original.join("lib.rs")), "original");
     }
 

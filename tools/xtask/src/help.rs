@@ -8,7 +8,7 @@ use xtask::{
     targets::{self, Target},
 };
 
-use crate::{find_target, process::Result, request::Request};
+use crate::{find_target, process::Result, request::MakeInvocation};
 
 const FOOTER: &str = "
 `make help TARGET=test-2A` explains one target and its variables.
@@ -17,7 +17,7 @@ When something fails, make exits with status 2 and prints the status of the comm
   5 a fault of the machine or the test framework, 130 interrupted by Ctrl-C
 ";
 
-pub(crate) fn run(request: &Request) -> Result {
+pub(crate) fn run(request: &MakeInvocation) -> Result {
     let text = match &request.text("TARGET")[..] {
         "" => overview(),
         name => match targets::all().find(|target| target.name == name && target.is_present()) {

@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn part_names_lists_a_lab_number_after_the_parts_of_that_lab() {
+    fn each_lab_number_is_listed_after_the_parts_of_that_lab() {
         let names = |count| part_names(course::LABS[..count].iter()).join(" ");
         assert_eq!(names(4), "1 2A 2B 2C 2D 2 3A 3B 3 4A 4");
         assert_eq!(names(7), "1 2A 2B 2C 2D 2 3A 3B 3 4A 4B 4 mr kvsrv1 lock1");

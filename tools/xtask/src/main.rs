@@ -15,16 +15,16 @@ use xtask::{labs, targets};
 
 use process::{Failure, Result};
 use recipes::{lab, project, real_servers, reuse, teaching, word_count};
-use request::Request;
+use request::MakeInvocation;
 
 fn main() -> ExitCode {
-    match Request::from_arguments().and_then(|request| run(&request)) {
+    match MakeInvocation::from_arguments().and_then(|request| run(&request)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => failure.report(),
     }
 }
 
-fn run(request: &Request) -> Result {
+fn run(request: &MakeInvocation) -> Result {
     let (target, part) = find_target(&request.target)?;
     match target.name {
         "test-PART" => lab::test(request, part),
@@ -32,8 +32,10 @@ fn run(request: &Request) -> Result {
         "watch-PART" => lab::watch(request, part),
         "explore-PART" => lab::explore(request, part),
         "play-PART" => lab::play_part(request, part),
-        "test-3-extra" => lab::test_extra(request, "3", "Test.*Strict3[AB]"),
-        "test-4-extra" => lab::test_extra(request, "4", "Test.*(Strict|Scripted)4[AB]"),
+        "test-3-extra" => lab::run_tests_with_default_pattern(request, "3", "Test.*Strict3[AB]"),
+        "test-4-extra" => {
+            lab::run_tests_with_default_pattern(request, "4", "Test.*(Strict|Scripted)4[AB]")
+        }
         "figure2" => lab::figure2(request),
         "doctor" => lab::doctor(request),
         "hint" => lab::hint(request),
@@ -105,7 +107,7 @@ fn find_target(name: &str) -> Result<(&'static targets::Target, &str)> {
     };
     let needs_scenarios = ["explore", "play"].contains(&verb);
     if needs_scenarios {
-        lab::check_playable(verb, course::lab_of_part(part))?;
+        lab::require_spring_2022_lab(verb, course::lab_of_part(part))?;
     }
     let mut parts = labs::part_names(
         labs::in_current_workspace().filter(|lab| !needs_scenarios || lab.is_playable()),

@@ -5,12 +5,12 @@
 //! handouts declare them as modules. A one-line file at each old path re-exports today's module.
 
 /// The files in `src` that the oldest handouts provided. The folder `persister` held submodules.
-pub const PROVIDED_IN_SRC: [&str; 3] = ["apply.rs", "persister.rs", "persister"];
+pub const FILES_PROVIDED_IN_SRC: [&str; 3] = ["apply.rs", "persister.rs", "persister"];
 
 /// Returns whether a Raft solution with these source files was written in one of the oldest
-/// handouts, and so expects the files in [`PROVIDED_IN_SRC`] to be provided. In any other solution,
-/// a file with one of those names was written by the student.
-pub fn expects_provided_in_src<'a>(sources: impl IntoIterator<Item = &'a [u8]>) -> bool {
+/// handouts, and so expects the files in `FILES_PROVIDED_IN_SRC` to be provided. In any other
+/// solution, a file with one of those names was written by the student.
+pub fn is_from_oldest_handout<'a>(sources: impl IntoIterator<Item = &'a [u8]>) -> bool {
     !sources.into_iter().map(String::from_utf8_lossy).any(|text| {
         let mut code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
         code.any(|line| line.contains("raft_storage") || line.contains("../given/"))
@@ -38,8 +38,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_oldest_layout_has_provided_files_in_src() {
-        let expects = |lib: &str| expects_provided_in_src([lib.as_bytes()]);
+    fn only_the_oldest_layout_expects_course_files_in_src() {
+        let expects = |lib: &str| is_from_oldest_handout([lib.as_bytes()]);
         assert!(expects("mod persister;\n// Newer handouts have raft_storage.\n"));
         assert!(!expects("#[path = \"../given/persister.rs\"]\nmod persister;\n"));
         assert!(!expects("pub use raft_storage::persister::Persister;\nmod apply;\n"));

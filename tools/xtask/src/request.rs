@@ -13,14 +13,14 @@ use crate::process::{CommandRunExt, Failure, MACHINE_FAULT_EXIT_CODE, Result};
 
 /// One invocation of `make`: its target, its variables and its `ARGS`.
 #[derive(Clone)]
-pub(crate) struct Request {
+pub(crate) struct MakeInvocation {
     pub(crate) target: String,
     variables: BTreeMap<String, OsString>,
     /// The value of `ARGS`, as the shell has split it.
     pub(crate) args: Vec<OsString>,
 }
 
-impl Request {
+impl MakeInvocation {
     pub(crate) fn from_arguments() -> Result<Self> {
         let mut arguments = env::args_os().skip(1);
         let target =
@@ -85,7 +85,7 @@ impl Request {
     }
 
     /// Turns `RUN="-run 3A"`, as the course's pages write it, into `--run=3A`.
-    pub(crate) fn run_variable_as_option(&self) -> Result<Option<OsString>> {
+    pub(crate) fn option_from_run_variable(&self) -> Result<Option<OsString>> {
         let value = self.text("RUN");
         if value.trim().is_empty() {
             return Ok(None);

@@ -98,65 +98,85 @@ impl Workspace {
     }
 
     #[track_caller]
-    fn expect(&self, code: i32, line: &str, expected: &str) {
+    fn assert_exit_code_and_output(&self, code: i32, line: &str, expected: &str) {
         let text = self.shell(code, line);
         assert!(text.contains(expected), "{line}: `{expected}` is missing in:\n{text}");
     }
 }
 
 #[test]
-fn variables_and_exit_codes_pass_through() {
+fn the_makefile_forwards_variables_and_exit_codes() {
     let workspace = Workspace::new();
     let line = r#"SEED=7 make test-2B TEST='Test.*$ it"s' CHECK=1 RUNS= ARGS="--a 'b c'""#;
-    workspace.expect(
+    workspace.assert_exit_code_and_output(
         0,
         line,
         r#": test|--seed=7|--check-determinism|--a|b c|--|2B/Test.*$|2B/it"s"#,
     );
     workspace.write("src/bin/lab-search.rs", "fn main() {}");
-    workspace.expect(0, "make soak-2", ": test|--runs=1000|--strict|--|2\n");
-    workspace.expect(2, "make test-2A ARGS=--fail", "Error 4");
-    workspace.expect(2, "make play-2", "there is no part 2 to play: the parts are 2A 2B 2C 2D\n");
-    workspace.expect(2, "make test-3A", "there is no part 3A to test");
-    workspace.expect(2, "make grade", "not part of this handout");
-    workspace.expect(2, "make tset", "there is no target tset");
-    workspace.expect(
+    workspace.assert_exit_code_and_output(0, "make soak-2", ": test|--runs=1000|--strict|--|2\n");
+    workspace.assert_exit_code_and_output(2, "make test-2A ARGS=--fail", "Error 4");
+    workspace.assert_exit_code_and_output(
+        2,
+        "make play-2",
+        "there is no part 2 to play: the parts are 2A 2B 2C 2D\n",
+    );
+    workspace.assert_exit_code_and_output(2, "make test-3A", "there is no part 3A to test");
+    workspace.assert_exit_code_and_output(2, "make grade", "not part of this handout");
+    workspace.assert_exit_code_and_output(2, "make tset", "there is no target tset");
+    workspace.assert_exit_code_and_output(
         2,
         "make watch-2A RAFT=raft",
         "RAFT=folder cannot be used with `make watch-2A`",
     );
     workspace.write("raft/src/lib.rs", "broken");
-    workspace.expect(2, "make test-2A", "Error 3");
+    workspace.assert_exit_code_and_output(2, "make test-2A", "Error 3");
     workspace.write("raft/Cargo.toml", "broken");
-    workspace.expect(2, "make test-2A", "Error 3");
-    workspace.expect(0, "make help TARGET=test-2A", "SEED=12345");
+    workspace.assert_exit_code_and_output(2, "make test-2A", "Error 3");
+    workspace.assert_exit_code_and_output(0, "make help TARGET=test-2A", "SEED=12345");
 }
 
 #[test]
-fn the_commands_of_2026_work_as_on_the_course_pages() {
+fn make_targets_of_spring_2026_work_as_the_course_documents_them() {
     let workspace = Workspace::new();
     for run in ["-run 3A", "-run=3A", " --run  '3A' "] {
         let line = format!("make RUN=\"{run}\" raft1 SEED=7 RACE=");
-        workspace.expect(0, &line, ": test|--seed=7|--run=3A|--|raft1\n");
+        workspace.assert_exit_code_and_output(0, &line, ": test|--seed=7|--run=3A|--|raft1\n");
     }
-    workspace.expect(0, "RUN='-run A|B$' make raft1", ": test|--run=A|B$|--|raft1\n");
-    workspace.expect(0, "RUN=1 make test-2A", ": test|--|2A\n");
+    workspace.assert_exit_code_and_output(
+        0,
+        "RUN='-run A|B$' make raft1",
+        ": test|--run=A|B$|--|raft1\n",
+    );
+    workspace.assert_exit_code_and_output(0, "RUN=1 make test-2A", ": test|--|2A\n");
     for run in ["3A", "-run", "-running", "-run 3A -count 5", "-v"] {
-        workspace.expect(2, &format!("make raft1 RUN='{run}'"), "expected one pattern");
+        workspace.assert_exit_code_and_output(
+            2,
+            &format!("make raft1 RUN='{run}'"),
+            "expected one pattern",
+        );
     }
     for line in ["make play-raft1", "make explore-raft1", "make play TEST=raft1/TestCount3B"] {
-        workspace.expect(2, line, "is not available for the labs of Spring 2026");
+        workspace.assert_exit_code_and_output(
+            2,
+            line,
+            "is not available for the labs of Spring 2026",
+        );
     }
     // The folder of Lab 4B of 2022 has the same name as the target.
     workspace.write("shardkv/README.md", "");
-    workspace.expect(2, "make shardkv", "`make shardkv` is not part of this handout");
-    workspace.expect(2, "make shardkv1", "the course calls it `make shardkv`");
+    workspace.assert_exit_code_and_output(
+        2,
+        "make shardkv",
+        "`make shardkv` is not part of this handout",
+    );
+    workspace.assert_exit_code_and_output(2, "make shardkv1", "the course calls it `make shardkv`");
     workspace.write("tests/suites/shardkv1-suite/README.md", "");
     workspace.write("src/bin/shardkv1-suite.rs", "fn main() {}");
-    workspace.expect(0, "make shardkv", ": test|--|shardkv1\n");
-    workspace.expect(2, "make shardkv DISK=1", "DISK=1 works only with");
-    workspace.expect(2, "make shardkv KVRAFT=mine", "use SHARDKV1=folder");
-    workspace.expect(0, "make help", "or, for Spring 2026: raft1 shardkv1\n");
+    workspace.assert_exit_code_and_output(0, "make shardkv", ": test|--|shardkv1\n");
+    workspace.assert_exit_code_and_output(2, "make shardkv DISK=1", "DISK=1 works only with");
+    workspace.assert_exit_code_and_output(2, "make shardkv KVRAFT=mine", "use SHARDKV1=folder");
+    workspace.assert_exit_code_and_output(0, "make help", "or, for Spring 2026: raft1 shardkv1\n");
 }
 
 /// The suites of the other labs are broken here, so building one of them would fail.
@@ -170,21 +190,29 @@ fn only_the_suite_of_the_named_test_is_built() {
         workspace.write(&format!("src/bin/{suite}.rs"), "broken");
     }
     for test in ["TestPlain", "TestMisleading4A", "raft1/TestOther"] {
-        workspace.expect(0, &format!("make shrink TEST={test} SEED=1"), ": shrink|");
-        workspace.expect(0, &format!("make why TEST={test} SEED=1 SERVER=0"), ": why|");
+        workspace.assert_exit_code_and_output(
+            0,
+            &format!("make shrink TEST={test} SEED=1"),
+            ": shrink|",
+        );
+        workspace.assert_exit_code_and_output(
+            0,
+            &format!("make why TEST={test} SEED=1 SERVER=0"),
+            ": why|",
+        );
     }
-    workspace.expect(2, "make shrink TEST=TestOther SEED=1", "Error 3");
+    workspace.assert_exit_code_and_output(2, "make shrink TEST=TestOther SEED=1", "Error 3");
 }
 
 #[test]
-fn a_target_dir_in_a_config_file_never_runs_stale_programs() {
+fn programs_are_rebuilt_when_the_cargo_config_sets_a_target_dir() {
     let workspace = Workspace::new();
-    workspace.expect(0, "make test-2A", "reference in");
+    workspace.assert_exit_code_and_output(0, "make test-2A", "reference in");
     workspace.write(".cargo/config.toml", "[build]\ntarget-dir = \"elsewhere\"\n");
     workspace.add_raft("raft", "edited");
-    workspace.expect(0, "make test-2A", "edited in");
+    workspace.assert_exit_code_and_output(0, "make test-2A", "edited in");
     workspace.add_raft("mine", "mine");
-    workspace.expect(0, "make test-2A RAFT=mine", "mine in");
+    workspace.assert_exit_code_and_output(0, "make test-2A RAFT=mine", "mine in");
     assert!(!workspace.root.join("elsewhere/with-labs/mine/workspace/elsewhere").exists());
 }
 
@@ -197,7 +225,7 @@ fn a_moved_or_copied_workspace_is_rebuilt_once() {
     );
     for name in ["copied", "moved"] {
         let line = format!("cd ../{name} && make test-2A");
-        workspace.expect(
+        workspace.assert_exit_code_and_output(
             0,
             &line,
             &format!("in {}:", workspace.root.with_file_name(name).display()),
@@ -211,17 +239,17 @@ fn a_replacement_crate_is_found_by_folder_or_by_name() {
     let workspace = Workspace::new();
     workspace.add_raft("tests/solutions/minimal-raft", "by name");
     workspace.add_raft("mine", "first");
-    workspace.expect(0, "make test-2A RAFT=minimal", "by name in");
-    workspace.expect(0, "make test-2A RAFT=mine", "first in");
+    workspace.assert_exit_code_and_output(0, "make test-2A RAFT=minimal", "by name in");
+    workspace.assert_exit_code_and_output(0, "make test-2A RAFT=mine", "first in");
     // Cargo would miss a change that comes with an old modification time.
     workspace.add_raft("mine", "restored");
-    workspace.expect(
+    workspace.assert_exit_code_and_output(
         0,
         "touch -t 200001010000 mine/src/lib.rs && make test-2A RAFT=mine",
         "restored in",
     );
-    workspace.expect(0, "make test-2A", "reference in");
-    workspace.expect(
+    workspace.assert_exit_code_and_output(0, "make test-2A", "reference in");
+    workspace.assert_exit_code_and_output(
         2,
         "make test-2A RAFT=src",
         "a crate named raft, nor one of these names: minimal",
@@ -251,7 +279,11 @@ fn a_workspace_copy_compiles_only_the_replaced_crate_and_its_dependents() {
             assert!(test(raft).contains(&format!("{name} in")), "{name}");
         }
         workspace.write("labrpc/src/lib.rs", "broken");
-        workspace.expect(2, &format!("{layout} make test-2A RAFT=mine"), "Error 3");
+        workspace.assert_exit_code_and_output(
+            2,
+            &format!("{layout} make test-2A RAFT=mine"),
+            "Error 3",
+        );
     }
 }
 
@@ -328,7 +360,7 @@ fn make_reuse_copies_only_third_party_crates_in_both_build_layouts() {
         "cp -R . ../copy && echo 'pub const NAME: &str = \"copy\";' > ../copy/raft/src/lib.rs",
     );
     workspace.shell(0, &format!("make test-2A && {NEW_BUILD_LAYOUT_ENV} make test-2A"));
-    workspace.expect(2, "make reuse FROM=.", "must be another copy");
+    workspace.assert_exit_code_and_output(2, "make reuse FROM=.", "must be another copy");
     for layout in ["", NEW_BUILD_LAYOUT_ENV] {
         let line = format!(
             "from=$PWD && cd ../copy && {layout} make reuse \"FROM=$from\" && {layout} cargo run --bin lab"

@@ -33,16 +33,16 @@ use crate::{
 const SNAPSHOT_THRESHOLD: Range<f64> = 0.5..0.75;
 
 /// The backend of a server whose storage is on disk.
-pub(crate) struct Durable {
+pub(crate) struct DurableBackend {
     persister: Persister,
     pending_calls: Mutex<PendingCalls>,
     #[cfg(feature = "read-index")]
     applied_index: tokio::sync::watch::Sender<Index>,
 }
 
-impl Durable {
-    pub(crate) fn new(persister: Persister) -> Durable {
-        Durable {
+impl DurableBackend {
+    pub(crate) fn new(persister: Persister) -> DurableBackend {
+        DurableBackend {
             persister,
             pending_calls: Mutex::default(),
             #[cfg(feature = "read-index")]
@@ -82,7 +82,7 @@ impl Durable {
                 if let ApplyMsg::Command { index, command, .. } = &message {
                     applied = *index;
                     block_if_large(command.len(), || self.apply(server, message));
-                    self.pending_calls().forget_up_to(applied);
+                    self.pending_calls().remove_applied_calls(applied);
                 } else {
                     let server = server.clone();
                     persister.run_blocking(move || server.install(message)).await;
@@ -92,7 +92,7 @@ impl Durable {
     }
 }
 
-impl<S: StateMachine> Backend<S> for Durable {
+impl<S: StateMachine> Backend<S> for DurableBackend {
     /// If the command is a retry whose first attempt has not been applied yet, waits for that
     /// attempt's entry and appends nothing.
     fn start(
@@ -105,8 +105,8 @@ impl<S: StateMachine> Backend<S> for Durable {
             return append(server, command).map(|(_, answer)| answer);
         };
         let first_attempt = self.pending_calls().index_and_term_of(client, serial);
-        if let Some(answer) =
-            first_attempt.and_then(|entry| server.waiting().redirect_result_to_retry(entry))
+        if let Some(answer) = first_attempt
+            .and_then(|entry| server.lock_waiting_callers().redirect_result_to_retry(entry))
         {
             return Ok(answer);
         }
@@ -150,7 +150,7 @@ impl PendingCalls {
     }
 
     /// Removes the calls whose index has been applied.
-    fn forget_up_to(&mut self, applied: Index) {
+    fn remove_applied_calls(&mut self, applied: Index) {
         while let Some((_, client)) = self.appended.pop_front_if(|(index, _)| *index <= applied) {
             // Keep the client's record if it now describes a newer call that is still pending.
             if self.latest.get(&client).is_some_and(|(_, (index, _))| *index <= applied) {
@@ -198,9 +198,9 @@ impl<S: StateMachine> Shared<S> {
         let mut replica = Replica::from_stored_snapshot(copy, Persister::new(), None);
         replica.install(snapshot);
         // Freeing a large state takes a while, so do it after the lock has been released.
-        let old_state = self.replica().replace(replica);
+        let old_state = self.replica().replace_state_machine(replica);
         drop(old_state);
-        self.waiting().fail_callers_up_to(*index);
+        self.lock_waiting_callers().fail_callers_up_to(*index);
         #[cfg(feature = "read-index")]
         self.backend.applied_index().send_replace(*index);
     }
@@ -226,7 +226,7 @@ impl<S: StateMachine> Replica<S> {
     }
 
     /// Replaces the state machine with that of `other`, and returns the old one.
-    fn replace(&mut self, other: Replica<S>) -> S {
+    fn replace_state_machine(&mut self, other: Replica<S>) -> S {
         self.applied_bytes = 0;
         let old_state = std::mem::replace(&mut self.machine, other.machine);
         report_size(&self.persister, &self.machine);

@@ -224,7 +224,7 @@ async fn a_read_waits_until_its_index_is_applied() {
 #[tokio::test(start_paused = true)]
 async fn a_caller_gets_an_error_if_a_snapshot_covers_its_entry() {
     let server = start_counter_leader(&Persister::new()).await;
-    let waiter = server.shared.waiting().register_caller((5, 1), "entry".into(), None);
+    let waiter = server.shared.lock_waiting_callers().register_caller((5, 1), "entry".into(), None);
     let snapshot = labgob::encode(&9_u64).expect("a number can be encoded").into();
     server.shared.install(ApplyMsg::Snapshot { index: 7, term: 1, snapshot });
     assert_eq!(waiter.now_or_never(), Some(Ok(Err(NotLeader))));
@@ -244,7 +244,7 @@ async fn a_killed_server_answers_all_callers() {
     let folder = tempfile::tempdir().expect("a folder");
     let server =
         start_counter_leader(&Persister::open(folder.path(), "me").expect("a new folder")).await;
-    let waiter = server.shared.waiting().register_caller((5, 1), "entry".into(), None);
+    let waiter = server.shared.lock_waiting_callers().register_caller((5, 1), "entry".into(), None);
     server.kill();
     let answer = timeout(Duration::from_secs(20), waiter).await.expect("the answer arrives");
     assert_eq!(answer, Ok(Err(NotLeader)));
@@ -304,13 +304,14 @@ fn append_request() -> Request<Command> {
 
 /// A retry of a pending command must not add a second log entry.
 #[tokio::test]
-async fn a_repeated_call_waits_for_the_first_entry() {
+async fn a_retry_waits_for_the_log_entry_of_the_first_attempt() {
     let folder = tempfile::tempdir().expect("a folder");
     let (persister, server) = server_with_pending_append(&folder).await;
     assert_eq!(server.submit(append_request()).await, Ok(Some(String::new())));
     assert_eq!(persister.raft_state().records.len(), 1);
     let backend: &dyn Any = &*server.shared.backend;
-    let calls = backend.downcast_ref::<Durable>().expect("the storage is on disk").pending_calls();
+    let calls =
+        backend.downcast_ref::<DurableBackend>().expect("the storage is on disk").pending_calls();
     assert!(
         calls.latest.is_empty() && calls.appended.is_empty(),
         "an answered call is still listed as pending"
@@ -332,7 +333,7 @@ async fn a_new_call_does_not_get_the_previous_result() {
 /// When a retry takes the place of a waiting attempt, the replaced attempt fails. A third attempt
 /// must still wait for the original log entry instead of adding a new one.
 #[tokio::test]
-async fn a_replaced_attempt_does_not_cause_a_second_entry() {
+async fn repeated_retries_add_no_second_log_entry() {
     let folder = tempfile::tempdir().expect("a folder");
     let (persister, server) = server_with_pending_append(&folder).await;
     let [mut replaced, mut next] = [(); 2].map(|()| Box::pin(server.submit(append_request())));
@@ -449,7 +450,7 @@ fn a_newer_call_stays_pending_when_an_older_call_is_applied() {
     let mut calls = PendingCalls::default();
     calls.insert(7, 1, (4, 1));
     calls.insert(7, 2, (5, 1));
-    calls.forget_up_to(4);
+    calls.remove_applied_calls(4);
     assert_eq!(
         (calls.index_and_term_of(7, 1), calls.index_and_term_of(7, 2)),
         (None, Some((5, 1)))

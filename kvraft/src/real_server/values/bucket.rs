@@ -29,7 +29,7 @@ impl LongValue {
     fn append(&mut self, more: &str) {
         let length = self.text.len() + more.len();
         if length > self.text.capacity() {
-            self.text.reserve_exact(grown_capacity(length) - self.text.len());
+            self.text.reserve_exact(capacity_for_growing_string(length) - self.text.len());
         }
         self.text.push_str(more);
         self.two_byte_chars += two_byte_chars(more);
@@ -38,7 +38,7 @@ impl LongValue {
 
 /// Returns the capacity for a growing string of this length. `String` would double its capacity,
 /// which could waste half the memory of a large store.
-fn grown_capacity(length: usize) -> usize {
+fn capacity_for_growing_string(length: usize) -> usize {
     length + length / 8
 }
 
@@ -163,7 +163,7 @@ impl Bucket {
     fn replace_inline_text(&mut self, range: Range<usize>, new: &str) {
         let length = self.text.len() - range.len() + new.len();
         if length > self.text.capacity() {
-            self.text.reserve_exact(grown_capacity(length) - self.text.len());
+            self.text.reserve_exact(capacity_for_growing_string(length) - self.text.len());
         }
         // This is faster than `replace_range`, which copies byte by byte.
         let start = range.start;

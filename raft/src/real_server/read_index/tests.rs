@@ -134,7 +134,7 @@ async fn a_leader_answers_with_its_commit_index() {
 /// Starts a read in every millisecond. Reads that start after another leader's election must fail,
 /// even though confirmations for an earlier round of heartbeats are still in flight.
 #[tokio::test(start_paused = true)]
-async fn a_read_that_arrives_during_a_round_waits_for_the_next() {
+async fn a_read_that_arrives_during_a_heartbeat_round_waits_for_the_next_round() {
     const ELECTION_AT_MS: u64 = 30;
     let fixture = Fixture::with_leader().await;
     let reads: Vec<_> = (0..100)

@@ -29,7 +29,7 @@ pub(super) enum Membership {
 impl Membership {
     /// Returns whether the server knows that its group has been founded, which means that the group
     /// has formed for the first time.
-    pub(super) fn knows_group_is_founded(self) -> bool {
+    pub(super) fn knows_group_has_formed(self) -> bool {
         matches!(self, Membership::Recovering | Membership::Member)
     }
 
@@ -161,7 +161,7 @@ impl Record {
     /// change.
     pub(super) fn conflicts_with(&self, other: &Record) -> bool {
         let final_id = |record: &Record| {
-            record.identity.group.filter(|_| record.membership.knows_group_is_founded())
+            record.identity.group.filter(|_| record.membership.knows_group_has_formed())
         };
         let ids_differ =
             final_id(self).zip(final_id(other)).is_some_and(|(own, other)| own != other);

@@ -192,7 +192,7 @@ impl Recovery {
 
     /// Returns an error if so many peers belong to another group that this server can never take
     /// part.
-    pub(super) fn mismatch(&self) -> Option<Mismatch> {
+    pub(super) fn group_mismatch_error(&self) -> Option<Mismatch> {
         let foreign: Vec<_> = self.peers.iter().filter_map(|peer| peer.foreign).collect();
         self.record
             .identity
@@ -201,7 +201,8 @@ impl Recovery {
             .filter(|_| !self.may_follow_leader())
     }
 
-    pub(super) fn record(&self) -> Record {
+    /// Returns the server's membership state and the identity of its group.
+    pub(super) fn membership_record(&self) -> Record {
         self.record
     }
 
@@ -227,13 +228,13 @@ impl Recovery {
     }
 
     /// Returns the request with which this server asks a peer for its state.
-    pub(super) fn question(&self) -> Question {
+    pub(super) fn state_request(&self) -> Question {
         Question { server: self.me, record: self.record }
     }
 
     /// Returns this server's state as the answer to a peer's `question`. The answer must not be
     /// sent before Raft's state is durable.
-    pub(super) fn answer(&self, question: &Question, core: &mut Core) -> Answer {
+    pub(super) fn answer_state_request(&self, question: &Question, core: &mut Core) -> Answer {
         let mut acknowledged = None;
         if let Role::Leader(leader) = &mut core.role
             && !self.record.conflicts_with(&question.record)
@@ -261,7 +262,7 @@ impl Recovery {
     }
 
     /// Handles the answer to a question that was sent in `round`.
-    pub(super) fn receive(
+    pub(super) fn handle_state_reply(
         &mut self,
         round: u64,
         from: ServerId,
@@ -279,16 +280,16 @@ impl Recovery {
         peer.answer = Some(answer);
         let Record { membership, identity } = answer.record;
         match self.record.membership {
-            Membership::Empty if membership.knows_group_is_founded() => {
-                self.begin_recovery(core, now)
+            Membership::Empty if membership.knows_group_has_formed() => {
+                self.begin_recovery(core, now);
             }
             Membership::Founder
-                if membership.knows_group_is_founded() && identity == self.record.identity =>
+                if membership.knows_group_has_formed() && identity == self.record.identity =>
             {
                 self.unsaved = Some(Record { membership: Membership::Member, identity });
             }
             Membership::Founder
-                if membership.knows_group_is_founded() && identity.group.is_some() =>
+                if membership.knows_group_has_formed() && identity.group.is_some() =>
             {
                 self.record.identity.group = None;
                 self.begin_recovery(core, now);

@@ -17,7 +17,7 @@ fn seed_count() -> u64 {
     std::env::var("LAB_REPLACED_DISKS").map_or(40, |count| count.parse().expect("a number"))
 }
 
-fn survives_disk_faults(servers: usize) {
+fn assert_group_survives_disk_faults(servers: usize) {
     let mut counts = Counts::default();
     for seed in 0..seed_count() {
         println!("{servers} servers, seed {seed}");
@@ -37,25 +37,25 @@ fn survives_disk_faults(servers: usize) {
 
 #[test]
 fn one_server_survives_crashes() {
-    survives_disk_faults(1);
+    assert_group_survives_disk_faults(1);
 }
 
 #[test]
 fn two_servers_survive_disk_faults() {
-    survives_disk_faults(2);
+    assert_group_survives_disk_faults(2);
 }
 
 #[test]
 fn three_servers_survive_disk_faults() {
-    survives_disk_faults(3);
+    assert_group_survives_disk_faults(3);
 }
 
 #[test]
 fn four_servers_survive_disk_faults() {
-    survives_disk_faults(4);
+    assert_group_survives_disk_faults(4);
 }
 
 #[test]
 fn five_servers_survive_disk_faults() {
-    survives_disk_faults(5);
+    assert_group_survives_disk_faults(5);
 }

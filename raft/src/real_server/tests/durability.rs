@@ -169,7 +169,7 @@ async fn the_answer_to_the_last_piece_waits_for_the_disk() {
 
 /// A candidate that forgot its own vote could vote for another candidate in the same term.
 #[tokio::test]
-async fn a_candidate_requests_votes_only_after_its_own_is_durable() {
+async fn a_candidate_requests_votes_only_after_its_own_vote_is_durable() {
     let (folder, net) = (folder(), Network::new(1, Latency::None));
     let (raft, _applied, gate) = start_server_on_network(&net, folder.path(), 3);
     gate.set_open(false);

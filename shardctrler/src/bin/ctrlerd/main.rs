@@ -11,7 +11,7 @@ use kvraft::{
 };
 use labrpc::End;
 
-use crate::registry::Registry;
+use crate::registry::ControllerWithGroupIds;
 
 /// The log size at which the log is replaced by a snapshot. The log grows even in an idle cluster,
 /// because every group polls the controller.
@@ -32,7 +32,7 @@ fn main() -> ExitCode {
 async fn run(arguments: Arguments) -> anyhow::Result<()> {
     let process = ServerProcess::take(arguments.settings, "controller").await?;
     let peers = process.peers.iter().map(End::client).collect();
-    let server = Server::<Registry>::start(
+    let server = Server::<ControllerWithGroupIds>::start(
         peers,
         process.me,
         process.persister.clone(),

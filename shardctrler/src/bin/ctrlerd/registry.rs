@@ -30,14 +30,15 @@ pub(crate) enum Command {
     Register { gid: Gid, id: u64 },
 }
 
-/// The state machine of `ctrlerd`.
+/// The state machine of `ctrlerd`: the controller of Lab 4A, and the random ID that each group has
+/// registered.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Registry {
+pub(crate) struct ControllerWithGroupIds {
     controller: ShardCtrler,
     ids: BTreeMap<Gid, u64>,
 }
 
-impl Registry {
+impl ControllerWithGroupIds {
     /// Records the ID of group `gid`. Fails if the group has joined under another ID. A group may
     /// change its ID until it joins, because it has no data before that.
     fn register(&mut self, gid: Gid, id: u64) -> Result<Config, Refusal> {
@@ -51,7 +52,7 @@ impl Registry {
     }
 }
 
-impl StateMachine for Registry {
+impl StateMachine for ControllerWithGroupIds {
     const ENTRY: Option<Tag> = ShardCtrler::ENTRY;
     const SESSIONS: Option<Tag> = ShardCtrler::SESSIONS;
 
@@ -87,9 +88,9 @@ impl StateMachine for Registry {
 
 /// The handler of the RPC with which a group registers its ID.
 #[derive(Clone)]
-struct Registrar(Server<Registry>);
+struct RegistrationHandler(Server<ControllerWithGroupIds>);
 
-impl RegistrationService for Registrar {
+impl RegistrationService for RegistrationHandler {
     async fn register(self, _: Context, gid: u64, id: u64) -> Option<bool> {
         let request = Identity::new().request(Command::Register { gid, id });
         Some(self.0.rsm().submit(request).await.ok()??.is_ok())
@@ -97,8 +98,8 @@ impl RegistrationService for Registrar {
 }
 
 /// Returns the RPC service through which groups register with `server`.
-pub(crate) fn service(server: &Server<Registry>) -> Service {
-    let registrar = Registrar(server.clone());
+pub(crate) fn service(server: &Server<ControllerWithGroupIds>) -> Service {
+    let registrar = RegistrationHandler(server.clone());
     Service::new("RegistrationService", move |context, request| {
         registrar.clone().serve().serve(context, request)
     })
@@ -118,14 +119,14 @@ mod tests {
 
     #[test]
     fn a_group_keeps_the_id_with_which_it_joined_even_after_it_has_left() {
-        let mut registry = Registry::default();
+        let mut registry = ControllerWithGroupIds::default();
         assert!(registry.register(1, 10).is_ok() && registry.register(1, 11).is_ok());
         registry
             .apply(Command::Join { servers: [(1, vec!["a:1".into()])].into() })
             .expect("a new group");
         assert!(registry.register(1, 10).is_err() && registry.register(1, 11).is_ok());
         registry.apply(Command::Leave { gids: vec![1] }).expect("it has joined");
-        let (mut snapshot, mut restored) = (Vec::new(), Registry::default());
+        let (mut snapshot, mut restored) = (Vec::new(), ControllerWithGroupIds::default());
         registry.snapshot(&mut snapshot);
         restored.restore(&mut Decoder::new(&snapshot)).expect("its own snapshot");
         assert!(restored.register(1, 12).is_err() && restored == registry);

@@ -43,7 +43,7 @@ pub(crate) fn run(Arguments { folder, hosts }: &Arguments) -> anyhow::Result<()>
     let key_file = folder.join(AUTHORITY_KEY_FILE);
     let key = match fs::read_to_string(&key_file) {
         Ok(text) => KeyPair::from_pem(&text).with_context(|| key_file.display().to_string())?,
-        Err(error) if error.kind() == ErrorKind::NotFound => make_authority(folder)?,
+        Err(error) if error.kind() == ErrorKind::NotFound => create_certificate_authority(folder)?,
         Err(error) => return Err(error).with_context(|| key_file.display().to_string()),
     };
     let authority = fs::read_to_string(folder.join(AUTHORITY_FILE))?;
@@ -65,7 +65,7 @@ pub(crate) fn run(Arguments { folder, hosts }: &Arguments) -> anyhow::Result<()>
     Ok(())
 }
 
-fn make_authority(folder: &Path) -> anyhow::Result<KeyPair> {
+fn create_certificate_authority(folder: &Path) -> anyhow::Result<KeyPair> {
     let key = KeyPair::generate()?;
     let mut authority = CertificateParams::default();
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);

@@ -60,7 +60,7 @@ fn clerk(connection: &ConnectionArgs) -> anyhow::Result<AnyClerk> {
     if !connection.controller.is_empty() {
         let make_end = Directory::new(party).make_end();
         return Ok(AnyClerk::Lab4(Box::new(shardkv::Clerk::new(
-            &connection.controller()?,
+            &connection.controller_endpoints()?,
             make_end,
         ))));
     }

@@ -40,10 +40,10 @@ pub(crate) enum Command {
 }
 
 pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow::Result<()> {
-    let mut clerk = Clerk::new(&connection.controller()?);
+    let mut clerk = Clerk::new(&connection.controller_endpoints()?);
     let config = match command {
         Command::Join { gid, addresses } => {
-            preflight::check_group(
+            preflight::wait_for_majority_of_group(
                 &connection.client_identity()?,
                 gid,
                 &addresses,
@@ -74,7 +74,7 @@ async fn check_destinations(
     receives_shards: impl Fn(Gid) -> bool,
 ) -> anyhow::Result<()> {
     for (&gid, servers) in config.groups.iter().filter(|(gid, _)| receives_shards(**gid)) {
-        preflight::check_group(
+        preflight::wait_for_majority_of_group(
             &connection.client_identity()?,
             gid,
             servers,
@@ -94,7 +94,7 @@ async fn leave(
     let party = connection.client_identity()?;
     let mut config = connection.with_timeout(async { Ok(clerk.newest().await) }).await?;
     check_destinations(connection, &config, |destination| !gids.contains(&destination)).await?;
-    let mut history = ConfigCache::new(Clerk::new(&connection.controller()?));
+    let mut history = ConfigCache::new(Clerk::new(&connection.controller_endpoints()?));
     let (mut gone, mut silent) = (Vec::new(), Vec::new());
     for &gid in gids {
         let servers = connection

@@ -6,7 +6,7 @@ use shardctrler::{Clerk, Config, ConfigNum, Gid, NO_GROUP};
 
 /// A period during which one group owned a shard.
 #[derive(Clone, Copy)]
-pub(crate) struct Ownership {
+pub(crate) struct OwnershipPeriod {
     pub(crate) gid: Gid,
     /// The configuration that assigned the shard to the group.
     pub(crate) since: ConfigNum,
@@ -36,8 +36,8 @@ impl ConfigCache {
         &mut self,
         shard: usize,
         num: ConfigNum,
-    ) -> Option<Ownership> {
-        let mut ownership: Option<Ownership> = None;
+    ) -> Option<OwnershipPeriod> {
+        let mut ownership: Option<OwnershipPeriod> = None;
         for since in (1..num).rev() {
             let gid = self.fetch_config(since).await.shards[shard];
             if gid == NO_GROUP {
@@ -46,7 +46,7 @@ impl ConfigCache {
             if ownership.is_some_and(|ownership| ownership.gid != gid) {
                 break;
             }
-            ownership = Some(Ownership { gid, since });
+            ownership = Some(OwnershipPeriod { gid, since });
         }
         ownership
     }

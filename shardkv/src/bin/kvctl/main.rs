@@ -147,7 +147,7 @@ impl ConnectionArgs {
     }
 
     /// Returns the endpoints of the controller's servers.
-    fn controller(&self) -> anyhow::Result<Vec<End>> {
+    fn controller_endpoints(&self) -> anyhow::Result<Vec<End>> {
         let party = self.client_identity()?;
         anyhow::ensure!(
             !self.controller.is_empty(),

@@ -18,7 +18,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(100);
 ///
 /// # Errors
 /// Returns an error on a timeout, and immediately if an address belongs to some other server.
-pub(crate) async fn check_group(
+pub(crate) async fn wait_for_majority_of_group(
     party: &Party,
     gid: Gid,
     servers: &[String],

@@ -12,7 +12,7 @@ use shardkv::{
 };
 use tarpc::{client::RpcError, context};
 
-use crate::history::{ConfigCache, Ownership};
+use crate::history::{ConfigCache, OwnershipPeriod};
 
 /// Completes all transfers that are waiting for group `gone`, and returns one message per shard. If
 /// a shard's previous owner still has its data, that data is used. Otherwise the shard starts
@@ -29,7 +29,7 @@ pub(crate) async fn recover_shards(
         // assigned the shard to it.
         let (mut destination, mut ownership) =
             (None, history.last_owner_before(shard, newest + 1).await);
-        while let Some(Ownership { gid, since }) = ownership
+        while let Some(OwnershipPeriod { gid, since }) = ownership
             && gid != gone
         {
             destination = ownership;
@@ -81,7 +81,7 @@ impl GroupClient {
     async fn for_owner(
         history: &mut ConfigCache,
         directory: &Directory,
-        ownership: Ownership,
+        ownership: OwnershipPeriod,
     ) -> GroupClient {
         let config = history.fetch_config(ownership.since).await;
         let ends = config.groups[&ownership.gid].iter().map(|address| directory.end(address));

@@ -35,6 +35,7 @@ struct ServerReport {
     waiting: Vec<UnservedShard>,
 }
 
+/// The status of a server that has answered, as `kvctl status` shows it.
 #[derive(PartialEq, Eq, Serialize)]
 struct Status {
     name: String,
@@ -106,7 +107,7 @@ async fn collect_status(
         return Ok((query_group_status(directory, &connection.servers).await, Vec::new()));
     }
     let mut lines = query_group_status(directory, &connection.controller).await;
-    let mut clerk = Clerk::new(&connection.controller()?);
+    let mut clerk = Clerk::new(&connection.controller_endpoints()?);
     // Without a majority, the controller cannot list the groups, but its own servers are still
     // shown.
     let newest =

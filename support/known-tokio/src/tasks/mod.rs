@@ -31,7 +31,8 @@ use pin_project_lite::pin_project;
 /// The maximum number of tasks that are asked where they wait. Asking more would only repeat the
 /// same locations.
 const QUERIED_TASKS_MAX: usize = 500;
-/// The maximum number of times that `waits` yields while it waits for the woken tasks to be polled.
+/// The maximum number of times that `find_waiting_tasks` yields while it waits for the woken tasks
+/// to be polled.
 const YIELDS_MAX: usize = 10_000;
 
 static REGISTER: Mutex<TaskRegistry> =
@@ -58,11 +59,11 @@ type TaskOwner = Option<Arc<str>>;
 /// All tracked futures that have had to wait, each under its own key.
 struct TaskRegistry {
     next: u64,
-    entries: BTreeMap<u64, TrackedFuture>,
+    entries: BTreeMap<u64, RegistryEntry>,
 }
 
-/// One tracked future in the register.
-struct TrackedFuture {
+/// The registry's entry for one tracked future.
+struct RegistryEntry {
     owner: TaskOwner,
     nested: bool,
     waker: Waker,
@@ -164,7 +165,7 @@ fn current_owner_or_else(end_owner: impl FnOnce() -> TaskOwner) -> TaskOwner {
 }
 
 pin_project! {
-    /// A tracked future.
+    /// A wrapper around a future that lets a hang report show where the future is waiting.
     #[derive(Debug)]
     pub struct Watched<F> {
         #[pin]
@@ -242,7 +243,7 @@ fn register_task(owner: &TaskOwner, waker: &Waker, nested: bool) -> u64 {
     let mut register = lock_registry();
     let key = register.next;
     register.next += 1;
-    let entry = TrackedFuture { owner: owner.clone(), nested, waker: waker.clone(), stacks: None };
+    let entry = RegistryEntry { owner: owner.clone(), nested, waker: waker.clone(), stacks: None };
     register.entries.insert(key, entry);
     key
 }
@@ -284,8 +285,8 @@ pub fn sender() -> Option<Arc<Backtrace>> {
     RECORDS_SENDERS.load(Ordering::Relaxed).then(|| Arc::new(Backtrace::force_capture()))
 }
 
-/// Runs `act`, which delivers a request to its handler. While `act` runs, the function `sent_at`
-/// returns the given backtrace of the request's sender.
+/// Runs `act`, which delivers a request to its handler. While `act` runs, the function
+/// `current_sender_backtrace` returns the given backtrace of the request's sender.
 pub fn hand_over<T>(sent_at: Option<Arc<Backtrace>>, act: impl FnOnce() -> T) -> T {
     struct ClearOnDrop;
     impl Drop for ClearOnDrop {
@@ -304,8 +305,8 @@ pub fn sent_at() -> Option<Arc<Backtrace>> {
     SENT_AT.with_borrow(Clone::clone)
 }
 
-/// Returns whether a call of `waits` is in progress, which wakes the tracked tasks to find out
-/// where they wait.
+/// Returns whether a call of `find_waiting_tasks` is in progress, which wakes the tracked tasks to
+/// find out where they wait.
 pub fn are_asked() -> bool {
     IS_QUERYING.load(Ordering::Relaxed)
 }
@@ -355,11 +356,11 @@ mod tests {
     #[real::test(crate = "real")]
     async fn waiting_tasks_are_found_and_still_wake_up() {
         know_all();
-        a_task_that_waits_is_found_at_its_line().await;
+        the_report_shows_the_line_at_which_a_task_waits().await;
         a_task_in_a_select_still_gets_the_first_event().await;
     }
 
-    async fn a_task_that_waits_is_found_at_its_line() {
+    async fn the_report_shows_the_line_at_which_a_task_waits() {
         let (never, waits_for) = real::sync::oneshot::channel::<()>();
         let task = on_behalf_of("7", || {
             spawn(async move {

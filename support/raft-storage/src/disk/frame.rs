@@ -104,7 +104,8 @@ pub(super) fn put_metadata(out: &mut Vec<u8>, salt: u64, label: &LogMetadata) {
 /// The value that a log's metadata stores if there is no snapshot. Real file numbers start at 1.
 const NO_SNAPSHOT: SnapshotFile = SnapshotFile { number: 0, bytes: 0, crc: 0 };
 
-/// Appends one frame with all these changes. A frame without changes marks the end of the head.
+/// Appends one frame with all these changes. A frame without changes marks the end of the file's
+/// head, which is the initial part that rebuilds the state at the time when the file was created.
 pub(super) fn put_changes(out: &mut Vec<u8>, salt: u64, changes: &[Change]) {
     put_frame(out, salt, |out| {
         for Change { head, keep, append, snapshot: _ } in changes {

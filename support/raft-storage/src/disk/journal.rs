@@ -22,8 +22,8 @@ use super::{
 /// A log is rewritten when it exceeds twice its initial size plus this many bytes. On average, each
 /// saved byte is therefore rewritten at most once.
 const LOG_REWRITE_MARGIN_BYTES: u64 = 64 << 20;
-/// The state is written in pieces of about this size.
-const PIECE_BYTES: usize = 1 << 20;
+/// The Raft state is written to a new log in chunks of about this size.
+const STATE_WRITE_CHUNK_BYTES: usize = 1 << 20;
 /// An open log is extended in steps of this size. A sync that changes a file's length must also
 /// write the file system's journal, which makes it about 50 % slower.
 const LOG_GROWTH_STEP_BYTES: u64 = 32 << 10;
@@ -250,7 +250,7 @@ impl Journal {
         frame::put_metadata(&mut self.buffer, self.salt, &self.label);
         for piece in split_into_changes(state) {
             frame::put_changes(&mut self.buffer, self.salt, &[piece]);
-            if self.buffer.len() >= PIECE_BYTES {
+            if self.buffer.len() >= STATE_WRITE_CHUNK_BYTES {
                 self.write()?;
             }
         }
@@ -353,7 +353,7 @@ fn split_into_changes(state: &RaftState) -> impl Iterator<Item = Change> {
             return None;
         }
         let (start, mut bytes) = (next, 0);
-        while next < records.len() && bytes < PIECE_BYTES {
+        while next < records.len() && bytes < STATE_WRITE_CHUNK_BYTES {
             bytes += records[next].len();
             next += 1;
         }

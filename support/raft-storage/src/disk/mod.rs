@@ -34,4 +34,4 @@ use crate::persister::{Change, Persister, RaftState, StoredData};
 pub use frame::FORMAT;
 pub(crate) use note::NoteAndRecoverySettings;
 pub use open::{OpenError, Reason};
-pub(crate) use writer::Disk;
+pub(crate) use writer::DiskWriterHandle;

@@ -64,7 +64,8 @@ impl Persister {
         wait_until_note_is_durable(written).await;
     }
 
-    /// Reads the note in `directory` without changing any file. `None` if it cannot be read.
+    /// Reads the note (a small value that is stored beside the log) in `directory` without changing
+    /// any file. Returns `None` if the note cannot be read.
     pub fn note_in(directory: &Path) -> Option<Bytes> {
         let folder = RealFolder::new(directory);
         Some(journal::read_note(&folder, &folder.file_names().ok()?).ok()?.1)
@@ -85,13 +86,16 @@ impl Persister {
         self.lock().note.is_replaceable
     }
 
-    /// Returns the note, which is empty if none was saved.
+    /// Returns the note, which is empty if none was saved. The note is a small value that is stored
+    /// beside the log. Raft records in it which group the server belongs to, and whether the server
+    /// is still recovering from a loss of data.
     pub fn note(&self) -> Bytes {
         self.lock().note.bytes.clone()
     }
 
-    /// Replaces the note immediately, and returns a future that completes when it is durable. Like
-    /// [`Persister::flushed`], the future never completes if the disk has failed.
+    /// Replaces the note (a small value that is stored beside the log) immediately, and returns a
+    /// future that completes when it is durable. As with `Persister::flushed`, the future never
+    /// completes if the disk has failed.
     pub fn save_note(&self, note: Bytes) -> impl Future<Output = ()> + Send + use<> {
         let mut stored = self.lock();
         stored.note.bytes = note.clone();

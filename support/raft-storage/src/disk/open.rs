@@ -12,7 +12,7 @@ use super::{
     Change, Persister, StoredData,
     files::{Folder, RealFolder},
     journal::{self, Journal, RecoveredData},
-    writer::{Disk, Writer},
+    writer::{DiskWriterHandle, Writer},
 };
 
 /// The process that holds the lock on this file owns the directory.
@@ -88,7 +88,8 @@ impl Persister {
         let path = folder.as_ref();
         let fail = |reason| OpenError { folder: path.to_owned(), reason };
         let lock = lock(path).map_err(fail)?;
-        let (mut disk, stored, writer) = open_in(real_folder(path), owner).map_err(fail)?;
+        let (mut disk, stored, writer) =
+            open_in(open_file_system_folder(path), owner).map_err(fail)?;
         disk.start(writer, Some(lock));
         Ok(Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None })
     }
@@ -96,7 +97,7 @@ impl Persister {
 
 /// Returns the real directory. In tests, the environment variable `FORGETFUL_DISK` selects one that
 /// loses unsynced writes when the process dies.
-fn real_folder(path: &Path) -> Box<dyn Folder> {
+fn open_file_system_folder(path: &Path) -> Box<dyn Folder> {
     #[cfg(feature = "faults")]
     if let Some(seed) = std::env::var("FORGETFUL_DISK").ok().and_then(|seed| seed.parse().ok()) {
         let power = forgetful::PowerFailureCountdown::after_operations(u64::MAX);
@@ -112,13 +113,13 @@ fn real_folder(path: &Path) -> Box<dyn Folder> {
 pub(super) fn open_in(
     folder: Box<dyn Folder>,
     owner: &str,
-) -> Result<(Disk, Arc<Mutex<StoredData>>, Writer), Reason> {
+) -> Result<(DiskWriterHandle, Arc<Mutex<StoredData>>, Writer), Reason> {
     let mut recovered = journal::read(&*folder, owner)?;
     let stored = replay_changes(&mut recovered);
     let journal = Journal::resume(folder, recovered, &stored.state)
         .map_err(|source| Reason::io("start a new log", source))?;
     let stored = Arc::new(Mutex::new(stored));
-    let (disk, writer) = Disk::new(journal, stored.clone());
+    let (disk, writer) = DiskWriterHandle::new(journal, stored.clone());
     Ok((disk, stored, writer))
 }
 

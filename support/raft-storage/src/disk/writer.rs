@@ -17,7 +17,7 @@ type DurableSaveCountOrError = Result<u64, Arc<io::Error>>;
 
 /// The handle through which saves reach the writer. Dropping it waits for the last write.
 #[derive(Debug)]
-pub(crate) struct Disk {
+pub(crate) struct DiskWriterHandle {
     queue: Arc<Queue>,
     progress: watch::Receiver<DurableSaveCountOrError>,
     thread: Option<JoinHandle<()>>,
@@ -100,8 +100,11 @@ impl Persister {
     }
 }
 
-impl Disk {
-    pub(super) fn new(journal: Journal, stored: Arc<Mutex<StoredData>>) -> (Disk, Writer) {
+impl DiskWriterHandle {
+    pub(super) fn new(
+        journal: Journal,
+        stored: Arc<Mutex<StoredData>>,
+    ) -> (DiskWriterHandle, Writer) {
         let queue = Arc::new(Queue::default());
         let (progress_to, progress) = watch::channel(Ok(0));
         let writer = Writer {
@@ -112,7 +115,7 @@ impl Disk {
             snapshot_done: None,
             note_done: Vec::new(),
         };
-        let disk = Disk {
+        let disk = DiskWriterHandle {
             queue,
             progress,
             thread: None,
@@ -163,7 +166,7 @@ impl Disk {
     }
 
     /// Blocks until all queued changes are durable. Never returns if the disk has failed.
-    pub(crate) fn wait(&self) {
+    pub(crate) fn block_until_durable(&self) {
         assert!(
             self.thread.is_some(),
             "a simulated disk cannot block in `save`; call `save_later` and then `flushed`"
@@ -178,7 +181,7 @@ impl Disk {
         waiting.saves - waiting.durable
     }
 
-    /// Like [`Disk::wait`], but asynchronous.
+    /// Like [`DiskWriterHandle::wait`], but asynchronous.
     pub(crate) async fn flushed(&self) {
         let (saves, sealed) = {
             let waiting = self.queue.lock();
@@ -187,7 +190,7 @@ impl Disk {
         self.wait_until_durable(if sealed { u64::MAX } else { saves }).await;
     }
 
-    /// Waits until the saves so far are durable. Later calls of [`Disk::flushed`] never return.
+    /// Waits until the saves so far are durable. Later calls of [`DiskWriterHandle::flushed`] never return.
     pub(super) async fn flush_and_stop_acknowledging(&self) {
         let saves = {
             let mut waiting = self.queue.lock();
@@ -208,7 +211,7 @@ impl Disk {
     }
 }
 
-impl Drop for Disk {
+impl Drop for DiskWriterHandle {
     fn drop(&mut self) {
         self.queue.lock().closed = true;
         self.queue.wake();

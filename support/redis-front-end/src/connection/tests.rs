@@ -299,7 +299,7 @@ async fn a_transaction_may_have_no_keys() {
 /// The second of three writes seems to exceed the size limit, and checking that takes a second. The
 /// third write must wait for it.
 #[tokio::test(start_paused = true)]
-async fn nothing_overtakes_a_write_to_a_store_that_seems_full() {
+async fn later_commands_wait_while_a_write_checks_the_size_limit() {
     let times = Arc::new(Mutex::new([0, 1, 0, 0].map(|seconds| seconds * SECOND).into()));
     let store = SlowStore::<false> { times, term: Some(1), ..SlowStore::default() };
     let commands = ["SET a 12345", "SET k 12345", "SET k x"];

@@ -3,22 +3,22 @@
 use linearizability::kv::Op;
 use simulator::{Payload, Sim};
 
-use super::{Log, Pace, client_calls, client_returns};
+use super::{CallsPerInstantCounter, OperationLog, trace_kv_call, trace_kv_return};
 
 /// Traces a clerk's calls and their results, and optionally records them in a history.
 #[derive(Default)]
-pub struct Caller {
+pub struct CallRecorder {
     /// The client's name in reports and traces.
     pub name: String,
     /// The log that records its operations, and its client ID in that log.
-    pub log: Option<(Log, usize)>,
-    pace: Pace,
+    pub log: Option<(OperationLog, usize)>,
+    pace: CallsPerInstantCounter,
 }
 
-impl Caller {
+impl CallRecorder {
     /// Creates a client with this name whose operations are not recorded in a history.
     pub fn new(name: String) -> Self {
-        Caller { name, ..Caller::default() }
+        CallRecorder { name, ..CallRecorder::default() }
     }
 
     /// Awaits the clerk's operation and returns its result, which is empty for a Put or an Append.
@@ -30,13 +30,13 @@ impl Caller {
         [key, value]: [&str; 2],
         answer: impl Future<Output = String>,
     ) -> String {
-        client_calls(&self.name, op, key, value);
+        trace_kv_call(&self.name, op, key, value);
         record_long_value_in_full(sim, key, value);
-        let call = self.log.as_ref().map_or(0, |(log, _)| log.stamp());
+        let call = self.log.as_ref().map_or(0, |(log, _)| log.next_timestamp());
         let output = answer.await;
-        client_returns(&self.name, op, key, &output);
+        trace_kv_return(&self.name, op, key, &output);
         record_long_value_in_full(sim, key, &output);
-        self.pace.count(sim);
+        self.pace.count_returned_call(sim);
         if let Some((log, client)) = &self.log {
             log.add(*client, call, op, [key, value, &output]);
         }
@@ -61,7 +61,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_clerk_that_contacts_no_server_fails_the_run() {
         let run = tokio::spawn(async {
-            let (sim, mut client) = (Sim::new_without_watchdog(1), Caller::default());
+            let (sim, mut client) = (Sim::new_without_watchdog(1), CallRecorder::default());
             for _ in 0..10_000 {
                 client.call(&sim, Op::Get, ["k", ""], async { String::new() }).await;
             }

@@ -8,7 +8,7 @@ const SHOWN_CHARACTERS: usize = 20;
 
 /// Returns a line that says where `got` first differs from `wanted`, or an empty string if both are
 /// short.
-pub fn difference(wanted: &str, got: &str) -> String {
+pub fn describe_first_difference(wanted: &str, got: &str) -> String {
     let (wanted, got): (Vec<char>, Vec<char>) = (wanted.chars().collect(), got.chars().collect());
     if wanted.len().max(got.len()) <= SHORT_STRING_LENGTH_MAX {
         return String::new();
@@ -29,15 +29,15 @@ pub fn difference(wanted: &str, got: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::difference;
+    use super::describe_first_difference;
 
     #[test]
     fn the_first_difference_is_reported() {
         let long = "abcdefghij".repeat(5);
-        assert_eq!(difference("short", "other"), "");
+        assert_eq!(describe_first_difference("short", "other"), "");
         let message = "the first 50 characters of both values are equal; after them, expected \"x\", received nothing\n";
-        assert_eq!(difference(&format!("{long}x"), &long), message);
-        let message = difference(&format!("é{long}"), &long);
+        assert_eq!(describe_first_difference(&format!("{long}x"), &long), message);
+        let message = describe_first_difference(&format!("é{long}"), &long);
         assert!(
             message.starts_with(
                 "the first 0 characters of both values are equal; after them, expected \"éabc"

@@ -6,12 +6,12 @@ use linearizability::kv::Op;
 
 /// Records a key/value client's call in the trace. If the value is long, the trace keeps only its
 /// end.
-pub fn client_calls(client: impl Display, op: Op, key: &str, value: &str) {
+pub fn trace_kv_call(client: impl Display, op: Op, key: &str, value: &str) {
     tracing::trace!(target: "tests", topic = "CLIENT", %client, ?op, key, value, "call");
 }
 
 /// Records in the trace that a key/value client's call returned.
-pub fn client_returns(client: impl Display, op: Op, key: &str, output: &str) {
+pub fn trace_kv_return(client: impl Display, op: Op, key: &str, output: &str) {
     tracing::trace!(target: "tests", topic = "CLIENT", %client, ?op, key, output, "return");
 }
 
@@ -20,7 +20,8 @@ pub fn client_submits(client: impl Display, command: &str) {
     tracing::trace!(target: "tests", topic = "CLIENT", %client, op = command, key = "", value = "", "call");
 }
 
-/// Records that a call recorded by `trace_command_call` returned.
-pub fn client_is_answered(client: impl Display, command: &str, output: &impl Debug) {
+/// Records in the trace that a call by a client of any state machine has returned. `command`
+/// describes the whole operation.
+pub fn trace_command_return(client: impl Display, command: &str, output: &impl Debug) {
     tracing::trace!(target: "tests", topic = "CLIENT", %client, op = command, key = "", ?output, "return");
 }

@@ -19,9 +19,9 @@ const SHOWN_CHARACTERS_MAX: usize = 160;
 /// The operations of a history that is still being recorded.
 type Operations<M> = Vec<Operation<<M as Model>::Input, <M as Model>::Output>>;
 
-/// The completed operations of one test, to be checked against the model `M`. Clones share the same
-/// log.
-pub struct Log<M: Model = KvModel> {
+/// The history of one test: the clients' completed operations, to be checked against the model `M`.
+/// This is not a Raft log. Clones share the same operations.
+pub struct OperationLog<M: Model = KvModel> {
     model: Arc<M>,
     moments: Timestamps,
     operations: Arc<Lock<Operations<M>>>,
@@ -31,12 +31,13 @@ pub struct Log<M: Model = KvModel> {
 /// Forces the key/value check to be compiled once in this crate instead of in every suite that
 /// calls it.
 #[doc(hidden)]
-pub static CHECK_OF_KEYS: fn(&Log, &Sim, &str, &Budget) = Log::must_be_linearizable_within;
+pub static CHECK_OF_KEYS: fn(&OperationLog, &Sim, &str, &Budget) =
+    OperationLog::must_be_linearizable_within;
 
-impl<M: Model> Clone for Log<M> {
+impl<M: Model> Clone for OperationLog<M> {
     fn clone(&self) -> Self {
         let (model, moments) = (self.model.clone(), self.moments.clone());
-        Log {
+        OperationLog {
             model,
             moments,
             operations: self.operations.clone(),
@@ -45,9 +46,9 @@ impl<M: Model> Clone for Log<M> {
     }
 }
 
-impl Default for Log {
+impl Default for OperationLog {
     fn default() -> Self {
-        Log {
+        OperationLog {
             model: Arc::default(),
             moments: Timestamps::default(),
             operations: Arc::default(),
@@ -56,60 +57,72 @@ impl Default for Log {
     }
 }
 
-impl Log {
+impl OperationLog {
     /// Records an operation that has just returned. `texts` holds the key, the value and the
     /// output.
     pub fn add(&self, client: usize, call: u64, op: Op, texts: [&str; 3]) {
         let [key, value, output] = texts.map(str::to_owned);
-        self.write_down(client, call, Input { op, key, value }, output);
+        self.record_completed_operation(client, call, Input { op, key, value }, output);
     }
 
     /// Returns an empty log for another model. The new log shares this log's timestamps and its
     /// annotations, such as crashes and partitions. Use it for state machines that are not
     /// key/value maps.
-    pub fn with_model<M: Model>(&self, model: M) -> Log<M> {
+    pub fn with_model<M: Model>(&self, model: M) -> OperationLog<M> {
         let (moments, annotations) = (self.moments.clone(), self.annotations.clone());
-        Log { model: Arc::new(model), moments, operations: Arc::default(), annotations }
+        OperationLog { model: Arc::new(model), moments, operations: Arc::default(), annotations }
     }
 
-    /// An alias of [`Log::with_model`], kept for compatibility.
+    /// An alias of [`OperationLog::with_model`], kept for compatibility.
     #[doc(hidden)]
-    pub fn beside<M: Model>(&self, model: M) -> Log<M> {
+    pub fn beside<M: Model>(&self, model: M) -> OperationLog<M> {
         self.with_model(model)
     }
 }
 
-impl<M: Model> Log<M> {
+impl<M: Model> OperationLog<M> {
     /// Returns the next timestamp. Timestamps are unique, because operations with equal timestamps
     /// would count as concurrent and could hide a violation.
-    pub fn stamp(&self) -> u64 {
+    pub fn next_timestamp(&self) -> u64 {
         self.moments.next()
     }
 
     /// Records an operation that has just returned. `call` is the timestamp of its call.
-    pub fn write_down(&self, client: usize, call: u64, input: M::Input, output: M::Output) {
-        let ret = self.stamp();
+    pub fn record_completed_operation(
+        &self,
+        client: usize,
+        call: u64,
+        input: M::Input,
+        output: M::Output,
+    ) {
+        let ret = self.next_timestamp();
         let operation = Operation { client, input, output, call, ret };
         self.operations.lock().push(operation);
     }
 
     /// Records an operation that will never return. It may have taken effect, or may still do so.
     /// `output` must be an output that is valid in every state.
-    pub fn give_up(&self, client: usize, call: u64, input: M::Input, output: M::Output) {
+    pub fn record_abandoned_operation(
+        &self,
+        client: usize,
+        call: u64,
+        input: M::Input,
+        output: M::Output,
+    ) {
         self.operations.lock().push(Operation::pending(client, input, output, call));
     }
 
     /// Records something that happened to the servers, for the page that explains a
     /// non-linearizable history.
-    pub fn note(&self, kind: AnnotationKind, text: String) {
-        let at = self.stamp();
+    pub fn add_annotation(&self, kind: AnnotationKind, text: String) {
+        let at = self.next_timestamp();
         self.annotations.lock().push(Annotation { at, until: None, text, kind });
     }
 
     /// Records that the latest partition ends now, because the network has healed or has been
     /// partitioned differently.
     pub fn end_partition(&self) {
-        let at = self.stamp();
+        let at = self.next_timestamp();
         let is_open =
             |note: &&mut Annotation| note.kind == AnnotationKind::Partition && note.until.is_none();
         if let Some(partition) = self.annotations.lock().iter_mut().rfind(is_open) {
@@ -153,7 +166,7 @@ impl<M: Model> Log<M> {
                 }
                 // The course's tests print exactly this message.
                 println!("info: linearizability check timed out, assuming history is ok");
-                sim.checks().advise_by(move || Some(message.clone()));
+                sim.checks().add_skipped_checks_reporter(move || Some(message.clone()));
             }
         }
     }
@@ -213,7 +226,7 @@ impl<M: Model> Log<M> {
         let page = sim.history_page();
         let view = sim.trace_file().map(|trace| view_page_path(&trace));
         let view = view.and_then(|view| Some(view.file_name()?.to_string_lossy().into_owned()));
-        let (run, replay) = (sim.run_in_words(), sim.replay_line());
+        let (run, replay) = (sim.describe_run(), sim.replay_command());
         let caption = Caption { title: title.to_owned(), run, replay, micros, view };
         let folder = page.parent().map_or(Ok(()), std::fs::create_dir_all);
         let written = folder.and_then(|()| {
@@ -244,19 +257,49 @@ fn undecided_history_message(operations: usize, report: &Report) -> String {
     )
 }
 
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl<M: Model> OperationLog<M> {
+    pub fn stamp(&self) -> u64 {
+        self.next_timestamp()
+    }
+
+    pub fn write_down(&self, client: usize, call: u64, input: M::Input, output: M::Output) {
+        self.record_completed_operation(client, call, input, output);
+    }
+
+    pub fn give_up(&self, client: usize, call: u64, input: M::Input, output: M::Output) {
+        self.record_abandoned_operation(client, call, input, output);
+    }
+
+    pub fn note(&self, kind: AnnotationKind, text: String) {
+        self.add_annotation(kind, text);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Caller;
+    use crate::CallRecorder;
 
     /// An abandoned operation may take effect much later. Here only the second read sees the Put.
     #[tokio::test(start_paused = true)]
     async fn an_abandoned_call_may_take_effect_later() {
-        let log = Log::default();
+        let log = OperationLog::default();
         let input = |op, value: &str| Input { op, key: "k".to_owned(), value: value.to_owned() };
-        log.give_up(0, log.stamp(), input(Op::Put, "new"), String::new());
+        log.record_abandoned_operation(
+            0,
+            log.next_timestamp(),
+            input(Op::Put, "new"),
+            String::new(),
+        );
         for output in ["", "new"] {
-            log.write_down(1, log.stamp(), input(Op::Get, ""), output.to_owned());
+            log.record_completed_operation(
+                1,
+                log.next_timestamp(),
+                input(Op::Get, ""),
+                output.to_owned(),
+            );
         }
         log.must_be_linearizable(&Sim::new_without_watchdog(1), "a late write");
     }
@@ -265,8 +308,8 @@ mod tests {
     /// it.
     #[tokio::test(start_paused = true)]
     async fn a_stale_read_is_not_linearizable() {
-        let (sim, log) = (Sim::new_without_watchdog(1), Log::default());
-        let mut client = Caller::new("client 0".to_owned());
+        let (sim, log) = (Sim::new_without_watchdog(1), OperationLog::default());
+        let mut client = CallRecorder::new("client 0".to_owned());
         client.log = Some((log.clone(), 0));
         for (op, value) in [(Op::Put, "new"), (Op::Get, "")] {
             client.call(&sim, op, ["k", value], async { String::new() }).await;
@@ -280,11 +323,11 @@ mod tests {
     /// one millisecond.
     #[tokio::test(start_paused = true)]
     async fn the_last_write_before_a_stale_read_is_reported() {
-        let (sim, log) = (Sim::new_without_watchdog(1), Log::default());
+        let (sim, log) = (Sim::new_without_watchdog(1), OperationLog::default());
         let calls =
             [("k", "1", ""), ("k", "2", ""), ("l", "3", ""), ("k", "", "1"), ("k", "4", "")];
         for (client, (key, value, output)) in calls.into_iter().enumerate() {
-            let call = log.stamp();
+            let call = log.next_timestamp();
             tokio::time::advance(std::time::Duration::from_millis(1)).await;
             let op = if value.is_empty() { Op::Get } else { Op::Put };
             log.add(client, call, op, [key, value, output]);
@@ -312,16 +355,16 @@ mod tests {
     /// partitions, and also checks that a log for another model shares the timestamp counter.
     #[tokio::test(start_paused = true)]
     async fn a_partition_is_recorded_with_its_start_and_end() {
-        let log = Log::default();
+        let log = OperationLog::default();
         for _ in 0..2 {
-            log.note(AnnotationKind::Partition, String::new());
+            log.add_annotation(AnnotationKind::Partition, String::new());
             log.end_partition();
         }
         let lasted: Vec<_> =
             log.annotations.lock().iter().map(|note| (note.at, note.until)).collect();
         assert_eq!(lasted, [(1, Some(2)), (3, Some(4))]);
         assert_eq!(
-            log.with_model(KvModel).stamp(),
+            log.with_model(KvModel).next_timestamp(),
             5,
             "both logs must share one timestamp counter"
         );

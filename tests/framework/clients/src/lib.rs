@@ -19,10 +19,19 @@ pub mod play;
 mod preempted;
 mod section;
 
-pub use caller::Caller;
-pub use difference::difference;
-pub use events::{client_calls, client_is_answered, client_returns, client_submits};
-pub use history::{CHECK_OF_KEYS, Log};
-pub use pace::Pace;
+pub use caller::CallRecorder;
+pub use difference::describe_first_difference;
+pub use events::{client_submits, trace_command_return, trace_kv_call, trace_kv_return};
+pub use history::{CHECK_OF_KEYS, OperationLog};
+pub use pace::CallsPerInstantCounter;
 pub use preempted::PreemptedLeader;
-pub use section::Baseline;
+pub use section::SectionStartCounters;
+
+// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+pub use self::{
+    CallRecorder as Caller, CallsPerInstantCounter as Pace, OperationLog as Log,
+    SectionStartCounters as Baseline, describe_first_difference as difference,
+    trace_command_return as client_is_answered, trace_kv_call as client_calls,
+    trace_kv_return as client_returns,
+};

@@ -10,20 +10,20 @@ const CALLS_PER_INSTANT_MAX: u32 = 10_000;
 
 /// Counts the calls that a clerk has completed at the current instant.
 #[derive(Default)]
-pub struct Pace {
+pub struct CallsPerInstantCounter {
     moment: Option<Instant>,
     calls: u32,
 }
 
-impl Pace {
+impl CallsPerInstantCounter {
     /// Counts a call that has returned. Fails the run if a clerk keeps returning while no time
     /// passes, because a client that loops until it is told to stop would then keep the clock from
     /// ever advancing.
     #[track_caller]
-    pub fn count(&mut self, sim: &Sim) {
+    pub fn count_returned_call(&mut self, sim: &Sim) {
         let now = Some(Instant::now());
         if self.moment != now {
-            *self = Pace { moment: now, calls: 0 };
+            *self = CallsPerInstantCounter { moment: now, calls: 0 };
         }
         self.calls += 1;
         let message = "calls of a clerk returned while no time passed, so the clerk must be answering without contacting a server";
@@ -31,6 +31,15 @@ impl Pace {
             self.calls < CALLS_PER_INSTANT_MAX,
             format_args!("{CALLS_PER_INSTANT_MAX} {message}"),
         );
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl CallsPerInstantCounter {
+    #[track_caller]
+    pub fn count(&mut self, sim: &Sim) {
+        self.count_returned_call(sim);
     }
 }
 
@@ -44,11 +53,11 @@ mod tests {
     /// completes the maximum number of calls at each of two instants, and then one more call.
     #[tokio::test(start_paused = true)]
     async fn the_run_fails_if_too_many_calls_return_in_one_instant() {
-        let (sim, mut pace) = (Sim::new_without_watchdog(1), Pace::default());
+        let (sim, mut pace) = (Sim::new_without_watchdog(1), CallsPerInstantCounter::default());
         for _ in 0..2 {
             tokio::time::advance(std::time::Duration::from_millis(1)).await;
-            (1..CALLS_PER_INSTANT_MAX).for_each(|_| pace.count(&sim));
+            (1..CALLS_PER_INSTANT_MAX).for_each(|_| pace.count_returned_call(&sim));
         }
-        assert!(catch_unwind(AssertUnwindSafe(|| pace.count(&sim))).is_err());
+        assert!(catch_unwind(AssertUnwindSafe(|| pace.count_returned_call(&sim))).is_err());
     }
 }

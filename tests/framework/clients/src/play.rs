@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use linearizability::kv::Op;
 
-use super::Log;
+use super::OperationLog;
 
 /// A client's call to a key/value service.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,7 +23,7 @@ impl Call {
     ///
     /// # Errors
     /// Returns a message that shows the valid forms.
-    pub fn read(text: &str) -> Result<Call, String> {
+    pub fn parse(text: &str) -> Result<Call, String> {
         let mut words = text.split_whitespace();
         let (op, key, value) = (words.next(), words.next(), words.collect::<Vec<_>>().join(" "));
         let op = match (op, value.is_empty()) {
@@ -43,20 +43,20 @@ fn syntax_error(text: &str) -> String {
 /// Calls that have not returned yet. Their writes may already have taken effect, and another client
 /// may have read them.
 #[derive(Clone)]
-pub struct Unanswered {
-    log: Log,
+pub struct PendingCalls {
+    log: OperationLog,
     calls: Arc<Lock<Vec<(usize, u64, Call)>>>,
 }
 
-impl Unanswered {
+impl PendingCalls {
     /// Creates an empty set of pending calls for this log.
-    pub fn new(log: &Log) -> Self {
-        Unanswered { log: log.clone(), calls: Arc::default() }
+    pub fn new(log: &OperationLog) -> Self {
+        PendingCalls { log: log.clone(), calls: Arc::default() }
     }
 
     /// Records the start of a call. A client has at most one call in progress.
     pub fn record_call_start(&self, client: usize, call: &Call) {
-        self.calls.lock().push((client, self.log.stamp(), call.clone()));
+        self.calls.lock().push((client, self.log.next_timestamp(), call.clone()));
     }
 
     /// An alias of [`Self::record_call_start`], kept for compatibility.
@@ -66,18 +66,42 @@ impl Unanswered {
     }
 
     /// Records that the client's call has returned.
-    pub fn is_answered(&self, client: usize) {
+    pub fn record_call_return(&self, client: usize) {
         self.calls.lock().retain(|(other, _, _)| *other != client);
     }
 
     /// Adds the writes that are still pending at the end of the run to the log. Each may take
     /// effect at any time after its call.
-    pub fn write_down(&self) {
+    pub fn add_pending_writes_to_log(&self) {
         for (client, since, Call { op, key, value }) in
             self.calls.lock().drain(..).filter(|(_, _, call)| call.op != Op::Get)
         {
             self.log.add(client, since, op, [&key, &value, ""]);
         }
+    }
+}
+
+// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+pub use self::PendingCalls as Unanswered;
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Call {
+    pub fn read(text: &str) -> Result<Call, String> {
+        Self::parse(text)
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl PendingCalls {
+    pub fn is_answered(&self, client: usize) {
+        self.record_call_return(client);
+    }
+
+    pub fn write_down(&self) {
+        self.add_pending_writes_to_log();
     }
 }
 
@@ -91,19 +115,19 @@ mod tests {
     /// does, and a Get that is still pending.
     #[tokio::test(start_paused = true)]
     async fn a_pending_write_may_be_read() {
-        let log = Log::default();
-        let open = Unanswered::new(&log);
-        let call = |text: &str| Call::read(text).expect("a call");
+        let log = OperationLog::default();
+        let open = PendingCalls::new(&log);
+        let call = |text: &str| Call::parse(text).expect("a call");
         open.record_call_start(0, &call("put x a"));
         open.record_call_start(1, &call("append x b"));
-        let since = log.stamp();
-        open.is_answered(1);
+        let since = log.next_timestamp();
+        open.record_call_return(1);
         log.add(1, since, Op::Append, ["x", "b", ""]);
-        let read = |value: &str| log.add(2, log.stamp(), Op::Get, ["x", "", value]);
+        let read = |value: &str| log.add(2, log.next_timestamp(), Op::Get, ["x", "", value]);
         read("b");
         read("a");
         open.record_call_start(3, &call("get x"));
-        open.write_down();
+        open.add_pending_writes_to_log();
         read("a");
         log.must_be_linearizable(&Sim::new_without_watchdog(1), "an open call");
     }
@@ -113,10 +137,10 @@ mod tests {
         let call = |op, key: &str, value: &str| {
             Ok(Call { op, key: key.to_owned(), value: value.to_owned() })
         };
-        assert_eq!(Call::read("put x a b"), call(Op::Put, "x", "a b"));
-        assert_eq!(Call::read("get x"), call(Op::Get, "x", ""));
+        assert_eq!(Call::parse("put x a b"), call(Op::Put, "x", "a b"));
+        assert_eq!(Call::parse("get x"), call(Op::Get, "x", ""));
         for text in ["", "get", "get x 1", "put x", "start a"] {
-            assert!(Call::read(text).is_err_and(|why| why.contains("`put x 1`")), "{text}");
+            assert!(Call::parse(text).is_err_and(|why| why.contains("`put x 1`")), "{text}");
         }
     }
 }

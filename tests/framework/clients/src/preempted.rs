@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use labrpc::{Network, Server, Service};
-use simulator::{Lock, Preemption, Sim};
+use simulator::{Lock, Preempter, Sim};
 use tokio::{
     sync::oneshot,
     time::{Instant, sleep, timeout},
@@ -136,7 +136,7 @@ impl PreemptedLeader {
 fn preempting_service(
     sim: Sim,
     services: Server,
-    preemption: Preemption,
+    preemption: Preempter,
     next: Arc<Lock<Option<PreemptionPlan>>>,
 ) -> Service {
     let (services, preemption) = (Arc::new(services), Arc::new(preemption));
@@ -153,7 +153,7 @@ fn preempting_service(
         Box::pin(async move {
             began.send(()).ok();
             let meanwhile = async {
-                sim.scene(format!(
+                sim.narrate(format!(
                     "the test pauses the RPC handler after the handler has unlocked Raft's mutex \
                      {nth} time(s)"
                 ));

@@ -9,22 +9,28 @@ use simulator::Sim;
 /// The time and the counters at the start of a test's section. The section's statistics are
 /// measured from these values.
 #[derive(Default)]
-pub struct Baseline {
+pub struct SectionStartCounters {
     title: String,
     at: Duration,
     rpcs: u64,
 }
 
-impl Baseline {
+impl SectionStartCounters {
     /// Announces a section and records the counters.
     pub fn begin(sim: &Sim, net: &Network, title: &str) -> Self {
-        sim.begin(title);
-        Baseline { title: title.into(), at: sim.now(), rpcs: net.total_count() }
+        sim.begin_section(title);
+        SectionStartCounters { title: title.into(), at: sim.now(), rpcs: net.total_count() }
     }
 
     /// Returns the statistics since the start of the section. `warning` and `line` are left empty,
     /// because each lab prints different figures.
-    pub fn section(&self, sim: &Sim, net: &Network, servers: usize, operations: u64) -> Section {
+    pub fn statistics_since_start(
+        &self,
+        sim: &Sim,
+        net: &Network,
+        servers: usize,
+        operations: u64,
+    ) -> Section {
         Section {
             title: self.title.clone(),
             warning: String::new(),
@@ -39,6 +45,14 @@ impl Baseline {
     }
 }
 
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl SectionStartCounters {
+    pub fn section(&self, sim: &Sim, net: &Network, servers: usize, operations: u64) -> Section {
+        self.statistics_since_start(sim, net, servers, operations)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -50,10 +64,10 @@ mod tests {
         let end = net.make_end("end");
         let ask = async || end.forward("Any.thing", Vec::new()).await;
         ask().await;
-        let (baseline, begin) = (Baseline::begin(&sim, &net, "a section"), sim.now());
+        let (baseline, begin) = (SectionStartCounters::begin(&sim, &net, "a section"), sim.now());
         ask().await;
         ask().await;
-        let section = baseline.section(&sim, &net, 3, 2);
+        let section = baseline.statistics_since_start(&sim, &net, 3, 2);
         assert_eq!((section.rpcs, section.seconds), (2, (sim.now() - begin).as_secs_f64()));
     }
 }

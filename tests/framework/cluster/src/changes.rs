@@ -94,7 +94,7 @@ mod tests {
     /// `lab logs --topic` and `--index` can find what a student's server did. The test changes each
     /// field of a status.
     #[test]
-    fn each_change_has_its_topic_and_its_entries() {
+    fn each_status_change_is_traced_with_its_topic_and_index_range() {
         for (now, events) in [
             (FOLLOWER_STATUS, ""),
             (Status { role: "leader", ..FOLLOWER_STATUS }, "LEADER"),

@@ -7,7 +7,7 @@ use tokio::sync::watch;
 use crate::views;
 
 /// The functions that control a server from outside. Each suite creates them for its lab's servers.
-pub struct Controls {
+pub struct ServerControls {
     /// Tells the server that it has been killed.
     pub kill: Box<dyn Fn() + Send + Sync>,
     /// The server's RPC services.
@@ -24,13 +24,17 @@ pub struct Controls {
     pub changes: Option<watch::Receiver<(Term, bool)>>,
 }
 
-impl Controls {
+impl ServerControls {
     /// Creates the controls for a server that runs on this Raft instance.
-    pub fn new(raft: &Raft, services: Server, kill: impl Fn() + Send + Sync + 'static) -> Controls {
+    pub fn new(
+        raft: &Raft,
+        services: Server,
+        kill: impl Fn() + Send + Sync + 'static,
+    ) -> ServerControls {
         let (asked, looked_at, elected) = (raft.clone(), raft.clone(), raft.clone());
         #[cfg(feature = "disk")]
         let services = services.with(raft.piece_service()).with(raft.rejoin_service());
-        Controls {
+        ServerControls {
             kill: Box::new(kill),
             services,
             status: Box::new(move || views::status(&asked).map(|status| status.to_string())),

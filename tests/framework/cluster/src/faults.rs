@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use simulator::{Act, Fault};
+use simulator::{Fault, TimedActionKind};
 
 use super::Cluster;
 
@@ -98,8 +98,9 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Applies the schedule's timed faults to this group's servers and links.
     pub(super) fn spawn_scheduled_faults(&self) {
-        for due in self.sim.timetable() {
-            let (Act::Fault(fault), Some(target)) = (&due.act, self.fault_target(&due.subject))
+        for due in self.sim.timed_actions() {
+            let (TimedActionKind::Fault(fault), Some(target)) =
+                (&due.act, self.fault_target(&due.subject))
             else {
                 continue;
             };
@@ -143,7 +144,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         let is_cut = matches!(fault, Fault::Crash(_) | Fault::Cut(_));
         let (from, to) = (self.name(i), self.name(j));
         tracing::trace!(target: "tests", topic = "NET", from, to, "{}", if is_cut { "link cut" } else { "link restored" });
-        self.link(i, j, !is_cut);
+        self.set_link_enabled(i, j, !is_cut);
         if let Fault::Cut(Some(time)) = fault {
             let (group, changes) =
                 (self.weak_handle(), [i, j].map(|i| self.connection_change_count(i)));

@@ -34,10 +34,10 @@ use rand::{RngExt, distr::Alphanumeric, rngs::SmallRng};
 use simulator::{Lock, Sim};
 use tokio::sync::watch;
 
-pub use controls::Controls;
+pub use controls::ServerControls;
 
 /// The reason for skipping a test that needs to see the state of a server.
-pub const NEEDS_STATUS: &str = "this test needs the optional method Raft::status()";
+pub const MISSING_STATUS_SKIP_REASON: &str = "this test needs the optional method Raft::status()";
 
 /// The maximum number of times that a newly started server is asked for its status before it is
 /// assumed not to report one.
@@ -83,7 +83,7 @@ struct ServerSlot<R> {
 /// A server that is alive.
 struct RunningServer<R> {
     replica: R,
-    controls: Arc<Controls>,
+    controls: Arc<ServerControls>,
     /// Whether the server reports its status. This is determined when the server starts, because it
     /// cannot be stuck yet at that point.
     has_status: bool,
@@ -92,17 +92,17 @@ struct RunningServer<R> {
 impl<R: Clone + Send + 'static> Cluster<R> {
     /// Creates a group of `servers` servers on a new network. None of them is started yet.
     pub fn new(sim: &Sim, servers: usize) -> Self {
-        Self::on(sim, sim.network(), servers)
+        Self::on_network(sim, sim.network(), servers)
     }
 
     /// Creates a group of `servers` servers on this network. None of them is started yet.
-    pub fn on(sim: &Sim, net: Network, servers: usize) -> Self {
-        Self::named(sim, net, "", servers)
+    pub fn on_network(sim: &Sim, net: Network, servers: usize) -> Self {
+        Self::with_name_prefix(sim, net, "", servers)
     }
 
     /// Creates a group of `servers` servers on a network that it shares with other groups. None of
     /// them is started yet. Each server's name is `prefix` followed by its number.
-    pub fn named(sim: &Sim, net: Network, prefix: &str, servers: usize) -> Self {
+    pub fn with_name_prefix(sim: &Sim, net: Network, prefix: &str, servers: usize) -> Self {
         sim.declare_whether_servers_have_disks(cfg!(feature = "disk"));
         let slot = |_| ServerSlot {
             living: None,
@@ -127,12 +127,12 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Crashes all servers permanently, and returns a new group with the same server names and
     /// empty storage.
     #[must_use]
-    pub fn replace(&self) -> Self {
+    pub fn replace_with_empty_group(&self) -> Self {
         for i in 0..self.len() {
             self.crash(i);
             tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), "removed");
         }
-        let new = Self::named(&self.sim, self.net.clone(), &self.prefix, self.len());
+        let new = Self::with_name_prefix(&self.sim, self.net.clone(), &self.prefix, self.len());
         // Continue with the old group's random generator. A new generator would repeat the names of
         // the old group's RPC endpoints, which still exist in the network.
         new.slots.lock().rng = self.slots.lock().rng.clone();
@@ -193,7 +193,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         if let Some(living) = self.power_off(i) {
             (living.controls.kill)();
         }
-        self.renew_persister(i);
+        self.replace_persister_with_copy(i);
     }
 
     /// Performs the part of a crash that other servers can observe. Returns the server, which the
@@ -213,7 +213,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             self.report_crash(i);
         }
         self.set_connected(i, false);
-        self.renew_persister(i);
+        self.replace_persister_with_copy(i);
         living
     }
 
@@ -234,7 +234,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Replaces the persister of server `i`, if it has one, with a copy that the old instance
     /// cannot reach.
-    fn renew_persister(&self, i: usize) {
+    fn replace_persister_with_copy(&self, i: usize) {
         let slot = &mut self.slots.lock().list[i];
         slot.persister = slot.persister.as_ref().map(Persister::copy);
         if let Some(persister) = slot.persister.clone() {
@@ -249,8 +249,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// one, or empty.
     pub fn next_persister(&self, i: usize) -> Persister {
         self.slots.lock().list[i].persister.get_or_insert_with(storage::empty_persister);
-        self.renew_persister(i);
-        if self.sim.is_steered() {
+        self.replace_persister_with_copy(i);
+        if self.sim.has_only_chosen_faults() {
             self.cancel_planned_crash(i);
         }
         self.slots.lock().list[i].persister.clone().expect("it was inserted above")
@@ -258,7 +258,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Creates new, disabled RPC endpoints from server `i` to every server, ordered by server
     /// number. A crashed instance keeps its old endpoints, which are never enabled again.
-    pub fn fresh_ends(&self, i: usize) -> Vec<End> {
+    pub fn create_server_endpoints(&self, i: usize) -> Vec<End> {
         let mut slots = self.slots.lock();
         let count = slots.list.len();
         let names: Vec<String> = (0..count).map(|_| random_name(&mut slots.rng)).collect();
@@ -283,7 +283,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     }
 
     /// Installs a new instance as server `i` and adds it to the network. This does not connect it.
-    pub fn install(&self, i: usize, replica: R, mut controls: Controls) {
+    pub fn install(&self, i: usize, replica: R, mut controls: ServerControls) {
         tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), "start");
         let look = std::mem::replace(&mut controls.look, Box::new(|| None));
         self.referee.observe_start(i, look);
@@ -307,7 +307,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.net.add_server(self.name(i), services);
     }
 
-    fn controls(&self, i: usize) -> Option<Arc<Controls>> {
+    fn controls(&self, i: usize) -> Option<Arc<ServerControls>> {
         self.slots.lock().list[i].living.as_ref().map(|living| living.controls.clone())
     }
 
@@ -361,7 +361,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         &self,
         i: usize,
         mut state: watch::Receiver<(Term, bool)>,
-        controls: &Arc<Controls>,
+        controls: &Arc<ServerControls>,
     ) {
         let (slots, checks, name) =
             (Arc::downgrade(&self.slots), self.sim.checks().clone(), self.name(i));
@@ -382,7 +382,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                         return;
                     }
                     if is_confirmed {
-                        checks.state(&name, term, is_leader);
+                        checks.check_get_state_result(&name, term, is_leader);
                     } else {
                         checks.check_watch_state_update(&name, term, is_leader);
                     }
@@ -421,14 +421,14 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Skips the test unless every live server reports its status, which is optional for a
     /// solution.
-    pub fn needs_status(&self, sim: &Sim) {
+    pub fn skip_test_unless_status_is_reported(&self, sim: &Sim) {
         if (0..self.len()).any(|i| self.is_alive(i) && !self.has_status(i)) {
-            sim.skip(NEEDS_STATUS);
+            sim.skip(MISSING_STATUS_SKIP_REASON);
         }
     }
 
     /// Returns one line per server for a failure report. Does not block.
-    pub fn status(&self) -> Vec<String> {
+    pub fn server_status_lines(&self) -> Vec<String> {
         let Some(slots) = self.slots.try_lock() else {
             return vec![
                 "the servers' states are unavailable because the test harness's own lock is in use"
@@ -463,4 +463,37 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 /// Returns a unique random name.
 fn random_name(rng: &mut SmallRng) -> String {
     (0..20).map(|_| char::from(rng.sample(Alphanumeric))).collect::<String>()
+}
+
+// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+pub use self::{MISSING_STATUS_SKIP_REASON as NEEDS_STATUS, ServerControls as Controls};
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl<R: Clone + Send + 'static> Cluster<R> {
+    pub fn on(sim: &Sim, net: Network, servers: usize) -> Self {
+        Self::on_network(sim, net, servers)
+    }
+
+    pub fn named(sim: &Sim, net: Network, prefix: &str, servers: usize) -> Self {
+        Self::with_name_prefix(sim, net, prefix, servers)
+    }
+
+    #[must_use]
+    pub fn replace(&self) -> Self {
+        self.replace_with_empty_group()
+    }
+
+    pub fn fresh_ends(&self, i: usize) -> Vec<End> {
+        self.create_server_endpoints(i)
+    }
+
+    pub fn needs_status(&self, sim: &Sim) {
+        self.skip_test_unless_status_is_reported(sim);
+    }
+
+    pub fn status(&self) -> Vec<String> {
+        self.server_status_lines()
+    }
 }

@@ -10,8 +10,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     pub fn connect(&self, i: usize) {
         self.set_connected(i, true);
         for j in (0..self.len()).filter(|&j| self.is_connected(j)) {
-            self.link(i, j, true);
-            self.link(j, i, true);
+            self.set_link_enabled(i, j, true);
+            self.set_link_enabled(j, i, true);
         }
     }
 
@@ -23,8 +23,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     pub(crate) fn cut_links(&self, i: usize) {
         for j in 0..self.len() {
-            self.link(i, j, false);
-            self.link(j, i, false);
+            self.set_link_enabled(i, j, false);
+            self.set_link_enabled(j, i, false);
         }
     }
 
@@ -39,15 +39,15 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Enables or disables the RPC endpoint from server `i` to server `j`, if server `i` has ever
     /// been started.
-    pub fn link(&self, i: usize, j: usize, enabled: bool) {
-        if let Some(name) = self.end(i, j) {
+    pub fn set_link_enabled(&self, i: usize, j: usize, enabled: bool) {
+        if let Some(name) = self.endpoint_name(i, j) {
             self.net.enable(name, enabled);
         }
     }
 
     /// Returns the name of the RPC endpoint from server `i` to server `j`, if server `i` has ever
     /// been started.
-    pub fn end(&self, i: usize, j: usize) -> Option<String> {
+    pub fn endpoint_name(&self, i: usize, j: usize) -> Option<String> {
         self.slots.lock().list[i].ends.get(j).cloned()
     }
 
@@ -72,40 +72,65 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Enables or disables the link between servers `i` and `j` in both directions.
     fn set_link_enabled_both_ways(&self, i: usize, j: usize, enabled: bool) {
-        self.link(i, j, enabled);
-        self.link(j, i, enabled);
+        self.set_link_enabled(i, j, enabled);
+        self.set_link_enabled(j, i, enabled);
     }
 
     /// Creates disabled RPC endpoints for a new clerk, one to every server, in random order. They
     /// refer to servers by name, so they still work after a server has crashed and restarted.
-    pub fn clerk_ends(&self, clerk: u64, rng: &mut SmallRng) -> Vec<End> {
+    pub fn create_clerk_endpoints(&self, clerk: u64, rng: &mut SmallRng) -> Vec<End> {
         let mut order: Vec<usize> = (0..self.len()).collect();
         order.shuffle(rng);
-        let ends = order.iter().map(|&i| self.net.make_end(self.clerk_end(clerk, i))).collect();
+        let ends =
+            order.iter().map(|&i| self.net.make_end(self.clerk_endpoint_name(clerk, i))).collect();
         for i in 0..self.len() {
-            self.net.connect(self.clerk_end(clerk, i), self.name(i));
+            self.net.connect(self.clerk_endpoint_name(clerk, i), self.name(i));
         }
-        self.name_clerk(clerk, &format!("client {clerk}"));
+        self.set_clerk_name(clerk, &format!("client {clerk}"));
         ends
     }
 
     /// Sets the name under which a clerk's calls are reported from now on.
-    pub fn name_clerk(&self, clerk: u64, name: &str) {
-        (0..self.len()).for_each(|i| self.net.set_owner(self.clerk_end(clerk, i), name));
+    pub fn set_clerk_name(&self, clerk: u64, name: &str) {
+        (0..self.len()).for_each(|i| self.net.set_owner(self.clerk_endpoint_name(clerk, i), name));
     }
 
     /// Lets a clerk reach these servers.
     pub fn connect_clerk(&self, clerk: u64, to: &[usize]) {
-        to.iter().for_each(|&i| self.net.enable(self.clerk_end(clerk, i), true));
+        to.iter().for_each(|&i| self.net.enable(self.clerk_endpoint_name(clerk, i), true));
     }
 
     /// Disconnects a clerk from these servers. Calls in progress fail.
     pub fn disconnect_clerk(&self, clerk: u64, from: &[usize]) {
-        from.iter().for_each(|&i| self.net.enable(self.clerk_end(clerk, i), false));
+        from.iter().for_each(|&i| self.net.enable(self.clerk_endpoint_name(clerk, i), false));
     }
 
     /// Returns the name of a clerk's RPC endpoint to server `i`.
-    pub fn clerk_end(&self, clerk: u64, i: usize) -> String {
+    pub fn clerk_endpoint_name(&self, clerk: u64, i: usize) -> String {
         format!("{}clerk-{clerk}-{i}", self.prefix)
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl<R: Clone + Send + 'static> Cluster<R> {
+    pub fn link(&self, i: usize, j: usize, enabled: bool) {
+        self.set_link_enabled(i, j, enabled);
+    }
+
+    pub fn end(&self, i: usize, j: usize) -> Option<String> {
+        self.endpoint_name(i, j)
+    }
+
+    pub fn clerk_ends(&self, clerk: u64, rng: &mut SmallRng) -> Vec<End> {
+        self.create_clerk_endpoints(clerk, rng)
+    }
+
+    pub fn clerk_end(&self, clerk: u64, i: usize) -> String {
+        self.clerk_endpoint_name(clerk, i)
+    }
+
+    pub fn name_clerk(&self, clerk: u64, name: &str) {
+        self.set_clerk_name(clerk, name);
     }
 }

@@ -17,7 +17,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Cancels the crash that [`Cluster::crash_after_saves`] has planned for server `i`.
     pub fn cancel_planned_crash(&self, i: usize) {
-        if self.sim.is_steered() {
+        if self.sim.has_only_chosen_faults() {
             self.install_save_hook(i, 0);
         } else if let Some(persister) = &self.slots.lock().list[i].persister {
             persister.watch(|_| {});
@@ -74,7 +74,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), "new disk");
         self.referee.observe_crash(i, false);
         self.slots.lock().list[i].persister = Some(storage::empty_persister());
-        self.renew_persister(i);
+        self.replace_persister_with_copy(i);
     }
 
     /// Applies the fault, if there is one, to server `i`. If the fault is temporary, also schedules

@@ -9,7 +9,7 @@ use labrpc::Network;
 use raft::Term;
 use tokio::sync::watch;
 
-use super::{Cluster, controls::Controls};
+use super::{Cluster, controls::ServerControls};
 
 /// The polling interval while messages are being sent.
 const ACTIVE_POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -23,7 +23,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// receives each change.
     pub(super) fn spawn_state_poller(
         &self,
-        controls: &Arc<Controls>,
+        controls: &Arc<ServerControls>,
     ) -> watch::Receiver<(Term, bool)> {
         let (sender, receiver) = watch::channel((controls.state)());
         tokio::spawn(poll_state(self.net.clone(), Arc::downgrade(controls), sender));
@@ -31,7 +31,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     }
 }
 
-async fn poll_state(net: Network, asked: Weak<Controls>, state: watch::Sender<(Term, bool)>) {
+async fn poll_state(net: Network, asked: Weak<ServerControls>, state: watch::Sender<(Term, bool)>) {
     let mut sent = 0;
     loop {
         let before = std::mem::replace(&mut sent, net.total_count());

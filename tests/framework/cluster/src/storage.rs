@@ -2,7 +2,7 @@
 //! disk for the code that real servers use.
 
 use raft::Persister;
-use simulator::Seen;
+use simulator::SaveCounts;
 
 /// Creates empty storage.
 pub(super) fn empty_persister() -> Persister {
@@ -14,9 +14,9 @@ pub(super) fn empty_persister() -> Persister {
 
 /// Returns how many saves the persister has received and, for a simulated disk, how many of them
 /// are durable.
-pub(super) fn save_counts(persister: &Persister) -> Seen {
+pub(super) fn save_counts(persister: &Persister) -> SaveCounts {
     #[cfg(feature = "disk")]
-    return Seen { saves: persister.saves(), durable: Some(persister.durable_saves()) };
+    return SaveCounts { saves: persister.saves(), durable: Some(persister.durable_saves()) };
     #[cfg(not(feature = "disk"))]
     persister.saves().into()
 }

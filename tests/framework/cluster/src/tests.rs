@@ -21,7 +21,7 @@ use tokio::{
 use tracing::{Event, Subscriber};
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 
-use super::{Cluster, Controls};
+use super::{Cluster, ServerControls};
 
 /// A group of fake servers, each of which is represented only by its persister.
 type Group = Cluster<Persister>;
@@ -36,9 +36,9 @@ fn start(group: &Group, i: usize) -> Vec<End> {
 /// Like `start`, but the server reports `state` as its term and role. When the server is killed, it
 /// saves "last words".
 fn start_with_state(group: &Group, i: usize, state: watch::Receiver<(Term, bool)>) -> Vec<End> {
-    let (storage, ends) = (group.next_persister(i), group.fresh_ends(i));
+    let (storage, ends) = (group.next_persister(i), group.create_server_endpoints(i));
     let last = storage.clone();
-    let controls = Controls {
+    let controls = ServerControls {
         kill: Box::new(move || last.save_raft_state(b"last words")),
         services: Server::new()
             .with(Service::elsewhere(move |_, _| Box::pin(async move { vec![i as u8] }))),
@@ -68,10 +68,10 @@ async fn a_crashed_server_has_no_effect() {
     let group = Group::new(&sim, 1);
     let ends = start(&group, 0);
     group.connect(0);
-    let clerk = group.clerk_ends(7, &mut sim.rng("clerk"));
+    let clerk = group.create_clerk_endpoints(7, &mut sim.rng("clerk"));
     group.connect_clerk(7, &[0]);
     assert_eq!(servers_that_answer(&clerk).await, [0]);
-    group.needs_status(&sim);
+    group.skip_test_unless_status_is_reported(&sim);
     let old = group.replica(0).expect("it is alive");
     old.save_raft_state(b"before");
     group.crash(0);
@@ -79,7 +79,7 @@ async fn a_crashed_server_has_no_effect() {
     assert_eq!((servers_that_answer(&clerk).await, group.is_alive(0)), (vec![], false));
     assert_eq!(group.persisters().len(), 1, "a disk outlives its server");
     // This must not skip the test, because only live servers have to report their status.
-    group.needs_status(&sim);
+    group.skip_test_unless_status_is_reported(&sim);
     start(&group, 0);
     assert_eq!(group.replica(0).expect("it is alive").read_raft_state(), b"before");
     group.connect(0);
@@ -139,7 +139,7 @@ async fn a_crash_is_reported_after_the_server_is_cut_off() {
 /// a crash for the second save. It then plans another but crashes the server earlier, and that plan
 /// must not affect the restarted server. A server saves "last words" when it is killed.
 #[tokio::test(start_paused = true)]
-async fn a_planned_crash_comes_after_its_save() {
+async fn a_planned_crash_happens_right_after_the_chosen_save() {
     let sim = Sim::new_without_watchdog(1);
     let group = Group::new(&sim, 1);
     start(&group, 0);
@@ -222,7 +222,7 @@ async fn a_scheduled_fault_affects_only_the_named_group() {
     let sim = Sim::new_with_schedule("b0 at 10 ms: cut\n");
     let net = sim.network();
     let groups = ["a", "b"].map(|prefix| {
-        let group = Group::named(&sim, net.clone(), prefix, 1);
+        let group = Group::with_name_prefix(&sim, net.clone(), prefix, 1);
         start(&group, 0);
         group.connect(0);
         group
@@ -274,7 +274,7 @@ async fn a_schedule_injects_faults_at_saves() {
 /// 1, and then disconnects server 2 permanently. In the second pass, the test also restarts servers
 /// 0 and 1.
 #[tokio::test(start_paused = true)]
-async fn temporary_faults_end() {
+async fn a_server_recovers_once_from_a_temporary_fault() {
     for is_restarted in [false, true] {
         let for_a_while = "0 at 10 ms: cut for 100 ms\n1 at 10 ms: crash for 100 ms\n2 at 10 ms: cut for 100 ms\n";
         let sim = Sim::new_with_schedule(&format!(
@@ -334,7 +334,7 @@ async fn links_are_cut_in_both_directions() {
     assert_eq!(all().await, [&[0][..], &[1, 2], &[1, 2]]);
     let mut firsts = BTreeSet::new();
     for clerk in 0..20 {
-        let ends = group.clerk_ends(clerk, &mut sim.rng(&format!("clerk {clerk}")));
+        let ends = group.create_clerk_endpoints(clerk, &mut sim.rng(&format!("clerk {clerk}")));
         group.connect_clerk(clerk, &[0, 1, 2]);
         firsts.extend(servers_that_answer(&ends[..1]).await);
     }
@@ -381,7 +381,7 @@ async fn a_server_without_watch_state_is_polled() {
     let state = Arc::new(Mutex::new((0, false)));
     let (asked, questions) = (state.clone(), Arc::new(AtomicU32::new(0)));
     let count = questions.clone();
-    let controls = Arc::new(Controls {
+    let controls = Arc::new(ServerControls {
         kill: Box::new(|| ()),
         services: Server::new(),
         look: Box::new(|| None),

@@ -40,7 +40,7 @@ pub fn status(raft: &Raft) -> Option<Status> {
 /// Returns whether the service may install a leader's snapshot, according to
 /// `Raft::cond_install_snapshot`. The method is a leftover from the course. Without it, the answer
 /// is always true.
-pub fn may_install(raft: &Raft, term: Term, index: Index, snapshot: &[u8]) -> bool {
+pub fn may_install_snapshot(raft: &Raft, term: Term, index: Index, snapshot: &[u8]) -> bool {
     raft.cond_install_snapshot(term, index, snapshot)
 }
 
@@ -49,3 +49,7 @@ pub fn may_install(raft: &Raft, term: Term, index: Index, snapshot: &[u8]) -> bo
 pub fn watch_state(raft: &Raft) -> Option<watch::Receiver<(Term, bool)>> {
     raft.watch_state().into()
 }
+
+// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+pub use self::may_install_snapshot as may_install;

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use labgob::fields::Contents;
 use labrpc::Listener;
-use protocol::{Clock, Sentence};
+use protocol::{Clock, RuleStatistics};
 use raft::Status;
-use referee::{Observation, Rule, Standing};
+use referee::{Observation, Rule, ServerActivity};
 use simulator::{Lock, Sim};
 
 use crate::changes;
@@ -52,9 +52,10 @@ impl RefereeHandle {
             });
         }
         let asked = pure.clone();
-        sim.checks().advise_by(move || asked.try_lock()?.unrecognized_messages_advice());
+        sim.checks()
+            .add_skipped_checks_reporter(move || asked.try_lock()?.unrecognized_messages_advice());
         let counted = pure.clone();
-        sim.checks().count_by(move || rule_statistics(&counted.lock()));
+        sim.checks().add_rule_counter(move || rule_statistics(&counted.lock()));
         RefereeHandle { pure, sim: sim.clone(), states }
     }
 
@@ -113,7 +114,7 @@ impl RefereeHandle {
     /// Reads a server's status and adds any changes to the trace, unless the solution traces its
     /// state itself.
     fn trace_current_status(&self, server: usize) {
-        if !self.sim.lacks_states() {
+        if !self.sim.must_record_server_states() {
             return;
         }
         let mut states = self.states.lock();
@@ -126,7 +127,7 @@ impl RefereeHandle {
 
     /// Records the role that a server's messages show, if nothing else reports its state.
     fn trace_role_from_messages(&self, server: usize) {
-        if !self.sim.lacks_states() {
+        if !self.sim.must_record_server_states() {
             return;
         }
         let Some(role) = self.pure.lock().role(server) else { return };
@@ -151,8 +152,8 @@ impl RefereeHandle {
 
 /// Returns, for each of the paper's rules, how often the group obeyed it and whether a server
 /// violated it.
-fn rule_statistics(referee: &referee::Referee) -> Vec<Sentence> {
-    let sentence = |&rule: &Rule| Sentence {
+fn rule_statistics(referee: &referee::Referee) -> Vec<RuleStatistics> {
+    let sentence = |&rule: &Rule| RuleStatistics {
         place: rule.to_string(),
         says: rule.requirement().to_owned(),
         kept: referee.times_obeyed(rule),
@@ -188,7 +189,7 @@ impl Listener for LinkListener {
     }
 
     fn discards(&self, _: u64) {
-        let is_down = self.referee.pure.lock().standing(self.to) == Standing::Down;
+        let is_down = self.referee.pure.lock().server_activity(self.to) == ServerActivity::Down;
         if !is_down {
             self.referee.trace_current_status(self.to);
         }

@@ -12,11 +12,11 @@ use super::part::{NEVER, Part};
 /// operation that the later change moves past did not begin after the earlier change returned, and
 /// so not after the later one returned. An operation that the earlier change moves past did not end
 /// before the later change began, and so not before the earlier one began.
-pub(super) struct EquivalentChanges {
+pub(super) struct EquivalentChangeOrder {
     before: Vec<u32>,
 }
 
-impl EquivalentChanges {
+impl EquivalentChangeOrder {
     pub(super) fn new<M: Model>(model: &M, part: &Part<'_, M>, list: &List) -> Self {
         let mut before = vec![NEVER; part.operations.len()];
         let classes = model.alike(part).unwrap_or_default();

@@ -63,7 +63,7 @@ mod tests {
     /// Goal: two sets have equal results of `window` only if they are equal. Method: make random
     /// changes and compare with a plain set.
     #[test]
-    fn equal_windows_mean_equal_sets() {
+    fn only_equal_sets_have_equal_windows() {
         let mut bits = Bitset::new(200);
         let mut plain = BTreeSet::new();
         let mut seen: HashMap<(usize, Vec<u64>), BTreeSet<usize>> = HashMap::new();

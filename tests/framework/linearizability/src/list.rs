@@ -69,7 +69,8 @@ pub enum Event {
     Return(u32),
 }
 
-/// The properties of an operation that matter to the search.
+/// The properties of an operation that matter to the search: whether it is pending, only reads the
+/// state, or overwrites the state. These are not Rust traits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Traits {
     /// Whether the operation never returned.
@@ -80,8 +81,8 @@ pub struct Traits {
     pub forgets: bool,
 }
 
-/// All operations that the search has not linearized yet. Reads that never returned constrain
-/// nothing and are omitted.
+/// The lists of all operations that the search has not linearized yet. Reads that never returned
+/// constrain nothing and are omitted.
 #[derive(Debug)]
 pub struct List {
     /// All calls and returns in time order. Each is encoded as twice the number of its operation,

@@ -1,4 +1,4 @@
-// Mouse and keyboard controls: hovering, panning and selecting.
+// Returns the index of the operation at these pixel coordinates, or -1 if there is none.
 function operationAt(left, top) {
   const lane = Math.floor((top - LANES_TOP) / LANE);
   if (left < GUTTER || lane < 0 || lane >= clients.length) return -1;

@@ -50,7 +50,7 @@
 //! the plain algorithm finds an order sooner.
 use std::cell::Cell;
 
-use super::alike::EquivalentChanges;
+use super::alike::EquivalentChangeOrder;
 use super::bitset::Bitset;
 use super::cache::{Cache, ConfigId, ROOT};
 use super::history::Operation;
@@ -98,7 +98,7 @@ pub struct Search<'a, M: Model> {
     model: &'a M,
     part: Part<'a, M>,
     list: List,
-    alike: EquivalentChanges,
+    alike: EquivalentChangeOrder,
     placed: Bitset,
     placed_pending: Bitset,
     cache: Cache<M::State>,
@@ -135,7 +135,7 @@ impl<'a, M: Model> Search<'a, M> {
         let unplaced = part.by_return.len();
         let size = model.heap_size(&init);
         Self {
-            alike: EquivalentChanges::new(model, &part, &list),
+            alike: EquivalentChangeOrder::new(model, &part, &list),
             cache: Cache::new([&placed, &placed_pending], init, size),
             phase: SearchPhase::Reads,
             cursor: list.moments.first(),

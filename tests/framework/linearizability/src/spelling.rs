@@ -58,14 +58,14 @@ pub(super) fn infer_order_from_reads(part: &Part<'_, KvModel>) -> Inferred {
 /// The values written by operations of one kind.
 #[derive(Default)]
 struct WrittenValues<'a> {
-    writers: HashMap<&'a [u8], Writer, BuildHasherDefault<FastHasher>>,
+    writers: HashMap<&'a [u8], ValueWriter, BuildHasherDefault<FastHasher>>,
     /// The distinct lengths of the values, in ascending order.
     lengths: Vec<usize>,
 }
 
-/// The operation that wrote a value.
+/// The operation that wrote a value, or `Several` if more than one operation wrote it.
 #[derive(Clone, Copy)]
-enum Writer {
+enum ValueWriter {
     One(u32),
     Several,
 }
@@ -75,7 +75,9 @@ impl<'a> WrittenValues<'a> {
         let mut all = Self::default();
         for (word, number) in words {
             let writer = all.writers.entry(word.as_bytes());
-            writer.and_modify(|writer| *writer = Writer::Several).or_insert(Writer::One(number));
+            writer
+                .and_modify(|writer| *writer = ValueWriter::Several)
+                .or_insert(ValueWriter::One(number));
         }
         all.lengths = all.writers.keys().map(|word| word.len()).collect();
         all.lengths.sort_unstable();
@@ -89,7 +91,7 @@ impl<'a> WrittenValues<'a> {
         &self,
         text: &[u8],
         known: usize,
-    ) -> impl Iterator<Item = (usize, Writer)> {
+    ) -> impl Iterator<Item = (usize, ValueWriter)> {
         let first = self.lengths.partition_point(|&length| length <= known);
         let lengths = self.lengths[first..].iter().take_while(|&&length| length <= text.len());
         lengths.filter_map(|&length| Some((length, *self.writers.get(&text[..length])?)))
@@ -225,7 +227,7 @@ fn add_boundary(
     at: usize,
     before: Option<usize>,
     is_unclear: bool,
-    writer: Writer,
+    writer: ValueWriter,
 ) {
     let place = cuts.partition_point(|cut| cut.at < at);
     if let Some(known) = cuts.get_mut(place).filter(|cut| cut.at == at) {
@@ -233,10 +235,10 @@ fn add_boundary(
         return;
     }
     let (is_unclear, by) = match writer {
-        Writer::One(number) => (is_unclear, number),
+        ValueWriter::One(number) => (is_unclear, number),
         // The operation number 0 is a placeholder, because the writer of an ambiguous text is never
         // used.
-        Writer::Several => (true, 0),
+        ValueWriter::Several => (true, 0),
     };
     cuts.insert(place, ValueBoundary { at, is_unclear, by: Some((before, by)), place: None });
 }

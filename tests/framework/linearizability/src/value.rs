@@ -10,11 +10,11 @@ use std::sync::Arc;
 
 /// An immutable string; clones share their text.
 #[derive(Clone, Default)]
-pub struct Value(Option<Arc<Link>>);
+pub struct Value(Option<Arc<LinkedPiece>>);
 
 /// One piece of a value, linked to the pieces before it. A piece is never empty, so only the empty
 /// value has no link.
-struct Link {
+struct LinkedPiece {
     before: Value,
     length: usize,
     hash: u64,
@@ -33,7 +33,12 @@ impl Value {
             (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
         });
         let length = self.len() + piece.len();
-        Self(Some(Arc::new(Link { before: self.clone(), length, hash, piece: piece.into() })))
+        Self(Some(Arc::new(LinkedPiece {
+            before: self.clone(),
+            length,
+            hash,
+            piece: piece.into(),
+        })))
     }
 
     /// Length in bytes.
@@ -73,7 +78,9 @@ impl Value {
     pub fn own_size(&self) -> usize {
         // The overhead of the allocator and the reference counts.
         const OVERHEAD_BYTES: usize = 48;
-        self.0.as_ref().map_or(0, |link| size_of::<Link>() + OVERHEAD_BYTES + link.piece.len())
+        self.0
+            .as_ref()
+            .map_or(0, |link| size_of::<LinkedPiece>() + OVERHEAD_BYTES + link.piece.len())
     }
 
     fn hash_so_far(&self) -> u64 {
@@ -160,7 +167,7 @@ impl fmt::Debug for Value {
     }
 }
 
-impl Drop for Link {
+impl Drop for LinkedPiece {
     /// Frees the chain iteratively, because recursively dropping a hundred thousand appends would
     /// overflow the stack.
     fn drop(&mut self) {

@@ -7,7 +7,7 @@ use crate::Clock;
 /// The category of a test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Kind {
+pub enum TestKind {
     /// A port of an official test, with the course's name, title and numbers.
     Official,
     /// A test of this project that counts towards its part's result like an official test. It looks
@@ -17,7 +17,7 @@ pub enum Kind {
     /// Our own test, in addition to the official ones. Listed by `lab list --extra`.
     Extra,
     /// A question from the lectures, reproduced in a run and checked. `lab scenario` shows it.
-    /// Otherwise it is treated like [`Kind::Extra`].
+    /// Otherwise it is treated like [`TestKind::Extra`].
     Scenario,
     /// A short scenario with a few servers and commands, in which `lab explore` searches for faults
     /// that cause a failure. When run by name or with a schedule, it behaves like any other test.
@@ -27,23 +27,23 @@ pub enum Kind {
     Fixture,
 }
 
-impl Kind {
+impl TestKind {
     /// Returns whether a warning fails a test of this kind by default. The tests that count towards
     /// a part's result must give the same verdict as the course's tests, so they report warnings
     /// without failing.
     pub fn is_strict(self) -> bool {
-        !matches!(self, Kind::Official | Kind::Threaded)
+        !matches!(self, TestKind::Official | TestKind::Threaded)
     }
 
     /// Returns the name used in JSON.
     pub fn name(self) -> &'static str {
         match self {
-            Kind::Official => "official",
-            Kind::Threaded => "threaded",
-            Kind::Extra => "extra",
-            Kind::Scenario => "scenario",
-            Kind::World => "world",
-            Kind::Fixture => "fixture",
+            TestKind::Official => "official",
+            TestKind::Threaded => "threaded",
+            TestKind::Extra => "extra",
+            TestKind::Scenario => "scenario",
+            TestKind::World => "world",
+            TestKind::Fixture => "fixture",
         }
     }
 }
@@ -60,7 +60,7 @@ pub struct TestCase {
     /// The official title, empty where the original prints none.
     pub title: &'static str,
     /// The test's category, such as official or extra.
-    pub kind: Kind,
+    pub kind: TestKind,
     /// If true, the test always runs in real time, because it uses real processes, sockets and
     /// files.
     pub real_clock: bool,

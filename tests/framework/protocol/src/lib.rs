@@ -26,13 +26,13 @@ mod run;
 pub mod schedule;
 pub mod shell;
 
-pub use case::{Kind, TestCase};
+pub use case::{TestCase, TestKind};
 pub use course::{self, go_package_of_part};
-pub use line::Line;
-pub use listing::{Listing, ListingError};
+pub use line::JsonLine;
+pub use listing::{ListingError, TestListing};
 pub use run::{
-    Clock, Failure, FailureKind, Message, Play, RunRecord, RunSpec, SearchOrder, Searched, Section,
-    Sentence, Start, TraceMode,
+    Clock, Failure, FailureKind, FaultSelection, RuleStatistics, RunMessage, RunRecord, RunSpec,
+    SearchParameters, SearchReport, SearchStartPoint, Section, TraceMode,
 };
 
 /// Part of the failure message when a server in an isolated run tries to start a thread. Each

@@ -1,10 +1,10 @@
 //! Messages that programs exchange as single lines of JSON. The serialization code is generic, so
 //! it is instantiated here once for all programs.
 
-use crate::{Message, RunSpec, Searched};
+use crate::{RunMessage, RunSpec, SearchReport};
 
 /// A value that is serialized as one line of JSON.
-pub trait Line: Sized {
+pub trait JsonLine: Sized {
     /// Returns the line, including its newline.
     fn to_line(&self) -> Vec<u8>;
 
@@ -17,7 +17,7 @@ pub trait Line: Sized {
 
 macro_rules! lines {
     ($($what:ty),*) => {$(
-        impl Line for $what {
+        impl JsonLine for $what {
             fn to_line(&self) -> Vec<u8> {
                 let mut line = serde_json::to_vec(self).expect("plain data always encodes");
                 line.push(b'\n');
@@ -31,4 +31,4 @@ macro_rules! lines {
     )*};
 }
 
-lines!(RunSpec, Message, Searched);
+lines!(RunSpec, RunMessage, SearchReport);

@@ -4,14 +4,14 @@ use std::{error::Error, fmt};
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Kind, TestCase};
+use crate::{TestCase, TestKind};
 
 /// The protocol version. A suite with a different version is rejected instead of being misread.
 const PROTOCOL_VERSION: u32 = 1;
 
-/// A suite's response to [`LIST_ARGUMENT`](crate::LIST_ARGUMENT).
+/// The list of a suite's tests, which the suite prints when it is started with `LIST_ARGUMENT`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Listing {
+pub struct TestListing {
     protocol: u32,
     /// Whether the seed determines all randomness that the code under test gets from the system,
     /// such as hash map order and `rand::rng()`.
@@ -20,7 +20,7 @@ pub struct Listing {
     pub tests: Vec<TestCase>,
 }
 
-/// Why a suite's output is not a usable [`Listing`].
+/// Why a suite's output is not a usable [`TestListing`].
 #[derive(Debug)]
 pub enum ListingError {
     /// The output is not a listing.
@@ -47,7 +47,7 @@ impl fmt::Display for ListingError {
 
 impl Error for ListingError {}
 
-/// A `Listing` with owned strings, for deserialization.
+/// A `TestListing` with owned strings, for deserialization.
 #[derive(Deserialize)]
 struct OwnedListing {
     protocol: u32,
@@ -61,15 +61,15 @@ struct OwnedTestCase {
     name: String,
     function: String,
     title: String,
-    kind: Kind,
+    kind: TestKind,
     real_clock: bool,
     early: bool,
 }
 
-impl Listing {
+impl TestListing {
     /// Creates the listing of a suite with these tests.
-    pub fn new(seedable: bool, tests: Vec<TestCase>) -> Listing {
-        Listing { protocol: PROTOCOL_VERSION, seedable, tests }
+    pub fn new(seedable: bool, tests: Vec<TestCase>) -> TestListing {
+        TestListing { protocol: PROTOCOL_VERSION, seedable, tests }
     }
 
     /// Serializes the listing.
@@ -82,12 +82,12 @@ impl Listing {
     ///
     /// # Errors
     /// Fails if the text is not a listing or has a different protocol version.
-    pub fn from_json(text: &str) -> Result<Listing, ListingError> {
+    pub fn from_json(text: &str) -> Result<TestListing, ListingError> {
         let listing: OwnedListing = serde_json::from_str(text).map_err(ListingError::Malformed)?;
         if listing.protocol != PROTOCOL_VERSION {
             return Err(ListingError::Version(listing.protocol));
         }
-        Ok(Listing::new(
+        Ok(TestListing::new(
             listing.seedable,
             listing.tests.into_iter().map(OwnedTestCase::leak).collect(),
         ))
@@ -122,12 +122,12 @@ mod tests {
             name: "TestX",
             function: "part_2a::x",
             title: "Test (2A): \"x\"",
-            kind: Kind::Extra,
+            kind: TestKind::Extra,
             real_clock: true,
             early: false,
         };
-        let listing = Listing::new(true, vec![case]);
-        assert_eq!(Listing::from_json(&listing.to_json()).ok(), Some(listing));
+        let listing = TestListing::new(true, vec![case]);
+        assert_eq!(TestListing::from_json(&listing.to_json()).ok(), Some(listing));
         assert_eq!(case.function_name(), "x");
         let virtual_case = TestCase { real_clock: false, ..case };
         assert_eq!(
@@ -138,8 +138,8 @@ mod tests {
 
     #[test]
     fn malformed_listings_and_other_versions_are_rejected() {
-        assert!(matches!(Listing::from_json("PASS"), Err(ListingError::Malformed(_))));
-        let other = Listing::new(true, Vec::new()).to_json().replace(":1,", ":2,");
-        assert!(matches!(Listing::from_json(&other), Err(ListingError::Version(2))));
+        assert!(matches!(TestListing::from_json("PASS"), Err(ListingError::Malformed(_))));
+        let other = TestListing::new(true, Vec::new()).to_json().replace(":1,", ":2,");
+        assert!(matches!(TestListing::from_json(&other), Err(ListingError::Version(2))));
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A run executes one combination of test, seed and clock in its own process. The parent starts a
 //! suite's program with a socket as standard input, writes one [`RunSpec`] line to it, and reads
-//! [`Message`] lines back. A run passes only if a [`RunRecord`] with the parent's nonce arrives and
+//! [`RunMessage`] lines back. A run passes only if a [`RunRecord`] with the parent's nonce arrives and
 //! reports success. The exit status proves nothing.
 
 use std::{fmt::Display, path::PathBuf};
@@ -71,7 +71,7 @@ pub struct RunSpec {
     pub seconds_max: Option<f64>,
     /// How faults are chosen. On the real clock they are always random.
     #[serde(default)]
-    pub play: Play,
+    pub play: FaultSelection,
     /// If true, the first warning fails the run. See [`RunRecord::warning`].
     #[serde(default)]
     pub strict: bool,
@@ -80,7 +80,7 @@ pub struct RunSpec {
 /// How faults are chosen, such as which message is lost or which server crashes after which save.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Play {
+pub enum FaultSelection {
     /// Randomly, from the seed.
     #[default]
     Chance,
@@ -90,12 +90,12 @@ pub enum Play {
     Schedule(PathBuf),
     /// By a search, which tries every schedule with a given number of faults. All of them start
     /// from the same run.
-    Search(SearchOrder),
+    Search(SearchParameters),
 }
 
 /// The parameters of a search through all schedules with a given number of faults.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct SearchOrder {
+pub struct SearchParameters {
     /// The exact number of faults in each schedule.
     pub faults: usize,
     /// The schedules are divided into equal shares, one for each parallel process. This is the
@@ -113,19 +113,19 @@ pub struct SearchOrder {
     /// If true, running out of time before all schedules are tried is reported as a failure of the
     /// machine.
     pub to_the_end: bool,
-    /// A file to which the search appends one [`Searched`] per line. If a schedule fails, the run's
+    /// A file to which the search appends one [`SearchReport`] per line. If a schedule fails, the run's
     /// record reports that too.
     pub report: PathBuf,
     /// The schedule to follow, and the time in that run at which the search starts to inject
     /// faults. If `None`, the search covers the whole of a fault-free run.
     #[serde(default)]
-    pub start: Option<Start>,
+    pub start: Option<SearchStartPoint>,
 }
 
 /// The starting point of a search: a schedule to follow, and the time in that run at which the
 /// search starts to inject faults.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Start {
+pub struct SearchStartPoint {
     /// The file with the schedule.
     pub schedule: PathBuf,
     /// The time, in milliseconds on the run's clock.
@@ -136,7 +136,7 @@ pub struct Start {
 /// has ended.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Searched {
+pub enum SearchReport {
     /// A run failed. The search stops at the first failure.
     Found {
         /// The failing schedule, in the file format.
@@ -149,15 +149,15 @@ pub enum Searched {
         /// The number of schedules tried.
         tried: u64,
         /// Whether the search tried all schedules, apart from those that the sampling fraction
-        /// [`SearchOrder::part`] excluded.
+        /// [`SearchParameters::part`] excluded.
         is_whole: bool,
     },
 }
 
-/// One line from the run to its parent.
+/// A message that the run sends to its parent process, as one line.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Message {
+pub enum RunMessage {
     /// A titled section of the test began. Holds its official title, without the trailing `...`.
     Begin(String),
     /// A section passed.
@@ -307,7 +307,7 @@ impl Failure {
 /// One rule in the paper's figures, with how often the servers of a run obeyed it and whether a
 /// server violated it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Sentence {
+pub struct RuleStatistics {
     /// Where the rule appears in the paper.
     pub place: String,
     /// What the rule requires.
@@ -346,7 +346,7 @@ pub struct RunRecord {
     /// What the run showed about each rule in the Raft paper's figures, in the paper's order. Empty
     /// if no Raft server was observed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub sentences: Vec<Sentence>,
+    pub sentences: Vec<RuleStatistics>,
     /// The first problem found that would not fail the course's tests, for example a violation of
     /// Figure 2 that was inferred from messages. `None` if there was no such problem or the run
     /// failed.

@@ -78,7 +78,7 @@ impl IndexConvention {
     }
 
     /// Returns whether RequestVote and AppendEntries number entries in the same way.
-    pub(crate) fn vote_and_append_use_same_numbering(&self) -> bool {
+    pub(crate) fn both_rpcs_use_same_index_numbering(&self) -> bool {
         self.append.is_some() && self.append == self.vote
     }
 

@@ -51,7 +51,7 @@ pub use replicated::SentLogEntries;
 pub use said::RecordedMessage;
 use server::StateBeforeRequest;
 pub use spread::{AppendEntriesExchange, ReplicationProgress};
-pub use standing::{Ballot, Standing};
+pub use standing::{ServerActivity, VoteExchange};
 use timers::TimerReset;
 use understood::MessageCoverage;
 pub use understood::RULES_NOT_CHECKED_PHRASE;
@@ -135,9 +135,9 @@ pub enum Observation<'a> {
     },
 }
 
-/// A broken rule.
+/// A report that a server has broken one of the paper's rules, with the evidence and the time.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Finding {
+pub struct BrokenRuleReport {
     /// The rule that was broken.
     pub rule: Rule,
     /// A second rule, if the evidence cannot tell which of the two is broken.
@@ -148,9 +148,9 @@ pub struct Finding {
     pub at: Duration,
 }
 
-impl fmt::Display for Finding {
+impl fmt::Display for BrokenRuleReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Finding { rule, alternative, why, at } = self;
+        let BrokenRuleReport { rule, alternative, why, at } = self;
         let alternative = alternative.map(|other| format!(", or {other}")).unwrap_or_default();
         write!(f, "{why} ({rule}{alternative}), at {:.3} s", at.as_secs_f64())
     }
@@ -192,7 +192,8 @@ impl Call {
     }
 }
 
-/// Watches one group of servers.
+/// Observes the messages of one group of servers, and checks them against the rules of Figures 2
+/// and 13 of the Raft paper.
 pub struct Referee {
     names: FieldNameCache,
     coverage: MessageCoverage,
@@ -261,7 +262,7 @@ impl Referee {
     }
 
     /// Processes an event that happened at time `at`. Returns a finding if the event breaks a rule.
-    pub fn observe(&mut self, at: Duration, seen: Observation<'_>) -> Option<Finding> {
+    pub fn observe(&mut self, at: Duration, seen: Observation<'_>) -> Option<BrokenRuleReport> {
         let Violation { rule, alternative, why } = match seen {
             // Messages from a crashed incarnation are never delivered.
             Observation::Asks { from, incarnation, .. }
@@ -322,12 +323,12 @@ impl Referee {
         }
         .filter(|_| !self.coverage.may_have_unrecognized_messages())?;
         self.broken.get_or_insert(rule);
-        Some(Finding { rule, alternative, why, at })
+        Some(BrokenRuleReport { rule, alternative, why, at })
     }
 
     /// Returns the suspicious behaviour that best explains a test's failure at time `at`. The
     /// result is a hint and not proof.
-    pub fn likely_cause_of_failure(&mut self, at: Duration) -> Option<Finding> {
+    pub fn likely_cause_of_failure(&mut self, at: Duration) -> Option<BrokenRuleReport> {
         request_vote::note_unexplained_refusals(&mut self.group);
         timers::find_missing_elections(&mut self.group, at);
         all_servers::find_unapplied_entries(&mut self.group, at);
@@ -337,7 +338,7 @@ impl Referee {
             .most_likely_cause(at)
             .filter(|_| self.coverage.is_fully_readable())?;
         self.broken.get_or_insert(found.rule);
-        Some(Finding {
+        Some(BrokenRuleReport {
             rule: found.rule,
             alternative: None,
             why: found.why.clone(),

@@ -8,7 +8,7 @@ use crate::{
     group::Group,
     install_snapshot,
     messages::{LogPosition, Reply, Request},
-    server::{Campaign, Server, StateBeforeRequest, TermObservation},
+    server::{RepliesInTerm, Server, StateBeforeRequest, TermObservation},
     stale,
     timers::{self, TimerReset},
 };
@@ -31,13 +31,13 @@ pub(crate) fn check_request(
         install_snapshot::check_conflict_discarded(group, call.from, last, at);
     }
     let servers = group.servers.len();
-    let agree = group.indices.vote_and_append_use_same_numbering();
+    let agree = group.indices.both_rpcs_use_same_index_numbering();
     let candidate = &mut group.servers[call.from];
     candidate.record_term(term, at);
     candidate.asks_itself |= call.from == call.to;
     if term > candidate.campaign.term {
         candidate.end_campaign();
-        candidate.campaign = Campaign::new(term, servers);
+        candidate.campaign = RepliesInTerm::new(term, servers);
     }
     // Trust `last` only if no leader can have changed the log since the election began.
     if agree
@@ -90,7 +90,7 @@ fn check_entries_persisted(
 ) -> Option<Violation> {
     let server = &group.servers[candidate];
     let known = server.log.last_known_entry()?;
-    if !group.indices.vote_and_append_use_same_numbering() || term <= server.log.by || last >= known
+    if !group.indices.both_rpcs_use_same_index_numbering() || term <= server.log.by || last >= known
     {
         return None;
     }
@@ -254,7 +254,7 @@ pub(crate) fn why_refused(group: &Group, call: &Call) -> Option<(Rule, String)> 
     let (last, known) = ((*last)?, before.last?);
     let is_certain = before.cuts == voter.log.cuts
         && (last.term < known.term
-            || group.indices.vote_and_append_use_same_numbering() && last < known);
+            || group.indices.both_rpcs_use_same_index_numbering() && last < known);
     let why = || {
         format!(
             "it had {}, and the log of server {candidate} {}",
@@ -323,7 +323,7 @@ fn check_candidate_up_to_date(
     before: StateBeforeRequest,
 ) -> Option<Violation> {
     let known = before.last?;
-    let is_certain = group.indices.vote_and_append_use_same_numbering()
+    let is_certain = group.indices.both_rpcs_use_same_index_numbering()
         && before.cuts == group.servers[call.to].log.cuts;
     if !is_certain || last >= known {
         return None;

@@ -157,7 +157,7 @@ mod tests {
     /// The test uses strings that contain delimiters, structured entries, and more entries than a
     /// trace records.
     #[test]
-    fn a_recorded_message_reads_like_the_original() {
+    fn a_recorded_message_is_parsed_to_the_same_fields_as_the_original() {
         let said = |entries: u64, bytes| {
             let entries = (0..entries).map(|term| Item { term, command: vec![7; bytes] }).collect();
             let name = "a \"b\\\" (c=[".to_owned();

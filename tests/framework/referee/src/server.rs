@@ -41,7 +41,7 @@ pub(crate) struct Server {
     pub(crate) end_max: Option<i64>,
     /// How many requests with entries or a snapshot the server has received.
     pub(crate) appends: u64,
-    pub(crate) campaign: Campaign,
+    pub(crate) campaign: RepliesInTerm,
     pub(crate) confirmed: FollowerProgress,
     /// The highest index that the server may know to be committed.
     pub(crate) commit_max: i64,
@@ -76,7 +76,7 @@ pub(crate) struct TermObservation {
 
 /// The replies that a server has received as a candidate, and then as the leader of the same term.
 #[derive(Default)]
-pub(crate) struct Campaign {
+pub(crate) struct RepliesInTerm {
     pub(crate) term: u64,
     /// For each server, whether the candidate has received its vote.
     pub(crate) votes: Vec<bool>,
@@ -103,9 +103,9 @@ pub(crate) struct Campaign {
     pub(crate) leads: bool,
 }
 
-impl Campaign {
+impl RepliesInTerm {
     pub(crate) fn new(term: u64, servers: usize) -> Self {
-        Campaign {
+        RepliesInTerm {
             term,
             votes: vec![false; servers],
             matched: vec![i64::MIN; servers],
@@ -113,7 +113,7 @@ impl Campaign {
             refused: vec![None; servers],
             lowest: vec![None; servers],
             installed: vec![None; servers],
-            ..Campaign::default()
+            ..RepliesInTerm::default()
         }
     }
 
@@ -243,7 +243,7 @@ impl Server {
             stale: None,
             end_max: None,
             appends: 0,
-            campaign: Campaign::new(0, servers),
+            campaign: RepliesInTerm::new(0, servers),
             confirmed: FollowerProgress::default(),
             commit_max: i64::MIN,
             last_timer_reset: None,
@@ -302,7 +302,7 @@ impl Server {
     /// kept.
     pub(crate) fn end_campaign(&mut self) {
         let servers = self.campaign.votes.len();
-        let campaign = std::mem::replace(&mut self.campaign, Campaign::new(0, servers));
+        let campaign = std::mem::replace(&mut self.campaign, RepliesInTerm::new(0, servers));
         if campaign.leads {
             let majority = servers / 2 + 1;
             self.commit_max = self.commit_max.max(campaign.highest_index_accepted_by(majority));

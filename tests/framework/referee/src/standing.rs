@@ -9,7 +9,7 @@ use crate::{
 
 /// Whether a server is the leader or, if not, what it did last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum ServerActivity {
     /// The server has crashed, or has never been started.
     Down,
     /// The server has started, but has done nothing since.
@@ -53,7 +53,7 @@ pub enum Standing {
 
 /// A RequestVote request, and whether the vote was granted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ballot {
+pub struct VoteExchange {
     /// The sender.
     pub candidate: usize,
     /// The receiver.
@@ -66,26 +66,26 @@ pub struct Ballot {
 
 impl Referee {
     /// Returns what a server is currently doing, judging by its messages.
-    pub fn standing(&self, server: usize) -> Standing {
+    pub fn server_activity(&self, server: usize) -> ServerActivity {
         let server = &self.group.servers[server];
         let newest = newest_term(server);
         match (server.leads, server.last_timer_reset) {
-            (_, None) => Standing::Down,
-            (Some((term, since)), _) if term >= newest => Standing::Leads { term, since },
-            (_, Some((TimerReset::Started, at))) => Standing::Started { at },
-            (_, Some((TimerReset::Leader(leader), last))) => Standing::Follows { leader, last },
+            (_, None) => ServerActivity::Down,
+            (Some((term, since)), _) if term >= newest => ServerActivity::Leads { term, since },
+            (_, Some((TimerReset::Started, at))) => ServerActivity::Started { at },
+            (_, Some((TimerReset::Leader(leader), last))) => {
+                ServerActivity::Follows { leader, last }
+            }
             (_, Some((TimerReset::Voted, at))) => {
                 let last = server.votes.iter().max_by_key(|(term, _)| **term);
-                last.map_or(Standing::Started { at }, |(&term, &(candidate, _))| Standing::Voted {
-                    candidate,
-                    term,
-                    at,
+                last.map_or(ServerActivity::Started { at }, |(&term, &(candidate, _))| {
+                    ServerActivity::Voted { candidate, term, at }
                 })
             }
             (Some((term, _)), Some((TimerReset::Itself, _))) if term >= server.campaign.term => {
-                Standing::Deposed { term, newer: newest }
+                ServerActivity::Deposed { term, newer: newest }
             }
-            (_, Some((TimerReset::Itself, _))) => Standing::Stands,
+            (_, Some((TimerReset::Itself, _))) => ServerActivity::Stands,
         }
     }
 
@@ -95,23 +95,25 @@ impl Referee {
     pub fn role(&self, server: usize) -> Option<(&'static str, u64)> {
         let known = &self.group.servers[server];
         let term = known.term.term.max(known.answered_term);
-        match self.standing(server) {
+        match self.server_activity(server) {
             _ if self.coverage.may_have_unrecognized_messages() => None,
-            Standing::Down | Standing::Started { .. } => None,
-            Standing::Leads { term, .. } => Some(("leader", term)),
-            Standing::Deposed { .. } => Some(("unknown", term)),
-            Standing::Follows { .. } | Standing::Voted { .. } => Some(("follower", term)),
-            Standing::Stands if term > known.campaign.term => Some(("unknown", term)),
-            Standing::Stands => Some(("candidate", term)),
+            ServerActivity::Down | ServerActivity::Started { .. } => None,
+            ServerActivity::Leads { term, .. } => Some(("leader", term)),
+            ServerActivity::Deposed { .. } => Some(("unknown", term)),
+            ServerActivity::Follows { .. } | ServerActivity::Voted { .. } => {
+                Some(("follower", term))
+            }
+            ServerActivity::Stands if term > known.campaign.term => Some(("unknown", term)),
+            ServerActivity::Stands => Some(("candidate", term)),
         }
     }
 
     /// Describes this call, if it is a request for a vote.
-    pub fn ballot(&self, call: u64) -> Option<Ballot> {
+    pub fn vote_exchange(&self, call: u64) -> Option<VoteExchange> {
         let call = self.calls.get(&call)?;
         let Some(Request::Vote { term, .. }) = call.request else { return None };
         let is_granted = call.reply.and_then(|reply| reply.vote);
-        Some(Ballot { candidate: call.from, voter: call.to, term, is_granted })
+        Some(VoteExchange { candidate: call.from, voter: call.to, term, is_granted })
     }
 
     /// Returns the rule and the earlier evidence that explain why this call's vote was refused, or

@@ -32,7 +32,7 @@ struct Voted {
 struct RefereedGroup {
     referee: Referee,
     calls: u64,
-    found: Vec<Finding>,
+    found: Vec<BrokenRuleReport>,
     /// A seed that selects fields to rename, so that the referee does not recognize them.
     hidden: Option<u64>,
 }
@@ -102,7 +102,7 @@ impl RefereedGroup {
 /// The test tries two candidates in one term, a voter that is itself a candidate, and cases in
 /// which a second vote is allowed.
 #[test]
-fn a_server_votes_once_a_term() {
+fn a_second_vote_in_one_term_is_a_violation() {
     let mut watched = RefereedGroup::new();
     watched.exchange_vote(0, 2, 3, true);
     watched.exchange_vote(0, 2, 3, true);
@@ -269,7 +269,7 @@ fn a_pre_vote_may_be_answered_late() {
 /// The receiver of the duplicate becomes the next leader, and so gets entries that no server sent
 /// to it.
 #[test]
-fn a_request_may_arrive_after_its_reply() {
+fn a_duplicate_request_may_arrive_after_the_reply() {
     let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
     run.exchange_append_entries(0, 1, &append_request(1, (0, 0), &[], 0), true);

@@ -12,7 +12,7 @@ const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(90);
 /// is shorter.
 const ELECTION_TIMEOUT_MAX: Duration = Duration::from_millis(1500);
 /// Requests up to this far apart count as simultaneous.
-const SIMULTANEOUS_WITHIN: Duration = Duration::from_millis(40);
+const SIMULTANEOUS_REQUEST_GAP_MAX: Duration = Duration::from_millis(40);
 
 /// The event that last postponed a server's next election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,7 +73,7 @@ pub(crate) fn check_election_timing(
         group.obeyed.increment(Rule::AskAll);
     }
     match campaign.began {
-        Some(began) if began + SIMULTANEOUS_WITHIN < at => {
+        Some(began) if began + SIMULTANEOUS_REQUEST_GAP_MAX < at => {
             let later = (at - began).as_secs_f64();
             let why = || {
                 format!(
@@ -130,7 +130,8 @@ pub(crate) fn find_missing_elections(group: &mut Group, at: Duration) {
         let (name, campaign) = (server.name.clone(), &server.campaign);
         let asked = campaign.asked.iter().filter(|&&asked| asked).count();
         let is_asking =
-            campaign.began.is_some_and(|began| began + SIMULTANEOUS_WITHIN < at) && !campaign.leads;
+            campaign.began.is_some_and(|began| began + SIMULTANEOUS_REQUEST_GAP_MAX < at)
+                && !campaign.leads;
         if is_asking && asked + 1 < group.servers.len() {
             let (term, others) = (campaign.term, group.servers.len() - 1);
             let why = || {
@@ -162,7 +163,7 @@ fn find_split_votes(group: &mut Group, at: Duration) {
     let is_split = |one: &&Candidacy| {
         let rivals =
             all.iter().filter(|other| other.term == one.term && other.candidate != one.candidate);
-        rivals.clone().any(|other| other.at.abs_diff(one.at) < SIMULTANEOUS_WITHIN)
+        rivals.clone().any(|other| other.at.abs_diff(one.at) < SIMULTANEOUS_REQUEST_GAP_MAX)
     };
     let mut terms: Vec<u64> = all.iter().filter(is_split).map(|one| one.term).collect();
     terms.dedup();

@@ -9,8 +9,9 @@ use rand::RngExt;
 
 use crate::{Case, Sim, case};
 
+/// The test that checks that the seed determines a run even if the code uses system randomness.
 /// Every suite includes this test, so a machine can be checked with any suite.
-pub(crate) const CARELESS_CODE_CASE: Case =
+pub(crate) const DETERMINISM_CHECK_CASE: Case =
     case!("sim", Extra, "TestCarelessCode", careless_code, "");
 
 /// The seed determines the run even if the code under test makes no effort to be deterministic. The

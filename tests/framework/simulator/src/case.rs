@@ -6,8 +6,8 @@ use protocol::TestCase;
 
 use crate::context::Sim;
 
-/// A running test body.
-pub type Body = Pin<Box<dyn Future<Output = ()> + Send>>;
+/// The future that runs the body of a test.
+pub type TestBodyFuture = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// One test of a suite.
 #[derive(Clone, Copy, Debug)]
@@ -15,7 +15,7 @@ pub struct Case {
     /// The test's name, title and other metadata, which the suite lists for other programs.
     pub about: TestCase,
     /// Starts the body.
-    pub start: fn(Sim) -> Body,
+    pub start: fn(Sim) -> TestBodyFuture,
     /// The text of a schedule that replaces random faults, unless the run requests another schedule
     /// or a search.
     pub schedule: Option<&'static str>,
@@ -30,7 +30,7 @@ impl Case {
     /// Returns the test under another name, with a fixed schedule. Tests that `lab play` saves use
     /// this.
     #[must_use]
-    pub fn played(self, name: &'static str, schedule: &'static str) -> Self {
+    pub fn with_fixed_schedule(self, name: &'static str, schedule: &'static str) -> Self {
         let about = TestCase { name, early: false, ..self.about };
         Self { about, schedule: Some(schedule), ..self }
     }
@@ -53,9 +53,9 @@ macro_rules! case {
                 name: $name,
                 function: stringify!($function),
                 title: $title,
-                kind: $crate::Kind::$kind,
+                kind: $crate::TestKind::$kind,
                 real_clock: false,
-                early: matches!($crate::Kind::$kind, $crate::Kind::Extra),
+                early: matches!($crate::TestKind::$kind, $crate::TestKind::Extra),
             },
             start: |sim| Box::pin($function(sim)),
             schedule: None,
@@ -70,4 +70,13 @@ macro_rules! cases {
     ($($part:literal $kind:ident $($more:ident)* $name:literal $function:ident $title:literal;)*) => {
         &[$($crate::case!($part, $kind, $name, $function, $title)$(.$more())*),*]
     };
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Case {
+    #[must_use]
+    pub fn played(self, name: &'static str, schedule: &'static str) -> Self {
+        self.with_fixed_schedule(name, schedule)
+    }
 }

@@ -13,11 +13,11 @@ use std::{
     time::Duration,
 };
 
-use protocol::Sentence;
+use protocol::RuleStatistics;
 use tokio::sync::Notify;
 use trace::{
     Fields, Name,
-    invariants::{Invariants, SaveCountReader, Seen, Violation},
+    invariants::{Invariants, SaveCountReader, SaveCounts, Violation},
 };
 
 /// The checks of one run. Clones share the same state.
@@ -54,7 +54,7 @@ impl From<Violation> for BrokenRule {
 }
 
 /// Returns how often each rule of the paper's figures was obeyed.
-type RuleCountsFn = Arc<dyn Fn() -> Vec<Sentence> + Send + Sync>;
+type RuleCountsFn = Arc<dyn Fn() -> Vec<RuleStatistics> + Send + Sync>;
 
 /// Describes what looks wrong at the given time, if anything, for a failure message. Must not
 /// block.
@@ -98,7 +98,7 @@ impl Checks {
     }
 
     /// Checks what `get_state` has returned on `server`.
-    pub fn state(&self, server: &str, term: u64, is_leader: bool) {
+    pub fn check_get_state_result(&self, server: &str, term: u64, is_leader: bool) {
         let second_leader =
             is_leader.then(|| lock(&self.shared.invariants).check_confirmed_leader(server, term));
         if let Some(found) = second_leader.flatten() {
@@ -117,7 +117,7 @@ impl Checks {
 
     /// Registers the storage that `server` uses from now on. `saves` returns how many saves that
     /// storage has received.
-    pub fn storage(&self, server: &str, saves: impl Fn() -> Seen + Send + Sync + 'static) {
+    pub fn storage(&self, server: &str, saves: impl Fn() -> SaveCounts + Send + Sync + 'static) {
         let saves: SaveCountReader = Arc::new(saves);
         lock(&self.shared.invariants).register_storage(server, saves);
     }
@@ -154,7 +154,10 @@ impl Checks {
     }
 
     /// Adds a function that reports which checks could not be made.
-    pub fn advise_by(&self, adviser: impl Fn() -> Option<String> + Send + Sync + 'static) {
+    pub fn add_skipped_checks_reporter(
+        &self,
+        adviser: impl Fn() -> Option<String> + Send + Sync + 'static,
+    ) {
         lock(&self.shared.advisers).push(Arc::new(adviser));
     }
 
@@ -166,12 +169,15 @@ impl Checks {
 
     /// Adds a function that counts how often one group of servers obeyed each of the paper's rules.
     /// All groups must report the same list of rules.
-    pub fn count_by(&self, counter: impl Fn() -> Vec<Sentence> + Send + Sync + 'static) {
+    pub fn add_rule_counter(
+        &self,
+        counter: impl Fn() -> Vec<RuleStatistics> + Send + Sync + 'static,
+    ) {
         lock(&self.shared.counters).push(Arc::new(counter));
     }
 
     /// Returns how often each rule was obeyed, summed over all groups.
-    pub(crate) fn obeyed_rule_counts(&self) -> Vec<Sentence> {
+    pub(crate) fn obeyed_rule_counts(&self) -> Vec<RuleStatistics> {
         let counters = lock(&self.shared.counters).clone();
         let groups = counters.iter().map(|count| count());
         let sum = groups.reduce(|mut sum, group| {
@@ -184,8 +190,8 @@ impl Checks {
         sum.unwrap_or_default()
     }
 
-    /// Returns a possible cause of a failure at time `now`, from the first function added by
-    /// `Checks::add_failure_explainer` that suggests one.
+    /// Returns a possible cause of a failure at time `now`. The result comes from the first
+    /// registered failure explainer that suggests a cause.
     pub(crate) fn possible_cause(&self, now: Duration) -> Option<String> {
         let explainers = lock(&self.shared.explainers).clone();
         explainers.iter().find_map(|explain| explain(now))
@@ -237,6 +243,22 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Checks {
+    pub fn state(&self, server: &str, term: u64, is_leader: bool) {
+        self.check_get_state_result(server, term, is_leader);
+    }
+
+    pub fn advise_by(&self, adviser: impl Fn() -> Option<String> + Send + Sync + 'static) {
+        self.add_skipped_checks_reporter(adviser);
+    }
+
+    pub fn count_by(&self, counter: impl Fn() -> Vec<RuleStatistics> + Send + Sync + 'static) {
+        self.add_rule_counter(counter);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
@@ -249,10 +271,10 @@ mod tests {
     #[test]
     fn the_first_violation_is_kept() {
         let checks = Checks::default();
-        checks.state("0", 1, true);
+        checks.check_get_state_result("0", 1, true);
         assert_eq!(checks.take_violation(), None);
-        checks.state("1", 1, true);
-        checks.state("2", 1, true);
+        checks.check_get_state_result("1", 1, true);
+        checks.check_get_state_result("2", 1, true);
         assert!(
             checks
                 .take_violation()
@@ -273,12 +295,14 @@ mod tests {
             |checks| {
                 ["0", "1"]
                     .iter()
-                    .for_each(|server| checks.check_watch_state_update(server, 1, true))
+                    .for_each(|server| checks.check_watch_state_update(server, 1, true));
             },
-            |checks| [3, 2].iter().for_each(|term| checks.state("0", *term, false)),
+            |checks| {
+                [3, 2].iter().for_each(|term| checks.check_get_state_result("0", *term, false));
+            },
             |checks| {
                 checks.check_watch_state_update("0", 1, true);
-                checks.state("1", 1, true);
+                checks.check_get_state_result("1", 1, true);
             },
         ];
         for (number, cause) in causes.iter().enumerate() {
@@ -293,8 +317,9 @@ mod tests {
 
     #[test]
     fn a_proven_violation_fails_a_run_that_has_a_warning() {
-        let two_leaders: fn(&Checks) =
-            |checks| ["0", "1"].iter().for_each(|server| checks.state(server, 1, true));
+        let two_leaders: fn(&Checks) = |checks| {
+            ["0", "1"].iter().for_each(|server| checks.check_get_state_result(server, 1, true));
+        };
         let lost_write: fn(&Checks) = |checks| {
             for (name, op) in
                 [("call", "Put"), ("return", "Put"), ("call", "Get"), ("return", "Get")]
@@ -320,8 +345,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_violation_wakes_the_run() {
         let checks = Checks::new(true);
-        checks.storage("0", || Seen::from(0));
-        checks.state("0", 3, false);
+        checks.storage("0", || SaveCounts::from(0));
+        checks.check_get_state_result("0", 3, false);
         let violated = || tokio::time::timeout(Duration::from_secs(1), checks.wait_for_violation());
         violated().await.expect_err("nothing is wrong");
         let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});

@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use protocol::{Clock, Failure, FailureKind, Message, Play, RunSpec, Section};
+use protocol::{Clock, Failure, FailureKind, FaultSelection, RunMessage, RunSpec, Section};
 use rand::{SeedableRng, rngs::SmallRng};
 use tokio::{sync::Notify, time::Instant};
 
@@ -49,7 +49,7 @@ pub(crate) struct RunState {
     skipped: AtomicBool,
     /// Whether the record of this run has been sent, or is about to be.
     pub(crate) reported: Once,
-    /// The number of live `OwnWork` guards. While it is above zero, the test framework is doing
+    /// The number of live `FrameworkWorkGuard` guards. While it is above zero, the test framework is doing
     /// lengthy work that is not charged to the run.
     own_works: AtomicUsize,
 }
@@ -72,23 +72,23 @@ type WorkDoneFn = Arc<dyn Fn() -> String + Send + Sync>;
 type ServerStatesFn = Arc<dyn Fn() -> Vec<String> + Send + Sync>;
 
 /// A step of the test that is in progress. The step ends when this guard is dropped.
-pub struct Step {
+pub struct StepGuard {
     sim: Sim,
     id: u64,
 }
 
-impl Drop for Step {
+impl Drop for StepGuard {
     fn drop(&mut self) {
         self.sim.shared.notes.lock().steps.retain(|(id, _)| *id != self.id);
     }
 }
 
 /// Marks lengthy work by the test framework itself. The work ends when this guard is dropped.
-pub struct OwnWork {
+pub struct FrameworkWorkGuard {
     sim: Sim,
 }
 
-impl Drop for OwnWork {
+impl Drop for FrameworkWorkGuard {
     fn drop(&mut self) {
         self.sim.shared.own_works.fetch_sub(1, Ordering::AcqRel);
     }
@@ -164,7 +164,7 @@ impl Sim {
     /// Yields a random number of times. Await this at the start of a task that should race with
     /// others, because on the virtual clock tasks would otherwise always start in the order in
     /// which they were spawned.
-    pub async fn scatter(&self) {
+    pub async fn yield_randomly(&self) {
         if self.clock() == Clock::Virtual {
             let rounds = rand::RngExt::random_range(&mut *self.shared.scatter.lock(), 0..8);
             for _ in 0..rounds {
@@ -175,17 +175,17 @@ impl Sim {
 
     /// Records what the test is doing, for the report of a hang.
     #[track_caller]
-    pub fn step(&self, what: impl Display) -> Step {
+    pub fn begin_step(&self, what: impl Display) -> StepGuard {
         self.step_at(what, Location::caller())
     }
 
     /// Like `step`, for a helper that passes on its caller's location.
-    pub fn step_at(&self, what: impl Display, at: &Location<'_>) -> Step {
+    pub fn step_at(&self, what: impl Display, at: &Location<'_>) -> StepGuard {
         let mut notes = self.shared.notes.lock();
         let id = notes.next_step;
         notes.next_step += 1;
         notes.steps.push((id, format!("{what} at {}:{}", at.file(), at.line())));
-        Step { sim: self.clone(), id }
+        StepGuard { sim: self.clone(), id }
     }
 
     /// Fails the run because one of the test's checks failed, and ends the calling task.
@@ -204,7 +204,7 @@ impl Sim {
     /// Ends the run as skipped, because the solution lacks an optional feature. The output says so,
     /// and the exit status is the same as for a pass.
     pub fn skip(&self, reason: impl Display) -> ! {
-        self.passed(Section::skipped(
+        self.report_section_passed(Section::skipped(
             self.shared.spec.test.clone(),
             reason,
             self.now().as_secs_f64(),
@@ -229,13 +229,16 @@ impl Sim {
 
     /// Sets the function that describes what every server is doing, for the report of a failure. It
     /// must not block.
-    pub fn report_servers_by(&self, reporter: impl Fn() -> Vec<String> + Send + Sync + 'static) {
+    pub fn set_server_state_reporter(
+        &self,
+        reporter: impl Fn() -> Vec<String> + Send + Sync + 'static,
+    ) {
         self.shared.notes.lock().reporter = Some(Arc::new(reporter));
     }
 
     /// Sets the function that reports how much work is done, e.g. `300 operations`, for the report
     /// of a run that is too slow. It must not block.
-    pub fn count_by(&self, counter: impl Fn() -> String + Send + Sync + 'static) {
+    pub fn set_work_done_reporter(&self, counter: impl Fn() -> String + Send + Sync + 'static) {
         self.shared.notes.lock().counter = Some(Arc::new(counter));
     }
 
@@ -247,21 +250,21 @@ impl Sim {
 
     /// Returns the CPU time that the run has used so far. CPU time does not advance the virtual
     /// clock.
-    pub fn processor_time(&self) -> Duration {
+    pub fn cpu_time(&self) -> Duration {
         cpu::total_cpu_time_of_run()
     }
 
     /// Declares that the test framework is doing lengthy work, such as checking a history, until
     /// the returned guard is dropped. That work has a separate budget: its CPU time is not charged
     /// to the run, and a stopped clock is not treated as a hang.
-    pub fn begin_framework_work(&self) -> OwnWork {
+    pub fn begin_framework_work(&self) -> FrameworkWorkGuard {
         self.shared.own_works.fetch_add(1, Ordering::AcqRel);
-        OwnWork { sim: self.clone() }
+        FrameworkWorkGuard { sim: self.clone() }
     }
 
     /// An alias of [`Self::begin_framework_work`], kept for compatibility.
     #[doc(hidden)]
-    pub fn own_work(&self) -> OwnWork {
+    pub fn own_work(&self) -> FrameworkWorkGuard {
         self.begin_framework_work()
     }
 
@@ -282,31 +285,31 @@ impl Sim {
     }
 
     /// Announces a titled section of the test.
-    pub fn begin(&self, title: &str) {
+    pub fn begin_section(&self, title: &str) {
         tracing::trace!(target: "tests", topic = "TEST", title, "begin");
-        self.send_progress_message(&Message::Begin(title.into()));
+        self.send_progress_message(&RunMessage::Begin(title.into()));
     }
 
     /// Adds a line of narration to the trace that says what is happening now. `lab scenario` prints
     /// it with the time.
-    pub fn scene(&self, text: impl Display) {
+    pub fn narrate(&self, text: impl Display) {
         tracing::trace!(target: "tests", topic = "TEST", text = %text, "scene");
     }
 
     /// Reports that a section of the test has passed. Does nothing if the checks have found a
     /// violation that is not reported yet.
-    pub fn passed(&self, section: Section) {
+    pub fn report_section_passed(&self, section: Section) {
         if self.shared.checks.has_violation() {
             return;
         }
-        self.send_progress_message(&Message::Passed(section.clone()));
+        self.send_progress_message(&RunMessage::Passed(section.clone()));
         self.shared.notes.lock().sections.push(section);
     }
 
     /// Sends a progress message to the parent process. Does nothing during a search through
     /// schedules, which would send a thousand such messages a second.
-    fn send_progress_message(&self, message: &Message) {
-        if !matches!(self.shared.spec.play, Play::Search(_)) {
+    fn send_progress_message(&self, message: &RunMessage) {
+        if !matches!(self.shared.spec.play, FaultSelection::Search(_)) {
             self.shared.wire.send(message);
         }
     }
@@ -461,3 +464,40 @@ impl Sim {
 #[cfg(test)]
 mod tests;
 mod unwatched;
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Sim {
+    pub async fn scatter(&self) {
+        self.yield_randomly().await;
+    }
+
+    #[track_caller]
+    pub fn step(&self, what: impl Display) -> StepGuard {
+        self.begin_step(what)
+    }
+
+    pub fn report_servers_by(&self, reporter: impl Fn() -> Vec<String> + Send + Sync + 'static) {
+        self.set_server_state_reporter(reporter);
+    }
+
+    pub fn count_by(&self, counter: impl Fn() -> String + Send + Sync + 'static) {
+        self.set_work_done_reporter(counter);
+    }
+
+    pub fn processor_time(&self) -> Duration {
+        self.cpu_time()
+    }
+
+    pub fn begin(&self, title: &str) {
+        self.begin_section(title);
+    }
+
+    pub fn scene(&self, text: impl Display) {
+        self.narrate(text);
+    }
+
+    pub fn passed(&self, section: Section) {
+        self.report_section_passed(section);
+    }
+}

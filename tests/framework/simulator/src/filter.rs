@@ -1,23 +1,23 @@
 //! Selects the events and fields that a run needs. A run has hundreds of thousands of events, so
 //! the rest are not even formatted.
 
-use trace::invariants::is_checked;
+use trace::invariants::is_topic_checked_live;
 
 /// Decides whether a trace event and each of its fields are needed, while the fields are visited.
 /// It is used both in the run's process and in the process of an isolated server.
 #[derive(Clone, Copy, Debug)]
-pub struct Filter {
+pub struct TraceEventFilter {
     wants_all: bool,
     is_wanted: bool,
     omits_log: bool,
 }
 
-impl Filter {
+impl TraceEventFilter {
     /// Creates a filter. It passes everything if `wants_all` is true, as for a trace. Otherwise it
     /// passes only what the checks need.
     #[inline]
     pub fn new(wants_all: bool) -> Self {
-        Filter { wants_all, is_wanted: true, omits_log: false }
+        TraceEventFilter { wants_all, is_wanted: true, omits_log: false }
     }
 
     /// Inspects a text field. The topic is an event's first field, and determines which of the
@@ -25,7 +25,7 @@ impl Filter {
     #[inline]
     pub fn inspect_text_field(&mut self, field: &str, text: &str) {
         if field == "topic" && !self.wants_all {
-            self.is_wanted = is_checked(text);
+            self.is_wanted = is_topic_checked_live(text);
             // Omit the `log` field of `PERSIST` events. Nearly every log entry causes such an
             // event, and checking it needs only the last index.
             self.omits_log = text == "PERSIST";
@@ -58,9 +58,9 @@ mod tests {
     /// Tracing records all fields. Otherwise only those that the checks need are recorded. The test
     /// looks at the event, its log and its term, for three topics.
     #[test]
-    fn only_tracing_needs_all_fields() {
+    fn all_fields_are_recorded_only_in_a_traced_run() {
         let wanted = |wants_all, topic| {
-            let mut filter = Filter::new(wants_all);
+            let mut filter = TraceEventFilter::new(wants_all);
             filter.inspect_text_field("topic", topic);
             filter.inspect_text_field("why", "TIMER");
             [filter.wants_event(), filter.wants_field("log"), filter.wants_field("term")]

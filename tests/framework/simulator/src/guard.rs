@@ -13,7 +13,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use protocol::{Clock, FailureKind, Message};
+use protocol::{Clock, FailureKind, RunMessage};
 use tokio::runtime::Handle;
 
 use crate::{
@@ -103,7 +103,7 @@ fn wait_for_stall(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(Failu
             ));
         }
         if number.is_multiple_of(SAMPLES_PER_HEARTBEAT) {
-            sim.run_output().send(&Message::Alive);
+            sim.run_output().send(&RunMessage::Alive);
         }
         if let Some(objection) = progress.update(look) {
             return Some(describe_stall(objection, sim, look, runtime));
@@ -123,7 +123,7 @@ fn are_tasks_yielding(sim: &Sim, runtime: &Handle) -> bool {
     while !came.load(Ordering::Acquire) && cpu::total_cpu_time_of_run() - asked < PROBE_CPU_TIME_MAX
     {
         std::thread::sleep(PROBE_CPU_TIME_MAX / 10);
-        sim.run_output().send(&Message::Alive);
+        sim.run_output().send(&RunMessage::Alive);
     }
     came.load(Ordering::Acquire)
 }
@@ -131,13 +131,13 @@ fn are_tasks_yielding(sim: &Sim, runtime: &Handle) -> bool {
 /// Finds where the test's thread is stuck, or where it spends most of its time.
 fn locate_test_thread(sim: &Sim, kind: FailureKind) -> StallReport {
     let look = || {
-        sim.run_output().send(&Message::Alive);
+        sim.run_output().send(&RunMessage::Alive);
         waits::current_source_line()
     };
     match kind {
         FailureKind::Slow => waits::most_sampled_line((0..STACK_SAMPLES).filter_map(|_| look())),
         _ => {
-            sim.run_output().send(&Message::Alive);
+            sim.run_output().send(&RunMessage::Alive);
             waits::describe_test_thread_location()
         }
     }
@@ -182,7 +182,7 @@ fn wait_for_wall_time_limit(sim: &Sim, limit: Duration) -> (FailureKind, String)
             break;
         }
         std::thread::sleep(left.min(SAMPLE_INTERVAL * SAMPLES_PER_HEARTBEAT));
-        sim.run_output().send(&Message::Alive);
+        sim.run_output().send(&RunMessage::Alive);
     }
     let (limit, cpu) = (limit.as_secs_f64(), cpu::total_cpu_time_of_run().as_secs_f64());
     let done = sim.describe_work_done();

@@ -75,19 +75,27 @@ mod system;
 mod waits;
 mod wire;
 
-pub use case::{Body, Case};
+pub use case::{Case, TestBodyFuture};
 pub use checks::Checks;
-pub use context::{OwnWork, Sim, Step};
-pub use filter::Filter;
+pub use context::{FrameworkWorkGuard, Sim, StepGuard};
+pub use filter::TraceEventFilter;
 pub use lock::Lock;
 pub use payloads::Payload;
-pub use preemption::{Preempted, Preemption};
-pub use program::program;
+pub use preemption::{PreemptedCallOutcome, Preempter};
+pub use program::suite_main;
 /// An alias of [`AllowedFaults`], kept for compatibility.
 #[doc(hidden)]
 pub use scheduler::AllowedFaults as Perils;
-pub use scheduler::{Act, AllowedFaults, Due, Fault};
+pub use scheduler::{AllowedFaults, Fault, TimedAction, TimedActionKind};
 pub use system::entropy;
-pub use trace::invariants::Seen;
+pub use trace::invariants::SaveCounts;
 // Re-exported because the `case!` macro refers to these types.
-pub use protocol::{Kind, TestCase};
+pub use protocol::{TestCase, TestKind};
+
+// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+pub use self::{
+    FrameworkWorkGuard as OwnWork, PreemptedCallOutcome as Preempted, Preempter as Preemption,
+    StepGuard as Step, TestBodyFuture as Body, TimedAction as Due, TimedActionKind as Act,
+    TraceEventFilter as Filter, suite_main as program,
+};

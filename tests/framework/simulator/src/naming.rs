@@ -8,13 +8,13 @@ use crate::context::Sim;
 
 impl Sim {
     /// Describes the run in one line: test, part, seed and clock.
-    pub fn run_in_words(&self) -> String {
+    pub fn describe_run(&self) -> String {
         let RunSpec { part, test, seed, clock, .. } = &self.shared.spec;
         format!("{test} ({part}) · seed {seed} · {} clock", clock.name())
     }
 
     /// Returns the command that replays this run.
-    pub fn replay_line(&self) -> String {
+    pub fn replay_command(&self) -> String {
         let RunSpec { part, test, seed, clock, .. } = &self.shared.spec;
         let clock = if *clock == Clock::Real { " CLOCK=real" } else { "" };
         let raft = shell::variables_for_make_command();
@@ -38,6 +38,18 @@ impl Sim {
     }
 }
 
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Sim {
+    pub fn run_in_words(&self) -> String {
+        self.describe_run()
+    }
+
+    pub fn replay_line(&self) -> String {
+        self.replay_command()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -46,12 +58,12 @@ mod tests {
     /// The command in a report replays the same run, and the history page is next to the trace. The
     /// test uses a run in which every setting differs from the default.
     #[test]
-    fn a_run_is_identified_for_replay() {
+    fn the_replay_command_and_history_page_match_the_run() {
         let mut spec = Sim::new_without_watchdog(7).shared.spec.clone();
         (spec.test, spec.clock) = ("Test mine".to_owned(), Clock::Real);
         spec.trace = TraceMode::File("kept/run.jsonl".into());
         let sim = Sim::new(spec, "", RunOutput::terminal(), Checks::default(), None);
-        let line = sim.replay_line();
+        let line = sim.replay_command();
         assert!(line.starts_with("make test-sim TEST=sim/Test.mine SEED=7 CLOCK=real"), "{line}");
         assert_eq!(sim.history_page().parent(), Some("kept".as_ref()));
     }

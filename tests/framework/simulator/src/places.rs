@@ -241,7 +241,7 @@ mod tests {
     /// A report shows the line in the test itself, and not a line in its helper. The test checks a
     /// helper's frame both with and without a lab's frame inside it.
     #[test]
-    fn the_entry_line_of_a_test_counts_as_test_code() {
+    fn a_report_shows_the_line_in_the_test_and_not_in_its_helper() {
         let [lab, helper] = ["raft/src/a.rs", "tests/suites/raft-suite/src/a_helper.rs"];
         let [test, framework] =
             ["tests/suites/raft-suite/src/a_test.rs", "tests/framework/simulator/src/a.rs"];

@@ -49,7 +49,7 @@ const MUTEX_SEARCH_ROUNDS_MAX: usize = 1000;
 const CALLS_PER_SEARCH_ROUND: usize = 50;
 
 /// Preempts calls at one mutex of the code under test.
-pub struct Preemption {
+pub struct Preempter {
     mutex: ForeignMutex,
     /// The closure that owns the mutex. Holding it keeps the mutex alive.
     owner: Arc<dyn Fn() + Send + Sync>,
@@ -57,8 +57,8 @@ pub struct Preemption {
     rng: Lock<SmallRng>,
 }
 
-/// The result of [`Preemption::run`].
-pub struct Preempted<T, M> {
+/// The result of [`Preempter::run`].
+pub struct PreemptedCallOutcome<T, M> {
     /// The call's return value.
     pub output: T,
     /// The output of the work that ran while the call was paused. `None` if the call did not unlock
@@ -70,7 +70,7 @@ impl Sim {
     /// Finds the `std::sync::Mutex` that `locks` acquires. `locks` is called many times, must not
     /// change anything, and must own the mutex or a handle to it. Skips the test if there is no
     /// such mutex, or if this run does not support preemption.
-    pub fn preemption(&self, locks: impl Fn() + Send + Sync + 'static) -> Preemption {
+    pub fn preemption(&self, locks: impl Fn() + Send + Sync + 'static) -> Preempter {
         if self.clock() == Clock::Real || processes::has_server_processes() {
             self.skip("this test preempts a thread, which needs the virtual clock and all servers in one process");
         }
@@ -80,7 +80,7 @@ impl Sim {
                 "this test pauses a thread when the thread unlocks a std::sync::Mutex, but found no such mutex in the code under test",
             );
         };
-        Preemption { mutex, owner: Arc::new(locks), rng: Lock::new(self.rng("preemption")) }
+        Preempter { mutex, owner: Arc::new(locks), rng: Lock::new(self.rng("preemption")) }
     }
 }
 
@@ -122,7 +122,7 @@ fn find_mutex(locks: &(impl Fn() + Sync)) -> Option<ForeignMutex> {
     found.get().filter(|mutex| mutex.try_lock().is_some())
 }
 
-impl Preemption {
+impl Preempter {
     /// Runs `call` on a second thread, which pauses after its `nth` unlock of the mutex (counting
     /// from 1) until `meanwhile` completes. It resumes earlier if the run needs another lock that
     /// it holds. Tasks that the call spawns are not preempted.
@@ -131,7 +131,7 @@ impl Preemption {
         nth: usize,
         call: impl Future<Output = T> + Send + 'static,
         meanwhile: impl Future<Output = M>,
-    ) -> Preempted<T, M> {
+    ) -> PreemptedCallOutcome<T, M> {
         let ((turns, their_turns), (their_stops, stops)) = (channel(), channel());
         let (mutex, owner, runtime) = (self.mutex, self.owner.clone(), Handle::current());
         let (seed, server) = (self.rng.lock().random(), tasks::current());
@@ -166,7 +166,7 @@ impl Preemption {
             poll_fn(|cx| first.lock().poll(cx)).await;
         }
         let output = thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-        Preempted {
+        PreemptedCallOutcome {
             output: output.expect("the call was polled until it completed"),
             meanwhile: done,
         }
@@ -295,7 +295,7 @@ mod tests {
 
     type SharedList = Arc<Lock<Vec<u32>>>;
 
-    fn preemption(list: &SharedList) -> Preemption {
+    fn preemption(list: &SharedList) -> Preempter {
         let list = list.clone();
         Sim::new_without_watchdog(1).preemption(move || drop(list.lock()))
     }

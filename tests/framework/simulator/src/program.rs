@@ -2,7 +2,9 @@
 
 use std::{env, process::ExitCode};
 
-use protocol::{Clock, LIST_ARGUMENT, Listing, Play, RUN_ARGUMENT, RunSpec, TraceMode};
+use protocol::{
+    Clock, FaultSelection, LIST_ARGUMENT, RUN_ARGUMENT, RunSpec, TestListing, TraceMode,
+};
 
 use crate::{
     careless,
@@ -23,8 +25,8 @@ const UNKNOWN_TEST_EXIT_CODE: u8 = 4;
 /// `lab` starts the program once to list the tests, and once for every run. In a debugger, start it
 /// with `debug TEST [SEED]`. The run then happens in the same process and has no limit on CPU or
 /// wall time.
-pub fn program(mut cases: Vec<Case>) -> ExitCode {
-    cases.push(careless::CARELESS_CODE_CASE);
+pub fn suite_main(mut cases: Vec<Case>) -> ExitCode {
+    cases.push(careless::DETERMINISM_CHECK_CASE);
     let arguments: Vec<String> =
         env::args_os().skip(1).map(|argument| argument.to_string_lossy().into_owned()).collect();
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
@@ -49,7 +51,7 @@ fn report_error(code: u8, why: &str) -> ExitCode {
 /// Prints the suite's tests as JSON.
 fn print_test_list(cases: &[Case]) -> ExitCode {
     let tests = cases.iter().map(|case| case.about).collect();
-    println!("{}", Listing::new(entropy::is_seedable(), tests).to_json());
+    println!("{}", TestListing::new(entropy::is_seedable(), tests).to_json());
     ExitCode::SUCCESS
 }
 
@@ -115,7 +117,7 @@ fn run_for_debugger(cases: &[Case], test: &str, seed: &str) -> ExitCode {
         // There is no limit, because the run may be paused at a breakpoint.
         wall_limit_seconds: f64::INFINITY,
         seconds_max: None,
-        play: Play::Chance,
+        play: FaultSelection::Chance,
         strict: case.about.kind.is_strict(),
     };
     let wire = RunOutput::terminal();

@@ -1,12 +1,12 @@
 //! Sends a run's final record.
 
-use protocol::{Failure, FailureKind, Message, RunRecord, RunSpec};
+use protocol::{Failure, FailureKind, RunMessage, RunRecord, RunSpec};
 
 use crate::{context::Sim, recorder::Recorder, wire::RunOutput};
 
-/// Sends this run's record, which is its last message. Both the test's thread and the guard may
-/// call this. The first caller sends the record and the other waits until it is sent, because both
-/// exit the process afterwards.
+/// Sends this run's record, which is its last message. Both the test's thread and the watchdog
+/// thread may call this. The first caller sends the record and the other waits until it is sent,
+/// because both exit the process afterwards.
 pub(crate) fn report_run_once(sim: &Sim, recorder: Option<&Recorder>) {
     sim.shared.reported.call_once(|| send_run_record(sim, recorder));
 }
@@ -36,7 +36,7 @@ fn send_run_record(sim: &Sim, recorder: Option<&Recorder>) {
         trace_events: trace_events.unwrap_or(0),
         sentences: sim.checks().obeyed_rule_counts(),
     };
-    sim.run_output().send(&Message::Done(Box::new(record)));
+    sim.run_output().send(&RunMessage::Done(Box::new(record)));
 }
 
 /// Creates a failure that has only a kind and a message, without a location, a time or the servers'
@@ -59,7 +59,7 @@ pub(crate) fn failure_without_location(kind: FailureKind, message: String) -> Fa
 pub(crate) fn report_start_failure(wire: &RunOutput, spec: &RunSpec, why: &str) {
     let failure =
         failure_without_location(FailureKind::Machine, format!("the run could not begin: {why}"));
-    wire.send(&Message::Done(Box::new(RunRecord {
+    wire.send(&RunMessage::Done(Box::new(RunRecord {
         nonce: spec.nonce.clone(),
         part: spec.part.clone(),
         test: spec.test.clone(),
@@ -86,8 +86,11 @@ mod tests {
     /// failures is the one reported. The test uses runs whose body has already succeeded.
     #[test]
     fn a_failure_at_the_end_of_a_run_is_reported() {
-        let leaders: fn(&Sim) =
-            |sim| ["0", "1"].iter().for_each(|server| sim.checks().state(server, 7, true));
+        let leaders: fn(&Sim) = |sim| {
+            ["0", "1"]
+                .iter()
+                .for_each(|server| sim.checks().check_get_state_result(server, 7, true));
+        };
         let storm: fn(&Sim) = |sim| {
             sim.checks()
                 .record_storm(MessageStorm { whose: "9 requests".into(), places: Vec::new() });

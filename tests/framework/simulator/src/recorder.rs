@@ -58,7 +58,7 @@ static SOLUTION_REPORTS_STATE: AtomicBool = AtomicBool::new(false);
 impl Sim {
     /// Returns whether the framework must record the servers' state, because this run is traced and
     /// the solution does not record it.
-    pub fn lacks_states(&self) -> bool {
+    pub fn must_record_server_states(&self) -> bool {
         tracing::event_enabled!(target: "labrpc", Level::TRACE)
             && !SOLUTION_REPORTS_STATE.load(Ordering::Relaxed)
     }
@@ -275,6 +275,14 @@ fn create_trace_file(
     Ok(file)
 }
 
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Sim {
+    pub fn lacks_states(&self) -> bool {
+        self.must_record_server_states()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -306,7 +314,7 @@ mod tests {
     /// A student's one-line event shows when and on which server it happened. Here a server's task
     /// emits an event that has neither field.
     #[tokio::test(start_paused = true)]
-    async fn an_event_has_its_time_and_its_server() {
+    async fn the_recorder_adds_the_time_and_the_server_to_an_event() {
         let recorder = Recorder { tape: None, checks: Checks::default(), start: Instant::now() };
         tokio::time::advance(std::time::Duration::from_millis(522)).await;
         let mut row = EventFields::new(true);

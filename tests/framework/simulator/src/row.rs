@@ -14,7 +14,7 @@ use tracing::{
     field::{Field, Visit},
 };
 
-use crate::filter::Filter;
+use crate::filter::TraceEventFilter;
 
 /// An event's fields. The message is stored under `event`. A run has hundreds of thousands of
 /// events, so all strings share one allocation.
@@ -24,23 +24,24 @@ pub(crate) struct EventFields {
     /// or 0 if the event lacks the field.
     places: [u8; Name::COUNT],
     /// For each of the event's fields, by field index, its [`Name`] if the checks use that field.
-    known: KnownFields,
+    known: CheckedFieldNames,
     texts: String,
-    filter: Filter,
+    filter: TraceEventFilter,
 }
 
 /// For each field of an event, its [`Name`] if the checks use that field, or else `None`.
-type KnownFields = &'static [Option<Name>];
+type CheckedFieldNames = &'static [Option<Name>];
 
 thread_local! {
     /// Caches the [`Name`] of each field for every call site, since a call site always emits the
     /// same fields.
-    static FIELDS_BY_CALL_SITE: RefCell<FxHashMap<Identifier, KnownFields>> = RefCell::default();
+    static FIELDS_BY_CALL_SITE: RefCell<FxHashMap<Identifier, CheckedFieldNames>> = RefCell::default();
     /// The previous row's buffers, which the next row reuses.
     static SPARE: std::cell::Cell<EventBuffers> = const { std::cell::Cell::new((Vec::new(), String::new())) };
 }
 
-/// A row's `cells` and `texts`, kept so that their allocations can be reused.
+/// The `cells` and `texts` buffers of an `EventFields`, kept so that their allocations can be
+/// reused.
 type EventBuffers = (Vec<(&'static str, FieldValue)>, String);
 
 impl Drop for EventFields {
@@ -96,7 +97,7 @@ impl EventFields {
     pub(crate) fn new(wants_all: bool) -> Self {
         let (cells, texts) = SPARE.try_with(std::cell::Cell::take).unwrap_or_default();
         let places = [0; Name::COUNT];
-        EventFields { cells, places, known: &[], texts, filter: Filter::new(wants_all) }
+        EventFields { cells, places, known: &[], texts, filter: TraceEventFilter::new(wants_all) }
     }
 
     /// Stores the fields of this event.

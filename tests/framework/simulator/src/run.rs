@@ -8,7 +8,7 @@ use std::{
 
 use futures::FutureExt;
 use labrpc::tasks;
-use protocol::{Clock, FailureKind, Play, RunSpec, TraceMode};
+use protocol::{Clock, FailureKind, FaultSelection, RunSpec, TraceMode};
 
 use crate::{
     case::Case,
@@ -111,7 +111,7 @@ async fn run_body(case: Case, spec: RunSpec, wire: RunOutput, jumps: &ClockJumps
     };
     // A search through schedules forks this process, and other threads do not survive a fork. A
     // search therefore runs without the watchdog thread, and does not track where tasks wait.
-    let is_watched = !matches!(spec.play, Play::Search(_));
+    let is_watched = !matches!(spec.play, FaultSelection::Search(_));
     if is_watched {
         tasks::know_all();
     }

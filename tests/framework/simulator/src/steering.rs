@@ -5,24 +5,24 @@ use std::time::Duration;
 use labrpc::{Latency, Network};
 use protocol::Clock;
 
-use crate::{Act, AllowedFaults, Due, Fault, context::Sim};
+use crate::{AllowedFaults, Fault, TimedAction, TimedActionKind, context::Sim};
 
 impl Sim {
     /// Creates a network on this run's clock.
     pub fn network(&self) -> Network {
-        self.network_with(Latency::Jitter)
+        self.network_with_virtual_latency(Latency::Jitter)
     }
 
     /// Creates a network with this latency in virtual time. On the real clock it adds no latency.
-    pub fn network_with(&self, latency: Latency) -> Network {
-        self.network_always_with(match self.clock() {
+    pub fn network_with_virtual_latency(&self, latency: Latency) -> Network {
+        self.network_with_latency_on_both_clocks(match self.clock() {
             Clock::Virtual => latency,
             Clock::Real => Latency::None,
         })
     }
 
     /// Creates a network with this latency on both clocks.
-    pub fn network_always_with(&self, latency: Latency) -> Network {
+    pub fn network_with_latency_on_both_clocks(&self, latency: Latency) -> Network {
         let net = Network::new(self.seed("network"), latency);
         if let Some(scheduler) = &self.shared.scheduler {
             net.steer(scheduler.clone());
@@ -31,7 +31,7 @@ impl Sim {
     }
 
     /// Returns whether the run has no faults except those that a schedule or a search chooses.
-    pub fn is_steered(&self) -> bool {
+    pub fn has_only_chosen_faults(&self) -> bool {
         self.shared.scheduler.as_ref().is_some_and(|scheduler| scheduler.chooses_all_faults())
     }
 
@@ -66,14 +66,14 @@ impl Sim {
     /// Returns the schedule's timed actions for servers, links and clients. The caller picks the
     /// actions that it is responsible for, waits for each with [`Sim::wait_until_due`], and
     /// performs it.
-    pub fn timetable(&self) -> Vec<Due> {
+    pub fn timed_actions(&self) -> Vec<TimedAction> {
         let played =
             self.shared.scheduler.as_ref().and_then(|scheduler| scheduler.followed_schedule());
-        if let Some(played) = played { played.timetable() } else { Vec::new() }
+        if let Some(played) = played { played.timed_actions() } else { Vec::new() }
     }
 
     /// Waits until the time of a scheduled action, and records that the action happens.
-    pub async fn wait_until_due(&self, due: &Due) {
+    pub async fn wait_until_due(&self, due: &TimedAction) {
         tokio::time::sleep(due.at.saturating_sub(self.now())).await;
         if let Some(scheduler) = &self.shared.scheduler {
             scheduler.record_action_start(due);
@@ -82,7 +82,7 @@ impl Sim {
 
     /// An alias of [`Self::wait_until_due`], kept for compatibility.
     #[doc(hidden)]
-    pub async fn comes(&self, due: &Due) {
+    pub async fn comes(&self, due: &TimedAction) {
         self.wait_until_due(due).await;
     }
 
@@ -99,12 +99,12 @@ impl Sim {
     }
 
     /// Returns each client with its scheduled calls, in order of time.
-    pub fn calls(&self) -> Vec<(String, Vec<(Due, String)>)> {
-        let mut clients: Vec<(String, Vec<(Due, String)>)> = Vec::new();
-        let mut timetable = self.timetable();
+    pub fn scheduled_calls_by_client(&self) -> Vec<(String, Vec<(TimedAction, String)>)> {
+        let mut clients: Vec<(String, Vec<(TimedAction, String)>)> = Vec::new();
+        let mut timetable = self.timed_actions();
         timetable.sort_by_key(|due| due.at);
         for due in timetable {
-            let Act::Call(text) = &due.act else { continue };
+            let TimedActionKind::Call(text) = &due.act else { continue };
             let (subject, call) = (due.subject.clone(), (due.clone(), text.clone()));
             match clients.iter_mut().find(|(client, _)| *client == subject) {
                 Some((_, calls)) => calls.push(call),
@@ -116,12 +116,12 @@ impl Sim {
 
     /// Returns the duration of a test that only follows a schedule. It is long enough to show the
     /// effects of the last action.
-    pub fn stage_time(&self) -> Duration {
+    pub fn scheduled_test_duration(&self) -> Duration {
         /// The minimum duration of the test.
         const DURATION_MIN: Duration = Duration::from_millis(2500);
         /// How long the test continues after the schedule's last action.
         const TIME_AFTER_LAST_ACTION: Duration = Duration::from_millis(1500);
-        let last = self.timetable().iter().map(|due| due.at).max().unwrap_or_default();
+        let last = self.timed_actions().iter().map(|due| due.at).max().unwrap_or_default();
         // Round up to half a second, so that the end of the run does not move with every added
         // action.
         DURATION_MIN.max(Duration::from_secs_f64(
@@ -131,7 +131,7 @@ impl Sim {
 
     /// Returns the number of servers, if the schedule sets it. It applies to tests that do not fix
     /// the number.
-    pub fn servers(&self) -> Option<usize> {
+    pub fn scheduled_server_count(&self) -> Option<usize> {
         self.shared.scheduler.as_ref()?.followed_schedule()?.server_count()
     }
 
@@ -162,16 +162,48 @@ impl Sim {
     /// Declares that the rest of the test repeats earlier steps. From now on, a search injects
     /// faults only into runs that have already had one, because a first fault here would only
     /// repeat an earlier one slightly later.
-    pub fn declare_remaining_steps_repeat(&self) {
+    pub fn mark_remaining_steps_as_repetitions(&self) {
         if let Some(scheduler) = &self.shared.scheduler {
-            scheduler.forbid_first_faults();
+            scheduler.inject_only_into_faulty_runs();
         }
     }
 
-    /// An alias of [`Self::declare_remaining_steps_repeat`], kept for compatibility.
+    /// An alias of [`Self::mark_remaining_steps_as_repetitions`], kept for compatibility.
     #[doc(hidden)]
     pub fn nothing_new(&self) {
-        self.declare_remaining_steps_repeat();
+        self.mark_remaining_steps_as_repetitions();
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Sim {
+    pub fn network_with(&self, latency: Latency) -> Network {
+        self.network_with_virtual_latency(latency)
+    }
+
+    pub fn network_always_with(&self, latency: Latency) -> Network {
+        self.network_with_latency_on_both_clocks(latency)
+    }
+
+    pub fn is_steered(&self) -> bool {
+        self.has_only_chosen_faults()
+    }
+
+    pub fn timetable(&self) -> Vec<TimedAction> {
+        self.timed_actions()
+    }
+
+    pub fn calls(&self) -> Vec<(String, Vec<(TimedAction, String)>)> {
+        self.scheduled_calls_by_client()
+    }
+
+    pub fn stage_time(&self) -> Duration {
+        self.scheduled_test_duration()
+    }
+
+    pub fn servers(&self) -> Option<usize> {
+        self.scheduled_server_count()
     }
 }
 
@@ -185,15 +217,15 @@ mod tests {
     async fn scheduled_calls_are_made_in_order() {
         let schedule = "x 1 from 0 to 1: lost\nclient 0 at 20 ms: calls get k\nclient 1 at 15 ms: calls get l\nclient 0 at 10 ms: calls put k v\n";
         let sim = Sim::new_with_schedule(schedule);
-        let calls = sim.calls();
-        let line = |(client, calls): &(String, Vec<(Due, String)>)| {
+        let calls = sim.scheduled_calls_by_client();
+        let line = |(client, calls): &(String, Vec<(TimedAction, String)>)| {
             calls.iter().fold(client.clone(), |line, (_, text)| format!("{line}, {text}"))
         };
         assert_eq!(
             calls.iter().map(line).collect::<Vec<_>>(),
             ["client 0, put k v, get k", "client 1, get l"]
         );
-        let mut dues: Vec<&Due> =
+        let mut dues: Vec<&TimedAction> =
             calls.iter().flat_map(|(_, calls)| calls).map(|(due, _)| due).collect();
         dues.sort_by_key(|due| due.at);
         for due in dues {

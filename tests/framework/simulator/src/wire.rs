@@ -12,7 +12,7 @@ use std::{
     },
 };
 
-use protocol::{Failure, Line, Message, RunSpec};
+use protocol::{Failure, JsonLine, RunMessage, RunSpec};
 
 use crate::lock::Lock;
 
@@ -67,11 +67,11 @@ impl RunOutput {
     }
 
     /// Sends one message. Exits if the parent is gone, because the result is no longer needed.
-    pub(crate) fn send(&self, message: &Message) {
+    pub(crate) fn send(&self, message: &RunMessage) {
         match &*self.end {
             Destination::Terminal(failed) => {
                 let is_failure =
-                    matches!(message, Message::Done(record) if record.failure.is_some());
+                    matches!(message, RunMessage::Done(record) if record.failure.is_some());
                 failed.fetch_or(is_failure, Ordering::AcqRel);
                 print!("{}", format_for_terminal(message));
             }
@@ -86,13 +86,13 @@ impl RunOutput {
 }
 
 /// Formats a message for the terminal.
-fn format_for_terminal(message: &Message) -> String {
+fn format_for_terminal(message: &RunMessage) -> String {
     match message {
-        Message::Begin(title) => format!("{title} ...\n"),
-        Message::Passed(section) => format!("{}\n", section.line),
+        RunMessage::Begin(title) => format!("{title} ...\n"),
+        RunMessage::Passed(section) => format!("{}\n", section.line),
         // Heartbeats come from the watchdog thread, which a run in a debugger does not have.
-        Message::Alive => String::new(),
-        Message::Done(record) => match &record.failure {
+        RunMessage::Alive => String::new(),
+        RunMessage::Done(record) => match &record.failure {
             None => {
                 let warning =
                     record.warning.as_ref().map(|warning| format!("warning: {warning}\n"));

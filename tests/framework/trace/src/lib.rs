@@ -133,7 +133,7 @@ mod tests {
 
     /// A run's files all have different names, and each name is a single shell word.
     #[test]
-    fn the_files_of_a_run_have_names_of_their_own() {
+    fn the_files_of_a_run_have_distinct_names() {
         let trace = PathBuf::from(file_name("labrpc", "a test", 7, ""));
         let files = [
             &trace,

@@ -3,7 +3,7 @@
 
 macro_rules! names {
     ($($name:ident = $text:literal,)*) => {
-        /// A field that an event may have.
+        /// The name of a field that a trace event may have.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         #[expect(missing_docs, reason = "each variant is named after its field in the trace")]
         pub enum Name {

@@ -53,8 +53,8 @@ impl EventPresentation {
     };
 }
 
-/// Where an event is drawn or printed. An event that names a server is always on that server's
-/// lane.
+/// The server's or clients' timeline on which an event is drawn or printed. An event that names a
+/// server is always on that server's timeline.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Lane {
     Server,
@@ -67,7 +67,7 @@ pub(crate) enum Lane {
     Shards,
 }
 
-/// How an event affects the folding of repeated events.
+/// How an event affects the folding of repeated events, which replaces them with one summary.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FoldingEffect {
     /// The event is part of the servers' start if nothing else has happened yet, and counts as
@@ -82,7 +82,8 @@ pub(crate) enum FoldingEffect {
     Routine,
 }
 
-/// How important an event is in a summary, from least to most.
+/// How important an event is in a summary of a run. The variants are ordered from least to most
+/// important.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Weight {
     /// A consequence of other events.
@@ -99,7 +100,7 @@ pub enum Weight {
     Failure,
 }
 
-/// One wording of an event.
+/// How to describe an event in text: with a template, or with a function.
 #[derive(Clone, Copy)]
 pub(crate) enum Wording {
     Template(&'static str),

@@ -82,7 +82,7 @@ impl Event {
 
     /// Returns the details that a click in a diagram shows: every field that is not shown
     /// elsewhere, one per line.
-    pub(crate) fn detail(&self) -> String {
+    pub(crate) fn format_details(&self) -> String {
         self.event_specific_fields()
             .map(|(field, value)| {
                 format!(

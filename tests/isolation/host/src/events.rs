@@ -10,7 +10,7 @@ use messages::{
     Action, Site,
     events::{Fields, Value},
 };
-use simulator::Filter;
+use simulator::TraceEventFilter;
 use tracing::{
     Event, Metadata, Subscriber,
     callsite::Identifier,
@@ -60,7 +60,7 @@ impl Subscriber for EventForwarder {
     fn event(&self, event: &Event<'_>) {
         let buffer = mem::take(&mut *self.spare.lock().unwrap_or_else(PoisonError::into_inner));
         let fields = Fields::with_reused_buffer(buffer);
-        let mut row = EventFieldCollector { fields, filter: Filter::new(self.is_traced) };
+        let mut row = EventFieldCollector { fields, filter: TraceEventFilter::new(self.is_traced) };
         event.record(&mut row);
         if row.filter.wants_event() {
             outside::queue_trace_event(self.call_site_number(event.metadata()), &row.fields);
@@ -81,7 +81,7 @@ impl Subscriber for EventForwarder {
 /// The fields of one event.
 struct EventFieldCollector {
     fields: Fields,
-    filter: Filter,
+    filter: TraceEventFilter,
 }
 
 impl EventFieldCollector {

@@ -27,4 +27,4 @@ mod outside;
 mod seal;
 mod serve;
 
-pub use serve::{Clerk, Server, Start, StartArgs, run};
+pub use serve::{Clerk, Constructors, Server, StartArgs, run};

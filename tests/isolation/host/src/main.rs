@@ -3,11 +3,11 @@
 use std::process::ExitCode;
 
 use bytes::Bytes;
-use host::{Clerk, Server, Start, StartArgs};
+use host::{Clerk, Constructors, Server, StartArgs};
 use raft::{Raft, apply_channel};
 
 fn main() -> ExitCode {
-    host::run(Start { server: start_server, clerk: |_| NoClerk })
+    host::run(Constructors { server: start_server, clerk: |_| NoClerk })
 }
 
 fn start_server(start_args: StartArgs) -> Server {

@@ -12,7 +12,7 @@ use cluster::views;
 use labrpc::End;
 use messages::{
     Action, Applied, Assignment, Event, Order, Role, Status, Wake,
-    fork::{Setup, serve_forks},
+    fork::{ForkedProcessResources, serve_forks},
 };
 use protocol::THREADS_FORBIDDEN_MESSAGE;
 use raft::{ApplyMsg, ApplyReceiver, Persister, Raft, RaftEnd, ServerId};
@@ -60,7 +60,7 @@ pub trait Clerk: Send + 'static {
 }
 
 /// The functions that create a lab's server and its clerk.
-pub struct Start<C> {
+pub struct Constructors<C> {
     /// Starts a server, as the labs' `Make` does.
     pub server: fn(StartArgs) -> Server,
     /// Makes a clerk.
@@ -79,8 +79,8 @@ struct WatchedChannels {
 static WATCHED: Mutex<Option<WatchedChannels>> = Mutex::new(None);
 
 /// The `main` function of a host process.
-pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
-    let Ok(Setup { seed, from, to }) = serve_forks() else {
+pub fn run<C: Clerk>(start: Constructors<C>) -> ExitCode {
+    let Ok(ForkedProcessResources { seed, from, to }) = serve_forks() else {
         eprintln!(
             "error: this program must be started by the tests, as in `make test-2A ISOLATE=1`"
         );
@@ -116,7 +116,7 @@ pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
 }
 
 /// Runs a server or a clerk, whichever the test process has assigned to this process.
-async fn run_role<C: Clerk>(start: Start<C>, place: Assignment) -> ExitCode {
+async fn run_role<C: Clerk>(start: Constructors<C>, place: Assignment) -> ExitCode {
     std::panic::set_hook(Box::new(report_panic));
     let listener = EventForwarder {
         is_traced: place.is_traced,
@@ -202,7 +202,7 @@ async fn serve(server: Server) -> ! {
     }
 }
 
-/// Handles one event from the test process. If the event is a synchronous call such as `Start` or
+/// Handles one event from the test process. If the event is a synchronous call such as `Constructors` or
 /// `GetState`, returns the time at which this process must be woken next. The caller must then
 /// reply to the test process before any task runs. Returns `None` for all other events.
 fn handle_event(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<Wake> {
@@ -234,7 +234,7 @@ fn handle_event(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Op
             return Some(Wake::AsBefore);
         }
         Event::MayInstall { term, index, snapshot } => {
-            outside::queue_action(Action::MayInstall(views::may_install(
+            outside::queue_action(Action::MayInstall(views::may_install_snapshot(
                 raft, term, index, &snapshot,
             )));
             return Some(Wake::AsBefore);
@@ -305,7 +305,7 @@ fn apply_msg_for_test_process(message: ApplyMsg) -> Applied {
 
 /// Runs a clerk until its process is killed. It executes one operation at a time, and a new
 /// operation cancels the previous one, whose caller has stopped waiting.
-async fn run_clerk<C: Clerk>(start: Start<C>, start_args: StartArgs) -> ! {
+async fn run_clerk<C: Clerk>(start: Constructors<C>, start_args: StartArgs) -> ! {
     let clerk = Arc::new(tokio::sync::Mutex::new((start.clerk)(start_args)));
     let mut last: Option<JoinHandle<()>> = None;
     let mut order = outside::end_turn_and_wait(Wake::After(0));

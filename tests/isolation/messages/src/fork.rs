@@ -38,7 +38,7 @@ pub struct ForkedProcess {
 
 /// The initial resources of a forked process.
 #[derive(Debug)]
-pub struct Setup {
+pub struct ForkedProcessResources {
     /// The seed of all random numbers in the process.
     pub seed: u64,
     /// The pipe from the test process.
@@ -82,7 +82,7 @@ impl ForkServer {
 ///
 /// # Errors
 /// If standard input is not a connection to a test process.
-pub fn serve_forks() -> io::Result<Setup> {
+pub fn serve_forks() -> io::Result<ForkedProcessResources> {
     let orders = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     loop {
         let Some(setup) = receive_fork_request(&orders)? else { std::process::exit(0) };
@@ -99,7 +99,7 @@ pub fn serve_forks() -> io::Result<Setup> {
     unsafe_code,
     reason = "taking ownership of a raw descriptor received over a socket is unsafe"
 )]
-fn receive_fork_request(orders: &UnixStream) -> io::Result<Option<Setup>> {
+fn receive_fork_request(orders: &UnixStream) -> io::Result<Option<ForkedProcessResources>> {
     let mut seed = [0; 8];
     let mut space = cmsg_space!([RawFd; 2]);
     let mut order = [IoSliceMut::new(&mut seed)];
@@ -119,7 +119,7 @@ fn receive_fork_request(orders: &UnixStream) -> io::Result<Option<Setup>> {
     let [from, to] = ends.ok_or(ErrorKind::InvalidData)?;
     // SAFETY: `recvmsg` has just opened these descriptors, and nothing else owns them.
     let (from, to) = unsafe { (File::from_raw_fd(from), File::from_raw_fd(to)) };
-    Ok(Some(Setup { seed: u64::from_le_bytes(seed), from, to }))
+    Ok(Some(ForkedProcessResources { seed: u64::from_le_bytes(seed), from, to }))
 }
 
 /// Like `fork`, but the new process becomes a child of this process's parent. The parent is

@@ -226,7 +226,8 @@ pub enum Action {
     },
 }
 
-/// An `ApplyMsg` from a server to its service.
+/// A serializable copy of an `ApplyMsg`, which a Raft server sends to its service on the apply
+/// channel.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Applied {
     /// The index of a committed log entry, and its command.
@@ -250,7 +251,7 @@ pub struct Status {
     pub last_term: u64,
 }
 
-/// A call site that emits events.
+/// A place in the source code that emits `tracing` events.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Site {
     /// The `tracing` target of the call site, which starts with its crate's name.

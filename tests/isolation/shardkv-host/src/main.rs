@@ -3,12 +3,12 @@
 use std::{process::ExitCode, sync::Arc};
 
 use bytes::Bytes;
-use host::{Clerk, Server, Start, StartArgs};
+use host::{Clerk, Constructors, Server, StartArgs};
 use messages::service::{KvOperation, ShardKvArgs};
 use shardkv::{MakeEnd, Place, ShardKvServer};
 
 fn main() -> ExitCode {
-    host::run(Start {
+    host::run(Constructors {
         server: start_server,
         clerk: |start_args| HostedClerk(shardkv::Clerk::new(&start_args.ends, make_end())),
     })

@@ -60,6 +60,7 @@ pub struct Raft {
     shared: Arc<Shared>,
 }
 
+/// The data that the tasks and the RPC handlers of one server share.
 struct Shared {
     peer: Mutex<Peer>,
     clients: Vec<RaftServiceClient<RaftEnd>>,

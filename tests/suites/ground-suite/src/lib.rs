@@ -18,7 +18,7 @@ mod sim;
 
 pub use self::labrpc::{
     make_connected_end, plug,
-    probe::{Client, Ended, ProbeServer, Setup, ends},
+    probe::{CallOutcome, Client, ProbeServer, Setup, await_call_outcomes},
 };
 
 use simulator::Case;
@@ -31,3 +31,7 @@ pub type Bench = Setup;
 pub fn cases() -> Vec<Case> {
     [labgob::cases(), labrpc::cases(), sim::cases()].concat()
 }
+
+// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+pub use self::{CallOutcome as Ended, await_call_outcomes as ends};

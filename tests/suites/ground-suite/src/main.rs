@@ -1,5 +1,5 @@
 //! The foundation tests as a program, which `lab` or a debugger starts.
 
 fn main() -> std::process::ExitCode {
-    simulator::program(ground_suite::cases())
+    simulator::suite_main(ground_suite::cases())
 }

@@ -28,7 +28,8 @@ async fn snapshots_3b(sim: Sim) {
 /// Lets two clients use one key while faults are allowed, and then checks that the history is
 /// linearizable.
 async fn run_scenario(sim: Sim, raft_state_bytes_max: Option<usize>) {
-    let cfg = Config::make_for_one(&sim, SERVERS, false, raft_state_bytes_max).begun();
+    let cfg = Config::make_for_single_client(&sim, SERVERS, false, raft_state_bytes_max)
+        .begin_with_test_title();
     let mut first = cfg.make_client(&cfg.all()).with_operation_log(cfg.log(), 2);
     first.put("k", "0").await;
     if raft_state_bytes_max.is_some() {

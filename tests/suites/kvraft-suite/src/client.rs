@@ -2,7 +2,7 @@
 
 use std::{fmt::Debug, panic::Location};
 
-use clients::{Caller, Log};
+use clients::{CallRecorder, OperationLog};
 use kvraft::KvClerk;
 use linearizability::kv::Op;
 use protocol::FailureKind;
@@ -17,7 +17,7 @@ pub struct Client {
     config: Config,
     clerk: KvClerk,
     number: u64,
-    caller: Caller,
+    caller: CallRecorder,
 }
 
 impl Config {
@@ -25,7 +25,7 @@ impl Config {
     /// random order.
     pub fn make_client(&self, to: &[usize]) -> Client {
         let (number, ends) = self.next_clerk(to);
-        let caller = Caller::new(format!("client {number}"));
+        let caller = CallRecorder::new(format!("client {number}"));
         Client { config: self.clone(), clerk: Clerk::new(&ends), number, caller }
     }
 }
@@ -41,13 +41,13 @@ impl<S: Server> Harness<S> {
         answer: impl Future<Output = T>,
     ) -> impl Future<Output = T> {
         let (name, text) = (format!("client {clerk}"), format!("{command:?}"));
-        let step = self.sim().step(text.clone());
+        let step = self.sim().begin_step(text.clone());
         async move {
             let _step = step;
             clients::client_submits(&name, &text);
             let output = answer.await;
-            clients::client_is_answered(&name, &text, &output);
-            self.op();
+            clients::trace_command_return(&name, &text, &output);
+            self.count_operation();
             output
         }
     }
@@ -88,14 +88,14 @@ impl Client {
     }
 
     /// Like `with_client_number`, but also records the operations in `log` as those of `client`.
-    pub fn with_operation_log(mut self, log: &Log, client: usize) -> Self {
+    pub fn with_operation_log(mut self, log: &OperationLog, client: usize) -> Self {
         self.caller.log = Some((log.clone(), client));
         self.with_client_number(client)
     }
 
     /// An alias of [`Self::with_operation_log`], kept for compatibility.
     #[doc(hidden)]
-    pub fn logged(self, log: &Log, client: usize) -> Self {
+    pub fn logged(self, log: &OperationLog, client: usize) -> Self {
         self.with_operation_log(log, client)
     }
 
@@ -124,7 +124,7 @@ impl Client {
             String::new()
         };
         let output = self.caller.call(self.config.sim(), op, [key, value], answer).await;
-        self.config.op();
+        self.config.count_operation();
         output
     }
 
@@ -136,7 +136,8 @@ impl Client {
         async move {
             let got = self.get(&key).await;
             if got != wanted {
-                let (client, parting) = (&self.caller.name, clients::difference(&wanted, &got));
+                let (client, parting) =
+                    (&self.caller.name, clients::describe_first_difference(&wanted, &got));
                 let message = format!(
                     "Get({key}): expected:\n{wanted}\nreceived:\n{got}\n{parting}asked by {client}"
                 );

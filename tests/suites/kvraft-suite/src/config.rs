@@ -5,8 +5,8 @@ use std::sync::{
     atomic::{AtomicU64, Ordering},
 };
 
-use clients::{Baseline, Log};
-use cluster::{Cluster, Controls, views};
+use clients::{OperationLog, SectionStartCounters};
+use cluster::{Cluster, ServerControls, views};
 use kvraft::KvServer;
 use labrpc::Latency;
 use linearizability::AnnotationKind;
@@ -42,10 +42,10 @@ struct HarnessState<S: Server> {
     workload: Lock<SmallRng>,
     faults: Lock<SmallRng>,
     clerks: Lock<SmallRng>,
-    log: Log,
+    log: OperationLog,
     next_clerk: AtomicU64,
     operations: AtomicU64,
-    baseline: Lock<Baseline>,
+    baseline: Lock<SectionStartCounters>,
 }
 
 impl<S: Server> Harness<S> {
@@ -62,20 +62,20 @@ impl<S: Server> Harness<S> {
         unreliable: bool,
         raft_state_bytes_max: Option<usize>,
     ) -> Self {
-        let net = sim.network_always_with(Latency::Slow);
+        let net = sim.network_with_latency_on_both_clocks(Latency::Slow);
         Self::start_on_network(sim, net, servers, unreliable, raft_state_bytes_max)
     }
 
     /// Like `make`, but for a single client. Each network hop takes at most a millisecond, so the
     /// client completes as many operations as in the course. Several clients would complete ten
     /// times as many.
-    pub fn make_for_one(
+    pub fn make_for_single_client(
         sim: &Sim,
         servers: usize,
         unreliable: bool,
         raft_state_bytes_max: Option<usize>,
     ) -> Self {
-        let net = sim.network_always_with(Latency::Quick);
+        let net = sim.network_with_latency_on_both_clocks(Latency::Quick);
         Self::start_on_network(sim, net, servers, unreliable, raft_state_bytes_max)
     }
 
@@ -87,7 +87,7 @@ impl<S: Server> Harness<S> {
         unreliable: bool,
         raft_state_bytes_max: Option<usize>,
     ) -> Self {
-        let net = sim.network_with(Latency::Slow);
+        let net = sim.network_with_virtual_latency(Latency::Slow);
         Self::start_on_network(sim, net, servers, unreliable, raft_state_bytes_max)
     }
 
@@ -99,7 +99,7 @@ impl<S: Server> Harness<S> {
         unreliable: bool,
         raft_state_bytes_max: Option<usize>,
     ) -> Self {
-        let cluster = Cluster::on(sim, net, servers);
+        let cluster = Cluster::on_network(sim, net, servers);
         let shared = Arc::new(HarnessState {
             sim: sim.clone(),
             cluster,
@@ -107,17 +107,19 @@ impl<S: Server> Harness<S> {
             workload: Lock::new(sim.rng("workload")),
             faults: Lock::new(sim.rng("faults")),
             clerks: Lock::new(sim.rng("clerks")),
-            log: Log::default(),
+            log: OperationLog::default(),
             next_clerk: AtomicU64::new(0),
             operations: AtomicU64::new(0),
             baseline: Lock::default(),
         });
         let config = Harness { shared };
         let weak = Arc::downgrade(&config.shared);
-        sim.report_servers_by(move || weak.upgrade().map_or_else(Vec::new, |s| s.cluster.status()));
+        sim.set_server_state_reporter(move || {
+            weak.upgrade().map_or_else(Vec::new, |s| s.cluster.server_status_lines())
+        });
         let weak = Arc::downgrade(&config.shared);
         let count = move || weak.upgrade().map_or(0, |s| s.operations.load(Ordering::Relaxed));
-        sim.count_by(move || format!("{} operations", count()));
+        sim.set_work_done_reporter(move || format!("{} operations", count()));
         let weak = Arc::downgrade(&config.shared);
         config.shared.cluster.set_restart_function(move |i| {
             if let Some(shared) = weak.upgrade() {
@@ -158,18 +160,18 @@ impl<S: Server> Harness<S> {
         if cluster.is_alive(i) {
             self.crash(i);
         }
-        let ends = cluster.fresh_ends(i).iter().map(labrpc::End::client).collect();
+        let ends = cluster.create_server_endpoints(i).iter().map(labrpc::End::client).collect();
         let persister = cluster.next_persister(i);
         let most = self.shared.raft_state_bytes_max;
         let server = cluster.on_behalf_of(i, || S::start(ends, i, persister, most));
-        self.log().note(AnnotationKind::Restart, format!("server {i} starts"));
+        self.log().add_annotation(AnnotationKind::Restart, format!("server {i} starts"));
         if let Some(state) = views::watch_state(server.raft()) {
             // Avoid `tokio::spawn`, so that this harness task does not appear in the report of a
             // hang.
             Handle::current().spawn(record_leadership_changes(self.log().clone(), i, state));
         }
         let killed = server.clone();
-        let controls = Controls::new(server.raft(), server.services(), move || killed.kill());
+        let controls = ServerControls::new(server.raft(), server.services(), move || killed.kill());
         cluster.install(i, server, controls);
     }
 
@@ -180,7 +182,7 @@ impl<S: Server> Harness<S> {
     }
 
     /// Returns the history of client operations and server events.
-    pub fn log(&self) -> &Log {
+    pub fn log(&self) -> &OperationLog {
         &self.shared.log
     }
 
@@ -192,7 +194,7 @@ impl<S: Server> Harness<S> {
     }
 
     fn crash(&self, i: usize) {
-        self.log().note(AnnotationKind::Crash, format!("server {i} crashes"));
+        self.log().add_annotation(AnnotationKind::Crash, format!("server {i} crashes"));
         self.shared.cluster.crash(i);
     }
 
@@ -230,7 +232,7 @@ impl<S: Server> Harness<S> {
             return self.connect_all();
         }
         self.log().end_partition();
-        self.log().note(AnnotationKind::Partition, format!("{one:?} | {other:?}"));
+        self.log().add_annotation(AnnotationKind::Partition, format!("{one:?} | {other:?}"));
         self.shared.cluster.partition(one, other);
     }
 
@@ -246,13 +248,14 @@ impl<S: Server> Harness<S> {
     /// endpoints to the servers in `to` are connected.
     pub fn next_clerk(&self, to: &[usize]) -> (u64, Vec<labrpc::End>) {
         let number = self.shared.next_clerk.fetch_add(1, Ordering::Relaxed);
-        let ends = self.shared.cluster.clerk_ends(number, &mut self.shared.clerks.lock());
+        let ends =
+            self.shared.cluster.create_clerk_endpoints(number, &mut self.shared.clerks.lock());
         self.connect_client(number, to);
         (number, ends)
     }
 
     pub(super) fn name_clerk(&self, clerk: u64, name: &str) {
-        self.shared.cluster.name_clerk(clerk, name);
+        self.shared.cluster.set_clerk_name(clerk, name);
     }
 
     /// Connects clerk `number` to these servers as well.
@@ -267,7 +270,7 @@ impl<S: Server> Harness<S> {
 
     /// The network's name for a clerk's endpoint to server `i`.
     pub fn clerk_end(&self, number: u64, i: usize) -> String {
-        self.shared.cluster.clerk_end(number, i)
+        self.shared.cluster.clerk_endpoint_name(number, i)
     }
 
     /// Returns the network.
@@ -297,14 +300,14 @@ impl<S: Server> Harness<S> {
     /// Returns the Raft status of server `i`, which must be idle.
     #[track_caller]
     pub fn raft_status(&self, i: usize) -> raft::Status {
-        self.needs_status();
+        self.skip_unless_status_is_reported();
         let status = views::status(self.server(i).raft());
         status.unwrap_or_else(|| self.sim().fail(format!("server {i} is busy")))
     }
 
     /// Skips the test if the solution does not report a Raft status.
-    pub fn needs_status(&self) {
-        self.shared.cluster.needs_status(self.sim());
+    pub fn skip_unless_status_is_reported(&self) {
+        self.shared.cluster.skip_test_unless_status_is_reported(self.sim());
     }
 
     /// Returns the largest value of `size` among the storages of all servers.
@@ -339,19 +342,19 @@ impl<S: Server> Harness<S> {
 
     /// Returns a uniformly distributed number in `0..=most` from the random stream for partitions
     /// and crashes.
-    pub fn random_fault(&self, most: u64) -> u64 {
+    pub fn random_number_for_faults(&self, most: u64) -> u64 {
         self.shared.faults.lock().random_range(0..=most)
     }
 
     /// Counts one operation for the statistics line.
-    pub fn op(&self) {
+    pub fn count_operation(&self) {
         self.shared.operations.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Prints the test's title from its row in `CASES`, starts measuring its statistics, and
     /// returns the harness.
     #[must_use]
-    pub fn begun(self) -> Self {
+    pub fn begin_with_test_title(self) -> Self {
         self.begin(self.sim().title());
         self
     }
@@ -360,18 +363,23 @@ impl<S: Server> Harness<S> {
     /// statistics.
     pub fn begin(&self, title: &str) {
         self.shared.operations.store(0, Ordering::Relaxed);
-        *self.shared.baseline.lock() = Baseline::begin(self.sim(), &self.shared.cluster.net, title);
+        *self.shared.baseline.lock() =
+            SectionStartCounters::begin(self.sim(), &self.shared.cluster.net, title);
     }
 
     /// Reports that the current section has passed, with its statistics.
     pub fn end(&self) {
         let operations = self.shared.operations.load(Ordering::Relaxed);
         let net = &self.shared.cluster.net;
-        let section =
-            self.shared.baseline.lock().section(self.sim(), net, self.servers(), operations);
+        let section = self.shared.baseline.lock().statistics_since_start(
+            self.sim(),
+            net,
+            self.servers(),
+            operations,
+        );
         let Section { seconds, servers, rpcs, .. } = section;
         let line = format!("  ... Passed --  {seconds:4.1}  {servers} {rpcs:5} {operations:4}");
-        self.sim().passed(Section { line, ..section });
+        self.sim().report_section_passed(Section { line, ..section });
     }
 
     /// Reports that the last section has passed, and ends the test.
@@ -388,14 +396,44 @@ impl<S: Server> Harness<S> {
 
 /// Records each time that server `i` becomes leader, until the server is dropped.
 async fn record_leadership_changes(
-    log: Log,
+    log: OperationLog,
     i: usize,
     mut state: tokio::sync::watch::Receiver<(raft::Term, bool)>,
 ) {
     while state.changed().await.is_ok() {
         let (term, is_leader) = *state.borrow_and_update();
         if is_leader {
-            log.note(AnnotationKind::Leader, format!("server {i} leads term {term}"));
+            log.add_annotation(AnnotationKind::Leader, format!("server {i} leads term {term}"));
         }
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl<S: Server> Harness<S> {
+    pub fn make_for_one(
+        sim: &Sim,
+        servers: usize,
+        unreliable: bool,
+        raft_state_bytes_max: Option<usize>,
+    ) -> Self {
+        Self::make_for_single_client(sim, servers, unreliable, raft_state_bytes_max)
+    }
+
+    pub fn needs_status(&self) {
+        self.skip_unless_status_is_reported();
+    }
+
+    pub fn random_fault(&self, most: u64) -> u64 {
+        self.random_number_for_faults(most)
+    }
+
+    pub fn op(&self) {
+        self.count_operation();
+    }
+
+    #[must_use]
+    pub fn begun(self) -> Self {
+        self.begin_with_test_title()
     }
 }

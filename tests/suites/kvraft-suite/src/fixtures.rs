@@ -16,14 +16,14 @@ pub(super) const CASES: &[Case] = cases! {
 /// Produces a history that is not linearizable. A reader records the old value instead of the value
 /// that it received.
 async fn stale_read(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false, None).begun();
+    let cfg = Config::make(&sim, 3, false, None).begin_with_test_title();
     let log = cfg.log().clone();
     let mut writer = cfg.make_client(&cfg.all()).with_operation_log(&log, 0);
     let mut reader = cfg.make_client(&cfg.all());
     for value in ["old", "new"] {
         writer.put("k", value).await;
     }
-    let call = log.stamp();
+    let call = log.next_timestamp();
     reader.get("k").await;
     log.add(1, call, Op::Get, ["k", "", "old"]);
     writer.put("k", "newer").await;
@@ -34,7 +34,7 @@ async fn stale_read(sim: Sim) {
 /// Produces an append that is executed twice. The second call goes directly to the clerk, so the
 /// test does not record it.
 async fn append_executed_twice(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false, None).begun();
+    let cfg = Config::make(&sim, 3, false, None).begin_with_test_title();
     let mut client = cfg.make_client(&cfg.all());
     client.append("k", "x 0 0 y").await;
     client.inner_clerk().append("k", "x 0 0 y").await;
@@ -45,7 +45,7 @@ async fn append_executed_twice(sim: Sim) {
 /// Produces a hang in which all servers stay busy. Five servers are partitioned into groups of two,
 /// two and one, so every election fails.
 async fn no_majority(sim: Sim) {
-    let cfg = Config::make(&sim, 5, false, None).begun();
+    let cfg = Config::make(&sim, 5, false, None).begin_with_test_title();
     let mut client = cfg.make_client(&cfg.all());
     client.put("k", "committed").await;
     cfg.partition(&[0, 1], &[2, 3, 4]);
@@ -57,7 +57,7 @@ async fn no_majority(sim: Sim) {
 /// Checks that starting a running server crashes and restarts it, as in Lab 2. Every server is
 /// restarted twice, and no data may be lost.
 async fn restart(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false, None).begun();
+    let cfg = Config::make(&sim, 3, false, None).begin_with_test_title();
     let mut client = cfg.make_client(&cfg.all());
     client.put("k", "v").await;
     for i in [0, 1, 2, 0, 1, 2] {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use clients::Log;
+use clients::OperationLog;
 use linearizability::{
     Budget,
     register::{SetInput, SetModel},
@@ -18,15 +18,15 @@ const CHECKER_STATES_MAX: u64 = 200_000;
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Fixture "TestFixtureSlowOperations3A" slow_operations_3a "Test: slow operations (3A)";
-    "3A" Fixture "TestFixtureHardHistory3A" hard_history_3a "Test: a history that is hard to check (3A)";
+    "3A" Fixture "TestFixtureHardHistory3A" history_exceeds_checker_limit_3a "Test: a history that is hard to check (3A)";
 };
 
 /// Runs the official speed test, but spends a lot of CPU time on each operation.
 async fn slow_operations_3a(sim: Sim) {
     let clock = sim.clone();
     let work = move || {
-        let begin = clock.processor_time();
-        while clock.processor_time() - begin < CPU_TIME_PER_OPERATION {
+        let begin = clock.cpu_time();
+        while clock.cpu_time() - begin < CPU_TIME_PER_OPERATION {
             std::hint::spin_loop();
         }
     };
@@ -36,14 +36,14 @@ async fn slow_operations_3a(sim: Sim) {
 /// Records a history in which 24 clients concurrently add numbers to a set, followed by a read
 /// whose result no order of the additions explains. The checker reaches its limit before it can
 /// decide.
-async fn hard_history_3a(sim: Sim) {
-    let log = Log::default().with_model(SetModel);
-    let calls: Vec<u64> = (0..24).map(|_| log.stamp()).collect();
+async fn history_exceeds_checker_limit_3a(sim: Sim) {
+    let log = OperationLog::default().with_model(SetModel);
+    let calls: Vec<u64> = (0..24).map(|_| log.next_timestamp()).collect();
     for (client, call) in calls.into_iter().enumerate() {
-        log.write_down(client, call, SetInput::Add(client as i64), None);
+        log.record_completed_operation(client, call, SetInput::Add(client as i64), None);
     }
-    let call = log.stamp();
-    log.write_down(24, call, SetInput::Read, Some(vec![-1; 24]));
+    let call = log.next_timestamp();
+    log.record_completed_operation(24, call, SetInput::Read, Some(vec![-1; 24]));
     // Limit the check by the number of states, so that the machine's load does not matter.
     let budget = Budget { states: CHECKER_STATES_MAX, wall: Duration::MAX, ..Budget::default() };
     log.must_be_linearizable_within(&sim, "a fixture", &budget);

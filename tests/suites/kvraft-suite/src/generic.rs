@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use clients::Log;
+use clients::OperationLog;
 use protocol::{Clock, FailureKind};
 use simulator::Sim;
 use tokio::{task::JoinHandle, time::Instant};
@@ -33,7 +33,7 @@ const CPU_CHECK_OPERATIONS_MIN: usize = 20;
 /// The parameters of the course's generic test, in which clients run operations under the
 /// configured faults.
 #[derive(Clone, Copy)]
-pub struct Generic {
+pub struct GenericTest {
     /// The number of clients.
     pub clients: usize,
     /// The number of servers.
@@ -51,10 +51,10 @@ pub struct Generic {
     pub random_keys: bool,
 }
 
-impl Generic {
+impl GenericTest {
     /// Returns the parameters for a test without faults or snapshots.
     pub const fn new(clients: usize, servers: usize) -> Self {
-        Generic {
+        GenericTest {
             clients,
             servers,
             unreliable: false,
@@ -68,12 +68,13 @@ impl Generic {
     /// Runs three iterations of client operations under the configured faults, and then checks the
     /// whole history.
     pub async fn run(self, sim: Sim) {
-        let make = if self.clients == 1 { Config::make_for_one } else { Config::make };
-        let cfg = make(&sim, self.servers, self.unreliable, self.raft_state_bytes_max).begun();
+        let make = if self.clients == 1 { Config::make_for_single_client } else { Config::make };
+        let cfg = make(&sim, self.servers, self.unreliable, self.raft_state_bytes_max)
+            .begin_with_test_title();
         let log = cfg.log().clone();
         let mut checker = cfg.make_client(&cfg.all()).with_operation_log(&log, 0);
         for iteration in 0..3 {
-            let _step = sim.step(format!("iteration {iteration} of 3"));
+            let _step = sim.begin_step(format!("iteration {iteration} of 3"));
             let clients = self.run_iteration(&cfg, &log).await;
             for (client, task) in clients.into_iter().enumerate() {
                 let count = task.await.expect("the client does not panic");
@@ -82,7 +83,7 @@ impl Generic {
                     check_appends(client, &value, count).unwrap_or_else(|error| sim.fail(error));
                 }
             }
-            cfg.check_sizes();
+            cfg.check_log_and_snapshot_sizes();
         }
         log.must_be_linearizable(&sim, sim.title());
         cfg.end();
@@ -91,7 +92,7 @@ impl Generic {
 
     /// Lets clients work for five seconds, with partitions or a restart of all servers. On return,
     /// the clients have been told to stop but may still be in their last call.
-    async fn run_iteration(self, cfg: &Config, log: &Log) -> Vec<JoinHandle<usize>> {
+    async fn run_iteration(self, cfg: &Config, log: &OperationLog) -> Vec<JoinHandle<usize>> {
         let stop = Arc::new(AtomicBool::new(false));
         let clients = (0..self.clients)
             .map(|client| {
@@ -136,11 +137,11 @@ impl Generic {
     async fn run_client_until_stopped(
         self,
         cfg: Config,
-        log: Log,
+        log: OperationLog,
         me: usize,
         stop: Arc<AtomicBool>,
     ) -> usize {
-        cfg.sim().scatter().await;
+        cfg.sim().yield_randomly().await;
         let mut clerk = cfg.make_client(&cfg.all()).with_operation_log(&log, me);
         let mut made = 0;
         let mut last = String::new();
@@ -162,7 +163,7 @@ impl Generic {
             } else {
                 let got = clerk.get(&key).await;
                 if !self.random_keys && got != last {
-                    let parting = clients::difference(&last, &got);
+                    let parting = clients::describe_first_difference(&last, &got);
                     cfg.sim().fail(format!(
                         "get wrong value, key {key}, wanted:\n{last}\n, got\n{got}\n{parting}"
                     ));
@@ -178,17 +179,19 @@ impl<S: Server> Harness<S> {
     pub async fn partition_at_random(self, stop: Arc<AtomicBool>) {
         while !stop.load(Ordering::Acquire) {
             let (one, other): (Vec<usize>, Vec<usize>) =
-                self.all().into_iter().partition(|_| self.random_fault(1) == 0);
+                self.all().into_iter().partition(|_| self.random_number_for_faults(1) == 0);
             self.partition(&one, &other);
-            tokio::time::sleep(ELECTION_TIMEOUT + Duration::from_millis(self.random_fault(199)))
-                .await;
+            tokio::time::sleep(
+                ELECTION_TIMEOUT + Duration::from_millis(self.random_number_for_faults(199)),
+            )
+            .await;
         }
     }
 
     /// Checks that logs are trimmed if snapshots are enabled, and that there are no snapshots
     /// otherwise.
     #[track_caller]
-    pub fn check_sizes(&self) {
+    pub fn check_log_and_snapshot_sizes(&self) {
         if let Some(max) = self.raft_state_bytes_max() {
             let size = self.log_size();
             let all = self.log_sizes();
@@ -222,19 +225,20 @@ pub(super) async fn run_speed_test_with_work(
     raft_state_bytes_max: Option<usize>,
     work: impl Fn() + Send,
 ) {
-    let cfg = Config::make_fast(&sim, SPEED_TEST_SERVERS, false, raft_state_bytes_max).begun();
+    let cfg = Config::make_fast(&sim, SPEED_TEST_SERVERS, false, raft_state_bytes_max)
+        .begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all());
     // This Get returns only when a leader has been elected.
     clerk.inner_clerk().get("x").await;
     let done = Arc::new(AtomicUsize::new(0));
     let count = done.clone();
-    sim.count_by(move || format!("{} operations", count.load(Ordering::Relaxed)));
-    let (start, worked) = (Instant::now(), sim.processor_time());
+    sim.set_work_done_reporter(move || format!("{} operations", count.load(Ordering::Relaxed)));
+    let (start, worked) = (Instant::now(), sim.cpu_time());
     for j in 0..SPEED_TEST_OPERATIONS {
         clerk.inner_clerk().append("x", &element(0, j)).await;
         done.store(j + 1, Ordering::Relaxed);
         work();
-        check_cpu_time_per_operation(&sim, sim.processor_time() - worked, j + 1);
+        check_cpu_time_per_operation(&sim, sim.cpu_time() - worked, j + 1);
     }
     let took = start.elapsed();
     let value = clerk.inner_clerk().get("x").await;
@@ -270,7 +274,7 @@ fn check_cpu_time_per_operation(sim: &Sim, work: Duration, operations: usize) {
     }
 }
 
-/// Defines tests that only run [`Generic`] with the given parameters.
+/// Defines tests that only run [`GenericTest`] with the given parameters.
 macro_rules! generic {
     ($($test:ident: $flags:expr;)*) => {
         $(async fn $test(sim: simulator::Sim) {
@@ -279,3 +283,12 @@ macro_rules! generic {
     };
 }
 pub(super) use generic;
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl<S: Server> Harness<S> {
+    #[track_caller]
+    pub fn check_sizes(&self) {
+        self.check_log_and_snapshot_sizes();
+    }
+}

@@ -32,7 +32,7 @@ mod quiet;
 
 pub use client::{Client, check_appends, element};
 pub use config::{Config, Harness};
-pub use generic::{ELECTION_TIMEOUT, Generic};
+pub use generic::{ELECTION_TIMEOUT, GenericTest};
 
 use simulator::Case;
 
@@ -50,3 +50,7 @@ pub fn cases() -> Vec<Case> {
     ]
     .concat()
 }
+
+// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+pub use self::GenericTest as Generic;

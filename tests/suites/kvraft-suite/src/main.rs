@@ -1,5 +1,5 @@
 //! The Lab 3 tests as a program, which `lab` or a debugger starts.
 
 fn main() -> std::process::ExitCode {
-    simulator::program(kvraft_suite::cases())
+    simulator::suite_main(kvraft_suite::cases())
 }

@@ -7,7 +7,7 @@ use simulator::{Case, Sim, cases};
 use super::{
     client::{check_appends, element},
     config::Config,
-    generic::{ELECTION_TIMEOUT, Generic, generic, run_speed_test},
+    generic::{ELECTION_TIMEOUT, GenericTest, generic, run_speed_test},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -27,21 +27,21 @@ pub(super) const CASES: &[Case] = cases! {
     "3A" Official "TestPersistPartitionUnreliableLinearizable3A" persist_partition_unreliable_linearizable_3a "Test: unreliable net, restarts, partitions, random keys, many clients (3A)";
 };
 
-const ONE_CLIENT: Generic = Generic::new(1, 5);
-const MANY_CLIENTS: Generic = Generic::new(5, 5);
+const ONE_CLIENT: GenericTest = GenericTest::new(1, 5);
+const MANY_CLIENTS: GenericTest = GenericTest::new(5, 5);
 
 generic! {
     basic_3a: ONE_CLIENT;
     concurrent_3a: MANY_CLIENTS;
-    unreliable_3a: Generic { unreliable: true, ..MANY_CLIENTS };
-    many_partitions_one_client_3a: Generic { partitions: true, ..ONE_CLIENT };
-    many_partitions_many_clients_3a: Generic { partitions: true, ..MANY_CLIENTS };
-    persist_one_client_3a: Generic { crash: true, ..ONE_CLIENT };
-    persist_concurrent_3a: Generic { crash: true, ..MANY_CLIENTS };
-    persist_concurrent_unreliable_3a: Generic { unreliable: true, crash: true, ..MANY_CLIENTS };
-    persist_partition_3a: Generic { crash: true, partitions: true, ..MANY_CLIENTS };
-    persist_partition_unreliable_3a: Generic { unreliable: true, crash: true, partitions: true, ..MANY_CLIENTS };
-    persist_partition_unreliable_linearizable_3a: Generic { unreliable: true, crash: true, partitions: true, random_keys: true, ..Generic::new(15, 7) };
+    unreliable_3a: GenericTest { unreliable: true, ..MANY_CLIENTS };
+    many_partitions_one_client_3a: GenericTest { partitions: true, ..ONE_CLIENT };
+    many_partitions_many_clients_3a: GenericTest { partitions: true, ..MANY_CLIENTS };
+    persist_one_client_3a: GenericTest { crash: true, ..ONE_CLIENT };
+    persist_concurrent_3a: GenericTest { crash: true, ..MANY_CLIENTS };
+    persist_concurrent_unreliable_3a: GenericTest { unreliable: true, crash: true, ..MANY_CLIENTS };
+    persist_partition_3a: GenericTest { crash: true, partitions: true, ..MANY_CLIENTS };
+    persist_partition_unreliable_3a: GenericTest { unreliable: true, crash: true, partitions: true, ..MANY_CLIENTS };
+    persist_partition_unreliable_linearizable_3a: GenericTest { unreliable: true, crash: true, partitions: true, random_keys: true, ..GenericTest::new(15, 7) };
 }
 
 async fn speed_3a(sim: Sim) {
@@ -51,13 +51,13 @@ async fn speed_3a(sim: Sim) {
 /// Goal: every append of several clients to one key takes effect exactly once.
 /// Method: five clients make ten appends each on a lossy network.
 async fn unreliable_one_key_3a(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, true, None).begun();
+    let cfg = Config::make_fast(&sim, 3, true, None).begin_with_test_title();
     let mut checker = cfg.make_client(&cfg.all()).with_client_number(5);
     checker.put("k", "").await;
     let clients = (0..5).map(|me| {
         let cfg = cfg.clone();
         tokio::spawn(async move {
-            cfg.sim().scatter().await;
+            cfg.sim().yield_randomly().await;
             let mut clerk = cfg.make_client(&cfg.all()).with_client_number(me);
             for n in 0..10 {
                 clerk.append("k", &element(me, n)).await;

@@ -6,7 +6,7 @@ use simulator::{Case, Sim, cases};
 
 use super::{
     config::Config,
-    generic::{Generic, generic, run_speed_test},
+    generic::{GenericTest, generic, run_speed_test},
 };
 
 /// The labs' `maxraftstate` in all tests of this part, in bytes.
@@ -27,13 +27,13 @@ pub(super) const CASES: &[Case] = cases! {
     "3B" Official "TestSnapshotUnreliableRecoverConcurrentPartitionLinearizable3B" snapshot_unreliable_recover_concurrent_partition_linearizable_3b "Test: unreliable net, restarts, partitions, snapshots, random keys, many clients (3B)";
 };
 
-const MANY_CLIENTS: Generic =
-    Generic { raft_state_bytes_max: RAFT_STATE_BYTES_MAX, ..Generic::new(5, 5) };
+const MANY_CLIENTS: GenericTest =
+    GenericTest { raft_state_bytes_max: RAFT_STATE_BYTES_MAX, ..GenericTest::new(5, 5) };
 
 /// Goal: a server that lags behind a snapshot catches up through it.
 /// Method: server 2 misses fifty entries, and is then needed for a majority.
 async fn snapshot_rpc_3b(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, false, RAFT_STATE_BYTES_MAX).begun();
+    let cfg = Config::make_fast(&sim, 3, false, RAFT_STATE_BYTES_MAX).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all());
     clerk.put("a", "A").await;
     clerk.check("a", "A").await;
@@ -46,7 +46,7 @@ async fn snapshot_rpc_3b(sim: Sim) {
     tokio::time::sleep(Duration::from_secs(1)).await;
     majority.put("b", "B").await;
     // The majority must have discarded most of its log, even though one server does not answer.
-    cfg.check_sizes();
+    cfg.check_log_and_snapshot_sizes();
     // Form a majority that includes the lagging server, so that it has to catch up.
     cfg.partition(&[0, 2], &[1]);
     let mut lagging = cfg.make_client(&[0, 2]);
@@ -67,7 +67,7 @@ async fn snapshot_rpc_3b(sim: Sim) {
 /// Goal: neither the log nor the snapshot grows with the number of requests.
 /// Method: one client runs eight hundred operations on one key.
 async fn snapshot_size_3b(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, false, RAFT_STATE_BYTES_MAX).begun();
+    let cfg = Config::make_fast(&sim, 3, false, RAFT_STATE_BYTES_MAX).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all());
     for _ in 0..200 {
         clerk.put("x", "0").await;
@@ -75,7 +75,7 @@ async fn snapshot_size_3b(sim: Sim) {
         clerk.put("x", "1").await;
         clerk.check("x", "1").await;
     }
-    cfg.check_sizes();
+    cfg.check_log_and_snapshot_sizes();
     let size = cfg.snapshot_size();
     sim.check(
         size <= SNAPSHOT_BYTES_MAX,
@@ -89,12 +89,12 @@ async fn snapshot_size_3b(sim: Sim) {
 }
 
 generic! {
-    snapshot_recover_3b: Generic { clients: 1, crash: true, ..MANY_CLIENTS };
-    snapshot_recover_many_clients_3b: Generic { clients: 20, crash: true, ..MANY_CLIENTS };
-    snapshot_unreliable_3b: Generic { unreliable: true, ..MANY_CLIENTS };
-    snapshot_unreliable_recover_3b: Generic { unreliable: true, crash: true, ..MANY_CLIENTS };
-    snapshot_unreliable_recover_concurrent_partition_3b: Generic { unreliable: true, crash: true, partitions: true, ..MANY_CLIENTS };
-    snapshot_unreliable_recover_concurrent_partition_linearizable_3b: Generic { unreliable: true, crash: true, partitions: true, ..Generic { clients: 15, servers: 7, random_keys: true, ..MANY_CLIENTS } };
+    snapshot_recover_3b: GenericTest { clients: 1, crash: true, ..MANY_CLIENTS };
+    snapshot_recover_many_clients_3b: GenericTest { clients: 20, crash: true, ..MANY_CLIENTS };
+    snapshot_unreliable_3b: GenericTest { unreliable: true, ..MANY_CLIENTS };
+    snapshot_unreliable_recover_3b: GenericTest { unreliable: true, crash: true, ..MANY_CLIENTS };
+    snapshot_unreliable_recover_concurrent_partition_3b: GenericTest { unreliable: true, crash: true, partitions: true, ..MANY_CLIENTS };
+    snapshot_unreliable_recover_concurrent_partition_linearizable_3b: GenericTest { unreliable: true, crash: true, partitions: true, ..GenericTest { clients: 15, servers: 7, random_keys: true, ..MANY_CLIENTS } };
 }
 
 async fn speed_3b(sim: Sim) {

@@ -1,6 +1,6 @@
 //! The key/value tests that `lab play` runs. Faults and client requests come only from a schedule.
 
-use clients::play::{Call, Unanswered};
+use clients::play::{Call, PendingCalls};
 use linearizability::kv::Op;
 use simulator::{AllowedFaults, Case, Sim, cases};
 
@@ -28,25 +28,30 @@ async fn play_3b(sim: Sim) {
 
 /// Runs the schedule's client calls and faults, and then checks that the history is linearizable.
 async fn run_schedule(sim: Sim, raft_state_bytes_max: Option<usize>) {
-    let cfg =
-        Config::make_for_one(&sim, sim.servers().unwrap_or(3), false, raft_state_bytes_max).begun();
+    let cfg = Config::make_for_single_client(
+        &sim,
+        sim.scheduled_server_count().unwrap_or(3),
+        false,
+        raft_state_bytes_max,
+    )
+    .begin_with_test_title();
     sim.allow_faults(AllowedFaults::All);
-    let unanswered = Unanswered::new(cfg.log());
-    for (number, (_, calls)) in sim.calls().into_iter().enumerate() {
+    let unanswered = PendingCalls::new(cfg.log());
+    for (number, (_, calls)) in sim.scheduled_calls_by_client().into_iter().enumerate() {
         let mut client = cfg.make_client(&cfg.all()).with_operation_log(cfg.log(), number);
         let (sim, unanswered) = (sim.clone(), unanswered.clone());
         tokio::spawn(async move {
             for (due, text) in calls {
                 sim.wait_until_due(&due).await;
-                let call = Call::read(&text).unwrap_or_else(|why| sim.fail(why));
+                let call = Call::parse(&text).unwrap_or_else(|why| sim.fail(why));
                 unanswered.record_call_start(number, &call);
                 run_scheduled_call(&mut client, &call).await;
-                unanswered.is_answered(number);
+                unanswered.record_call_return(number);
             }
         });
     }
-    tokio::time::sleep(sim.stage_time().saturating_sub(sim.now())).await;
-    unanswered.write_down();
+    tokio::time::sleep(sim.scheduled_test_duration().saturating_sub(sim.now())).await;
+    unanswered.add_pending_writes_to_log();
     cfg.log().must_be_linearizable(&sim, sim.title());
     cfg.finish();
 }

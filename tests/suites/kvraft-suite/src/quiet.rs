@@ -32,7 +32,7 @@ pub(super) async fn wait_for_raft_status(
     i: usize,
     reached: impl Fn(&raft::Status) -> bool,
 ) {
-    cfg.needs_status();
+    cfg.skip_unless_status_is_reported();
     let server = cfg.server(i);
     while !status(server.raft()).is_some_and(|status| reached(&status)) {
         tokio::time::sleep(Duration::from_millis(10)).await;

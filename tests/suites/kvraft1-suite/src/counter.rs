@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use cluster::Controls;
+use cluster::ServerControls;
 use kvraft1::rsm::{Rsm, StateMachine};
 use kvsrv1_suite::{Reliability, Tester};
 use labgob::{DecodeError, Decoder};
@@ -87,11 +87,11 @@ impl Server for CounterServer {
         me: ServerId,
         persister: Persister,
         maxraftstate: Option<usize>,
-    ) -> (Self, Controls) {
+    ) -> (Self, ServerControls) {
         let value = Arc::new(AtomicU64::new(0));
         let rsm = Rsm::make(peers, me, persister, maxraftstate, Counter(value.clone()));
         let (services, killed) = (labrpc::Server::new().with(rsm.raft().service()), rsm.clone());
-        let controls = Controls::new(rsm.raft(), services, move || killed.kill());
+        let controls = ServerControls::new(rsm.raft(), services, move || killed.kill());
         (CounterServer { rsm, value }, controls)
     }
 }

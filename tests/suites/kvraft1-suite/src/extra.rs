@@ -6,7 +6,7 @@ use kvsrv1::{Error, KvClerk};
 use simulator::{Case, Sim, cases};
 use tokio::time::sleep;
 
-use crate::service::{ELECTION_TIMEOUT, Service, Setup};
+use crate::service::{ELECTION_TIMEOUT, KvCluster, Setup};
 
 pub(crate) const CASES: &[Case] = cases! {
     "kvraft1" Extra slow "TestDeposedLeaderPut4B" deposed_leader_put_4b "Test: a leader is deposed during a Put (4B)";
@@ -19,7 +19,7 @@ pub(crate) const CASES: &[Case] = cases! {
 /// follower returns from a partition with a higher term, which deposes the leader. The next leader
 /// commits the Put.
 async fn deposed_leader_put_4b(sim: Sim) {
-    let service = Service::start(&sim, Setup::new(1, 3));
+    let service = KvCluster::start(&sim, Setup::new(1, 3));
     let (cluster, net) = (&service.group.cluster, service.tester.net());
     let mut client = service.client();
     let mut version = client.put_at_least_once("k", "first", 0).await;
@@ -30,7 +30,7 @@ async fn deposed_leader_put_4b(sim: Sim) {
         cluster.disconnect(isolated);
         sleep(2 * ELECTION_TIMEOUT).await;
 
-        let end = cluster.end(leader, follower).expect("all servers have been started");
+        let end = cluster.endpoint_name(leader, follower).expect("all servers have been started");
         net.hold_replies(&end);
         let depose = async {
             sleep(Duration::from_millis(30)).await;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use cluster::{Cluster, Controls};
+use cluster::{Cluster, ServerControls};
 use kvsrv1_suite::Tester;
 use labrpc::End;
 use linearizability::AnnotationKind;
@@ -18,7 +18,7 @@ pub trait Server: Clone + Send + Sync + 'static {
         me: ServerId,
         persister: Persister,
         maxraftstate: Option<usize>,
-    ) -> (Self, Controls);
+    ) -> (Self, ServerControls);
 }
 
 /// A numbered group of servers. Server `i` of group `g` is named `server-g-i`.
@@ -34,7 +34,7 @@ impl<S: Server> Group<S> {
     /// Creates a group whose servers have empty storage and are not running yet.
     pub fn new(tester: &Tester, gid: u64, size: usize, maxraftstate: Option<usize>) -> Arc<Self> {
         let prefix = format!("server-{gid}-");
-        let cluster = Cluster::named(tester.sim(), tester.net().clone(), &prefix, size);
+        let cluster = Cluster::with_name_prefix(tester.sim(), tester.net().clone(), &prefix, size);
         Group { cluster, tester: tester.clone(), gid, maxraftstate }.with_restart_callback()
     }
 
@@ -46,16 +46,18 @@ impl<S: Server> Group<S> {
     ) -> Arc<Self> {
         let group = Group::new(tester, 0, size, maxraftstate);
         let weak = Arc::downgrade(&group);
-        let report = move || weak.upgrade().map_or_else(Vec::new, |group| group.cluster.status());
-        tester.sim().report_servers_by(report);
+        let report = move || {
+            weak.upgrade().map_or_else(Vec::new, |group| group.cluster.server_status_lines())
+        };
+        tester.sim().set_server_state_reporter(report);
         group.start_all();
         group
     }
 
     /// Shuts this group down for good, and returns a new group with the same names and empty
     /// storage.
-    pub fn replace(&self) -> Arc<Self> {
-        let (cluster, tester) = (self.cluster.replace(), self.tester.clone());
+    pub fn replace_with_empty_group(&self) -> Arc<Self> {
+        let (cluster, tester) = (self.cluster.replace_with_empty_group(), self.tester.clone());
         Group { cluster, tester, gid: self.gid, maxraftstate: self.maxraftstate }
             .with_restart_callback()
     }
@@ -90,12 +92,14 @@ impl<S: Server> Group<S> {
         if cluster.is_alive(i) {
             return;
         }
-        let peers = cluster.fresh_ends(i).iter().map(End::client).collect();
+        let peers = cluster.create_server_endpoints(i).iter().map(End::client).collect();
         let persister = cluster.next_persister(i);
         let (server, controls) =
             cluster.on_behalf_of(i, || S::boot(*gid, peers, i, persister, *maxraftstate));
         cluster.install(i, server, controls);
-        self.tester.history().note(AnnotationKind::Restart, format!("{} starts", cluster.name(i)));
+        self.tester
+            .history()
+            .add_annotation(AnnotationKind::Restart, format!("{} starts", cluster.name(i)));
     }
 
     /// Starts all servers and connects them.
@@ -108,7 +112,7 @@ impl<S: Server> Group<S> {
     pub fn shutdown_server(&self, i: usize) {
         if self.cluster.is_alive(i) {
             let note = format!("{} crashes", self.cluster.name(i));
-            self.tester.history().note(AnnotationKind::Crash, note);
+            self.tester.history().add_annotation(AnnotationKind::Crash, note);
             self.cluster.crash(i);
         }
     }
@@ -128,7 +132,9 @@ impl<S: Server> Group<S> {
     /// are not affected.
     pub(crate) fn partition(&self, one: &[usize], other: &[usize]) {
         self.tester.history().end_partition();
-        self.tester.history().note(AnnotationKind::Partition, format!("{one:?} | {other:?}"));
+        self.tester
+            .history()
+            .add_annotation(AnnotationKind::Partition, format!("{one:?} | {other:?}"));
         self.cluster.partition(one, other);
     }
 

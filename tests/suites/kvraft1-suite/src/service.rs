@@ -3,7 +3,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use cluster::Controls;
+use cluster::ServerControls;
 use kvraft1::{Clerk, KvServer};
 use kvsrv1_suite::{Client, PutCounts, Reliability, Tester, numbered_keys, race_puts};
 use labrpc::{End, Latency};
@@ -27,10 +27,10 @@ impl Server for KvServer {
         me: ServerId,
         persister: Persister,
         maxraftstate: Option<usize>,
-    ) -> (Self, Controls) {
+    ) -> (Self, ServerControls) {
         let server = KvServer::start(peers, me, persister, maxraftstate);
         let killed = server.clone();
-        let controls = Controls::new(server.raft(), server.services(), move || killed.kill());
+        let controls = ServerControls::new(server.raft(), server.services(), move || killed.kill());
         (server, controls)
     }
 }
@@ -85,21 +85,21 @@ impl Setup {
     }
 }
 
-/// The servers of one test.
-pub(crate) struct Service {
+/// The key/value servers of one test, together with its tester.
+pub(crate) struct KvCluster {
     pub(crate) tester: Tester,
     pub(crate) group: Arc<Group<KvServer>>,
 }
 
-impl Service {
+impl KvCluster {
     /// Starts the servers and prints the test's title.
-    pub(crate) fn start(sim: &Sim, setup: Setup) -> Service {
+    pub(crate) fn start(sim: &Sim, setup: Setup) -> KvCluster {
         let latency = if setup.clients > 1 { Latency::Slow } else { Latency::Quick };
         let tester = Tester::new(sim, setup.servers, setup.reliability, latency);
         let maxraftstate = setup.has_snapshots.then_some(MAXRAFTSTATE);
         let group = Group::start_single_group(&tester, setup.servers, maxraftstate);
         tester.begin(sim.title());
-        Service { tester, group }
+        KvCluster { tester, group }
     }
 
     /// Creates a client that can reach all servers.
@@ -164,8 +164,8 @@ impl Service {
 /// then the history is checked. Depending on `setup`, the partitions are then healed and all
 /// servers restart.
 pub(crate) async fn run_generic_test(sim: Sim, setup: Setup) {
-    let service = Service::start(&sim, setup);
-    let Service { tester, group } = &service;
+    let service = KvCluster::start(&sim, setup);
+    let KvCluster { tester, group } = &service;
     let keys = if setup.has_random_keys { numbered_keys(100) } else { vec!["k".to_owned()] };
     let is_faultless =
         setup.reliability == Reliability::Reliable && !setup.has_restarts && !setup.has_partitions;
@@ -175,7 +175,7 @@ pub(crate) async fn run_generic_test(sim: Sim, setup: Setup) {
     for _ in 0..3 {
         let (is_working, stop) = oneshot::channel();
         let work = async {
-            let _step = sim.step("waiting for the clients");
+            let _step = sim.begin_step("waiting for the clients");
             let clients = (0..setup.clients).map(|_| service.client()).collect();
             total += race_puts(tester, clients, &keys, Duration::from_secs(1)).await;
             if !setup.has_random_keys {

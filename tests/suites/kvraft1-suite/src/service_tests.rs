@@ -6,7 +6,7 @@ use kvsrv1::KvClerk;
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::service::{ELECTION_TIMEOUT, Service, Setup, run_generic_test};
+use crate::service::{ELECTION_TIMEOUT, KvCluster, Setup, run_generic_test};
 
 pub(crate) const CASES: &[Case] = cases! {
     "kvraft1" Official "TestBasic4B" basic_4b "Test: one client (4B basic)";
@@ -146,7 +146,7 @@ async fn speed_4c(sim: Sim) {
 async fn run_speed_test(sim: Sim, setup: Setup) {
     const OPERATIONS: u32 = 1000;
     const TIME_PER_OPERATION: Duration = Duration::from_nanos(33_333_333);
-    let service = Service::start(&sim, setup);
+    let service = KvCluster::start(&sim, setup);
     let mut client = service.client();
     // This Get returns only when the first leader has been elected.
     client.get("x").await.ok();
@@ -178,8 +178,8 @@ async fn run_speed_test(sim: Sim, setup: Setup) {
 
 /// A majority serves clients, and a minority with the old leader does not until the network heals.
 async fn one_partition_4b(sim: Sim) {
-    let service = Service::start(&sim, Setup::new(0, 5).with_unreliable_network());
-    let Service { tester, group } = &service;
+    let service = KvCluster::start(&sim, Setup::new(0, 5).with_unreliable_network());
+    let KvCluster { tester, group } = &service;
     let mut client = service.client();
     let version = client.put_at_least_once("1", "13", 0).await;
 
@@ -220,8 +220,8 @@ async fn one_partition_4b(sim: Sim) {
 
 /// A server that has missed more entries than the leader keeps must catch up from a snapshot.
 async fn snapshot_rpc_4c(sim: Sim) {
-    let service = Service::start(&sim, Setup::new(0, 3).with_snapshots());
-    let Service { tester, group } = &service;
+    let service = KvCluster::start(&sim, Setup::new(0, 3).with_snapshots());
+    let KvCluster { tester, group } = &service;
     let mut client = service.client();
     tester.begin("Test: InstallSnapshot RPC (4C)");
     let version_a = client.put_at_least_once("a", "A", 0).await;
@@ -260,7 +260,7 @@ async fn snapshot_rpc_4c(sim: Sim) {
 /// The size of a snapshot must not grow with the number of requests.
 async fn snapshot_size_4c(sim: Sim) {
     const SNAPSHOT_BYTES_MAX: usize = 500;
-    let service = Service::start(&sim, Setup::new(0, 3).with_snapshots());
+    let service = KvCluster::start(&sim, Setup::new(0, 3).with_snapshots());
     let mut client = service.client();
     let mut version = 0;
     for _ in 0..200 {

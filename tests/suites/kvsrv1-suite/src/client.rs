@@ -2,7 +2,7 @@
 
 use std::panic::Location;
 
-use clients::{Pace, client_is_answered, client_submits};
+use clients::{CallsPerInstantCounter, client_submits, trace_command_return};
 use kvsrv1::{Error, KvClerk, Version};
 use linearizability::versioned::{Input, Output};
 use protocol::FailureKind;
@@ -21,7 +21,7 @@ pub struct Client<C> {
     /// The clerk's connections to the servers.
     pub endpoints: Endpoints,
     pub(crate) tester: Tester,
-    pace: Pace,
+    pace: CallsPerInstantCounter,
 }
 
 impl<C: KvClerk> KvClerk for Client<C> {
@@ -45,7 +45,7 @@ impl<C: KvClerk> Client<C> {
     pub fn new(tester: &Tester, make_clerk: impl FnOnce(&Endpoints) -> C) -> Self {
         let endpoints = tester.endpoints("client");
         let clerk = labrpc::tasks::on_behalf_of(endpoints.name(), || make_clerk(&endpoints));
-        Client { clerk, endpoints, tester: tester.clone(), pace: Pace::default() }
+        Client { clerk, endpoints, tester: tester.clone(), pace: CallsPerInstantCounter::default() }
     }
 
     /// Writes a call to the trace and returns its description, if this run is traced.
@@ -64,15 +64,15 @@ impl<C: KvClerk> Client<C> {
         output: impl FnOnce() -> Output,
     ) {
         if let Some(call) = traced {
-            client_is_answered(self.endpoints.name(), &call, &format_args!("{}", output()));
+            trace_command_return(self.endpoints.name(), &call, &format_args!("{}", output()));
         }
         self.tester.count_operation();
-        self.pace.count(self.tester.sim());
+        self.pace.count_returned_call(self.tester.sim());
     }
 
     /// Makes a Get, and records it in the history that is checked for linearizability.
     pub async fn recorded_get(&mut self, key: &str) -> Result<(String, Version), Error> {
-        let start = self.tester.history().stamp();
+        let start = self.tester.history().next_timestamp();
         let result = self.get(key).await;
         self.record(start, get_input(key), get_output(&result));
         self.tester.count_operation();
@@ -85,14 +85,19 @@ impl<C: KvClerk> Client<C> {
         value: &str,
         version: Version,
     ) -> Result<(), Error> {
-        let start = self.tester.history().stamp();
+        let start = self.tester.history().next_timestamp();
         let result = self.put(key, value, version).await;
         self.record(start, put_input(key, value, version), put_output(result));
         result
     }
 
     fn record(&self, start: u64, input: Input, output: Output) {
-        self.tester.history().write_down(self.endpoints.number(), start, input, output);
+        self.tester.history().record_completed_operation(
+            self.endpoints.number(),
+            start,
+            input,
+            output,
+        );
     }
 
     /// Writes a value under a key, encoded as JSON.

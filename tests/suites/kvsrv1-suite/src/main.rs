@@ -4,5 +4,5 @@
 static ALLOCATOR: kvsrv1_suite::CountingAllocator = kvsrv1_suite::CountingAllocator;
 
 fn main() -> std::process::ExitCode {
-    simulator::program(kvsrv1_suite::cases())
+    simulator::suite_main(kvsrv1_suite::cases())
 }

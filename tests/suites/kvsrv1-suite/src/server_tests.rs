@@ -107,7 +107,7 @@ async fn unreliable_net(sim: Sim) {
     let mut client = tester.client();
 
     // A schedule may lose no replies at all, so `ErrMaybe` is required only under random faults.
-    let mut needs_maybe = !sim.is_steered();
+    let mut needs_maybe = !sim.has_only_chosen_faults();
     for version in 0..ROUNDS_MAX {
         if version >= ROUNDS && !needs_maybe {
             break;

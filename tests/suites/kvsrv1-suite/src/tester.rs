@@ -8,7 +8,7 @@ use std::{
     },
 };
 
-use clients::{Baseline, Log};
+use clients::{OperationLog, SectionStartCounters};
 use kvsrv1::{Clerk, KvServer};
 use labrpc::{Latency, Network};
 use linearizability::versioned::VersionedModel;
@@ -42,11 +42,11 @@ struct TesterState {
     reliability: Reliability,
     /// The number that the statistics line prints as `#peers`.
     peers: usize,
-    history: Log<VersionedModel>,
+    history: OperationLog<VersionedModel>,
     workload: Lock<SmallRng>,
     clients: AtomicUsize,
     operations: AtomicU64,
-    baseline: Lock<Baseline>,
+    baseline: Lock<SectionStartCounters>,
 }
 
 impl Tester {
@@ -55,14 +55,14 @@ impl Tester {
     /// The latency applies on both clocks. It limits the pace of clients that never pause, as CPU
     /// time does in the course.
     pub fn new(sim: &Sim, peers: usize, reliability: Reliability, latency: Latency) -> Tester {
-        let net = sim.network_always_with(latency);
+        let net = sim.network_with_latency_on_both_clocks(latency);
         net.reliable(reliability == Reliability::Reliable);
         let shared = Arc::new(TesterState {
             sim: sim.clone(),
             net,
             reliability,
             peers,
-            history: Log::default().with_model(VersionedModel),
+            history: OperationLog::default().with_model(VersionedModel),
             workload: Lock::new(sim.rng("workload")),
             clients: AtomicUsize::new(0),
             operations: AtomicU64::new(0),
@@ -70,7 +70,7 @@ impl Tester {
         });
         let weak = Arc::downgrade(&shared);
         let count = move || weak.upgrade().map_or(0, |s| s.operations.load(Ordering::Relaxed));
-        sim.count_by(move || format!("{} operations", count()));
+        sim.set_work_done_reporter(move || format!("{} operations", count()));
         Tester { shared }
     }
 
@@ -99,7 +99,7 @@ impl Tester {
     }
 
     /// Returns the history of the recorded calls.
-    pub fn history(&self) -> &Log<VersionedModel> {
+    pub fn history(&self) -> &OperationLog<VersionedModel> {
         &self.shared.history
     }
 
@@ -140,7 +140,7 @@ impl Tester {
     {
         let sim = self.sim().clone();
         let task = tokio::spawn(async move {
-            sim.scatter().await;
+            sim.yield_randomly().await;
             future.await
         });
         async move {
@@ -180,18 +180,18 @@ impl Tester {
         };
         let title = format!("{title} ({network} network)...");
         self.shared.operations.store(0, Ordering::Relaxed);
-        *self.shared.baseline.lock() = Baseline::begin(self.sim(), self.net(), &title);
+        *self.shared.baseline.lock() = SectionStartCounters::begin(self.sim(), self.net(), &title);
     }
 
     /// Reports that the current section has passed, with its statistics.
     pub fn end(&self) {
         let TesterState { sim, net, peers, operations, baseline, .. } = &*self.shared;
         let operations = operations.load(Ordering::Relaxed);
-        let section = baseline.lock().section(sim, net, *peers, operations);
+        let section = baseline.lock().statistics_since_start(sim, net, *peers, operations);
         let Section { seconds, rpcs, .. } = section;
         let line = format!(
             "  ... Passed --  time {seconds:4.1}s #peers {peers} #RPCs {rpcs:5} #Ops {operations:4}"
         );
-        sim.passed(Section { line, ..section });
+        sim.report_section_passed(Section { line, ..section });
     }
 }

@@ -12,7 +12,7 @@ use simulator::{Case, Sim, cases};
 use super::{
     interface::SOCKET,
     process::Process,
-    rig::{Rig, to_owned_arguments},
+    rig::{JobHarness, to_owned_arguments},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -29,8 +29,8 @@ pub(super) const REFUSAL_TIME_MAX: Duration = Duration::from_secs(10);
 
 /// Checks that `process` exits with status 1, prints all of `words`, does not panic, and leaves no
 /// results.
-pub(super) async fn check_refused(rig: &Rig, mut process: Process, words: &[&str]) {
-    let status = process.exit_within(REFUSAL_TIME_MAX).await;
+pub(super) async fn check_refused(rig: &JobHarness, mut process: Process, words: &[&str]) {
+    let status = process.wait_for_exit_within(REFUSAL_TIME_MAX).await;
     let output = process.output();
     rig.check(
         status.is_some_and(|status| status.code() == Some(1)),
@@ -41,13 +41,16 @@ pub(super) async fn check_refused(rig: &Rig, mut process: Process, words: &[&str
     }
     let panicked = output.contains("panicked at") || output.contains("RUST_BACKTRACE");
     rig.check(!panicked, &format!("--- a panic: {output}"));
-    rig.check(rig.merged().is_empty(), "--- a result file exists although none is expected");
+    rig.check(
+        rig.merged_output_lines().is_empty(),
+        "--- a result file exists although none is expected",
+    );
 }
 
 /// Goal: invalid arguments are explained. Method: the test runs each program with various invalid
 /// arguments.
 async fn bad_arguments(sim: Sim) {
-    let rig = Rig::new(&sim, "bad arguments");
+    let rig = JobHarness::new(&sim, "bad arguments");
     let file = rig.files[0].as_str();
     let cases: &[(&str, &[&str], &[&str])] = &[
         ("mrcoordinator", &[], &["Usage"]),
@@ -89,17 +92,17 @@ async fn bad_arguments(sim: Sim) {
         ("mrsequential", &["wc", ".."], &["is a directory"]),
     ];
     for (program, arguments, wanted) in cases {
-        let _step = rig.round(format!("{program} {}", arguments.join(" ")));
+        let _step = rig.begin_round(format!("{program} {}", arguments.join(" ")));
         check_refused(&rig, rig.start(program, &to_owned_arguments(arguments)), wanted).await;
     }
-    rig.check_clean();
-    rig.passed();
+    rig.check_no_leftover_files();
+    rig.report_passed();
 }
 
 /// Goal: two coordinators do not interfere with each other, and the files left by a dead
 /// coordinator do not block a new job. Method: the test tries every kind of socket and directory.
 async fn bad_sockets_and_directories(sim: Sim) {
-    let rig = Rig::new(&sim, "bad places");
+    let rig = JobHarness::new(&sim, "bad places");
     let socket = SOCKET;
     let live = rig.coordinator(&[]);
     rig.wait_until("the coordinator listens", || rig.exists(socket)).await;
@@ -126,9 +129,10 @@ async fn bad_sockets_and_directories(sim: Sim) {
         rig.exists(socket),
         "--- the socket is missing, but a killed coordinator should have left it behind",
     );
-    let (coordinator, worker) = (rig.coordinator(&[]), rig.early_worker("wc", &[]));
-    rig.end_well([coordinator, worker]).await;
-    rig.check(!rig.merged().is_empty(), "--- there is no result");
+    let (coordinator, worker) =
+        (rig.coordinator(&[]), rig.start_worker_with_connect_retry("wc", &[]));
+    rig.wait_and_check_exit_statuses([coordinator, worker]).await;
+    rig.check(!rig.merged_output_lines().is_empty(), "--- there is no result");
     rig.remove_outputs();
     fs::write(rig.folder().join(socket), "mine").expect("a file can be written");
     check_refused(&rig, rig.coordinator(&[]), &["mr-socket exists and is not a socket"]).await;
@@ -148,14 +152,14 @@ async fn bad_sockets_and_directories(sim: Sim) {
             rig.start_in(Path::new("/proc"), "mrsequential", &to_owned_arguments(&["wc", &text]));
         check_refused(&rig, process, &["cannot write mr-out-0"]).await;
     }
-    rig.passed();
+    rig.report_passed();
 }
 
 /// Goal: a checkpoint that is damaged or belongs to another job is rejected and left in place.
 /// Method: the test creates a checkpoint, restarts the coordinator with other arguments, and then
 /// damages the file.
 async fn bad_checkpoints(sim: Sim) {
-    let rig = Rig::new(&sim, "bad checkpoints");
+    let rig = JobHarness::new(&sim, "bad checkpoints");
     let save = rig.folder().join("save");
     let coordinator = rig.coordinator(&["--checkpoint=save"]);
     rig.wait_until("there is a checkpoint", || save.exists()).await;
@@ -187,16 +191,16 @@ async fn bad_checkpoints(sim: Sim) {
     .await;
     rig.check(save.exists(), "--- the checkpoint file was removed");
     fs::write(&save, &bytes).expect("the checkpoint file can be written");
-    let (coordinator, worker) = (again(&[]), rig.early_worker("wc", &[]));
-    rig.end_well([coordinator, worker]).await;
+    let (coordinator, worker) = (again(&[]), rig.start_worker_with_connect_retry("wc", &[]));
+    rig.wait_and_check_exit_statuses([coordinator, worker]).await;
     rig.check(!rig.exists("save"), "--- the checkpoint was not removed when the job finished");
-    rig.passed();
+    rig.report_passed();
 }
 
 /// Goal: a job is not resumed if an input has changed. Method: the test rewrites a file with the
 /// same size within the same second.
 async fn changed_input(sim: Sim) {
-    let rig = Rig::new(&sim, "changed input");
+    let rig = JobHarness::new(&sim, "changed input");
     let write = |text, millis: u64| {
         let name = rig.write_input("input", text);
         let file = fs::File::options()
@@ -207,24 +211,25 @@ async fn changed_input(sim: Sim) {
         file.set_modified(time).expect("a file can be dated");
         [name]
     };
-    let start = |input: &[String]| rig.coordinator_of(input, &["--checkpoint=save"]);
+    let start = |input: &[String]| rig.start_coordinator_for_files(input, &["--checkpoint=save"]);
     let coordinator = start(&write("one", 1));
     rig.wait_until("there is a checkpoint", || rig.exists("save")).await;
     coordinator.kill().await;
     check_refused(&rig, start(&write("two", 2)), &["../input has been changed since"]).await;
-    rig.passed();
+    rig.report_passed();
 }
 
 /// Goal: a task that no worker can complete ends the job, with the reason and without results.
 /// Method: an application that needs whole files is given split files.
 async fn job_fails(sim: Sim) {
-    let rig = Rig::new(&sim, "job fails");
+    let rig = JobHarness::new(&sim, "job fails");
     let coordinator = rig.coordinator(&["--split-bytes=100000", "--workers=2"]);
-    let workers = [(); 2].map(|()| rig.early_worker("indexer", &["--threads=1"]));
+    let workers =
+        [(); 2].map(|()| rig.start_worker_with_connect_retry("indexer", &["--threads=1"]));
     check_refused(&rig, coordinator, &["must see whole files"]).await;
     for worker in workers {
         check_refused(&rig, worker, &["must see whole files"]).await;
     }
-    rig.check_clean();
-    rig.passed();
+    rig.check_no_leftover_files();
+    rig.report_passed();
 }

@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use super::{
     interface::{SEQUENTIAL, SOCKET},
     process::Process,
-    rig::Rig,
+    rig::JobHarness,
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -24,23 +24,23 @@ const JOB_TIME_MAX: Duration = Duration::from_secs(30);
 /// A job completes if files, map outputs or partitions are empty. The official tests' input never
 /// produces these cases.
 async fn tiny_inputs(sim: Sim) {
-    let rig = Rig::new(&sim, "tiny inputs");
+    let rig = JobHarness::new(&sim, "tiny inputs");
     let files = [("empty", ""), ("one-word", "word"), ("no-letters", "1 2 3\n")];
     let files = files.map(|(name, text)| rig.write_input(name, text));
-    let mut coordinator = rig.coordinator_of(&files, &[]);
+    let mut coordinator = rig.start_coordinator_for_files(&files, &[]);
     rig.wait_until("the coordinator listens", || rig.exists(SOCKET)).await;
     let _worker = rig.worker("wc");
-    let status = coordinator.exit_within(JOB_TIME_MAX).await;
+    let status = coordinator.wait_for_exit_within(JOB_TIME_MAX).await;
     let job = "the three input files contain one word in all, so two map tasks emit no pairs and all but one \
                of the reduce tasks get no keys";
     let seconds = JOB_TIME_MAX.as_secs();
     rig.check(status.is_some(), &format!("--- the job did not end within {seconds} s; {job}"));
-    let output = rig.merged();
+    let output = rig.merged_output_lines();
     rig.check(
         output == ["word 1"],
         &format!("--- the output is {output:?} instead of [\"word 1\"]; {job}"),
     );
-    rig.passed();
+    rig.report_passed();
 }
 
 /// The application that stops its worker when one of the following two files exists.
@@ -69,12 +69,12 @@ enum StoppedWorkerFate {
 /// A late report that a map task is done, arriving in the reduce phase, must not be counted as the
 /// completion of a reduce task.
 async fn late_map_report(sim: Sim) {
-    let rig = Rig::new(&sim, "late map report");
+    let rig = JobHarness::new(&sim, "late map report");
     let files = [rig.write_input("letters", WORDS_FOR_ALL_PARTITIONS)];
-    if !rig.start(SEQUENTIAL, &[STOPPING_APP_NAME, &files[0]]).exit().await.success() {
+    if !rig.start(SEQUENTIAL, &[STOPPING_APP_NAME, &files[0]]).wait_for_exit().await.success() {
         sim.skip("these programs do not have the application `stop`, which is in `src/given/apps`");
     }
-    let correct = rig.sequential_of(STOPPING_APP_NAME, &files).await;
+    let correct = rig.run_sequential_on_files(STOPPING_APP_NAME, &files).await;
     if let Err(problem) =
         run_with_slow_worker(&rig, &files, &correct, StoppedWorkerFate::ReportsLate).await
     {
@@ -91,13 +91,13 @@ async fn late_map_report(sim: Sim) {
             "--- {summary}\n{LATE_REPORT_TEST_DESCRIPTION}\n--- late map report test: FAIL"
         ));
     }
-    rig.passed();
+    rig.report_passed();
 }
 
 /// Runs a job in which one worker is too slow for the map task and another dies in a reduce task.
 /// Returns an error if the job does not finish or its output is wrong.
 async fn run_with_slow_worker(
-    rig: &Rig,
+    rig: &JobHarness,
     files: &[String],
     correct: &[String],
     slow_worker: StoppedWorkerFate,
@@ -125,13 +125,13 @@ async fn run_with_slow_worker(
     second.kill().await;
     fs::remove_file(rig.folder().join(STOP_IN_REDUCE_FILE)).ok();
     let third = rig.worker(STOPPING_APP_NAME);
-    let status = coordinator.exit_within(JOB_TIME_MAX).await;
+    let status = coordinator.wait_for_exit_within(JOB_TIME_MAX).await;
     third.kill().await;
     let Some(status) = status else {
         coordinator.kill().await;
         return Err(format!("the job did not end within {} s", JOB_TIME_MAX.as_secs()));
     };
-    let output = rig.merged();
+    let output = rig.merged_output_lines();
     let missing: Vec<&String> = correct.iter().filter(|line| !output.contains(line)).collect();
     match missing[..] {
         _ if output == correct => Ok(()),
@@ -144,13 +144,17 @@ async fn run_with_slow_worker(
 
 /// Creates the file `request`, which makes the next worker that calls the corresponding function
 /// stop.
-fn create_stop_request_file(rig: &Rig, request: &str) {
+fn create_stop_request_file(rig: &JobHarness, request: &str) {
     fs::write(rig.folder().join(request), "").expect("the working directory can be written");
 }
 
 /// Starts a worker, and waits until it stops in its map or reduce function, depending on the file
 /// name `request`. Fails with `problem` if the worker does not stop in time.
-async fn start_worker_and_wait_until_stopped(rig: &Rig, request: &str, problem: &str) -> Process {
+async fn start_worker_and_wait_until_stopped(
+    rig: &JobHarness,
+    request: &str,
+    problem: &str,
+) -> Process {
     create_stop_request_file(rig, request);
     let worker = rig.worker(STOPPING_APP_NAME);
     let stopped =

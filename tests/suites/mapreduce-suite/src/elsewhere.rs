@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use simulator::{Case, Sim, cases};
 
-use super::{interface::SOCKET, rig::Rig};
+use super::{interface::SOCKET, rig::JobHarness};
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "other file system" other_file_system "*** Starting other file system test.";
@@ -19,20 +19,21 @@ const JOB_TIME_MAX: Duration = Duration::from_secs(30);
 /// different file system from the system's temporary directory, so no file can be renamed from one
 /// to the other. Error: a file is written in the temporary directory and then renamed.
 async fn other_file_system(sim: Sim) {
-    let Some(rig) = Rig::on_other_file_system(&sim, "other file system") else {
+    let Some(rig) = JobHarness::on_other_file_system(&sim, "other file system") else {
         sim.skip("this machine has no second writable file system")
     };
-    let coordinator = rig.coordinator_of(&[rig.write_input("input", "to be or not to be")], &[]);
+    let coordinator =
+        rig.start_coordinator_for_files(&[rig.write_input("input", "to be or not to be")], &[]);
     rig.wait_until("the coordinator listens", || rig.exists(SOCKET)).await;
     let mut worker = rig.worker("wc");
-    let ended = worker.exit_within(JOB_TIME_MAX).await;
+    let ended = worker.wait_for_exit_within(JOB_TIME_MAX).await;
     let why = "the working directory and the temporary directory are on different file systems, so \
                files cannot be renamed between them; create temporary files in the working directory";
-    let counts = rig.merged();
+    let counts = rig.merged_output_lines();
     rig.check(
         counts == ["be 2", "not 1", "or 1", "to 2"],
         &format!("--- the word counts are wrong: {counts:?}; {why}; the worker's exit status is {ended:?}"),
     );
-    rig.end_well([coordinator]).await;
-    rig.passed();
+    rig.wait_and_check_exit_statuses([coordinator]).await;
+    rig.report_passed();
 }

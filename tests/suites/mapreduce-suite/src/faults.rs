@@ -12,7 +12,7 @@ use rand::RngExt;
 use simulator::{Case, Sim, cases};
 use tarpc::context;
 
-use super::{interface::SOCKET, process::Process, rig::Rig};
+use super::{interface::SOCKET, process::Process, rig::JobHarness};
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "kill workers" kill_workers "*** Starting kill workers test.";
@@ -22,7 +22,7 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Extra "no half output" no_partial_output_files "*** Starting no half output test.";
     "1" Extra "straggler" straggler "*** Starting straggler test.";
     "1" Extra "crash before rename" crash_before_rename "*** Starting crash before rename test.";
-    "1" Extra "reported twice" reported_twice "*** Starting reported twice test.";
+    "1" Extra "reported twice" duplicate_completion_counts_once "*** Starting reported twice test.";
 };
 
 const ROUNDS: usize = 20;
@@ -32,11 +32,11 @@ const DEFAULT_REDUCE_TASKS: usize = 10;
 /// Goal: a worker may die at any instant. Method: the test runs twenty jobs, and in each it kills
 /// workers at random and replaces them.
 async fn kill_workers(sim: Sim) {
-    let rig = Rig::new(&sim, "kill workers");
-    let correct = rig.sequential("wc").await;
+    let rig = JobHarness::new(&sim, "kill workers");
+    let correct = rig.run_sequential("wc").await;
     let mut rng = sim.rng("kills");
     for round in 0..ROUNDS {
-        let _step = rig.round(format!("round {round}"));
+        let _step = rig.begin_round(format!("round {round}"));
         let coordinator = rig.coordinator(&["--workers=9"]);
         let mut workers: Vec<Process> = (0..3).map(|_| start_slow_worker(&rig)).collect();
         for _ in 0..6 {
@@ -44,27 +44,27 @@ async fn kill_workers(sim: Sim) {
             let victim = rng.random_range(0..workers.len());
             std::mem::replace(&mut workers[victim], start_slow_worker(&rig)).kill().await;
         }
-        rig.end_well([coordinator].into_iter().chain(workers)).await;
-        rig.check_merged("wc", &correct);
-        rig.check_clean();
+        rig.wait_and_check_exit_statuses([coordinator].into_iter().chain(workers)).await;
+        rig.check_merged_output("wc", &correct);
+        rig.check_no_leftover_files();
     }
-    rig.passed();
+    rig.report_passed();
 }
 
 /// Starts a deliberately slow worker, so that it is more likely to be interrupted in a task.
-fn start_slow_worker(rig: &Rig) -> Process {
-    rig.early_worker("wc", &["--threads=1", "--no-combine"])
+fn start_slow_worker(rig: &JobHarness) -> Process {
+    rig.start_worker_with_connect_retry("wc", &["--threads=1", "--no-combine"])
 }
 
 /// Goal: a coordinator may die at any instant, and a restarted one resumes the job. Method: the
 /// test runs twenty jobs. In each, it kills the coordinator at three random moments and restarts it
 /// with the same arguments, while the workers keep running.
 async fn kill_coordinator(sim: Sim) {
-    let rig = Rig::new(&sim, "kill coordinator");
-    let correct = rig.sequential("wc").await;
+    let rig = JobHarness::new(&sim, "kill coordinator");
+    let correct = rig.run_sequential("wc").await;
     let mut rng = sim.rng("kills");
     for round in 0..ROUNDS {
-        let _step = rig.round(format!("round {round}"));
+        let _step = rig.begin_round(format!("round {round}"));
         rig.remove_outputs();
         let workers = [(); 2].map(|()| start_slow_worker(&rig));
         let start = || rig.coordinator(&["--checkpoint=save", "--workers=2"]);
@@ -77,19 +77,19 @@ async fn kill_coordinator(sim: Sim) {
             }
         }
         if !is_job_finished(&rig) {
-            rig.end_well([start()]).await;
+            rig.wait_and_check_exit_statuses([start()]).await;
         }
-        rig.end_well(workers).await;
-        rig.check_merged("wc", &correct);
-        rig.check_clean();
+        rig.wait_and_check_exit_statuses(workers).await;
+        rig.check_merged_output("wc", &correct);
+        rig.check_no_leftover_files();
     }
-    rig.passed();
+    rig.report_passed();
 }
 
 /// Returns whether the coordinator had finished everything before it was killed, as happens on a
 /// fast machine. In that case the test must not restart it, because a new coordinator would start
 /// the job again and wait for workers that have left.
-fn is_job_finished(rig: &Rig) -> bool {
+fn is_job_finished(rig: &JobHarness) -> bool {
     !rig.exists("save")
         && (0..DEFAULT_REDUCE_TASKS).all(|reduce| rig.exists(&format!("mr-out-{reduce}")))
 }
@@ -98,15 +98,17 @@ fn is_job_finished(rig: &Rig) -> bool {
 /// file, and the coordinator is killed when three are done. At most the two calls in progress may
 /// be repeated.
 async fn checkpointed_tasks_do_not_run_again(sim: Sim) {
-    let rig = Rig::new(&sim, "checkpoint spares work");
-    let workers = [(); 2].map(|()| rig.early_worker("jobcount", &["--threads=1"]));
+    let rig = JobHarness::new(&sim, "checkpoint spares work");
+    let workers =
+        [(); 2].map(|()| rig.start_worker_with_connect_retry("jobcount", &["--threads=1"]));
     let coordinator = rig.coordinator(&["--checkpoint=save"]);
-    let calls = || rig.names().iter().filter(|name| name.starts_with("mr-worker-jobcount")).count();
+    let calls =
+        || rig.file_names().iter().filter(|name| name.starts_with("mr-worker-jobcount")).count();
     // A worker starts its next call only after its previous report has been answered.
     rig.wait_until("three map tasks are done and checkpointed", || calls() >= 5).await;
     coordinator.kill().await;
     let coordinator = rig.coordinator(&["--checkpoint=save", "--workers=2"]);
-    rig.end_well([coordinator].into_iter().chain(workers)).await;
+    rig.wait_and_check_exit_statuses([coordinator].into_iter().chain(workers)).await;
     let (calls, files) = (calls(), rig.files.len());
     rig.check(
         (files..=files + 2).contains(&calls),
@@ -115,18 +117,18 @@ async fn checkpointed_tasks_do_not_run_again(sim: Sim) {
         ),
     );
     check_map_call_count(&rig, calls, "one for each marker file that the map calls created");
-    rig.check_clean();
-    rig.passed();
+    rig.check_no_leftover_files();
+    rig.report_passed();
 }
 
 /// Goal: a stalled worker loses its task after ten seconds, and does no harm when it resumes.
 /// Method: the job has one input file, so there is no other task whose duration could trigger a
 /// backup.
 async fn stopped_worker(sim: Sim) {
-    let rig = Rig::new(&sim, "stopped worker");
+    let rig = JobHarness::new(&sim, "stopped worker");
     let stopped = run_with_stopped_worker(&rig, 1, &[]).await;
     stopped.check_task_was_reassigned(&rig);
-    rig.passed();
+    rig.report_passed();
 }
 
 /// Goal: an output file is either complete or absent, because its reader cannot know whether a
@@ -134,22 +136,23 @@ async fn stopped_worker(sim: Sim) {
 /// reads the results repeatedly, and a file that it has seen must not change. Error: results are
 /// written directly to their final name instead of being renamed when they are complete.
 async fn no_partial_output_files(sim: Sim) {
-    let rig = Rig::new(&sim, "no half output");
+    let rig = JobHarness::new(&sim, "no half output");
     let mut coordinator = rig.coordinator(&["--workers=3"]);
-    let workers = [(); 3].map(|()| rig.early_worker("early_exit", &["--threads=1"]));
+    let workers =
+        [(); 3].map(|()| rig.start_worker_with_connect_retry("early_exit", &["--threads=1"]));
     let mut seen: BTreeMap<String, Vec<u8>> = BTreeMap::new();
-    while coordinator.exit_within(Duration::from_millis(5)).await.is_none() {
+    while coordinator.wait_for_exit_within(Duration::from_millis(5)).await.is_none() {
         check_results_unchanged(&rig, &mut seen);
     }
     check_results_unchanged(&rig, &mut seen);
     rig.check(!seen.is_empty(), "--- there is no result");
-    rig.end_well(workers).await;
-    rig.check_clean();
-    rig.passed();
+    rig.wait_and_check_exit_statuses(workers).await;
+    rig.check_no_leftover_files();
+    rig.report_passed();
 }
 
-fn check_results_unchanged(rig: &Rig, seen: &mut BTreeMap<String, Vec<u8>>) {
-    for name in rig.names().into_iter().filter(|name| name.starts_with("mr-out-")) {
+fn check_results_unchanged(rig: &JobHarness, seen: &mut BTreeMap<String, Vec<u8>>) {
+    for name in rig.file_names().into_iter().filter(|name| name.starts_with("mr-out-")) {
         let Ok(now) = std::fs::read(rig.folder().join(&name)) else { continue };
         let before = seen.entry(name.clone()).or_insert_with(|| now.clone());
         let (had, has) = (before.len(), now.len());
@@ -165,14 +168,14 @@ fn check_results_unchanged(rig: &Rig, seen: &mut BTreeMap<String, Vec<u8>>) {
 /// finish early. Backup tasks (section 3.6 of the paper) are optional, so if the coordinator starts
 /// none, the test is skipped and says so.
 async fn straggler(sim: Sim) {
-    let rig = Rig::new(&sim, "straggler");
+    let rig = JobHarness::new(&sim, "straggler");
     let stopped = run_with_stopped_worker(&rig, 2, &["--timeout=100"]).await;
     if stopped.waited < WORKER_RESUME_DELAY {
         stopped.check_task_was_reassigned(&rig);
     } else {
         rig.sim.skip("no task was given to a second worker; backup tasks are optional (§3.6)");
     }
-    rig.passed();
+    rig.report_passed();
 }
 
 /// The outcome of a job in which a worker was stopped.
@@ -191,7 +194,7 @@ const TASK_TIME_MAX: Duration = Duration::from_secs(5);
 impl StoppedWorkerOutcome {
     /// Checks that another worker took over the task. The result must have appeared after
     /// `TASK_TIME_MAX`, but before the stopped worker was resumed.
-    fn check_task_was_reassigned(&self, rig: &Rig) {
+    fn check_task_was_reassigned(&self, rig: &JobHarness) {
         let (waited, expected) = (self.waited, TASK_TIME_MAX..WORKER_RESUME_DELAY);
         rig.check(expected.contains(&waited), &format!("--- the result appeared {waited:?} after the worker was stopped, expected a time in {expected:?}"));
         check_map_call_count(
@@ -205,19 +208,19 @@ impl StoppedWorkerOutcome {
 /// Runs a job over `files` files, in which a worker is stopped for twenty seconds during a map
 /// task.
 async fn run_with_stopped_worker(
-    rig: &Rig,
+    rig: &JobHarness,
     files: usize,
     options: &[&str],
 ) -> StoppedWorkerOutcome {
-    let mut coordinator = rig.coordinator_of(&rig.files[..files], options);
-    let sleeper = rig.early_worker("jobcount", &["--threads=1"]);
+    let mut coordinator = rig.start_coordinator_for_files(&rig.files[..files], options);
+    let sleeper = rig.start_worker_with_connect_retry("jobcount", &["--threads=1"]);
     let own = format!("mr-worker-jobcount-{}-0", sleeper.pid());
     rig.wait_until("the first worker has a task", || rig.exists(&own)).await;
     sleeper.signal(Signal::SIGSTOP);
     let stopped = rig.sim.now();
-    let other = rig.early_worker("jobcount", &["--threads=1"]);
+    let other = rig.start_worker_with_connect_retry("jobcount", &["--threads=1"]);
     let ended = async {
-        rig.wait_until("there is a result", || !rig.merged().is_empty()).await;
+        rig.wait_until("there is a result", || !rig.merged_output_lines().is_empty()).await;
         rig.sim.now() - stopped
     };
     let going_on = async {
@@ -225,15 +228,15 @@ async fn run_with_stopped_worker(
         sleeper.signal(Signal::SIGCONT);
     };
     let (waited, ()) = tokio::join!(ended, going_on);
-    let status = coordinator.exit().await;
+    let status = coordinator.wait_for_exit().await;
     rig.check(status.success(), &format!("--- the coordinator failed with {status}"));
-    rig.end_well([other, sleeper]).await;
+    rig.wait_and_check_exit_statuses([other, sleeper]).await;
     StoppedWorkerOutcome { waited, files }
 }
 
 /// Checks the single output line of `jobcount`, which says how many map calls started.
-fn check_map_call_count(rig: &Rig, calls: usize, why: &str) {
-    let merged = rig.merged();
+fn check_map_call_count(rig: &JobHarness, calls: usize, why: &str) {
+    let merged = rig.merged_output_lines();
     let found = match merged.as_slice() {
         [] => "there is no output".to_owned(),
         [line] => format!("the output reports {} map calls", line.trim_start_matches("a ")),
@@ -249,40 +252,42 @@ fn check_map_call_count(rig: &Rig, calls: usize, why: &str) {
 /// Method: the worker dies before its nth rename, where a map task has ten renames and a reduce
 /// task has one. Another worker then finishes the job.
 async fn crash_before_rename(sim: Sim) {
-    let rig = Rig::new(&sim, "crash before rename");
+    let rig = JobHarness::new(&sim, "crash before rename");
     let files = &rig.files[..2];
-    let correct = rig.sequential_of("wc", files).await;
+    let correct = rig.run_sequential_on_files("wc", files).await;
     for renames in [1, 2, 10, 11, 20, 21, 25, 30] {
-        let _step = rig.round(format!("a worker dies before renaming file number {renames}"));
-        let coordinator = rig.coordinator_of(files, &[]);
-        let mut victim =
-            rig.early_worker("wc", &["--threads=1", &format!("--die-before-rename={renames}")]);
-        if victim.exit().await.success() {
+        let _step = rig.begin_round(format!("a worker dies before renaming file number {renames}"));
+        let coordinator = rig.start_coordinator_for_files(files, &[]);
+        let mut victim = rig.start_worker_with_connect_retry(
+            "wc",
+            &["--threads=1", &format!("--die-before-rename={renames}")],
+        );
+        if victim.wait_for_exit().await.success() {
             // The worker finished the whole job before its count of renames reached the limit.
-            rig.end_well([coordinator]).await;
-            rig.check_merged("wc", &correct);
+            rig.wait_and_check_exit_statuses([coordinator]).await;
+            rig.check_merged_output("wc", &correct);
             rig.sim
                 .skip("this worker does not call `Fuse::burn` before a rename, so the test cannot crash it there");
         }
         rig.check(
-            rig.merged().is_empty() || renames > 21,
+            rig.merged_output_lines().is_empty() || renames > 21,
             "--- a result file exists although the worker crashed before renaming it",
         );
-        let worker = rig.early_worker("wc", &["--threads=1"]);
-        rig.end_well([coordinator, worker]).await;
-        rig.check_merged("wc", &correct);
-        rig.check_clean();
+        let worker = rig.start_worker_with_connect_retry("wc", &["--threads=1"]);
+        rig.wait_and_check_exit_statuses([coordinator, worker]).await;
+        rig.check_merged_output("wc", &correct);
+        rig.check_no_leftover_files();
     }
-    rig.passed();
+    rig.report_passed();
 }
 
 /// Goal: a completion that is reported twice counts once, and the coordinator does not wait for a
 /// worker that leaves with a task. Method: the test's own client takes a task and disconnects. It
 /// then reports many tasks of another job. When another worker has done the first task, the client
 /// reports that task too, several times.
-async fn reported_twice(sim: Sim) {
-    let rig = Rig::new(&sim, "reported twice");
-    let correct = rig.sequential("wc").await;
+async fn duplicate_completion_counts_once(sim: Sim) {
+    let rig = JobHarness::new(&sim, "reported twice");
+    let correct = rig.run_sequential("wc").await;
     let coordinator = rig.coordinator(&[]);
     rig.wait_until("the coordinator listens", || rig.exists(SOCKET)).await;
     let first = connect(&rig).await;
@@ -303,7 +308,7 @@ async fn reported_twice(sim: Sim) {
     }
     let worker = start_slow_worker(&rig);
     let is_there = || {
-        let names = rig.names();
+        let names = rig.file_names();
         let mut jobs = names.iter().filter(|name| name.starts_with("mr-job-"));
         jobs.any(|job| rig.exists(&format!("{job}/intermediate/mr-{taken}-0")))
     };
@@ -313,13 +318,13 @@ async fn reported_twice(sim: Sim) {
         let report = Report { job: order.job, task, result: Ok(1) };
         client.report(context::current(), report).await.expect("the coordinator answers");
     }
-    rig.end_well([coordinator, worker]).await;
-    rig.check_merged("wc", &correct);
-    rig.check_clean();
-    rig.passed();
+    rig.wait_and_check_exit_statuses([coordinator, worker]).await;
+    rig.check_merged_output("wc", &correct);
+    rig.check_no_leftover_files();
+    rig.report_passed();
 }
 
-async fn connect(rig: &Rig) -> CoordinatorClient {
+async fn connect(rig: &JobHarness) -> CoordinatorClient {
     let address = Address::Unix(rig.folder().join(SOCKET));
     mapreduce::worker::client(&address).await.expect("the coordinator listens")
 }

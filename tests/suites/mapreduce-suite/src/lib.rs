@@ -35,7 +35,7 @@ mod texts;
 mod work;
 
 pub use process::Process;
-pub use rig::Rig;
+pub use rig::JobHarness;
 
 use protocol::TestCase;
 use simulator::Case;
@@ -67,3 +67,7 @@ pub fn cases() -> Vec<Case> {
         .map(|case| Case { about: TestCase { real_clock: true, ..case.about }, ..*case });
     real.chain(after_green).collect()
 }
+
+// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+pub use self::JobHarness as Rig;

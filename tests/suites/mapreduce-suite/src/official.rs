@@ -5,7 +5,7 @@ use std::time::Duration;
 use regex_lite::Regex;
 use simulator::{Case, Sim, cases};
 
-use super::rig::Rig;
+use super::rig::JobHarness;
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Official "wc" wc "*** Starting wc test.";
@@ -20,37 +20,37 @@ pub(super) const CASES: &[Case] = cases! {
 /// Method: three workers run, and the output is compared with the sequential program's as soon as
 /// the coordinator has exited.
 async fn wc(sim: Sim) {
-    let rig = Rig::new(&sim, "wc");
-    let correct = rig.sequential("wc").await;
+    let rig = JobHarness::new(&sim, "wc");
+    let correct = rig.run_sequential("wc").await;
     let mut coordinator = rig.start_coordinator_expecting(3).await;
     let workers: Vec<_> = (0..3).map(|_| rig.worker("wc")).collect();
-    coordinator.exit().await;
-    rig.check_merged("wc", &correct);
-    rig.end_well(workers).await;
-    rig.passed();
+    coordinator.wait_for_exit().await;
+    rig.check_merged_output("wc", &correct);
+    rig.wait_and_check_exit_statuses(workers).await;
+    rig.report_passed();
 }
 
 /// Goal: all values arrive intact, and workers exit when the job is done. Method: two workers run,
 /// and the output is compared when one of them has exited.
 async fn indexer(sim: Sim) {
-    let rig = Rig::new(&sim, "indexer");
-    let correct = rig.sequential("indexer").await;
+    let rig = JobHarness::new(&sim, "indexer");
+    let correct = rig.run_sequential("indexer").await;
     let coordinator = rig.start_coordinator_expecting(2).await;
     let background = rig.worker("indexer");
-    rig.worker("indexer").exit().await;
-    rig.check_merged("indexer", &correct);
-    rig.end_well([coordinator, background]).await;
-    rig.passed();
+    rig.worker("indexer").wait_for_exit().await;
+    rig.check_merged_output("indexer", &correct);
+    rig.wait_and_check_exit_statuses([coordinator, background]).await;
+    rig.report_passed();
 }
 
 /// Goal: two workers run map tasks at the same time. Method: each map call emits its process ID and
 /// the number of concurrent calls that it saw.
 async fn map_parallelism(sim: Sim) {
-    let rig = Rig::new(&sim, "map parallelism");
+    let rig = JobHarness::new(&sim, "map parallelism");
     let coordinator = rig.start_coordinator_expecting(2).await;
     let background = rig.worker("mtiming");
-    rig.worker("mtiming").exit().await;
-    let lines = rig.merged();
+    rig.worker("mtiming").wait_for_exit().await;
+    let lines = rig.merged_output_lines();
     let workers = lines.iter().filter(|line| line.starts_with("times-")).count();
     rig.check(workers == 2, &format!("--- saw {workers} workers rather than 2"));
     let parallel = Regex::new("^parallel.* 2").expect("the course's expression");
@@ -58,38 +58,38 @@ async fn map_parallelism(sim: Sim) {
         lines.iter().any(|line| parallel.is_match(line)),
         "--- map workers did not run in parallel",
     );
-    rig.end_well([coordinator, background]).await;
-    rig.passed();
+    rig.wait_and_check_exit_statuses([coordinator, background]).await;
+    rig.report_passed();
 }
 
 /// Goal: two workers run reduce tasks at the same time. Method: each reduce call returns the number
 /// of concurrent calls that it saw.
 async fn reduce_parallelism(sim: Sim) {
-    let rig = Rig::new(&sim, "reduce parallelism");
+    let rig = JobHarness::new(&sim, "reduce parallelism");
     let coordinator = rig.start_coordinator_expecting(2).await;
     let background = rig.worker("rtiming");
-    rig.worker("rtiming").exit().await;
+    rig.worker("rtiming").wait_for_exit().await;
     let parallel = Regex::new("^[a-z] 2").expect("the course's expression");
-    let seen = rig.merged().iter().filter(|line| parallel.is_match(line)).count();
+    let seen = rig.merged_output_lines().iter().filter(|line| parallel.is_match(line)).count();
     rig.check(seen >= 2, "--- too few parallel reduces.");
-    rig.end_well([coordinator, background]).await;
-    rig.passed();
+    rig.wait_and_check_exit_statuses([coordinator, background]).await;
+    rig.report_passed();
 }
 
 /// Goal: without failures, each map task runs once. Method: each map call leaves a file and takes 2
 /// to 5 seconds, and the reduce call counts the files.
 async fn job_count(sim: Sim) {
-    let rig = Rig::new(&sim, "job count");
+    let rig = JobHarness::new(&sim, "job count");
     let coordinator = rig.start_coordinator_expecting(2).await;
     let background = rig.worker("jobcount");
-    rig.worker("jobcount").exit().await;
+    rig.worker("jobcount").wait_for_exit().await;
     // These two workers find the job done or no coordinator at all. Either way, they must exit at
     // once.
     let mut late = [rig.worker("jobcount"), rig.worker("jobcount")];
     for worker in &mut late {
-        worker.exit().await;
+        worker.wait_for_exit().await;
     }
-    let merged = rig.merged();
+    let merged = rig.merged_output_lines();
     let counts: Vec<&str> = merged.iter().filter_map(|line| line.split(' ').nth(1)).collect();
     let count = counts.join(" ");
     let right = matches!(counts[..], [count] if count.parse() == Ok(rig.files.len()));
@@ -97,26 +97,26 @@ async fn job_count(sim: Sim) {
         right,
         &format!("--- map jobs ran incorrect number of times ({count} != {})", rig.files.len()),
     );
-    rig.end_well([coordinator, background]).await;
-    rig.passed();
+    rig.wait_and_check_exit_statuses([coordinator, background]).await;
+    rig.report_passed();
 }
 
 /// Goal: no worker exits while there may be work left, and the coordinator does not exit before
 /// everything is done. Method: two reduce tasks take three seconds. Once the first of the four
 /// processes has exited, the output must not change.
 async fn early_exit(sim: Sim) {
-    let rig = Rig::new(&sim, "early exit");
+    let rig = JobHarness::new(&sim, "early exit");
     let mut coordinator = rig.start_coordinator_expecting(3).await;
     let [mut one, mut two, mut three] = [(); 3].map(|()| rig.worker("early_exit"));
     tokio::select! {
-        _ = coordinator.exit() => {}
-        _ = one.exit() => {}
-        _ = two.exit() => {}
-        _ = three.exit() => {}
+        _ = coordinator.wait_for_exit() => {}
+        _ = one.wait_for_exit() => {}
+        _ = two.wait_for_exit() => {}
+        _ = three.wait_for_exit() => {}
     }
-    let first = rig.merged();
-    rig.end_well([coordinator, one, two, three]).await;
-    rig.check(first == rig.merged(), "--- output changed after first worker exited");
+    let first = rig.merged_output_lines();
+    rig.wait_and_check_exit_statuses([coordinator, one, two, three]).await;
+    rig.check(first == rig.merged_output_lines(), "--- output changed after first worker exited");
     // The course's script only compares the two outputs, so it would pass if both were empty. Check
     // the contents too.
     let correct: Vec<String> = rig.files.iter().map(|file| format!("{file} 1")).collect();
@@ -126,5 +126,5 @@ async fn early_exit(sim: Sim) {
         !slow || sim.now() > Duration::from_secs(4),
         "--- the job ended too soon for its slow reduce tasks to have run",
     );
-    rig.passed();
+    rig.report_passed();
 }

@@ -8,7 +8,7 @@ use std::{
 use futures::future::join4;
 use simulator::{Case, Sim, cases};
 
-use super::{interface::SOCKET, rig::Rig};
+use super::{interface::SOCKET, rig::JobHarness};
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Official "crash" crash "*** Starting crash test.";
@@ -21,14 +21,14 @@ const REPLACEMENT_DELAY: Duration = Duration::from_secs(1);
 /// run at first, and three of them are replaced whenever they die, as long as the coordinator's
 /// socket exists and it has not exited.
 async fn crash(sim: Sim) {
-    let rig = Rig::new(&sim, "crash");
-    let correct = rig.sequential("nocrash").await;
+    let rig = JobHarness::new(&sim, "crash");
+    let correct = rig.run_sequential("nocrash").await;
     let mut coordinator = rig.start_coordinator_expecting(0).await;
     let mut first = rig.worker("crash");
     // Whether the coordinator has exited. The course's script uses the file `mr-done` for this.
     let done = AtomicBool::new(false);
     let ended = async {
-        let status = coordinator.exit().await;
+        let status = coordinator.wait_for_exit().await;
         done.store(true, Ordering::Relaxed);
         rig.check(
             status.success(),
@@ -42,14 +42,14 @@ async fn crash(sim: Sim) {
         keep_restarting_worker(&rig, &done),
     )
     .await;
-    first.exit().await;
-    rig.check_merged("crash", &correct);
-    rig.passed();
+    first.wait_for_exit().await;
+    rig.check_merged_output("crash", &correct);
+    rig.report_passed();
 }
 
-async fn keep_restarting_worker(rig: &Rig, done: &AtomicBool) {
+async fn keep_restarting_worker(rig: &JobHarness, done: &AtomicBool) {
     while rig.exists(SOCKET) && !done.load(Ordering::Relaxed) {
-        rig.worker("crash").exit().await;
+        rig.worker("crash").wait_for_exit().await;
         tokio::time::sleep(REPLACEMENT_DELAY).await;
     }
 }

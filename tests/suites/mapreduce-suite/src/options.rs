@@ -9,7 +9,7 @@ use std::{
 use mapreduce::journal::{self, Event};
 use simulator::{Case, Sim, cases};
 
-use super::rig::Rig;
+use super::rig::JobHarness;
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "options agree" options_do_not_change_results "*** Starting options agree test.";
@@ -21,9 +21,9 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// Goal: no option changes the result. Method: the test processes the same books with each option.
 async fn options_do_not_change_results(sim: Sim) {
-    let rig = Rig::new(&sim, "options agree");
+    let rig = JobHarness::new(&sim, "options agree");
     for app in ["wc", "grep:[Tt]he"] {
-        let correct = rig.sequential(app).await;
+        let correct = rig.run_sequential(app).await;
         let ways: [(&[&str], &[&str]); 5] = [
             (&[], &["--threads=4"]),
             (&["--reducers=1"], &["--no-combine"]),
@@ -33,20 +33,20 @@ async fn options_do_not_change_results(sim: Sim) {
         ];
         for (job, work) in ways {
             let coordinator = rig.coordinator(job);
-            let worker = rig.early_worker(app, work);
-            rig.end_well([coordinator, worker]).await;
-            rig.check_merged(app, &correct);
-            rig.check_clean();
+            let worker = rig.start_worker_with_connect_retry(app, work);
+            rig.wait_and_check_exit_statuses([coordinator, worker]).await;
+            rig.check_merged_output(app, &correct);
+            rig.check_no_leftover_files();
         }
     }
-    rig.passed();
+    rig.report_passed();
 }
 
 /// Goal: workers can connect over TCP. Method: the coordinator listens on any free port and prints
 /// its address.
 async fn tcp(sim: Sim) {
-    let rig = Rig::new(&sim, "tcp");
-    let correct = rig.sequential("wc").await;
+    let rig = JobHarness::new(&sim, "tcp");
+    let correct = rig.run_sequential("wc").await;
     let coordinator = rig.coordinator(&["--listen=tcp://127.0.0.1:0", "--workers=2"]);
     rig.wait_until("the coordinator says where it listens", || coordinator.output().contains('\n'))
         .await;
@@ -54,19 +54,19 @@ async fn tcp(sim: Sim) {
     let address =
         output.lines().find_map(|line| line.strip_prefix("listening on ")).unwrap_or("nowhere");
     let workers = [(); 2].map(|()| rig.start("mrworker", &["--coordinator", address, "wc"]));
-    rig.end_well([coordinator].into_iter().chain(workers)).await;
-    rig.check_merged("wc", &correct);
-    rig.check_clean();
-    rig.passed();
+    rig.wait_and_check_exit_statuses([coordinator].into_iter().chain(workers)).await;
+    rig.check_merged_output("wc", &correct);
+    rig.check_no_leftover_files();
+    rig.report_passed();
 }
 
 /// Goal: the summary is one JSON object that describes the job correctly. Method: the test runs a
 /// job without faults.
 async fn summary(sim: Sim) {
-    let rig = Rig::new(&sim, "summary");
+    let rig = JobHarness::new(&sim, "summary");
     let mut coordinator = rig.coordinator(&["--json"]);
-    let worker = rig.early_worker("wc", &[]);
-    let status = coordinator.exit_within(Duration::from_secs(60)).await;
+    let worker = rig.start_worker_with_connect_retry("wc", &[]);
+    let status = coordinator.wait_for_exit_within(Duration::from_secs(60)).await;
     rig.check(
         status.is_some_and(|status| status.success()),
         "--- the coordinator exited with an error",
@@ -81,33 +81,33 @@ async fn summary(sim: Sim) {
         [number("maps"), number("reduces")] == [Some(maps), Some(10)],
         &format!("--- the summary should report {maps} map tasks and 10 reduce tasks: {output}"),
     );
-    let written: u64 = rig.merged().iter().map(|line| line.len() as u64 + 1).sum();
+    let written: u64 = rig.merged_output_lines().iter().map(|line| line.len() as u64 + 1).sum();
     rig.check(
         number("output_bytes") == Some(written),
         &format!("--- the summary should report {written} output bytes: {output}"),
     );
-    rig.end_well([worker]).await;
+    rig.wait_and_check_exit_statuses([worker]).await;
     if number("attempts") == Some(0) {
         rig.sim.skip("this scheduler does not count its attempts, which is optional");
     }
     let found = ["attempts", "redispatched", "backups"].map(number);
     rig.check(found == [maps + 10, 0, 0].map(Some), &format!("--- the summary should report one attempt per task, and no reassigned or backup tasks: {output}"));
-    rig.passed();
+    rig.report_passed();
 }
 
 /// Goal: a user with a large file is told once how `--split-bytes` would help. A user who passes it
 /// gets equal pieces and no such note. Both are told the speed. Method: the test processes 17 MB of
 /// spaces with and without the option, and reads the number of pieces from the summary.
 async fn large_file(sim: Sim) {
-    let rig = Rig::new(&sim, "large file");
+    let rig = JobHarness::new(&sim, "large file");
     let file = [rig.write_input("large", vec![b' '; 17_000_000])];
     let advice = "note: ../large (17 MB) is one map task, so a single thread works on it; --split-bytes=1416667 would make it 12 map tasks, if";
     for (options, maps, notes) in
         [(&["--json"][..], 1, 1), (&["--json", "--split-bytes=1416667"], 12, 0)]
     {
-        let mut coordinator = rig.coordinator_of(&file, options);
-        let worker = rig.early_worker("wc", &[]);
-        let status = coordinator.exit().await;
+        let mut coordinator = rig.start_coordinator_for_files(&file, options);
+        let worker = rig.start_worker_with_connect_retry("wc", &[]);
+        let status = coordinator.wait_for_exit().await;
         let output = coordinator.output();
         rig.check(status.success(), &format!("--- the coordinator failed with {status}: {output}"));
         let count = |words: &str| output.matches(words).count();
@@ -125,9 +125,9 @@ async fn large_file(sim: Sim) {
             count(&format!("map: {maps} tasks done (17.0 MB at ")) == 1,
             &format!("--- expected one line with the speed of the map phase in: {output}"),
         );
-        rig.end_well([worker]).await;
+        rig.wait_and_check_exit_statuses([worker]).await;
     }
-    rig.passed();
+    rig.report_passed();
 }
 
 /// How many seconds a coordinator may wait for workers that do not know that the job is over.
@@ -141,10 +141,10 @@ const TIMED_JOBS: usize = 5;
 /// of which has idle threads, and then a job that expects a third worker. Workers may poll, in
 /// which case they learn of the end late; the test is then skipped and says so.
 async fn coordinator_exits_once_workers_are_notified(sim: Sim) {
-    let rig = Rig::new(&sim, "ends when all know");
+    let rig = JobHarness::new(&sim, "ends when all know");
     let mut stays = Vec::new();
     for job in 0..TIMED_JOBS {
-        let _step = rig.round(format!("job {job}"));
+        let _step = rig.begin_round(format!("job {job}"));
         stays.push(seconds_until_exit(&rig, "--workers=2").await);
     }
     if stays.iter().all(|stay| *stay >= COORDINATOR_EXIT_SECONDS_MAX) {
@@ -152,28 +152,29 @@ async fn coordinator_exits_once_workers_are_notified(sim: Sim) {
             "these workers poll, so they learn late that the job is over; the coordinators kept running for {stays:.3?} seconds after the last report"
         ));
     }
-    let _step = rig.round("a worker that does not come");
+    let _step = rig.begin_round("a worker that does not come");
     let stay = seconds_until_exit(&rig, "--workers=3").await;
     rig.check(
         stay >= COORDINATOR_EXIT_SECONDS_MAX,
         &format!("--- the coordinator exited after only {stay:.3} seconds, instead of waiting for an expected worker that had not connected"),
     );
-    rig.passed();
+    rig.report_passed();
 }
 
 /// Runs a job with two workers, and returns how many seconds its coordinator keeps running after
 /// the last report.
-async fn seconds_until_exit(rig: &Rig, expected: &str) -> f64 {
+async fn seconds_until_exit(rig: &JobHarness, expected: &str) -> f64 {
     let file = rig.folder().join("../journal-of-mine");
     let mut coordinator = rig.coordinator(&[expected, "--journal=../journal-of-mine"]);
-    let workers = ["--threads=1", "--threads=20"].map(|threads| rig.early_worker("wc", &[threads]));
-    let status = coordinator.exit().await;
+    let workers = ["--threads=1", "--threads=20"]
+        .map(|threads| rig.start_worker_with_connect_retry("wc", &[threads]));
+    let status = coordinator.wait_for_exit().await;
     let end = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
     rig.check(
         status.success(),
         &format!("--- the coordinator failed with {status}: {}", coordinator.output()),
     );
-    rig.end_well(workers).await;
+    rig.wait_and_check_exit_statuses(workers).await;
     let entries = journal::read(&file);
     fs::remove_file(&file).expect("the journal file can be removed");
     let reported = entries.iter().rfind(|entry| matches!(entry.event, Event::Reported(_)));

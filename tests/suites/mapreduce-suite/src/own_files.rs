@@ -10,7 +10,7 @@ use simulator::{Case, Sim, cases};
 use super::{
     bad_input::REFUSAL_TIME_MAX,
     process::Process,
-    rig::{Rig, is_result_file_name, to_owned_arguments},
+    rig::{JobHarness, is_result_file_name, to_owned_arguments},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -18,7 +18,7 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Extra "earlier results" earlier_results "*** Starting earlier results test.";
     "1" Extra "kept results" kept_results "*** Starting kept results test.";
     "1" Extra "killed among files" killed_job_leaves_only_results_and_user_files "*** Starting killed among files test.";
-    "1" Extra "other directory" other_directory "*** Starting other directory test.";
+    "1" Extra "other directory" worker_started_in_another_directory "*** Starting other directory test.";
     "1" Extra "older checkpoint" older_checkpoint "*** Starting older checkpoint test.";
 };
 
@@ -40,14 +40,14 @@ const USER_FILE_NAMES: [&str; 10] = [
 type Files = BTreeMap<String, Vec<u8>>;
 
 /// Returns all files in the working directory, excluding directories.
-fn read_working_directory(rig: &Rig) -> Files {
+fn read_working_directory(rig: &JobHarness) -> Files {
     let read = |name: String| Some((name.clone(), fs::read(rig.folder().join(name)).ok()?));
-    rig.names().into_iter().filter_map(read).collect()
+    rig.file_names().into_iter().filter_map(read).collect()
 }
 
 /// Creates the user's files that `USER_FILE_NAMES` lists, and returns all files in the working
 /// directory.
-fn write_user_files(rig: &Rig) -> Files {
+fn write_user_files(rig: &JobHarness) -> Files {
     for name in USER_FILE_NAMES {
         fs::write(rig.folder().join(name), format!("what I wrote into {name}"))
             .expect("the file can be written");
@@ -57,14 +57,14 @@ fn write_user_files(rig: &Rig) -> Files {
 
 /// Returns the lines of the results. Checks that every file in `own` is unchanged and that nothing
 /// else is left.
-fn read_results_and_check_user_files(rig: &Rig, own: &Files) -> Vec<String> {
+fn read_results_and_check_user_files(rig: &JobHarness, own: &Files) -> Vec<String> {
     let mut now = read_working_directory(rig);
     for (name, contents) in own {
         let is_same = now.remove(name).is_some_and(|found| found == *contents);
         rig.check(is_same, &format!("--- {name} existed before the job, and has been changed"));
     }
     let left: Vec<String> = rig
-        .names()
+        .file_names()
         .into_iter()
         .filter(|name| !own.contains_key(name) && !is_result_file_name(name))
         .collect();
@@ -81,19 +81,22 @@ fn read_results_and_check_user_files(rig: &Rig, own: &Files) -> Vec<String> {
 /// in several ways. If it runs in the same directory, its results would overwrite that input, so it
 /// must be refused and change nothing. If it runs in another directory, it must succeed.
 async fn chained_jobs(sim: Sim) {
-    let rig = Rig::new(&sim, "chained jobs");
+    let rig = JobHarness::new(&sim, "chained jobs");
     let text = rig.write_input("text", "one two two\nthree three three\n");
-    rig.end_well([rig.coordinator_of(&[text], &["--reducers=3"]), rig.early_worker("wc", &[])])
-        .await;
+    rig.wait_and_check_exit_statuses([
+        rig.start_coordinator_for_files(&[text], &["--reducers=3"]),
+        rig.start_worker_with_connect_retry("wc", &[]),
+    ])
+    .await;
     symlink("mr-out-1", rig.folder().join("link")).expect("a link can be made");
     let before = read_working_directory(&rig);
     let absolute = rig.folder().join("mr-out-0").display().to_string();
     for input in ["mr-out-0", "./mr-out-0", "../mr-tmp/mr-out-0", &absolute, "link"] {
         for (program, app) in [("mrcoordinator", None), ("mrsequential", Some("wc"))] {
-            let _step = rig.round(format!("{program} {input}"));
+            let _step = rig.begin_round(format!("{program} {input}"));
             let arguments: Vec<&str> = app.into_iter().chain([input]).collect();
             let mut job = rig.start(program, &to_owned_arguments(&arguments));
-            let status = job.exit_within(REFUSAL_TIME_MAX).await;
+            let status = job.wait_for_exit_within(REFUSAL_TIME_MAX).await;
             let is_explained = job.output().contains("run `mkdir next; cd next` first");
             rig.check(
                 status.is_some_and(|status| status.code() == Some(1)) && is_explained,
@@ -110,7 +113,7 @@ async fn chained_jobs(sim: Sim) {
     let inputs = ["../mr-out-0", "../mr-out-1", "../mr-out-2"];
     let coordinator = rig.start_in(&next, "mrcoordinator", &to_owned_arguments(&inputs));
     let worker = rig.start_in(&next, "mrworker", &to_owned_arguments(&["--retry=20", "wc"]));
-    rig.end_well([coordinator, worker]).await;
+    rig.wait_and_check_exit_statuses([coordinator, worker]).await;
     let count = fs::read_dir(&next).expect("the file or directory exists").count();
     rig.check(
         count == 10 && read_working_directory(&rig) == before,
@@ -123,17 +126,21 @@ async fn chained_jobs(sim: Sim) {
         .collect();
     lines.sort_unstable();
     rig.check(lines == ["one 1", "three 1", "two 1"], &format!("--- wrong output: {lines:?}"));
-    rig.passed();
+    rig.report_passed();
 }
 
 /// Goal: `mr-out-*` matches only the results of the latest job, and none of the user's files is
 /// lost. Method: the test runs a job with ten reduce tasks, creates a file with such a name, edits
 /// a result, and then runs a job with three reduce tasks.
 async fn earlier_results(sim: Sim) {
-    let rig = Rig::new(&sim, "earlier results");
+    let rig = JobHarness::new(&sim, "earlier results");
     let first = rig.write_input("first", "a b c d e f g h i j\n");
     let second = rig.write_input("second", "k l m n\n");
-    rig.end_well([rig.coordinator_of(&[first], &["--keep"]), rig.early_worker("wc", &[])]).await;
+    rig.wait_and_check_exit_statuses([
+        rig.start_coordinator_for_files(&[first], &["--keep"]),
+        rig.start_worker_with_connect_retry("wc", &[]),
+    ])
+    .await;
     rig.check(rig.exists("mr-0-9"), "--- the option --keep has not kept the intermediate files");
     fs::write(rig.folder().join("mr-out-12"), "mine").expect("the file can be written");
     fs::write(rig.folder().join("mr-out-1"), "j 1, I think").expect("the file can be written");
@@ -141,9 +148,9 @@ async fn earlier_results(sim: Sim) {
     for option in
         ["--journal=no/such/folder", "--checkpoint=no/such/folder", "--listen=no/such/folder"]
     {
-        let mut refused = rig.coordinator_of(std::slice::from_ref(&second), &[option]);
+        let mut refused = rig.start_coordinator_for_files(std::slice::from_ref(&second), &[option]);
         rig.check(
-            refused.exit().await.code() == Some(1),
+            refused.wait_for_exit().await.code() == Some(1),
             &format!("--- {option}: {}", refused.output()),
         );
         rig.check(
@@ -153,21 +160,21 @@ async fn earlier_results(sim: Sim) {
             ),
         );
     }
-    let mut refused = rig.coordinator_of(&["mr-0-9".into()], &[]);
-    let code = refused.exit().await.code();
+    let mut refused = rig.start_coordinator_for_files(&["mr-0-9".into()], &[]);
+    let code = refused.wait_for_exit().await.code();
     let is_explained = refused.output().contains("is a file of an earlier job");
     rig.check(
         code == Some(1) && is_explained && read_working_directory(&rig) == before,
         "--- a job whose input would be removed was not refused with an explanation",
     );
-    let job = rig.coordinator_of(&[second], &["--reducers=3"]);
-    rig.end_well([job, rig.early_worker("wc", &[])]).await;
+    let job = rig.start_coordinator_for_files(&[second], &["--reducers=3"]);
+    rig.wait_and_check_exit_statuses([job, rig.start_worker_with_connect_retry("wc", &[])]).await;
     let expected = [("old-mr-out-1", "j 1, I think"), ("old-mr-out-12", "mine")];
     let own = expected.map(|(name, text)| (name.to_owned(), text.as_bytes().to_vec())).into();
     let lines = read_results_and_check_user_files(&rig, &own);
     rig.check(lines == ["k 1", "l 1", "m 1", "n 1"], &format!("--- wrong output: {lines:?}"));
     rig.check(!rig.exists("mr-out-3"), "--- a result of the earlier job is left");
-    rig.passed();
+    rig.report_passed();
 }
 
 /// Shell commands with which users keep results. Afterwards, the files in `../kept` belong to the
@@ -185,13 +192,13 @@ const COMMANDS_THAT_KEEP_RESULTS: [&str; 6] = [
 /// Goal: results that a user has kept are never lost, however they were kept. Method: the test
 /// tries each way, and then runs another job that needs the same file name in their new directory.
 async fn kept_results(sim: Sim) {
-    let rig = Rig::new(&sim, "kept results");
+    let rig = JobHarness::new(&sim, "kept results");
     let [one, two] = ["one", "two"].map(|name| rig.write_input(name, name));
     let kept = rig.folder().join("../kept");
     for way in COMMANDS_THAT_KEEP_RESULTS {
         for program in ["mrsequential", "mrcoordinator"] {
-            let _step = rig.round(format!("{way}; {program}"));
-            rig.end_well([rig.start("mrsequential", &["wc", &one])]).await;
+            let _step = rig.begin_round(format!("{way}; {program}"));
+            rig.wait_and_check_exit_statuses([rig.start("mrsequential", &["wc", &one])]).await;
             let shell = Command::new("sh").args(["-c", way]).current_dir(rig.folder()).status();
             rig.check(shell.is_ok_and(|status| status.success()), "--- the shell command failed");
             let job = if program == "mrsequential" {
@@ -200,7 +207,7 @@ async fn kept_results(sim: Sim) {
                 let worker = rig.start_in(&kept, "mrworker", &["--retry=20", "wc"]);
                 vec![rig.start_in(&kept, program, &["--reducers=1", &two]), worker]
             };
-            rig.end_well(job).await;
+            rig.wait_and_check_exit_statuses(job).await;
             let read = |name| fs::read_to_string(kept.join(name)).unwrap_or_default();
             let found = ["old-mr-out-0", "mr-out-0"].map(read);
             rig.check(
@@ -210,12 +217,12 @@ async fn kept_results(sim: Sim) {
             fs::remove_file(&kept)
                 .or_else(|_| fs::remove_dir_all(&kept))
                 .expect("the file or directory exists");
-            rig.names().iter().for_each(|name| {
+            rig.file_names().iter().for_each(|name| {
                 fs::remove_file(rig.folder().join(name)).expect("a listed file still exists");
             });
         }
     }
-    rig.passed();
+    rig.report_passed();
 }
 
 const ROUNDS: usize = 40;
@@ -228,26 +235,26 @@ const JOB_MILLIS: u64 = 120;
 /// and its workers are interrupted twice at a random moment, by `kill -9` or as by Ctrl-C, and the
 /// job then runs to completion.
 async fn killed_job_leaves_only_results_and_user_files(sim: Sim) {
-    let rig = Rig::new(&sim, "killed among files");
+    let rig = JobHarness::new(&sim, "killed among files");
     let inputs: Vec<String> = (0..4)
         .map(|number| {
             rig.write_input(&format!("input-{number}"), "a few words\nfor a job\n".repeat(number))
         })
         .collect();
-    let correct = rig.sequential_of("wc", &inputs).await;
+    let correct = rig.run_sequential_on_files("wc", &inputs).await;
     let own = write_user_files(&rig);
     let mut rng = sim.rng("kills");
     for round in 0..ROUNDS {
         let way = [JobRunMode::Plain, JobRunMode::Checkpoint, JobRunMode::Sequential][round % 3];
-        let _step = rig.round(format!("round {round}, {way:?}"));
+        let _step = rig.begin_round(format!("round {round}, {way:?}"));
         for _ in 0..2 {
             kill_after_random_delay(way.start(&rig, &inputs), &mut rng).await;
         }
-        rig.end_well(way.start(&rig, &inputs)).await;
+        rig.wait_and_check_exit_statuses(way.start(&rig, &inputs)).await;
         let lines = read_results_and_check_user_files(&rig, &own);
         rig.check(lines == correct, &format!("--- wrong output: {lines:?}"));
     }
-    rig.passed();
+    rig.report_passed();
 }
 
 /// How a job is run: by a coordinator without or with a checkpoint, or by the sequential program.
@@ -260,7 +267,7 @@ enum JobRunMode {
 
 impl JobRunMode {
     /// Starts all processes of a job.
-    fn start(self, rig: &Rig, inputs: &[String]) -> Vec<Process> {
+    fn start(self, rig: &JobHarness, inputs: &[String]) -> Vec<Process> {
         let options: &[&str] = match self {
             JobRunMode::Sequential => {
                 rig.remove_results();
@@ -269,8 +276,9 @@ impl JobRunMode {
             JobRunMode::Checkpoint => &["--reducers=5", "--checkpoint=save", "--workers=2"],
             JobRunMode::Plain => &["--reducers=5", "--workers=2"],
         };
-        let workers = [(); 2].map(|()| rig.early_worker("wc", &["--threads=1", "--no-combine"]));
-        [rig.coordinator_of(inputs, options)].into_iter().chain(workers).collect()
+        let workers = [(); 2]
+            .map(|()| rig.start_worker_with_connect_retry("wc", &["--threads=1", "--no-combine"]));
+        [rig.start_coordinator_for_files(inputs, options)].into_iter().chain(workers).collect()
     }
 }
 
@@ -281,7 +289,7 @@ async fn kill_after_random_delay(processes: Vec<Process>, rng: &mut SmallRng) {
     if let Some(mut first) = processes.next() {
         if rng.random() {
             first.signal(Signal::SIGINT);
-            first.exit().await;
+            first.wait_for_exit().await;
         } else {
             first.kill().await;
         }
@@ -294,21 +302,21 @@ async fn kill_after_random_delay(processes: Vec<Process>, rng: &mut SmallRng) {
 /// Goal: a worker that is started in another directory writes its files in the directory of the
 /// coordinator, and leaves nothing where it was started. Method: such a worker finds the
 /// coordinator by the path of its socket.
-async fn other_directory(sim: Sim) {
-    let rig = Rig::new(&sim, "other directory");
+async fn worker_started_in_another_directory(sim: Sim) {
+    let rig = JobHarness::new(&sim, "other directory");
     let inputs = [rig.write_input("input", "some words, some more\n")];
-    let correct = rig.sequential_of("wc", &inputs).await;
+    let correct = rig.run_sequential_on_files("wc", &inputs).await;
     let elsewhere = rig.folder().join("elsewhere/deeper");
     fs::create_dir_all(&elsewhere).expect("a folder can be made");
     let arguments = to_owned_arguments(&["--retry=20", "--coordinator=../../mr-socket", "wc"]);
     let worker = rig.start_in(&elsewhere, "mrworker", &arguments);
-    rig.end_well([rig.coordinator_of(&inputs, &[]), worker]).await;
-    rig.check_merged("wc", &correct);
+    rig.wait_and_check_exit_statuses([rig.start_coordinator_for_files(&inputs, &[]), worker]).await;
+    rig.check_merged_output("wc", &correct);
     rig.check(
         fs::read_dir(&elsewhere).expect("the file or directory exists").count() == 0,
         "--- the worker left files in the directory in which it was started",
     );
-    rig.passed();
+    rig.report_passed();
 }
 
 /// A checkpoint written by a coordinator of the first release, which was killed after the first of
@@ -321,7 +329,7 @@ const OLDER_INTERMEDIATE: &[u8] = b"\x10\0\0\0\xe6\x1fX)\xfd\\\xd1-\x8c\x06\xd3\
 /// Goal: a job that the first release started can be resumed. Method: the test provides its
 /// checkpoint and the one intermediate file that was finished.
 async fn older_checkpoint(sim: Sim) {
-    let rig = Rig::new(&sim, "older checkpoint");
+    let rig = JobHarness::new(&sim, "older checkpoint");
     let long_ago = std::time::UNIX_EPOCH + Duration::from_secs(1_600_000_000);
     let inputs = [("a", "one two two\n"), ("b", "two three\n")].map(|(name, text)| {
         let name = rig.write_input(name, text);
@@ -335,20 +343,23 @@ async fn older_checkpoint(sim: Sim) {
     fs::write(rig.folder().join("save"), OLDER_CHECKPOINT).expect("the file can be written");
     fs::write(rig.folder().join("mr-0-0"), OLDER_INTERMEDIATE).expect("the file can be written");
     let mut coordinator =
-        rig.coordinator_of(&inputs, &["--reducers=1", "--checkpoint=save", "--json"]);
-    let worker = rig.early_worker("wc", &[]);
-    let status = coordinator.exit().await;
+        rig.start_coordinator_for_files(&inputs, &["--reducers=1", "--checkpoint=save", "--json"]);
+    let worker = rig.start_worker_with_connect_retry("wc", &[]);
+    let status = coordinator.wait_for_exit().await;
     let output = coordinator.output();
     if status.success() && output.contains("\"attempts\":0") {
-        rig.end_well([worker]).await;
+        rig.wait_and_check_exit_statuses([worker]).await;
         rig.sim.skip("this scheduler does not count its attempts, which is optional");
     }
     rig.check(
         status.success() && output.contains("\"attempts\":2"),
         &format!("--- {status}: {output}"),
     );
-    rig.end_well([worker]).await;
-    rig.check(rig.merged() == ["one 1", "three 1", "two 3"], &format!("--- {:?}", rig.merged()));
-    rig.check_clean();
-    rig.passed();
+    rig.wait_and_check_exit_statuses([worker]).await;
+    rig.check(
+        rig.merged_output_lines() == ["one 1", "three 1", "two 3"],
+        &format!("--- {:?}", rig.merged_output_lines()),
+    );
+    rig.check_no_leftover_files();
+    rig.report_passed();
 }

@@ -104,7 +104,7 @@ impl Process {
     }
 
     /// Waits until the process has exited, and returns its status.
-    pub async fn exit(&mut self) -> ExitStatus {
+    pub async fn wait_for_exit(&mut self) -> ExitStatus {
         let status = self.child.wait().await.expect("our own process can be waited for");
         if let Some(listener) = &mut self.listener {
             listener.await.expect("the task that reads standard error does not panic");
@@ -115,8 +115,8 @@ impl Process {
     }
 
     /// Returns the exit status, or `None` if the process does not exit within `time`.
-    pub async fn exit_within(&mut self, time: Duration) -> Option<ExitStatus> {
-        tokio::time::timeout(time, self.exit()).await.ok()
+    pub async fn wait_for_exit_within(&mut self, time: Duration) -> Option<ExitStatus> {
+        tokio::time::timeout(time, self.wait_for_exit()).await.ok()
     }
 
     /// Returns everything written so far to standard output and standard error.
@@ -153,5 +153,17 @@ async fn log_stderr_and_fail_on_panic(
     place.record_outputs_closed();
     if let Some(panic) = listener.end() {
         sim.note_failure(FailureKind::Panic, panic.message, &panic.file, panic.line);
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Process {
+    pub async fn exit(&mut self) -> ExitStatus {
+        self.wait_for_exit().await
+    }
+
+    pub async fn exit_within(&mut self, time: Duration) -> Option<ExitStatus> {
+        self.wait_for_exit_within(time).await
     }
 }

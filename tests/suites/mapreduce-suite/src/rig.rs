@@ -13,7 +13,7 @@ use std::{
 
 use mapreduce::corpus;
 use protocol::Section;
-use simulator::{Sim, Step};
+use simulator::{Sim, StepGuard};
 use tempfile::TempDir;
 
 use super::{
@@ -31,9 +31,9 @@ const COURSE_BOOKS_PATH: &str = "../shared/corpus";
 /// The seed for generating input texts if the course's books are not available.
 const SEED: u64 = 6824;
 
-/// A working directory and everything needed to run jobs in it. Dropping it removes all its files.
-/// Each process is killed when its own handle is dropped.
-pub struct Rig {
+/// The harness of a MapReduce test: a working directory and everything needed to run jobs in it.
+/// Dropping it removes all its files. Each process is killed when its own handle is dropped.
+pub struct JobHarness {
     pub(super) sim: Sim,
     /// Title of the test.
     name: &'static str,
@@ -46,7 +46,7 @@ pub struct Rig {
     started: ProcessList,
 }
 
-impl Rig {
+impl JobHarness {
     /// Sets up the input files and prints the test's title.
     pub fn new(sim: &Sim, name: &'static str) -> Self {
         Self::in_folder(sim, name, tempfile::tempdir().expect("a temporary directory can be made"))
@@ -63,13 +63,13 @@ impl Rig {
         fs::create_dir(root.path().join("mr-tmp")).expect("a subdirectory can be made");
         fs::create_dir(root.path().join("logs")).expect("a subdirectory can be made");
         if prints_script_lines(sim) {
-            sim.begin(&format!("*** Starting {name} test."));
+            sim.begin_section(&format!("*** Starting {name} test."));
         }
         let started = ProcessList::default();
         let (reported, clock) = (started.clone(), sim.clone());
-        sim.report_servers_by(move || reported.report(&clock));
+        sim.set_server_state_reporter(move || reported.report(&clock));
         let counted = started.clone();
-        sim.count_by(move || counted.progress());
+        sim.set_work_done_reporter(move || counted.progress());
         let (files, real_books) = books;
         Self { sim: sim.clone(), name, root, files, real_books, started }
     }
@@ -102,8 +102,8 @@ impl Rig {
         let is_named = |argument: &&_| {
             AsRef::<OsStr>::as_ref(*argument).to_string_lossy().starts_with("--journal")
         };
-        let has_journal = program == COORDINATOR
-            && !arguments.iter().any(|argument| is_named(&argument));
+        let has_journal =
+            program == COORDINATOR && !arguments.iter().any(|argument| is_named(&argument));
         self.start_with_log_file(
             &programs_directory().join(program),
             folder,
@@ -115,7 +115,7 @@ impl Rig {
 
     /// Starts a program of the lab after a shell command that sets up limits or signals, such as
     /// `ulimit -n 64`.
-    pub fn start_after(
+    pub fn start_after_shell_command(
         &self,
         order: &str,
         program: &str,
@@ -158,18 +158,18 @@ impl Rig {
     /// Starts a new round, which is one of several jobs or cases in a test. If this round fails,
     /// the report omits the processes of earlier rounds.
     #[track_caller]
-    pub fn round(&self, what: impl Display) -> Step {
+    pub fn begin_round(&self, what: impl Display) -> StepGuard {
         self.started.hide_exited_processes();
-        self.sim.step(what)
+        self.sim.begin_step(what)
     }
 
     /// Starts a coordinator for all books.
     pub fn coordinator(&self, options: &[&str]) -> Process {
-        self.coordinator_of(&self.files, options)
+        self.start_coordinator_for_files(&self.files, options)
     }
 
     /// Starts a coordinator for these files.
-    pub fn coordinator_of(&self, files: &[String], options: &[&str]) -> Process {
+    pub fn start_coordinator_for_files(&self, files: &[String], options: &[&str]) -> Process {
         let mut arguments = to_owned_arguments(options);
         arguments.extend_from_slice(files);
         self.start(COORDINATOR, &arguments)
@@ -206,7 +206,7 @@ impl Rig {
     }
 
     /// Starts a worker that waits for the coordinator if it is not running yet.
-    pub fn early_worker(&self, app: &str, options: &[&str]) -> Process {
+    pub fn start_worker_with_connect_retry(&self, app: &str, options: &[&str]) -> Process {
         self.start(
             WORKER,
             &[
@@ -243,19 +243,19 @@ impl Rig {
 
     /// Runs the sequential reference program on all books, and returns all output lines in byte
     /// order.
-    pub async fn sequential(&self, app: &str) -> Vec<String> {
-        self.sequential_of(app, &self.files).await
+    pub async fn run_sequential(&self, app: &str) -> Vec<String> {
+        self.run_sequential_on_files(app, &self.files).await
     }
 
     /// Runs the sequential reference program on these files, and returns all output lines in byte
     /// order. The output files are removed.
-    pub async fn sequential_of(&self, app: &str, files: &[String]) -> Vec<String> {
+    pub async fn run_sequential_on_files(&self, app: &str, files: &[String]) -> Vec<String> {
         self.remove_outputs();
         let mut process = self.start(SEQUENTIAL, &[&[app.to_owned()], files].concat());
-        let status = process.exit().await;
+        let status = process.wait_for_exit().await;
         self.sim
             .check(status.success(), format!("mrsequential {app}: {status}\n{}", process.output()));
-        let correct = self.merged();
+        let correct = self.merged_output_lines();
         self.remove_outputs();
         correct
     }
@@ -271,14 +271,14 @@ impl Rig {
     }
 
     fn remove_files_matching(&self, unwanted: impl Fn(&str) -> bool) {
-        for name in self.names().iter().filter(|name| unwanted(name)) {
+        for name in self.file_names().iter().filter(|name| unwanted(name)) {
             fs::remove_file(self.folder().join(name)).expect("a listed file still exists");
         }
     }
 
     /// Returns all nonempty lines of `mr-out*` in byte order.
-    pub fn merged(&self) -> Vec<String> {
-        let outputs = self.names().into_iter().filter(|name| name.starts_with("mr-out"));
+    pub fn merged_output_lines(&self) -> Vec<String> {
+        let outputs = self.file_names().into_iter().filter(|name| name.starts_with("mr-out"));
         let texts = outputs
             .map(|name| fs::read_to_string(self.folder().join(name)).expect("outputs can be read"));
         let mut lines: Vec<String> =
@@ -289,7 +289,7 @@ impl Rig {
     }
 
     /// Returns the names of all files in the working directory.
-    pub fn names(&self) -> Vec<String> {
+    pub fn file_names(&self) -> Vec<String> {
         let entries = fs::read_dir(self.folder()).expect("the working directory is there");
         let mut names: Vec<String> = entries
             .map(|entry| {
@@ -308,7 +308,7 @@ impl Rig {
     /// Waits until other processes have made `condition` true.
     #[track_caller]
     pub fn wait_until(&self, what: &str, condition: impl Fn() -> bool) -> impl Future<Output = ()> {
-        let step = self.sim.step(format!("waiting until {what}"));
+        let step = self.sim.begin_step(format!("waiting until {what}"));
         async move {
             while !condition() {
                 tokio::time::sleep(POLL_INTERVAL).await;
@@ -342,10 +342,11 @@ impl Rig {
         }
     }
 
-    /// Compares the merged output with the reference.
+    /// Checks that the sorted, nonempty lines of `mr-out*` equal `correct`, the output of the
+    /// sequential reference program.
     #[track_caller]
-    pub fn check_merged(&self, app: &str, correct: &[String]) {
-        let merged = self.merged();
+    pub fn check_merged_output(&self, app: &str, correct: &[String]) {
+        let merged = self.merged_output_lines();
         let message = format!("--- {app} output is not the same as mr-correct-{app}.txt");
         self.check(
             merged == correct,
@@ -355,8 +356,8 @@ impl Rig {
 
     /// Checks that nothing is left but the results and the applications' own files.
     #[track_caller]
-    pub fn check_clean(&self) {
-        let names = self.names();
+    pub fn check_no_leftover_files(&self) {
+        let names = self.file_names();
         let left: Vec<_> = names
             .iter()
             .filter(|name| !name.starts_with("mr-out-") && !name.starts_with("mr-worker-"))
@@ -367,9 +368,9 @@ impl Rig {
     /// Waits for all of `workers` to exit, and checks their exit statuses. The course ignores exit
     /// statuses, and its own skeleton exits with status 1 once the coordinator is gone, so an
     /// official test only warns of a failure status.
-    pub async fn end_well(&self, workers: impl IntoIterator<Item = Process>) {
+    pub async fn wait_and_check_exit_statuses(&self, workers: impl IntoIterator<Item = Process>) {
         for mut worker in workers {
-            let status = worker.exit().await;
+            let status = worker.wait_for_exit().await;
             if self.sim.checks().is_strict() {
                 self.check(
                     status.success(),
@@ -385,8 +386,8 @@ impl Rig {
     }
 
     /// Reports that the test has passed.
-    pub fn passed(&self) {
-        self.sim.passed(Section {
+    pub fn report_passed(&self) {
+        self.sim.report_section_passed(Section {
             title: format!("*** Starting {} test.", self.name),
             warning: String::new(),
             line: format!("--- {} test: PASS", self.name),
@@ -495,4 +496,64 @@ fn link_books(folder: &Path, root: &Path) {
         }
     }
     assert!(count > 0, "there is no *.txt in {}", folder.display());
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl JobHarness {
+    pub fn start_after(
+        &self,
+        order: &str,
+        program: &str,
+        arguments: &[impl AsRef<OsStr>],
+    ) -> Process {
+        self.start_after_shell_command(order, program, arguments)
+    }
+
+    #[track_caller]
+    pub fn round(&self, what: impl Display) -> StepGuard {
+        self.begin_round(what)
+    }
+
+    pub fn coordinator_of(&self, files: &[String], options: &[&str]) -> Process {
+        self.start_coordinator_for_files(files, options)
+    }
+
+    pub fn early_worker(&self, app: &str, options: &[&str]) -> Process {
+        self.start_worker_with_connect_retry(app, options)
+    }
+
+    pub async fn sequential(&self, app: &str) -> Vec<String> {
+        self.run_sequential(app).await
+    }
+
+    pub async fn sequential_of(&self, app: &str, files: &[String]) -> Vec<String> {
+        self.run_sequential_on_files(app, files).await
+    }
+
+    pub fn merged(&self) -> Vec<String> {
+        self.merged_output_lines()
+    }
+
+    pub fn names(&self) -> Vec<String> {
+        self.file_names()
+    }
+
+    #[track_caller]
+    pub fn check_merged(&self, app: &str, correct: &[String]) {
+        self.check_merged_output(app, correct);
+    }
+
+    #[track_caller]
+    pub fn check_clean(&self) {
+        self.check_no_leftover_files();
+    }
+
+    pub async fn end_well(&self, workers: impl IntoIterator<Item = Process>) {
+        self.wait_and_check_exit_statuses(workers).await;
+    }
+
+    pub fn passed(&self) {
+        self.report_passed();
+    }
 }

@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use simulator::{Case, Sim, cases};
 
-use super::rig::Rig;
+use super::rig::JobHarness;
 
 pub(super) const CASES: &[Case] = cases! {
-    "1" Extra "known answers" known_answers "*** Starting known answers test.";
+    "1" Extra "known answers" course_books_give_known_results "*** Starting known answers test.";
     "1" Extra "one worker" one_worker "*** Starting one worker test.";
     "1" Extra "more workers than tasks" more_workers_than_tasks "*** Starting more workers than tasks test.";
     "1" Extra "more files than workers" more_files_than_workers "*** Starting more files than workers test.";
     "1" Extra "empty files" empty_files "*** Starting empty files test.";
     "1" Extra "strange keys" strange_keys "*** Starting strange keys test.";
-    "1" Extra "workers leave in time" workers_leave_in_time "*** Starting workers leave in time test.";
+    "1" Extra "workers leave in time" workers_exit_promptly_after_the_job "*** Starting workers leave in time test.";
 };
 
 /// How long a worker may keep running after the job is done. A worker that polls once a second
@@ -24,10 +24,10 @@ const WORKER_EXIT_TIME_MAX: Duration = Duration::from_secs(5);
 /// Goal: the course's books give the same results as with the course's programs. Method: the test
 /// counts and indexes the words and compares with known results. For other books, no results are
 /// known.
-async fn known_answers(sim: Sim) {
-    let rig = Rig::new(&sim, "known answers");
+async fn course_books_give_known_results(sim: Sim) {
+    let rig = JobHarness::new(&sim, "known answers");
     if rig.real_books {
-        let counts = rig.sequential("wc").await;
+        let counts = rig.run_sequential("wc").await;
         let first = ["A 509", "ABOUT 2", "ACT 8", "ACTRESS 1", "ACTUAL 8", "ADLER 1"];
         rig.check(
             counts.len() == 22_107 && counts.starts_with(&first.map(str::to_owned)),
@@ -50,12 +50,12 @@ async fn known_answers(sim: Sim) {
             sizes == [2190, 2177, 2173, 2215, 2233, 2209, 2248, 2194, 2251, 2217],
             "--- the numbers of lines per output file differ from the expected numbers",
         );
-        let indexed = rig.sequential("indexer").await;
+        let indexed = rig.run_sequential("indexer").await;
         rig.check(
             indexed.len() == 22_107 && indexed[0] == format!("A 8 {}", rig.files.join(",")),
             "--- the output of the indexer is wrong",
         );
-        let facts = rig.sequential("nocrash").await;
+        let facts = rig.run_sequential("nocrash").await;
         let sizes = "c 138885 139054 412665 441033 453168 540174 581863 594262";
         let expected = [
             format!("a {}", rig.files.join(" ")),
@@ -65,125 +65,137 @@ async fn known_answers(sim: Sim) {
         ];
         rig.check(facts == expected, &format!("--- nocrash: {facts:?}"));
     }
-    rig.passed();
+    rig.report_passed();
 }
 
 /// Runs a job over all books, and returns how many lines each partition has.
-async fn run_job_and_count_lines_per_partition(rig: &Rig, app: &str, workers: usize) -> Vec<usize> {
+async fn run_job_and_count_lines_per_partition(
+    rig: &JobHarness,
+    app: &str,
+    workers: usize,
+) -> Vec<usize> {
     let coordinator = rig.coordinator(&[&format!("--workers={workers}")]);
-    let workers: Vec<_> = (0..workers).map(|_| rig.early_worker(app, &["--threads=1"])).collect();
-    rig.end_well([coordinator].into_iter().chain(workers)).await;
+    let workers: Vec<_> =
+        (0..workers).map(|_| rig.start_worker_with_connect_retry(app, &["--threads=1"])).collect();
+    rig.wait_and_check_exit_statuses([coordinator].into_iter().chain(workers)).await;
     let text = |reduce| std::fs::read_to_string(rig.folder().join(format!("mr-out-{reduce}")));
     (0..10).map(|reduce| text(reduce).unwrap_or_default().lines().count()).collect()
 }
 
 /// Goal: one worker is enough. Method: one worker processes all books.
 async fn one_worker(sim: Sim) {
-    let rig = Rig::new(&sim, "one worker");
-    let correct = rig.sequential("indexer").await;
+    let rig = JobHarness::new(&sim, "one worker");
+    let correct = rig.run_sequential("indexer").await;
     run_job_and_count_lines_per_partition(&rig, "indexer", 1).await;
-    rig.check_merged("indexer", &correct);
-    rig.check_clean();
-    rig.passed();
+    rig.check_merged_output("indexer", &correct);
+    rig.check_no_leftover_files();
+    rig.report_passed();
 }
 
 /// Goal: idle workers do no harm. Method: six workers run a job with one file and three reduce
 /// tasks.
 async fn more_workers_than_tasks(sim: Sim) {
-    let rig = Rig::new(&sim, "more workers than tasks");
+    let rig = JobHarness::new(&sim, "more workers than tasks");
     let file = &rig.files[..1];
-    let correct = rig.sequential_of("wc", file).await;
-    let coordinator = rig.coordinator_of(file, &["--reducers=3", "--workers=6"]);
-    let workers: Vec<_> = (0..6).map(|_| rig.early_worker("wc", &["--threads=1"])).collect();
-    rig.end_well([coordinator].into_iter().chain(workers)).await;
-    rig.check_merged("wc", &correct);
-    rig.check_clean();
-    rig.passed();
+    let correct = rig.run_sequential_on_files("wc", file).await;
+    let coordinator = rig.start_coordinator_for_files(file, &["--reducers=3", "--workers=6"]);
+    let workers: Vec<_> =
+        (0..6).map(|_| rig.start_worker_with_connect_retry("wc", &["--threads=1"])).collect();
+    rig.wait_and_check_exit_statuses([coordinator].into_iter().chain(workers)).await;
+    rig.check_merged_output("wc", &correct);
+    rig.check_no_leftover_files();
+    rig.report_passed();
 }
 
 /// Goal: every file is read once, however many there are. Method: two workers process sixty files.
 async fn more_files_than_workers(sim: Sim) {
-    let rig = Rig::new(&sim, "more files than workers");
+    let rig = JobHarness::new(&sim, "more files than workers");
     let text = |number| format!("every file says this, and {}\n", "more ".repeat(number));
     let files: Vec<String> =
         (0..60).map(|number| rig.write_input(&format!("file-{number:02}"), text(number))).collect();
-    let correct = rig.sequential_of("wc", &files).await;
-    let coordinator = rig.coordinator_of(&files, &["--workers=2"]);
-    let workers = [(); 2].map(|()| rig.early_worker("wc", &["--threads=1"]));
-    rig.end_well([coordinator].into_iter().chain(workers)).await;
-    rig.check_merged("wc", &correct);
-    rig.check(rig.merged().contains(&"every 60".to_owned()), "--- a file was lost");
-    rig.check_clean();
-    rig.passed();
+    let correct = rig.run_sequential_on_files("wc", &files).await;
+    let coordinator = rig.start_coordinator_for_files(&files, &["--workers=2"]);
+    let workers = [(); 2].map(|()| rig.start_worker_with_connect_retry("wc", &["--threads=1"]));
+    rig.wait_and_check_exit_statuses([coordinator].into_iter().chain(workers)).await;
+    rig.check_merged_output("wc", &correct);
+    rig.check(rig.merged_output_lines().contains(&"every 60".to_owned()), "--- a file was lost");
+    rig.check_no_leftover_files();
+    rig.report_passed();
 }
 
 /// Goal: an empty file is valid input. Method: the test uses an empty file among other files, and
 /// then alone.
 async fn empty_files(sim: Sim) {
-    let rig = Rig::new(&sim, "empty files");
+    let rig = JobHarness::new(&sim, "empty files");
     let empty = rig.write_input("empty", "");
     for files in [vec![empty.clone(), rig.files[0].clone(), empty.clone()], vec![empty]] {
-        let correct = rig.sequential_of("wc", &files).await;
+        let correct = rig.run_sequential_on_files("wc", &files).await;
         for options in [&[][..], &["--split-bytes=1000"]] {
-            let coordinator = rig.coordinator_of(&files, options);
-            let worker = rig.early_worker("wc", &[]);
-            rig.end_well([coordinator, worker]).await;
-            rig.check_merged("wc", &correct);
+            let coordinator = rig.start_coordinator_for_files(&files, options);
+            let worker = rig.start_worker_with_connect_retry("wc", &[]);
+            rig.wait_and_check_exit_statuses([coordinator, worker]).await;
+            rig.check_merged_output("wc", &correct);
         }
     }
-    rig.check_clean();
-    rig.passed();
+    rig.check_no_leftover_files();
+    rig.report_passed();
 }
 
 /// Goal: keys with spaces, line breaks or characters of any script arrive unchanged. Method: one
 /// application uses file names as keys, and another uses lines of text.
 async fn strange_keys(sim: Sim) {
-    let rig = Rig::new(&sim, "strange keys");
+    let rig = JobHarness::new(&sim, "strange keys");
     let names =
         ["a b", " leading", "line\nbreak", "naïve 日本語", "quo\"te'", "-dash", "tab\there"];
     let text = "two  spaces\nÆther and Øre\nתבה\n\ttab\ntwo  spaces\n";
     let files: Vec<String> = names.iter().map(|name| rig.write_input(name, text)).collect();
     for app in ["early_exit", "grep:[^x]", "wc", "indexer"] {
-        let correct = rig.sequential_of(app, &files).await;
-        let coordinator = rig.coordinator_of(&files, &["--reducers=4", "--workers=2"]);
-        let workers = [(); 2].map(|()| rig.early_worker(app, &["--threads=1", "--no-combine"]));
-        rig.end_well([coordinator].into_iter().chain(workers)).await;
-        rig.check_merged(app, &correct);
+        let correct = rig.run_sequential_on_files(app, &files).await;
+        let coordinator = rig.start_coordinator_for_files(&files, &["--reducers=4", "--workers=2"]);
+        let workers = [(); 2]
+            .map(|()| rig.start_worker_with_connect_retry(app, &["--threads=1", "--no-combine"]));
+        rig.wait_and_check_exit_statuses([coordinator].into_iter().chain(workers)).await;
+        rig.check_merged_output(app, &correct);
     }
-    rig.check(rig.merged().iter().any(|line| line.starts_with("Æther 7 ")), "--- a word was lost");
-    rig.check_clean();
-    rig.passed();
+    rig.check(
+        rig.merged_output_lines().iter().any(|line| line.starts_with("Æther 7 ")),
+        "--- a word was lost",
+    );
+    rig.check_no_leftover_files();
+    rig.report_passed();
 }
 
 /// Goal: when the job is done, every worker exits promptly and successfully. Method: four workers
 /// run, most of which have nothing to do. The results must exist before the coordinator exits.
-async fn workers_leave_in_time(sim: Sim) {
-    let rig = Rig::new(&sim, "workers leave in time");
+async fn workers_exit_promptly_after_the_job(sim: Sim) {
+    let rig = JobHarness::new(&sim, "workers leave in time");
     let mut coordinator = rig.coordinator(&["--workers=4"]);
-    let mut workers = [(); 4].map(|()| rig.early_worker("early_exit", &["--threads=1"]));
+    let mut workers =
+        [(); 4].map(|()| rig.start_worker_with_connect_retry("early_exit", &["--threads=1"]));
     // Wait for one line per input file, because a partition without lines may have no output file.
-    rig.wait_until("all results are there", || rig.merged().len() == rig.files.len()).await;
+    rig.wait_until("all results are there", || rig.merged_output_lines().len() == rig.files.len())
+        .await;
     let end = sim.now();
     for worker in &mut workers {
         let left = (end + WORKER_EXIT_TIME_MAX).saturating_sub(sim.now());
-        let status = worker.exit_within(left).await;
+        let status = worker.wait_for_exit_within(left).await;
         rig.check(
             status.is_some_and(|status| status.success()),
             &format!("--- a worker did not exit successfully in time: {status:?}"),
         );
     }
-    let status = coordinator.exit_within(WORKER_EXIT_TIME_MAX).await;
+    let status = coordinator.wait_for_exit_within(WORKER_EXIT_TIME_MAX).await;
     rig.check(
         status.is_some_and(|status| status.success()),
         &format!("--- the coordinator did not exit successfully in time: {status:?}"),
     );
     // A worker that starts after the job has ended must exit at once.
     let mut late = rig.worker("wc");
-    let status = late.exit_within(WORKER_EXIT_TIME_MAX).await;
+    let status = late.wait_for_exit_within(WORKER_EXIT_TIME_MAX).await;
     rig.check(
         status.is_some_and(|status| status.code() == Some(1)),
         &format!("--- a worker that was started after the job had ended should exit with status 1, but its status is {status:?}"),
     );
     rig.check(late.output().contains("no coordinator at mr-socket"), &late.output());
-    rig.passed();
+    rig.report_passed();
 }

@@ -9,7 +9,7 @@ use simulator::{Case, Sim, cases};
 
 use super::{
     process::Process,
-    rig::{Rig, first_difference},
+    rig::{JobHarness, first_difference},
 };
 
 /// The part under which these tests are registered.
@@ -26,19 +26,19 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 async fn mr_wc(sim: Sim) {
-    let rig = Rig::new(&sim, "wc");
-    let correct = rig.sequential("wc").await;
+    let rig = JobHarness::new(&sim, "wc");
+    let correct = rig.run_sequential("wc").await;
     check_output(&rig, &run_job_and_read_output(&rig, "wc", 3).await, &correct);
 }
 
 async fn mr_indexer(sim: Sim) {
-    let rig = Rig::new(&sim, "indexer");
-    let correct = rig.sequential("indexer").await;
+    let rig = JobHarness::new(&sim, "indexer");
+    let correct = rig.run_sequential("indexer").await;
     check_output(&rig, &run_job_and_read_output(&rig, "indexer", 2).await, &correct);
 }
 
 async fn mr_map_parallel(sim: Sim) {
-    let rig = Rig::new(&sim, "map parallelism");
+    let rig = JobHarness::new(&sim, "map parallelism");
     let output = run_job_and_read_output(&rig, "mtiming", 2).await.join("\n");
     let workers = output.matches("times-").count();
     rig.check(workers == 2, &format!("saw {workers} worker(s) instead of 2"));
@@ -46,14 +46,14 @@ async fn mr_map_parallel(sim: Sim) {
 }
 
 async fn mr_reduce_parallel(sim: Sim) {
-    let rig = Rig::new(&sim, "reduce parallelism");
+    let rig = JobHarness::new(&sim, "reduce parallelism");
     let output = run_job_and_read_output(&rig, "rtiming", 2).await.join("\n");
     let parallel = Regex::new("[a-z] 2").expect("the expression is valid");
     rig.check(parallel.find_iter(&output).count() >= 2, "too few parallel reduces");
 }
 
 async fn mr_job_count(sim: Sim) {
-    let rig = Rig::new(&sim, "job count");
+    let rig = JobHarness::new(&sim, "job count");
     let output = run_job_and_read_output(&rig, "jobcount", 4).await.join("\n");
     let expected = format!("a {}", rig.files.len());
     rig.check(
@@ -64,14 +64,14 @@ async fn mr_job_count(sim: Sim) {
 
 /// The output must be complete as soon as any process has exited.
 async fn mr_early_exit(sim: Sim) {
-    let rig = Rig::new(&sim, "early exit");
+    let rig = JobHarness::new(&sim, "early exit");
     let mut processes = vec![rig.start_coordinator_expecting(4).await];
     processes.extend((0..4).map(|_| rig.worker("early_exit")));
-    select_all(processes.iter_mut().map(|process| Box::pin(process.exit()))).await;
+    select_all(processes.iter_mut().map(|process| Box::pin(process.wait_for_exit()))).await;
     let first = sorted_output_lines(&rig);
     wait_for_success(&rig, &mut processes[0]).await;
     for worker in &mut processes[1..] {
-        worker.exit().await;
+        worker.wait_for_exit().await;
     }
     let last = sorted_output_lines(&rig);
     let difference = first_difference(&first, &last);
@@ -82,11 +82,11 @@ async fn mr_early_exit(sim: Sim) {
 }
 
 async fn mr_crash_worker(sim: Sim) {
-    let rig = Rig::new(&sim, "crash");
-    let correct = rig.sequential("nocrash").await;
+    let rig = JobHarness::new(&sim, "crash");
+    let correct = rig.run_sequential("nocrash").await;
     let mut coordinator = rig.start_coordinator_expecting(0).await;
     let keep_replacing = async || loop {
-        rig.worker("crash").exit().await;
+        rig.worker("crash").wait_for_exit().await;
         // Workers that find the job done exit at once, and must not be restarted in a busy loop.
         tokio::time::sleep(Duration::from_millis(20)).await;
     };
@@ -98,21 +98,21 @@ async fn mr_crash_worker(sim: Sim) {
 }
 
 /// Runs a job, and returns its output as it is when the coordinator has exited.
-async fn run_job_and_read_output(rig: &Rig, app: &str, workers: usize) -> Vec<String> {
+async fn run_job_and_read_output(rig: &JobHarness, app: &str, workers: usize) -> Vec<String> {
     let mut coordinator = rig.start_coordinator_expecting(workers).await;
     let _workers: Vec<Process> = (0..workers).map(|_| rig.worker(app)).collect();
     wait_for_success(rig, &mut coordinator).await;
     sorted_output_lines(rig)
 }
 
-async fn wait_for_success(rig: &Rig, coordinator: &mut Process) {
-    let status = coordinator.exit().await;
+async fn wait_for_success(rig: &JobHarness, coordinator: &mut Process) {
+    let status = coordinator.wait_for_exit().await;
     rig.check(status.success(), &format!("mrcoordinator: {status}\n{}", coordinator.output()));
 }
 
 /// Returns the sorted lines of `mr-out-0` to `mr-out-9`, including empty ones.
 #[track_caller]
-fn sorted_output_lines(rig: &Rig) -> Vec<String> {
+fn sorted_output_lines(rig: &JobHarness) -> Vec<String> {
     let read = |number| std::fs::read(rig.folder().join(format!("mr-out-{number}"))).ok();
     let files: Vec<Vec<u8>> = (0..10).filter_map(read).collect();
     rig.check(!files.is_empty(), "reduce created no mr-out-X output files!");
@@ -125,7 +125,7 @@ fn sorted_output_lines(rig: &Rig) -> Vec<String> {
 }
 
 #[track_caller]
-fn check_output(rig: &Rig, output: &[String], correct: &[String]) {
+fn check_output(rig: &JobHarness, output: &[String], correct: &[String]) {
     let difference = first_difference(output, correct);
     rig.check(output == correct, &format!("incorrect combined reduce output\n{difference}"));
 }

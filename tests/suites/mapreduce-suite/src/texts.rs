@@ -8,33 +8,37 @@ use std::{
 
 use simulator::{Case, Sim, cases};
 
-use super::{bad_input::check_refused, rig::Rig};
+use super::{bad_input::check_refused, rig::JobHarness};
 
 pub(super) const CASES: &[Case] = cases! {
-    "1" Extra "lines as grep has them" lines "*** Starting lines as grep has them test.";
+    "1" Extra "lines as grep has them" input_is_split_into_lines_as_in_grep "*** Starting lines as grep has them test.";
     "1" Extra "encodings" encodings "*** Starting encodings test.";
-    "1" Extra "not text" not_text "*** Starting not text test.";
-    "1" Extra "too large" too_large "*** Starting too large test.";
+    "1" Extra "not text" invalid_text_is_reported "*** Starting not text test.";
+    "1" Extra "too large" oversized_job_is_refused "*** Starting too large test.";
 };
 
 /// Checks a job's output with the sequential program, and with a coordinator and a worker on whole
 /// files and on pieces.
 async fn check_sequential_and_distributed_output(
-    rig: &Rig,
+    rig: &JobHarness,
     app: &str,
     files: &[String],
     splits: &[&str],
     expected: &[&str],
 ) {
-    let found = rig.sequential_of(app, files).await;
+    let found = rig.run_sequential_on_files(app, files).await;
     rig.check(
         found == expected,
         &format!("--- mrsequential {app}: {found:?} instead of {expected:?}"),
     );
     for split in [&[][..]].into_iter().chain(splits.chunks(1)) {
-        let _step = rig.round(format!("{app} {split:?}"));
-        rig.end_well([rig.coordinator_of(files, split), rig.early_worker(app, &[])]).await;
-        let found = rig.merged();
+        let _step = rig.begin_round(format!("{app} {split:?}"));
+        rig.wait_and_check_exit_statuses([
+            rig.start_coordinator_for_files(files, split),
+            rig.start_worker_with_connect_retry(app, &[]),
+        ])
+        .await;
+        let found = rig.merged_output_lines();
         rig.check(
             found == expected,
             &format!("--- {app} {split:?}: {found:?} instead of {expected:?}"),
@@ -48,8 +52,8 @@ const SPLIT_OPTIONS: &[&str] = &["--split-bytes=5", "--split-bytes=8"];
 
 /// Goal: the lines are the same as those that `grep` finds. Method: the test uses files with and
 /// without empty lines, and both kinds of line ending.
-async fn lines(sim: Sim) {
-    let rig = Rig::new(&sim, "lines as grep has them");
+async fn input_is_split_into_lines_as_in_grep(sim: Sim) {
+    let rig = JobHarness::new(&sim, "lines as grep has them");
     let three = [rig.write_input("three", "one\ntwo\nthree\n")];
     check_sequential_and_distributed_output(&rig, "grep:^$", &three, SPLIT_OPTIONS, &[]).await;
     let gaps = [rig.write_input("gaps", "one\n\ntwo\n\n")];
@@ -78,14 +82,14 @@ async fn lines(sim: Sim) {
         &["../windows:  (1x)"],
     )
     .await;
-    rig.passed();
+    rig.report_passed();
 }
 
 /// Goal: a text gives the same results in every encoding. Method: the test counts words, builds an
 /// index and searches lines in UTF-8 with and without a byte order mark, and in UTF-16 with both
 /// byte orders.
 async fn encodings(sim: Sim) {
-    let rig = Rig::new(&sim, "encodings");
+    let rig = JobHarness::new(&sim, "encodings");
     let text = "Ёлка hé\r\nhé 日本\r\n";
     let wide = |bytes: fn(u16) -> [u8; 2]| -> Vec<u8> {
         "\u{FEFF}".encode_utf16().chain(text.encode_utf16()).flat_map(bytes).collect()
@@ -97,7 +101,7 @@ async fn encodings(sim: Sim) {
         wide(u16::to_be_bytes),
     ];
     for (number, bytes) in ways.iter().enumerate() {
-        let _step = rig.round(format!("way {number}"));
+        let _step = rig.begin_round(format!("way {number}"));
         let file = [rig.write_input("t", bytes)];
         check_sequential_and_distributed_output(
             &rig,
@@ -124,13 +128,13 @@ async fn encodings(sim: Sim) {
         )
         .await;
     }
-    rig.passed();
+    rig.report_passed();
 }
 
 /// Goal: a file that is not valid text is reported with the position and the reason, and is always
 /// counted in the same way. Method: every program that reads files is given a file in Latin-1.
-async fn not_text(sim: Sim) {
-    let rig = Rig::new(&sim, "not text");
+async fn invalid_text_is_reported(sim: Sim) {
+    let rig = JobHarness::new(&sim, "not text");
     let file = [rig.write_input("latin1", b"one\ncaf\xe9 noir\n")];
     let note = "note: ../latin1, line 2: byte 0xE9 is not UTF-8";
     check_sequential_and_distributed_output(
@@ -142,22 +146,24 @@ async fn not_text(sim: Sim) {
     )
     .await;
     for app in ["wc", "indexer", "grep:noir"] {
-        let _step = rig.round(app);
+        let _step = rig.begin_round(app);
         let mut sequential = rig.start("mrsequential", &[app, &file[0]]);
         rig.check(
-            sequential.exit().await.success() && sequential.output().contains(note),
+            sequential.wait_for_exit().await.success() && sequential.output().contains(note),
             &sequential.output(),
         );
         rig.remove_outputs();
-        let (coordinator, mut worker) =
-            (rig.coordinator_of(&file, &[]), rig.early_worker(app, &[]));
+        let (coordinator, mut worker) = (
+            rig.start_coordinator_for_files(&file, &[]),
+            rig.start_worker_with_connect_retry(app, &[]),
+        );
         rig.check(
-            worker.exit().await.success() && worker.output().contains(note),
+            worker.wait_for_exit().await.success() && worker.output().contains(note),
             &worker.output(),
         );
-        rig.end_well([coordinator]).await;
+        rig.wait_and_check_exit_statuses([coordinator]).await;
     }
-    rig.passed();
+    rig.report_passed();
 }
 
 /// The time limit for a refusal: much longer than a program needs to start, and much shorter than
@@ -166,8 +172,8 @@ const REFUSAL_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// Goal: a job that exceeds the limits stated in `--help` is refused at once. Method: the test uses
 /// a sparse file of 5 GB, and more tasks than a directory can hold files for.
-async fn too_large(sim: Sim) {
-    let rig = Rig::new(&sim, "too large");
+async fn oversized_job_is_refused(sim: Sim) {
+    let rig = JobHarness::new(&sim, "too large");
     let large = rig.write_input("large", "");
     let file =
         fs::File::options().write(true).open(rig.folder().join(&large)).expect("it is there");
@@ -184,7 +190,7 @@ async fn too_large(sim: Sim) {
         ),
     ];
     for (program, arguments, expected) in cases {
-        let _step = rig.round(format!("{program} {}", arguments.join(" ")));
+        let _step = rig.begin_round(format!("{program} {}", arguments.join(" ")));
         let start = Instant::now();
         check_refused(&rig, rig.start(program, arguments), &[expected]).await;
         rig.check(
@@ -195,6 +201,6 @@ async fn too_large(sim: Sim) {
             ),
         );
     }
-    rig.check_clean();
-    rig.passed();
+    rig.check_no_leftover_files();
+    rig.report_passed();
 }

@@ -1,6 +1,6 @@
 //! An example test of the network alone.
 
-use ground_suite::{Setup, ends};
+use ground_suite::{Setup, await_call_outcomes};
 use simulator::{Case, Sim, cases};
 
 pub(crate) const CASES: &[Case] = cases! {
@@ -13,12 +13,12 @@ pub(crate) const CASES: &[Case] = cases! {
 async fn mine_labrpc(sim: Sim) {
     let setup = Setup::make(sim.network(), 1);
     let call = setup.work(0, 50);
-    setup.start_of(0).await;
+    setup.wait_for_handler_start(0).await;
     setup.net.enable("end", false);
-    let ended = ends([call]).await;
+    let ended = await_call_outcomes([call]).await;
     sim.check(!ended[0].answered, "a reply arrived through a disabled endpoint");
-    let _step = sim.step("waiting for the handler to finish");
-    while setup.probe.ended(0).is_none() {
+    let _step = sim.begin_step("waiting for the handler to finish");
+    while setup.probe.handler_end_time(0).is_none() {
         tokio::time::sleep(std::time::Duration::from_millis(1)).await;
     }
     setup.net.cleanup();

@@ -15,7 +15,7 @@ pub(crate) const CASES: &[Case] = cases! {
 async fn mine_2b(sim: Sim) {
     let servers = 5;
     // Five servers, a reliable network, no snapshots.
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     // Submit one command and wait until all five servers deliver it, retrying if necessary.
     cfg.one(1, servers, true).await;
     let old = cfg.check_one_leader().await;
@@ -49,13 +49,13 @@ async fn mine_2b(sim: Sim) {
 /// repaired, all servers must have every value that the clients saw committed.
 async fn mine_2d(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, false, true).begun();
+    let cfg = Config::make(&sim, servers, false, true).begin_with_test_title();
     let submitters = Submitters::start(&cfg, 3);
     cfg.random_faults(15).await;
     cfg.heal();
-    let seen = submitters.seen().await;
+    let seen = submitters.stop_and_collect_committed().await;
     tokio::time::sleep(ELECTION_TIMEOUT).await;
-    let last = cfg.one(cfg.big(), servers, true).await;
+    let last = cfg.one(cfg.random_command(), servers, true).await;
     let committed = cfg.committed_up_to(last, servers).await;
     for value in seen {
         sim.check(committed.contains(&value), format!("{value} was committed, but has been lost"));

@@ -13,7 +13,7 @@ pub(crate) const CASES: &[Case] = cases! {
 /// Method: during each of twenty appends, the clerk is cut off from all servers while the request
 /// or the reply is in flight.
 async fn mine_3a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false, None).begun();
+    let cfg = Config::make(&sim, 3, false, None).begin_with_test_title();
     let mut reader = cfg.make_client(&cfg.all());
     reader.put("k", "").await;
     let mut writer = cfg.make_client(&cfg.all());
@@ -25,7 +25,7 @@ async fn mine_3a(sim: Sim) {
             writer
         });
         // An append takes up to about 15 ms, so the disconnection usually interrupts it.
-        tokio::time::sleep(Duration::from_millis(cfg.random_fault(15))).await;
+        tokio::time::sleep(Duration::from_millis(cfg.random_number_for_faults(15))).await;
         cfg.disconnect_client(number, &cfg.all());
         tokio::time::sleep(Duration::from_millis(100)).await;
         interrupted += usize::from(!call.is_finished());

@@ -19,7 +19,7 @@ pub(crate) const CASES: &[Case] = cases! {
 
 /// A state machine that hands out the numbers 1, 2, 3 and so on.
 #[derive(Default)]
-struct Tickets {
+struct TicketDispenser {
     last: u64,
 }
 
@@ -27,7 +27,7 @@ struct Tickets {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Take;
 
-impl StateMachine for Tickets {
+impl StateMachine for TicketDispenser {
     type Command = Take;
     type Output = u64;
 
@@ -48,7 +48,7 @@ impl StateMachine for Tickets {
 
 /// A ticket server, with the interface that the harness requires.
 #[derive(Clone)]
-struct TicketServer(kvraft::Server<Tickets>);
+struct TicketServer(kvraft::Server<TicketDispenser>);
 
 impl Server for TicketServer {
     fn start(
@@ -102,18 +102,18 @@ impl Model for TicketsModel {
 /// Method: five clients take twenty numbers each while the servers are partitioned at random.
 /// Finally all servers crash and restart from their snapshots.
 async fn mine_3b(sim: Sim) {
-    let cfg = Harness::<TicketServer>::make(&sim, 5, true, Some(1000)).begun();
+    let cfg = Harness::<TicketServer>::make(&sim, 5, true, Some(1000)).begin_with_test_title();
     let log = cfg.log().with_model(TicketsModel);
     let take = |me: usize, count: usize| {
         let (cfg, log) = (cfg.clone(), log.clone());
         tokio::spawn(async move {
-            cfg.sim().scatter().await;
+            cfg.sim().yield_randomly().await;
             let (name, ends) = cfg.next_clerk(&cfg.all());
-            let mut clerk = Clerk::<Tickets>::new(&ends);
+            let mut clerk = Clerk::<TicketDispenser>::new(&ends);
             for _ in 0..count {
-                let call = log.stamp();
+                let call = log.next_timestamp();
                 let number = cfg.call(name, &Take, clerk.submit(Take)).await;
-                log.write_down(me, call, Take, number);
+                log.record_completed_operation(me, call, Take, number);
                 tokio::time::sleep(Duration::from_millis(cfg.random(200))).await;
             }
         })
@@ -131,7 +131,7 @@ async fn mine_3b(sim: Sim) {
     cfg.all().into_iter().for_each(|i| cfg.start_server(i));
     cfg.connect_all();
     take(0, 1).await.expect("the client does not panic");
-    cfg.check_sizes();
+    cfg.check_log_and_snapshot_sizes();
     log.must_be_linearizable(&sim, sim.title());
     cfg.finish();
 }

@@ -1,6 +1,6 @@
 //! Lab 4A: leaders that crash.
 
-use shardctrler_suite::{Config, check, numbered};
+use shardctrler_suite::{Config, check_groups_and_balance, group_with_gid_prefixed_servers};
 use simulator::{Case, Sim, cases};
 
 pub(crate) const CASES: &[Case] = cases! {
@@ -11,16 +11,16 @@ pub(crate) const CASES: &[Case] = cases! {
 /// Method: the leader crashes after every Join, and the others are queried. Finally the servers are
 /// compared.
 async fn mine_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begun();
+    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all());
     let mut groups = Vec::new();
     for gid in 1..=6 {
-        let joined = clerk.join(numbered(gid, &["a", "b", "c"])).await;
+        let joined = clerk.join(group_with_gid_prefixed_servers(gid, &["a", "b", "c"])).await;
         groups.push(gid);
         let leader = cfg.leader();
         leader.into_iter().for_each(|i| cfg.shutdown_server(i));
         let newest = clerk.newest().await;
-        check(&sim, &groups, &newest);
+        check_groups_and_balance(&sim, &groups, &newest);
         sim.check(
             newest == joined,
             format!("Join created {joined:?}, but Query returns {newest:?}"),
@@ -28,6 +28,6 @@ async fn mine_4a(sim: Sim) {
         leader.into_iter().for_each(|i| cfg.start_server(i));
         cfg.connect_all();
     }
-    cfg.same_history(6).await;
+    cfg.check_config_history(6).await;
     cfg.finish();
 }

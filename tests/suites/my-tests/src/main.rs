@@ -1,5 +1,5 @@
 //! Your own tests as a program, which `lab` or a debugger starts.
 
 fn main() -> std::process::ExitCode {
-    simulator::program(own_suite::cases())
+    simulator::suite_main(own_suite::cases())
 }

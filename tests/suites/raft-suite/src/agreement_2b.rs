@@ -5,7 +5,7 @@ use rand::{RngExt, seq::IndexedRandom};
 use simulator::{Case, Sim, cases};
 
 use super::{
-    checks::Waited,
+    checks::CommitWaitOutcome,
     config::{Config, ELECTION_TIMEOUT},
     logs::Value,
 };
@@ -23,7 +23,7 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// Goal: commands are committed at the exact indices 1, 2, 3, and not before they are submitted.
 pub(crate) async fn basic_agree_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
     for index in 1..=3 {
         let (count, _) = cfg.n_committed(index);
         let details = cfg.logs().describe_deliveries_at(index);
@@ -39,7 +39,7 @@ pub(crate) async fn basic_agree_2b(sim: Sim) {
 pub(crate) async fn rpc_bytes_2b(sim: Sim) {
     const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     cfg.one(99, servers, false).await;
     let bytes0 = cfg.net().total_bytes();
     let mut sent = 0;
@@ -68,7 +68,7 @@ pub(crate) async fn rpc_bytes_2b(sim: Sim) {
 /// Goal: two servers go on without the third, which catches up when it returns.
 pub(crate) async fn fail_agree_2b(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     cfg.one(101, servers, false).await;
     // Disconnect one follower.
     let leader = cfg.check_one_leader().await;
@@ -90,7 +90,7 @@ pub(crate) async fn fail_agree_2b(sim: Sim) {
 /// Goal: nothing is committed while three of five servers are disconnected.
 pub(crate) async fn fail_no_agree_2b(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     cfg.one(10, servers, false).await;
     // Three of five followers disconnect.
     let leader = cfg.check_one_leader().await;
@@ -138,7 +138,7 @@ pub(crate) async fn fail_no_agree_2b(sim: Sim) {
 /// Goal: commands submitted at the same time all get through.
 /// Method: five tasks on one leader; up to five attempts in case the term changes meanwhile.
 pub(crate) async fn concurrent_starts_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
     let mut success = false;
     for attempt in 0..5 {
         if attempt > 0 {
@@ -166,7 +166,7 @@ async fn try_concurrent_starts(cfg: &Config) -> Option<()> {
     let tasks = (0..5).map(|i| {
         let cfg = cfg.clone();
         tokio::spawn(async move {
-            cfg.sim().scatter().await;
+            cfg.sim().yield_randomly().await;
             let (index, term_now, accepted) = cfg.start_on(leader, 100 + i)?;
             (accepted && term_now == term).then_some(index)
         })
@@ -180,9 +180,11 @@ async fn try_concurrent_starts(cfg: &Config) -> Option<()> {
     let mut values = Vec::new();
     for index in indices {
         match cfg.wait(index, 3, Some(term)).await {
-            Waited::MovedOn => return None,
-            Waited::Committed(Value::Int(value)) => values.push(value),
-            Waited::Committed(other) => cfg.sim().fail(format!("value {other} is not an integer")),
+            CommitWaitOutcome::MovedOn => return None,
+            CommitWaitOutcome::Committed(Value::Int(value)) => values.push(value),
+            CommitWaitOutcome::Committed(other) => {
+                cfg.sim().fail(format!("value {other} is not an integer"))
+            }
         }
     }
     for wanted in 100..105 {
@@ -194,7 +196,7 @@ async fn try_concurrent_starts(cfg: &Config) -> Option<()> {
 /// Goal: an old leader discards its uncommitted entries when it reconnects.
 pub(crate) async fn rejoin_2b(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     cfg.one(101, servers, true).await;
     // The leader is disconnected, but still accepts some commands.
     let leader1 = cfg.check_one_leader().await;
@@ -219,8 +221,8 @@ pub(crate) async fn rejoin_2b(sim: Sim) {
 /// Method: two partitions in turn collect fifty entries that never commit.
 pub(crate) async fn backup_2b(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begun();
-    cfg.one(cfg.big(), servers, true).await;
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    cfg.one(cfg.random_command(), servers, true).await;
     // Put the leader and one follower in a partition, with many entries that will not commit.
     let leader1 = cfg.check_one_leader().await;
     (2..=4).for_each(|k| cfg.disconnect(leader1 + k));
@@ -247,19 +249,19 @@ pub(crate) async fn backup_2b(sim: Sim) {
     commit_fifty_commands(&cfg, 3).await;
     // Reconnect all servers.
     (0..servers).for_each(|i| cfg.connect(i));
-    cfg.one(cfg.big(), servers, true).await;
+    cfg.one(cfg.random_command(), servers, true).await;
     cfg.end("");
 }
 
 fn submit_fifty_commands(cfg: &Config, server: usize) {
     for _ in 0..50 {
-        cfg.start_on(server, cfg.big());
+        cfg.start_on(server, cfg.random_command());
     }
 }
 
 async fn commit_fifty_commands(cfg: &Config, expected: usize) {
     for _ in 0..50 {
-        cfg.one(cfg.big(), expected, true).await;
+        cfg.one(cfg.random_command(), expected, true).await;
     }
 }
 
@@ -267,7 +269,7 @@ async fn commit_fifty_commands(cfg: &Config, expected: usize) {
 /// and to stay idle for a second.
 pub(crate) async fn count_2b(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     cfg.check_one_leader().await;
     let elected = total_rpc_count(&cfg);
     sim.check(
@@ -317,8 +319,8 @@ async fn try_counting_rpcs(cfg: &Config) -> Option<u64> {
     let commands = submit_eleven_commands(cfg, leader, start_index, term)?;
     for (i, command) in (1..=ITERATIONS).zip(commands) {
         match cfg.wait(start_index + i, 3, Some(term)).await {
-            Waited::MovedOn => return None,
-            Waited::Committed(got) => {
+            CommitWaitOutcome::MovedOn => return None,
+            CommitWaitOutcome::Committed(got) => {
                 let expected = Value::Int(command);
                 let index = start_index + i;
                 let details = format!(

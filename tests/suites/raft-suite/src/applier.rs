@@ -6,7 +6,7 @@
 use std::panic::Location;
 
 use bytes::Bytes;
-use cluster::views::may_install;
+use cluster::views::may_install_snapshot;
 use protocol::FailureKind;
 use raft::{ApplyMsg, ApplyReceiver, Index, Raft, Term};
 
@@ -37,7 +37,8 @@ impl Pace {
         Pace { interval: 10, before_message: 0, before_snapshot: 0, twice: 0 };
 }
 
-/// A function that returns the `ServiceTiming` of the service on the server with the given ID.
+/// A function that returns the snapshot interval and the delays of the service on the server with
+/// the given ID.
 pub type Paces = fn(usize) -> Pace;
 
 /// What a snapshot holds: its index, and the commands at 0..=index.
@@ -110,7 +111,7 @@ pub(super) async fn apply_and_snapshot(
                     snapshot,
                     pace,
                 );
-                if config.chance(500) {
+                if config.chance_per_thousand(500) {
                     late.await;
                 } else {
                     tokio::spawn(late);
@@ -138,7 +139,7 @@ async fn snapshot_after_random_delay(
 ) {
     sleep_random_ms(&config, pace.before_snapshot).await;
     raft.snapshot(index, snapshot.clone());
-    if config.chance(10 * pace.twice) {
+    if config.chance_per_thousand(10 * pace.twice) {
         sleep_random_ms(&config, pace.before_snapshot).await;
         raft.snapshot(index, snapshot);
     }
@@ -155,7 +156,7 @@ fn handle_apply_message(
 ) -> Result<Option<(Index, Bytes)>, String> {
     match message {
         ApplyMsg::Snapshot { index, term, snapshot } => {
-            if may_install(raft, term, index, &snapshot) {
+            if may_install_snapshot(raft, term, index, &snapshot) {
                 config.shared.cluster.record_installed_snapshot(server, index);
                 install_snapshot(config, logs, server, (index, term), &snapshot)?;
             }

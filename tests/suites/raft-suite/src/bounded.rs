@@ -14,14 +14,14 @@ use super::{
     applier::{Pace, Paces},
     config::Config,
     extra::check_all_servers_agree,
-    waits::ELECTED_WITHIN,
+    waits::ELECTION_TIME_LIMIT,
 };
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" World "TestWorldElection2A" election_2a "Test (2A): a short scenario for fault search: the first election";
     "2A" World "TestWorldPair2A" election_with_two_servers_2a "Test (2A): a short scenario for fault search: only two of three servers are up";
     "2B" World "TestWorldAppend2B" append_2b "Test (2B): a short scenario for fault search: a few commands";
-    "2B" World "TestWorldDivergent2B" divergent_2b "Test (2B): a short scenario for fault search: two logs have diverged";
+    "2B" World "TestWorldDivergent2B" divergent_logs_2b "Test (2B): a short scenario for fault search: two logs have diverged";
     "2B" World "TestWorldPair2B" replication_with_two_servers_2b "Test (2B): a short scenario for fault search: only two of three servers are up";
     "2C" World "TestWorldVotes2C" votes_2c "Test (2C): a short scenario for fault search: voters crash";
     "2C" World "TestWorldCrashes2C" crashes_2c "Test (2C): a short scenario for fault search: all servers crash";
@@ -42,7 +42,7 @@ const ELECTION_MS: u64 = 900;
 /// Goal: each term has at most one leader, and a lost leader is soon replaced (§5.2).
 /// Method: the servers hold an election, and then the leader may be cut off.
 async fn election_2a(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, true, false).begun();
+    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
     sim.allow_faults(AllowedFaults::Network);
     cfg.sleep_ms(ELECTION_MS).await;
     cfg.mark_fault_point("at step 1");
@@ -54,7 +54,7 @@ async fn election_2a(sim: Sim) {
 /// Goal: a vote counts once, for one candidate, and only in its own term (§5.2).
 /// Method: one of three servers is disconnected, so that every message matters.
 async fn election_with_two_servers_2a(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, true, false).begun();
+    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
     cfg.disconnect(2);
     sim.allow_faults(AllowedFaults::Network);
     cfg.sleep_ms(2 * ELECTION_MS).await;
@@ -66,8 +66,8 @@ async fn election_with_two_servers_2a(sim: Sim) {
 /// Method: one of three servers is disconnected while some commands are submitted, and then
 /// reconnects.
 async fn replication_with_two_servers_2b(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, true, false).begun();
-    cfg.one(cfg.big(), SERVERS, true).await;
+    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
+    cfg.one(cfg.random_command(), SERVERS, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
     sim.allow_faults(AllowedFaults::Network);
@@ -78,7 +78,7 @@ async fn replication_with_two_servers_2b(sim: Sim) {
 /// Goal: Log Matching and State Machine Safety hold (§5.3).
 /// Method: a leader is elected and gets a few commands.
 async fn append_2b(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, true, false).begun();
+    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
     cfg.require_leader(&[0, 1, 2]).await;
     sim.allow_faults(AllowedFaults::Network);
     submit_commands_before_and_after_election(&cfg, || ()).await;
@@ -88,8 +88,8 @@ async fn append_2b(sim: Sim) {
 /// Goal: a follower removes its conflicting entries, and no others (§5.3).
 /// Method: a disconnected leader accepts two entries while the others commit one. Then it
 /// reconnects.
-async fn divergent_2b(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, true, false).begun();
+async fn divergent_logs_2b(sim: Sim) {
+    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
     make_logs_diverge(&cfg).await;
     sim.allow_faults(AllowedFaults::Network);
     submit_commands_before_and_after_election(&cfg, || ()).await;
@@ -97,21 +97,21 @@ async fn divergent_2b(sim: Sim) {
 }
 
 async fn make_logs_diverge(cfg: &Config) {
-    cfg.one(cfg.big(), SERVERS, true).await;
+    cfg.one(cfg.random_command(), SERVERS, true).await;
     let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(old);
     for _ in 0..2 {
-        cfg.start_on(old, cfg.big());
+        cfg.start_on(old, cfg.random_command());
     }
     cfg.require_leader(&[old + 1, old + 2]).await;
-    cfg.one(cfg.big(), SERVERS - 1, true).await;
+    cfg.one(cfg.random_command(), SERVERS - 1, true).await;
     cfg.connect(old);
 }
 
 /// Goal: a vote survives a crash (§5.1, §5.2).
 /// Method: the servers hold an election, and may crash after any save.
 async fn votes_2c(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, true, false).begun();
+    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
     sim.allow_faults(AllowedFaults::All);
     cfg.sleep_ms(ELECTION_MS).await;
     cfg.end_faults_and_check_election().await;
@@ -121,7 +121,7 @@ async fn votes_2c(sim: Sim) {
 /// Goal: a server saves before it replies, and Leader Completeness holds (§5.4).
 /// Method: a few commands are submitted, and servers may crash after any save.
 async fn crashes_2c(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, true, false).begun();
+    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
     cfg.require_leader(&[0, 1, 2]).await;
     sim.allow_faults(AllowedFaults::All);
     submit_commands_before_and_after_election(&cfg, || ()).await;
@@ -135,12 +135,12 @@ async fn crashes_2c(sim: Sim) {
 async fn snapshots_2d(sim: Sim) {
     let pace: Paces =
         |i| Pace { interval: 2, before_snapshot: if i == 2 { 1500 } else { 0 }, ..Pace::OFFICIAL };
-    let cfg = Config::make_with_service_timing(&sim, SERVERS, true, pace).begun();
-    cfg.one(cfg.big(), SERVERS, true).await;
+    let cfg = Config::make_with_service_timing(&sim, SERVERS, true, pace).begin_with_test_title();
+    cfg.one(cfg.random_command(), SERVERS, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
     for _ in 0..4 {
-        cfg.one(cfg.big(), SERVERS - 1, true).await;
+        cfg.one(cfg.random_command(), SERVERS - 1, true).await;
     }
     cfg.connect(leader + 1);
     sim.allow_faults(AllowedFaults::All);
@@ -153,19 +153,19 @@ async fn snapshots_2d(sim: Sim) {
 /// crash and which messages are lost (`docs/examples/figure-8.schedule`).
 async fn figure8_from_schedule_2c(sim: Sim) {
     const STEP_MS: u64 = 100;
-    let cfg = Config::make(&sim, 5, true, false).begun();
+    let cfg = Config::make(&sim, 5, true, false).begin_with_test_title();
     let all = [0, 1, 2, 3, 4];
-    cfg.one(cfg.big(), all.len(), true).await;
+    cfg.one(cfg.random_command(), all.len(), true).await;
     let mut served = 0;
     for _ in 0..40 {
         if let Some((leader, term)) = cfg.latest_leader(&all).filter(|(_, term)| *term > served) {
             served = term;
-            cfg.start_on(leader, cfg.big());
+            cfg.start_on(leader, cfg.random_command());
         }
         cfg.sleep_ms(STEP_MS).await;
     }
     cfg.heal();
-    let last = cfg.one(cfg.big(), all.len(), true).await;
+    let last = cfg.one(cfg.random_command(), all.len(), true).await;
     check_all_servers_agree(&cfg, last);
     cfg.end("");
 }
@@ -179,7 +179,7 @@ async fn submit_commands_before_and_after_election(cfg: &Config, meanwhile: impl
     submit_commands_to_leaders(cfg, 2, PAUSE_BETWEEN_COMMANDS_MS).await;
     cfg.sleep_ms(LATE_MESSAGE_WAIT_MS - 2 * PAUSE_BETWEEN_COMMANDS_MS).await;
     meanwhile();
-    cfg.sim().declare_remaining_steps_repeat();
+    cfg.sim().mark_remaining_steps_as_repetitions();
     submit_commands_to_leaders(cfg, 2, PAUSE_BETWEEN_COMMANDS_MS).await;
     cfg.sleep_ms(ELECTION_MS).await;
     submit_commands_to_leaders(cfg, 1, PAUSE_BETWEEN_COMMANDS_MS).await;
@@ -189,7 +189,7 @@ async fn submit_commands_before_and_after_election(cfg: &Config, meanwhile: impl
 async fn submit_commands_to_leaders(cfg: &Config, commands: usize, idle_ms: u64) {
     for _ in 0..commands {
         for i in 0..SERVERS {
-            cfg.start_on(i, cfg.big());
+            cfg.start_on(i, cfg.random_command());
         }
         cfg.sleep_ms(idle_ms).await;
     }
@@ -206,7 +206,7 @@ impl Config {
     /// only every 20 ms, because frequent polling would take more CPU time than the election
     /// itself.
     async fn wait_for_one_leader_and_term(&self) {
-        let until = self.sim().now() + ELECTED_WITHIN;
+        let until = self.sim().now() + ELECTION_TIME_LIMIT;
         loop {
             let states: Vec<_> =
                 (0..SERVERS).filter_map(|i| Some(self.raft(i)?.get_state())).collect();
@@ -226,10 +226,10 @@ impl Config {
     /// the same commands.
     pub(super) async fn end_faults_and_check_agreement(&self) {
         let late = self.end_faults();
-        let mut last = self.one(self.big(), SERVERS, true).await;
+        let mut last = self.one(self.random_command(), SERVERS, true).await;
         if !late.is_zero() {
             sleep(late).await;
-            last = self.one(self.big(), SERVERS, true).await;
+            last = self.one(self.random_command(), SERVERS, true).await;
         }
         check_all_servers_agree(self, last);
         self.wait_for_one_leader_and_term().await;

@@ -18,9 +18,9 @@ use super::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "2A" World "TestWorldDeposed2A" deposed_2a "Test (2A): a short scenario for fault search: a new leader gets late messages";
+    "2A" World "TestWorldDeposed2A" late_messages_from_deposed_leader_2a "Test (2A): a short scenario for fault search: a new leader gets late messages";
     "2B" World "TestWorldBusy2B" catch_up_and_busy_leader_2b "Test (2B): a short scenario for fault search: a busy leader must stay in office";
-    "2D" World "TestWorldLag2D" lag_2d "Test (2D): a short scenario for fault search: replies refer to an old snapshot";
+    "2D" World "TestWorldLag2D" lagging_server_needs_snapshot_2d "Test (2D): a short scenario for fault search: replies refer to an old snapshot";
 };
 
 /// A time longer than the heartbeat interval of a leader that sends the maximum of ten heartbeats
@@ -30,8 +30,8 @@ const HEARTBEAT_MS: u64 = 110;
 /// Goal: requests from an older leader are refused and change nothing (§5.1).
 /// Method: a leader is cut off, and the others elect a new one, which then receives the old
 /// leader's delayed messages. The new leader must keep its role until there is a newer term.
-async fn deposed_2a(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, true, false).begun();
+async fn late_messages_from_deposed_leader_2a(sim: Sim) {
+    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
     let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
     sim.allow_faults(AllowedFaults::Network);
     cfg.sleep_ms(HEARTBEAT_MS).await;
@@ -66,17 +66,17 @@ fn has_leader_reached_newer_term(cfg: &Config, leader: usize, term: Term) -> boo
 async fn catch_up_and_busy_leader_2b(sim: Sim) {
     /// The number of entries that the disconnected follower misses.
     const MISSED_ENTRIES: usize = 200;
-    let cfg = Config::make(&sim, SERVERS, true, false).begun();
-    cfg.one(cfg.big(), SERVERS, true).await;
+    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
+    cfg.one(cfg.random_command(), SERVERS, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
     submit_commands(&cfg, leader, MISSED_ENTRIES);
-    let last = cfg.one(cfg.big(), SERVERS - 1, true).await;
+    let last = cfg.one(cfg.random_command(), SERVERS - 1, true).await;
     cfg.connect(leader + 1);
     let has_all = || (cfg.n_committed(last).0 == SERVERS).then_some(());
     cfg.eventually(&format!("all servers have delivered up to index {last}"), has_all).await;
 
-    cfg.one(cfg.big(), SERVERS, true).await;
+    cfg.one(cfg.random_command(), SERVERS, true).await;
     let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
     let late = (leader + 1) % SERVERS;
     if keeps_leading_with_delayed_replies(&cfg, leader, late, 2 * FOLLOWER_REPLY_DELAY, false).await
@@ -91,7 +91,7 @@ async fn catch_up_and_busy_leader_2b(sim: Sim) {
             message,
         );
     }
-    cfg.one(cfg.big(), SERVERS, true).await;
+    cfg.one(cfg.random_command(), SERVERS, true).await;
     cfg.end("");
 }
 
@@ -108,7 +108,7 @@ async fn keeps_leading_with_delayed_replies(
     time: Duration,
     is_busy: bool,
 ) -> bool {
-    let end = cfg.end_of(leader, late);
+    let end = cfg.endpoint_name(leader, late);
     let (before, until) = (cfg.running_raft(leader).get_state(), Instant::now() + time);
     cfg.net().hold_replies(&end);
     while Instant::now() < until && cfg.running_raft(leader).get_state() == before {
@@ -121,7 +121,7 @@ async fn keeps_leading_with_delayed_replies(
 
 fn submit_commands(cfg: &Config, server: usize, commands: usize) {
     for _ in 0..commands {
-        cfg.start_on(server, cfg.big());
+        cfg.start_on(server, cfg.random_command());
     }
 }
 
@@ -131,15 +131,15 @@ fn submit_commands(cfg: &Config, server: usize, commands: usize) {
 /// commands follow, and the leader takes another snapshot after the last one, so a server may lack
 /// any of them or only the last. The next snapshot is far off, so nothing else can correct the
 /// leader's record of the follower.
-async fn lag_2d(sim: Sim) {
+async fn lagging_server_needs_snapshot_2d(sim: Sim) {
     const SNAPSHOT_INTERVAL: usize = 12;
     let pace: Paces = |_| Pace { interval: SNAPSHOT_INTERVAL as u64, ..Pace::OFFICIAL };
-    let cfg = Config::make_with_service_timing(&sim, SERVERS, true, pace).begun();
-    cfg.one(cfg.big(), SERVERS, true).await;
+    let cfg = Config::make_with_service_timing(&sim, SERVERS, true, pace).begin_with_test_title();
+    cfg.one(cfg.random_command(), SERVERS, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
     submit_commands(&cfg, leader, SNAPSHOT_INTERVAL - 2);
-    cfg.one(cfg.big(), SERVERS - 1, true).await;
+    cfg.one(cfg.random_command(), SERVERS - 1, true).await;
     cfg.connect(leader + 1);
     sim.allow_faults(AllowedFaults::All);
     cfg.sleep_ms(HEARTBEAT_MS).await;

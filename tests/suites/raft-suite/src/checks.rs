@@ -18,7 +18,7 @@ type SourceLocation = &'static Location<'static>;
 
 /// The result of `Config::wait`, which waits for an index to be committed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Waited {
+pub enum CommitWaitOutcome {
     /// The command that was committed.
     Committed(Value),
     /// A server has moved on to a later term: the command may never be committed.
@@ -136,7 +136,7 @@ impl Config {
         index: Index,
         servers: usize,
         start_term: Option<Term>,
-    ) -> impl Future<Output = Waited> + Send + use<> {
+    ) -> impl Future<Output = CommitWaitOutcome> + Send + use<> {
         let (config, at) = (self.clone(), Location::caller());
         async move {
             let _step = config
@@ -152,7 +152,7 @@ impl Config {
                     pause *= 2;
                 }
                 if start_term.is_some_and(|start| config.has_any_server_passed_term(start)) {
-                    return Waited::MovedOn;
+                    return CommitWaitOutcome::MovedOn;
                 }
             }
             let (count, value) = config.n_committed_with_location(index, at);
@@ -163,7 +163,7 @@ impl Config {
                     format!("only {count} decided for index {index}; wanted {servers}\n{servers} servers should have delivered this index; {details}"),
                 );
             }
-            Waited::Committed(value.expect("a command that was counted exists"))
+            CommitWaitOutcome::Committed(value.expect("a command that was counted exists"))
         }
     }
 
@@ -193,7 +193,7 @@ impl Config {
             let command = command.into();
             let logs = self.logs();
             let (there, instead) =
-                (logs.places_of(&command), logs.describe_deliveries_at(expected));
+                (logs.describe_deliveries_of(&command), logs.describe_deliveries_at(expected));
             drop(logs);
             self.sim().fail(format!(
                 "got index {got} but expected {expected}\n{command} was delivered {there}; {instead}"

@@ -12,7 +12,7 @@ use std::{
 use raft::Index;
 use tokio::task::JoinHandle;
 
-use super::{checks::Waited, config::Config, logs::Value};
+use super::{checks::CommitWaitOutcome, config::Config, logs::Value};
 
 /// Clients that submit commands until they are stopped, and remember which they saw committed.
 pub struct Submitters {
@@ -31,7 +31,7 @@ impl Submitters {
 
     /// Asks the clients to finish their current command, and returns every value that any of them
     /// saw committed.
-    pub async fn seen(self) -> Vec<Value> {
+    pub async fn stop_and_collect_committed(self) -> Vec<Value> {
         self.stop.store(true, Ordering::Release);
         let mut seen = Vec::new();
         for client in self.clients {
@@ -44,10 +44,10 @@ impl Submitters {
 /// Submits commands and waits for each to commit, until `stop` is set. Returns the values that this
 /// client saw committed.
 async fn submit_until_stopped(cfg: Config, client: u64, stop: Arc<AtomicBool>) -> Vec<Value> {
-    cfg.sim().scatter().await;
+    cfg.sim().yield_randomly().await;
     let mut seen = Vec::new();
     while !stop.load(Ordering::Acquire) {
-        let value = cfg.big();
+        let value = cfg.random_command();
         let mut index = None;
         for i in 0..cfg.servers() {
             if let Some((at, _, true)) = cfg.start_on(i, value.clone()) {
@@ -88,17 +88,17 @@ impl Config {
     pub async fn random_faults(&self, rounds: usize) {
         let any = || self.random(self.servers() as u64 - 1) as usize;
         for _ in 0..rounds {
-            if self.chance(200) {
+            if self.chance_per_thousand(200) {
                 self.disconnect(any());
             }
-            if self.chance(500) {
+            if self.chance_per_thousand(500) {
                 let i = any();
                 if self.raft(i).is_none() {
                     self.start_server(i);
                 }
                 self.connect(i);
             }
-            if self.chance(200) {
+            if self.chance_per_thousand(200) {
                 let i = any();
                 if self.raft(i).is_some() {
                     self.crash(i);
@@ -130,10 +130,18 @@ impl Config {
         let mut values = HashSet::new();
         for index in 1..=last {
             match self.wait(index, servers, None).await {
-                Waited::Committed(value @ Value::Int(_)) => values.insert(value),
+                CommitWaitOutcome::Committed(value @ Value::Int(_)) => values.insert(value),
                 other => self.sim().fail(format!("unexpected value {other:?} at index {index}")),
             };
         }
         values
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Submitters {
+    pub async fn seen(self) -> Vec<Value> {
+        self.stop_and_collect_committed().await
     }
 }

@@ -59,11 +59,17 @@ struct CountersAtBegin {
 impl Config {
     /// Creates the network, and starts and connects all servers.
     pub fn make(sim: &Sim, servers: usize, reliable: bool, snapshots: bool) -> Config {
-        Self::on(sim, sim.network(), servers, reliable, snapshots)
+        Self::make_on_network(sim, sim.network(), servers, reliable, snapshots)
     }
 
     /// Like `make`, but on the given network.
-    pub fn on(sim: &Sim, net: Network, servers: usize, reliable: bool, snapshots: bool) -> Config {
+    pub fn make_on_network(
+        sim: &Sim,
+        net: Network,
+        servers: usize,
+        reliable: bool,
+        snapshots: bool,
+    ) -> Config {
         Self::start_on_network(sim, net, servers, reliable, snapshots.then_some(|_| Pace::OFFICIAL))
     }
 
@@ -87,7 +93,7 @@ impl Config {
     /// Creates a second group in the same run, on its own network. Each server's name is `prefix`
     /// followed by its ID.
     pub fn second_group(sim: &Sim, prefix: &str, servers: usize) -> Config {
-        let cluster = Cluster::named(sim, sim.network(), prefix, servers);
+        let cluster = Cluster::with_name_prefix(sim, sim.network(), prefix, servers);
         Self::start_with_cluster(sim, cluster, &format!("test {prefix}"), true, None)
     }
 
@@ -99,7 +105,13 @@ impl Config {
         reliable: bool,
         pace: Option<Paces>,
     ) -> Config {
-        Self::start_with_cluster(sim, Cluster::on(sim, net, servers), "test", reliable, pace)
+        Self::start_with_cluster(
+            sim,
+            Cluster::on_network(sim, net, servers),
+            "test",
+            reliable,
+            pace,
+        )
     }
 
     /// Creates the harness for `cluster`, and starts and connects all servers. `rng` names the
@@ -144,11 +156,11 @@ impl Config {
     /// report.
     fn add_server_states_to_failure_report(&self) {
         let shared = Arc::downgrade(&self.shared);
-        self.sim().report_servers_by(move || {
-            shared.upgrade().map_or_else(Vec::new, |s| s.cluster.status())
+        self.sim().set_server_state_reporter(move || {
+            shared.upgrade().map_or_else(Vec::new, |s| s.cluster.server_status_lines())
         });
         let net = self.net().clone();
-        self.sim().count_by(move || format!("{} requests", net.total_count()));
+        self.sim().set_work_done_reporter(move || format!("{} requests", net.total_count()));
     }
 
     /// Returns the simulation that runs this test.
@@ -204,22 +216,25 @@ impl Config {
     }
 
     /// Enables or disables requests from `i` to `j`, along with their replies.
-    pub fn link(&self, i: usize, j: usize, enabled: bool) {
-        self.shared.cluster.link(i % self.servers(), j % self.servers(), enabled);
+    pub fn set_one_way_link_enabled(&self, i: usize, j: usize, enabled: bool) {
+        self.shared.cluster.set_link_enabled(i % self.servers(), j % self.servers(), enabled);
     }
 
     /// Returns the network's name for the endpoint from `i` to `j`. Server `i` must have been
     /// started.
     #[track_caller]
-    pub fn end_of(&self, i: usize, j: usize) -> String {
+    pub fn endpoint_name(&self, i: usize, j: usize) -> String {
         let never = || self.sim().fail(format!("server {i} has never been started"));
-        self.shared.cluster.end(i % self.servers(), j % self.servers()).unwrap_or_else(never)
+        self.shared
+            .cluster
+            .endpoint_name(i % self.servers(), j % self.servers())
+            .unwrap_or_else(never)
     }
 
     /// Skips the test if the servers persist nothing yet, as before Lab 2C. This is for tests in
     /// which servers crash and must remember their votes. Call it once there is a leader, because
     /// by then its voters have saved something.
-    pub fn needs_storage(&self) {
+    pub fn skip_unless_state_is_persisted(&self) {
         if self.shared.cluster.persisters().iter().all(|persister| persister.raft_state_size() == 0)
         {
             self.sim().skip("this test crashes servers, so it needs the persistence of Lab 2C");
@@ -302,12 +317,12 @@ impl Config {
     }
 
     /// Returns true with a probability of `numerator` in 1000.
-    pub fn chance(&self, numerator: u64) -> bool {
+    pub fn chance_per_thousand(&self, numerator: u64) -> bool {
         self.random(999) < numerator
     }
 
     /// Returns a random command that is almost certainly unique.
-    pub fn big(&self) -> Value {
+    pub fn random_command(&self) -> Value {
         Value::Int(self.random(i64::MAX as u64))
     }
 
@@ -334,7 +349,7 @@ impl Config {
     /// Prints the test's title from its row in `CASES`, starts measuring its statistics, and
     /// returns the harness.
     #[must_use]
-    pub fn begun(self) -> Self {
+    pub fn begin_with_test_title(self) -> Self {
         self.begin(self.sim().title());
         self
     }
@@ -353,7 +368,7 @@ impl Config {
             bytes: self.net().total_bytes(),
             max_index: self.logs().max_index(),
         };
-        self.sim().begin(&title);
+        self.sim().begin_section(&title);
     }
 
     /// Kills all servers without reporting anything. Use it for a test's second group.
@@ -365,7 +380,7 @@ impl Config {
     /// Reports that the test has passed, with its statistics, and cleans up.
     pub fn end(&self, warning: &str) {
         let section = self.section_statistics(warning);
-        self.sim().passed(section);
+        self.sim().report_section_passed(section);
         self.end_quietly();
     }
 
@@ -398,5 +413,39 @@ impl Config {
             bytes,
             operations,
         }
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Config {
+    pub fn on(sim: &Sim, net: Network, servers: usize, reliable: bool, snapshots: bool) -> Config {
+        Self::make_on_network(sim, net, servers, reliable, snapshots)
+    }
+
+    pub fn link(&self, i: usize, j: usize, enabled: bool) {
+        self.set_one_way_link_enabled(i, j, enabled);
+    }
+
+    #[track_caller]
+    pub fn end_of(&self, i: usize, j: usize) -> String {
+        self.endpoint_name(i, j)
+    }
+
+    pub fn needs_storage(&self) {
+        self.skip_unless_state_is_persisted();
+    }
+
+    pub fn big(&self) -> Value {
+        self.random_command()
+    }
+
+    #[must_use]
+    pub fn begun(self) -> Self {
+        self.begin_with_test_title()
+    }
+
+    pub fn chance(&self, numerator: u64) -> bool {
+        self.chance_per_thousand(numerator)
     }
 }

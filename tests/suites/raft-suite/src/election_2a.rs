@@ -13,7 +13,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Goal: a leader is elected and keeps its role as long as nothing fails.
 /// Method: the test checks twice, two election timeouts apart.
 pub(crate) async fn initial_election_2a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
     // Is a leader elected?
     cfg.check_one_leader().await;
     // Followers may learn of the election a little later.
@@ -32,7 +32,7 @@ pub(crate) async fn initial_election_2a(sim: Sim) {
 /// Goal: a disconnected leader is replaced, and no leader is elected without a quorum.
 /// Method: the test disconnects and reconnects leaders.
 pub(crate) async fn re_election_2a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
     let leader1 = cfg.check_one_leader().await;
     // If the leader disconnects, a new one should be elected.
     cfg.disconnect(leader1);
@@ -58,7 +58,7 @@ pub(crate) async fn re_election_2a(sim: Sim) {
 /// Method: each of nine rounds disconnects three random servers, which may coincide.
 pub(crate) async fn many_elections_2a(sim: Sim) {
     let servers = 7;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     cfg.check_one_leader().await;
     for _ in 1..10 {
         let away: Vec<_> = (0..3).map(|_| cfg.random(servers as u64 - 1) as usize).collect();

@@ -3,7 +3,7 @@
 
 use std::{future, time::Duration};
 
-use cluster::{Cluster, Controls};
+use cluster::{Cluster, ServerControls};
 use labrpc::{End, Network, Server, tasks};
 use raft::{ApplyReceiver, Persister, Raft, apply_channel};
 use simulator::{Case, Sim, cases};
@@ -13,8 +13,8 @@ use super::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Fixture "TestFixtureNoService2A" no_service_2a "Test (2A): a server without its service";
-    "2A" Fixture "TestFixtureNoAnswer2A" no_answer_2a "Test (2A): an answer that never comes";
-    "2B" Fixture "TestFixtureNobodyApplies2B" nobody_applies_2b "Test (2B): nobody takes what is committed";
+    "2A" Fixture "TestFixtureNoAnswer2A" test_never_ends_2a "Test (2A): an answer that never comes";
+    "2B" Fixture "TestFixtureNobodyApplies2B" apply_channels_are_never_read_2b "Test (2B): nobody takes what is committed";
     "2A" Fixture "TestFixtureSkipped2A" skipped_2a "Test (2A): what needs to know more";
     "2A" Fixture "TestFixtureNoStatus2A" no_status_2a "Test (2A): a server that reports nothing";
 };
@@ -47,7 +47,7 @@ fn start_raft_without_harness(
 /// Requests a service that the receiver does not offer. The panic happens inside the network, so
 /// its backtrace contains no line of a lab.
 async fn no_service_2a(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     let net = sim.network();
     let (_raft, _receiver) = start_raft_without_harness(&net, "0", 0, 2);
     net.add_server("1", Server::new());
@@ -55,15 +55,15 @@ async fn no_service_2a(sim: Sim) {
 }
 
 /// A test that never ends, while its servers keep running.
-async fn no_answer_2a(sim: Sim) {
-    let _cfg = Config::make(&sim, 3, true, false).begun();
+async fn test_never_ends_2a(sim: Sim) {
+    let _cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
     let (_sender, answer) = oneshot::channel::<()>();
     drop(answer.await);
 }
 
 /// Runs services that never read their apply channels.
-async fn nobody_applies_2b(sim: Sim) {
-    sim.begin(sim.title());
+async fn apply_channels_are_never_read_2b(sim: Sim) {
+    sim.begin_section(sim.title());
     let net = sim.network();
     let servers: Vec<(Raft, ApplyReceiver)> =
         (0..3).map(|i| start_raft_without_harness(&net, &i.to_string(), i, 3)).collect();
@@ -84,15 +84,15 @@ async fn nobody_applies_2b(sim: Sim) {
 
 /// A test that needs `status()`, and is skipped because the server reports no status.
 async fn skipped_2a(sim: Sim) {
-    sim.begin(sim.title());
-    cluster_without_status(&sim).needs_status(&sim);
+    sim.begin_section(sim.title());
+    cluster_without_status(&sim).skip_test_unless_status_is_reported(&sim);
     sim.fail("it was not skipped");
 }
 
 /// Returns a group of one server, whose `status()` is not implemented yet.
 fn cluster_without_status(sim: &Sim) -> Cluster<()> {
     let servers = Cluster::new(sim, 1);
-    let controls = Controls {
+    let controls = ServerControls {
         kill: Box::new(|| ()),
         services: Server::new(),
         look: Box::new(|| None),
@@ -106,9 +106,9 @@ fn cluster_without_status(sim: &Sim) -> Cluster<()> {
 
 /// Fails a check while a server reports no status, because its `status()` is not written yet.
 async fn no_status_2a(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     let servers = cluster_without_status(&sim);
     let asked = servers.clone();
-    sim.report_servers_by(move || asked.status());
+    sim.set_server_state_reporter(move || asked.server_status_lines());
     sim.check(servers.leader().is_some(), "nobody leads");
 }

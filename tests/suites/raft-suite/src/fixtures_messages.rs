@@ -14,7 +14,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Waits for a leader among two disconnected followers. As in other tests, their IDs are given as
 /// offsets from the leader's ID.
 async fn no_leader_is_elected(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
     let leader = cfg.check_one_leader().await;
     (0..3).for_each(|i| cfg.disconnect(i));
     cfg.require_leader(&[leader + 1, leader + 2, leader + 4]).await;
@@ -22,7 +22,7 @@ async fn no_leader_is_elected(sim: Sim) {
 
 /// Submits a command to a leader that cannot reach its followers.
 async fn command_is_not_committed(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
     let leader = cfg.check_one_leader().await;
     [leader + 1, leader + 2].into_iter().for_each(|i| cfg.disconnect(i));
     cfg.one(7, 3, false).await;
@@ -30,7 +30,7 @@ async fn command_is_not_committed(sim: Sim) {
 
 /// Expects the first command at index 5.
 async fn unexpected_command_index(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
     let got = cfg.one(7, 3, false).await;
     cfg.check_index(7, got, 5);
 }

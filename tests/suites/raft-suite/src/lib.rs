@@ -40,11 +40,11 @@ mod threaded;
 mod waits;
 
 pub use applier::{Pace, Paces};
-pub use checks::Waited;
+pub use checks::CommitWaitOutcome;
 pub use churn::Submitters;
 pub use config::{Config, ELECTION_TIMEOUT};
 pub use logs::{Logs, Value};
-pub use waits::ELECTED_WITHIN;
+pub use waits::ELECTION_TIME_LIMIT;
 
 use simulator::Case;
 
@@ -69,3 +69,7 @@ pub fn cases() -> Vec<Case> {
     ];
     parts.concat()
 }
+
+// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+pub use self::{CommitWaitOutcome as Waited, ELECTION_TIME_LIMIT as ELECTED_WITHIN};

@@ -233,7 +233,7 @@ impl Logs {
     }
 
     /// Describes at which indices `value` has been delivered, and by which servers.
-    pub fn places_of(&self, value: &Value) -> String {
+    pub fn describe_deliveries_of(&self, value: &Value) -> String {
         let places: Vec<String> = (1..=self.max_index)
             .filter_map(|index| {
                 let has = |&server: &usize| self.get(server, index) == Some(value);
@@ -242,5 +242,13 @@ impl Logs {
             })
             .collect();
         if places.is_empty() { "by nobody".to_owned() } else { places.join(", ") }
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Logs {
+    pub fn places_of(&self, value: &Value) -> String {
+        self.describe_deliveries_of(value)
     }
 }

@@ -1,5 +1,5 @@
 //! The Lab 2 tests as a program, which `lab` or a debugger starts.
 
 fn main() -> std::process::ExitCode {
-    simulator::program(raft_suite::cases())
+    simulator::suite_main(raft_suite::cases())
 }

@@ -22,7 +22,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// and of a follower.
 async fn persist1_2c(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     cfg.one(11, servers, true).await;
     // Crash and restart all.
     (0..servers).for_each(|i| cfg.start_server(i));
@@ -54,7 +54,7 @@ async fn persist1_2c(sim: Sim) {
 /// Method: in each of five rounds, two majorities overlap in only one restarted server.
 async fn persist2_2c(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     let mut index = 1;
     for _ in 0..5 {
         cfg.one(10 + index, servers, true).await;
@@ -86,7 +86,7 @@ async fn persist2_2c(sim: Sim) {
 /// Method: the leader crashes together with a follower, and returns with the server that lacks an
 /// entry.
 pub(crate) async fn persist3_2c(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
     cfg.one(101, 3, true).await;
     let leader = cfg.check_one_leader().await;
     cfg.disconnect(leader + 2);
@@ -104,7 +104,7 @@ pub(crate) async fn persist3_2c(sim: Sim) {
 /// Sleeps as the Figure 8 tests do: usually too briefly for the leader to commit, and sometimes for
 /// up to half a second.
 async fn figure8_pause(cfg: &Config) {
-    let most = if cfg.chance(100) { 499 } else { 12 };
+    let most = if cfg.chance_per_thousand(100) { 499 } else { 12 };
     let ms = cfg.random(most);
     cfg.sleep_ms(ms).await;
 }
@@ -114,14 +114,16 @@ async fn figure8_pause(cfg: &Config) {
 /// entry may not be committed, and sometimes so late that it probably is.
 pub(crate) async fn figure8_2c(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begun();
-    cfg.one(cfg.big(), 1, true).await;
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    cfg.one(cfg.random_command(), 1, true).await;
     let mut up = servers;
     for _ in 0..1000 {
         let mut leader = None;
         for i in 0..servers {
             // Every running server gets a different command.
-            if cfg.raft(i).is_some() && matches!(cfg.start_on(i, cfg.big()), Some((_, _, true))) {
+            if cfg.raft(i).is_some()
+                && matches!(cfg.start_on(i, cfg.random_command()), Some((_, _, true)))
+            {
                 leader = Some(i);
             }
         }
@@ -141,20 +143,20 @@ pub(crate) async fn figure8_2c(sim: Sim) {
     for i in (0..servers).filter(|&i| cfg.raft(i).is_none()) {
         cfg.restart(i);
     }
-    cfg.one(cfg.big(), servers, true).await;
+    cfg.one(cfg.random_command(), servers, true).await;
     cfg.end("");
 }
 
 /// Goal: agreement on a lossy network, with up to five commands at once.
 pub(crate) async fn unreliable_agree_2c(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, false, false).begun();
+    let cfg = Config::make(&sim, servers, false, false).begin_with_test_title();
     let mut tasks = Vec::new();
     for i in 1..50 {
         for j in 0..4 {
             let cfg = cfg.clone();
             tasks.push(tokio::spawn(async move {
-                cfg.sim().scatter().await;
+                cfg.sim().yield_randomly().await;
                 cfg.one(100 * i + j, 1, true).await
             }));
         }
@@ -173,7 +175,7 @@ pub(crate) async fn unreliable_agree_2c(sim: Sim) {
 /// Method: leaders are disconnected rather than crashed, so that logs diverge widely.
 pub(crate) async fn figure8_unreliable_2c(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, false, false).begun();
+    let cfg = Config::make(&sim, servers, false, false).begin_with_test_title();
     let small = || cfg.random(9999);
     cfg.one(small(), 1, true).await;
     let mut up = servers;
@@ -189,7 +191,7 @@ pub(crate) async fn figure8_unreliable_2c(sim: Sim) {
             }
         }
         figure8_pause(&cfg).await;
-        if let Some(leader) = leader.filter(|_| cfg.chance(500)) {
+        if let Some(leader) = leader.filter(|_| cfg.chance_per_thousand(500)) {
             cfg.disconnect(leader);
             up -= 1;
         }
@@ -221,17 +223,17 @@ pub(crate) async fn unreliable_churn_2c(sim: Sim) {
 /// and restarted at random; in the end every value they saw must be in the log.
 async fn run_churn_test(sim: Sim, reliable: bool) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, reliable, false).begun();
+    let cfg = Config::make(&sim, servers, reliable, false).begin_with_test_title();
     let submitters = Submitters::start(&cfg, 3);
     cfg.random_faults(20).await;
     tokio::time::sleep(ELECTION_TIMEOUT).await;
     cfg.heal();
-    let seen = submitters.seen().await;
+    let seen = submitters.stop_and_collect_committed().await;
     tokio::time::sleep(ELECTION_TIMEOUT).await;
-    let last = cfg.one(cfg.big(), servers, true).await;
+    let last = cfg.one(cfg.random_command(), servers, true).await;
     let really = cfg.committed_up_to(last, servers).await;
     if let Some(value) = seen.into_iter().find(|value| !really.contains(value)) {
-        let there = cfg.logs().places_of(&value);
+        let there = cfg.logs().describe_deliveries_of(&value);
         sim.fail(format!(
             "didn't find a value: {value}\na client saw it committed, but it is not among entries 1 to {last}, \
              which all servers have delivered since; it was delivered {there}"

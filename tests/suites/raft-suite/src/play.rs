@@ -37,9 +37,10 @@ async fn play_2d(sim: Sim) {
 }
 
 async fn run_schedule(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
-    let cfg = Config::make(&sim, sim.servers().unwrap_or(3), true, snapshots).begun();
+    let cfg = Config::make(&sim, sim.scheduled_server_count().unwrap_or(3), true, snapshots)
+        .begin_with_test_title();
     sim.allow_faults(allowed);
-    for (_, calls) in sim.calls() {
+    for (_, calls) in sim.scheduled_calls_by_client() {
         let cfg = cfg.clone();
         tokio::spawn(async move {
             for (due, call) in calls {
@@ -48,7 +49,7 @@ async fn run_schedule(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
             }
         });
     }
-    tokio::time::sleep(sim.stage_time().saturating_sub(sim.now())).await;
+    tokio::time::sleep(sim.scheduled_test_duration().saturating_sub(sim.now())).await;
     cfg.end("");
 }
 

@@ -22,7 +22,7 @@ pub(super) const CASES: &[Case] = cases! {
 pub(super) fn status(cfg: &Config, i: usize) -> Option<Status> {
     let status = cluster::views::status(&cfg.running_raft(i));
     if status.is_none() {
-        cfg.shared.cluster.needs_status(cfg.sim());
+        cfg.shared.cluster.skip_test_unless_status_is_reported(cfg.sim());
     }
     status
 }
@@ -45,12 +45,12 @@ pub(super) fn submit_to_leader(cfg: &Config, leader: usize, command: u64) -> (In
 /// entry, and that server must win.
 /// Error: a server votes without checking that the candidate's log is up to date.
 async fn crash_after_commit(sim: Sim) {
-    let cfg = Config::make(&sim, 5, true, false).begun();
+    let cfg = Config::make(&sim, 5, true, false).begin_with_test_title();
     cfg.one(100, 5, true).await;
     let (leader, term) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
     let [a, b, c, d] = [1, 2, 3, 4].map(|k| (leader + k) % 5);
     [c, d].into_iter().for_each(|i| cfg.disconnect(i));
-    sim.scene(format!(
+    sim.narrate(format!(
         "server {leader} leads term {term}; {c} and {d} are cut off: they will lack the entry"
     ));
     let (index, _) = submit_to_leader(&cfg, leader, 200);
@@ -58,13 +58,13 @@ async fn crash_after_commit(sim: Sim) {
     cfg.eventually("the leader commits", || commits(leader).then_some(())).await;
     let knowing: Vec<usize> = [a, b].into_iter().filter(|&i| commits(i)).collect();
     cfg.crash(leader);
-    sim.scene(format!(
+    sim.narrate(format!(
         "the leader commits index {index}, which {a} and {b} have stored, and crashes; other servers that know of the commit: {knowing:?}"
     ));
 
     cfg.disconnect(b);
     [c, d].into_iter().for_each(|i| cfg.connect(i));
-    sim.scene(format!("{a}, {c} and {d} can reach each other; only {a} has the entry"));
+    sim.narrate(format!("{a}, {c} and {d} can reach each other; only {a} has the entry"));
     let (next, next_term) = cfg.require_leader(&[a, c, d]).await;
     sim.check(
         next == a,
@@ -72,12 +72,12 @@ async fn crash_after_commit(sim: Sim) {
             "server {next} leads term {next_term} although it lacks the committed index {index}"
         ),
     );
-    sim.scene(format!(
+    sim.narrate(format!(
         "{a} is elected in term {next_term}: {c} and {d} cannot win, and {a} needs their votes"
     ));
     let latest = cfg.one(300, 3, true).await;
     check_commands_committed(&cfg, index..=index, &[200], 3);
-    sim.scene(format!(
+    sim.narrate(format!(
         "the new leader commits index {latest} of its own term, and with it index {index}: nothing is lost"
     ));
 
@@ -86,7 +86,7 @@ async fn crash_after_commit(sim: Sim) {
     cfg.connect(leader);
     cfg.one(400, 5, true).await;
     check_commands_committed(&cfg, index..=index, &[200], 5);
-    sim.scene(format!(
+    sim.narrate(format!(
         "server {leader} is back: all five have applied the same command at index {index}"
     ));
     cfg.end("");
@@ -98,16 +98,16 @@ async fn crash_after_commit(sim: Sim) {
 /// the entries to a third server, and then gets one command of its own.
 /// Error: entries of older terms are committed by counting replicas.
 async fn commit_prefix(sim: Sim) {
-    let cfg = Config::make(&sim, 5, true, false).begun();
+    let cfg = Config::make(&sim, 5, true, false).begin_with_test_title();
     let watch = cfg.watch_election_safety();
     cfg.one(100, 5, true).await;
     let (leader, old_term) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
-    cfg.needs_storage();
+    cfg.skip_unless_state_is_persisted();
     let [follower, third, fourth, fifth] = [1, 2, 3, 4].map(|k| (leader + k) % 5);
     [third, fourth, fifth].into_iter().for_each(|i| cfg.disconnect(i));
     let inherited = submit_three_commands_to_minority(&cfg, leader, follower).await;
     let (first, last) = (*inherited.start(), *inherited.end());
-    sim.scene(format!(
+    sim.narrate(format!(
         "indices {first} to {last} of term {old_term} are on servers {leader} and {follower}; all servers crash"
     ));
     (0..5).for_each(|i| cfg.crash(i));
@@ -125,7 +125,7 @@ async fn commit_prefix(sim: Sim) {
     let stored = || status(&cfg, third)?.last_index.ge(&last).then_some(());
     cfg.eventually("the third server stores the leader's entries from the older term", stored)
         .await;
-    sim.scene(format!(
+    sim.narrate(format!(
         "{leader} leads term {term}; {third} has stored indices {first} to {last} too, so three of five servers have them"
     ));
     cfg.sleep_ms(300).await;
@@ -137,16 +137,16 @@ async fn commit_prefix(sim: Sim) {
         );
     }
     let commit_index = status(&cfg, leader).map_or(0, |status| status.commit_index);
-    sim.scene(format!(
+    sim.narrate(format!(
         "0.3 s later none of these entries is committed, because they are of an older term (commit index {commit_index})"
     ));
 
     let (own, _) = submit_to_leader(&cfg, leader, 500);
     sim.check(own == last + 1, format!("the new command is at index {own}, not {}", last + 1));
-    sim.scene(format!("{leader} gets one command: index {own} of its own term {term}"));
+    sim.narrate(format!("{leader} gets one command: index {own} of its own term {term}"));
     cfg.wait(own, 3, None).await;
     check_commands_committed(&cfg, first..=own, &[201, 202, 203, 500], 3);
-    sim.scene(format!("index {own} is committed, and with it indices {first} to {last}"));
+    sim.narrate(format!("index {own} is committed, and with it indices {first} to {last}"));
     for i in [fourth, fifth] {
         cfg.start_server(i);
         cfg.connect(i);

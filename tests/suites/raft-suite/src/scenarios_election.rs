@@ -30,12 +30,12 @@ const REPLY_DELAY_MAX: Duration = Duration::from_millis(2300);
 /// and commit their own.
 /// Error: a leader commits without a majority, or one election has two winners.
 async fn two_leaders(sim: Sim) {
-    let cfg = Config::make(&sim, 5, true, false).begun();
+    let cfg = Config::make(&sim, 5, true, false).begin_with_test_title();
     let watch = cfg.watch_election_safety();
     cfg.one(100, 5, true).await;
     let (old, old_term) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
     cfg.disconnect(old);
-    sim.scene(format!("server {old} leads term {old_term}, and is cut off"));
+    sim.narrate(format!("server {old} leads term {old_term}, and is cut off"));
     let others = [1, 2, 3, 4].map(|k| (old + k) % 5);
     let (new, new_term) = cfg.require_leader(&others).await;
     sim.check(
@@ -43,7 +43,7 @@ async fn two_leaders(sim: Sim) {
         format!("the new leader {new} has term {new_term}, which should be later than term {old_term} of the old leader {old}"),
     );
     check_still_leader(&cfg, old, old_term);
-    sim.scene(format!(
+    sim.narrate(format!(
         "server {new} is elected in term {new_term}; {old} has not noticed, so there are two leaders, in different terms"
     ));
 
@@ -56,7 +56,7 @@ async fn two_leaders(sim: Sim) {
         commit_index < index,
         format!("server {old} has committed index {commit_index} although it is disconnected"),
     );
-    sim.scene(format!(
+    sim.narrate(format!(
         "both leaders accept a command for index {index}; the majority commits the new leader's \
          command, but server {old} commits nothing"
     ));
@@ -64,10 +64,10 @@ async fn two_leaders(sim: Sim) {
     cfg.connect(old);
     let steps_down = || cfg.running_raft(old).get_state().ne(&(old_term, true)).then_some(());
     cfg.eventually("the old leader steps down", steps_down).await;
-    sim.scene(format!("the partition heals: {old} learns of term {new_term} and steps down"));
+    sim.narrate(format!("the partition heals: {old} learns of term {new_term} and steps down"));
     cfg.one(400, 5, true).await;
     check_commands_committed(&cfg, index..=index, &[300], 5);
-    sim.scene(format!(
+    sim.narrate(format!(
         "at index {index}, {old} has replaced its own command with that of the new leader"
     ));
     cfg.end("");
@@ -88,8 +88,8 @@ fn check_still_leader(cfg: &Config, i: usize, term: Term) {
 /// test watches elections and cuts connections until every case has occurred.
 /// Error: the candidate waits for every vote, or counts votes from an older term.
 async fn cut_off_candidate(sim: Sim) {
-    let net = sim.network_always_with(Latency::Slow);
-    let cfg = Config::on(&sim, net, 3, true, false).begun();
+    let net = sim.network_with_latency_on_both_clocks(Latency::Slow);
+    let cfg = Config::make_on_network(&sim, net, 3, true, false).begin_with_test_title();
     let watch = cfg.watch_election_safety();
     repeat_until_case_occurs(&cfg, "a vote is not needed", async |cfg| {
         try_election_losing_unneeded_vote(cfg).await
@@ -115,10 +115,10 @@ async fn cut_off_candidate(sim: Sim) {
 async fn repeat_until_case_occurs(cfg: &Config, what: &str, play: impl AsyncFn(&Config) -> bool) {
     for _ in 0..ELECTIONS_MAX {
         let seen = play(cfg).await;
-        cfg.needs_storage();
+        cfg.skip_unless_state_is_persisted();
         cfg.net().long_reordering(false);
         (0..3).for_each(|i| cfg.connect(i));
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         if seen {
             return;
         }
@@ -143,7 +143,7 @@ async fn try_election_losing_unneeded_vote(cfg: &Config) -> bool {
         .find(|&i| voted_for(cfg, i) != Some(candidate));
     let Some(lost) = lost.filter(|_| first.role == "candidate") else { return false };
     set_link_enabled(cfg, candidate, lost, false);
-    cfg.sim().scene(format!(
+    cfg.sim().narrate(format!(
         "server {candidate} asks for votes in term {term}; its connection to {lost} closes"
     ));
     let (leader, later) = cfg.require_leader(&[0, 1, 2]).await;
@@ -154,14 +154,14 @@ async fn try_election_losing_unneeded_vote(cfg: &Config) -> bool {
     } else {
         "the votes are split: later,"
     };
-    cfg.sim().scene(format!("{how} server {leader} leads term {later}"));
+    cfg.sim().narrate(format!("{how} server {leader} leads term {later}"));
     wins
 }
 
 /// Enables or disables the link between two servers, in both directions.
 fn set_link_enabled(cfg: &Config, one: usize, other: usize, enabled: bool) {
-    cfg.link(one, other, enabled);
-    cfg.link(other, one, enabled);
+    cfg.set_one_way_link_enabled(one, other, enabled);
+    cfg.set_one_way_link_enabled(other, one, enabled);
 }
 
 /// Cuts off the leader, and then the candidate before the one vote that it needs is cast. Returns
@@ -178,15 +178,15 @@ async fn try_election_losing_needed_vote(cfg: &Config) -> bool {
     {
         return false;
     }
-    cfg.sim().scene(format!(
+    cfg.sim().narrate(format!(
         "server {candidate} asks for votes in term {term}, and is cut off before {voter} votes"
     ));
-    must_not_lead_after(cfg, candidate, 0, Duration::from_millis(1500)).await;
+    check_leads_no_later_term(cfg, candidate, 0, Duration::from_millis(1500)).await;
     if !cfg.wait_for_election_after_term(candidate, term).await {
         cfg.sim().skip("this solution uses pre-vote, so the rest of the scenario does not apply");
     }
     let later = cfg.running_raft(candidate).get_state().0;
-    cfg.sim().scene(format!(
+    cfg.sim().narrate(format!(
         "the lost vote was needed: the candidate does not win, and has reached term {later} without contacting any server"
     ));
     true
@@ -208,7 +208,7 @@ async fn try_election_with_vote_in_flight(cfg: &Config) -> bool {
     if was_over {
         return false;
     }
-    cfg.sim().scene(format!(
+    cfg.sim().narrate(format!(
         "{voter} votes for {candidate} in term {term}; {candidate} is cut off before the vote arrives"
     ));
     let leads =
@@ -219,7 +219,7 @@ async fn try_election_with_vote_in_flight(cfg: &Config) -> bool {
         format!("the vote for term {term} has not arrived; the candidate's status is: {then}"),
     );
     cfg.sim()
-        .scene(format!("the vote was already on its way, so it counts: {candidate} leads term {term} although it is cut off"));
+        .narrate(format!("the vote was already on its way, so it counts: {candidate} leads term {term} although it is cut off"));
     let (index, _) = submit_to_leader(cfg, candidate, 200);
     let rest = [1, 2].map(|k| (candidate + k) % 3);
     rest.into_iter().for_each(|i| cfg.connect(i));
@@ -231,8 +231,8 @@ async fn try_election_with_vote_in_flight(cfg: &Config) -> bool {
     );
     cfg.one(300, 2, true).await;
     check_commands_committed(cfg, index..=index, &[300], 2);
-    must_not_lead_after(cfg, candidate, term, Duration::from_millis(500)).await;
-    cfg.sim().scene(format!(
+    check_leads_no_later_term(cfg, candidate, term, Duration::from_millis(500)).await;
+    cfg.sim().narrate(format!(
         "{other} is elected in term {later} and commits index {index}: the isolated {candidate} did no harm"
     ));
     true
@@ -262,12 +262,12 @@ async fn try_election_with_late_vote(cfg: &Config) -> bool {
     if then.term == term {
         return false;
     }
-    cfg.sim().scene(format!(
+    cfg.sim().narrate(format!(
         "{voter} votes for {candidate} in term {term}; the vote is delayed, and term {} begins",
         then.term
     ));
-    must_not_lead_after(cfg, candidate, term, REPLY_DELAY_MAX).await;
-    cfg.sim().scene(format!(
+    check_leads_no_later_term(cfg, candidate, term, REPLY_DELAY_MAX).await;
+    cfg.sim().narrate(format!(
         "the vote comes too late: it counts only in term {term}, and {candidate} does not lead"
     ));
     true
@@ -299,7 +299,7 @@ fn voted_for(cfg: &Config, i: usize) -> Option<usize> {
 }
 
 /// Checks for the duration `length` that server `i` leads no term after `term`.
-async fn must_not_lead_after(cfg: &Config, i: usize, term: Term, length: Duration) {
+async fn check_leads_no_later_term(cfg: &Config, i: usize, term: Term, length: Duration) {
     let start = Instant::now();
     while start.elapsed() < length {
         let (now, leads) = cfg.running_raft(i).get_state();

@@ -51,8 +51,8 @@ pub(crate) async fn snapshot_install_un_crash_2d(sim: Sim) {
 /// crashed. In every third round, that server is the leader.
 async fn run_snapshot_test(sim: Sim, removal: ServerRemovalMethod, reliable: bool) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, reliable, true).begun();
-    cfg.one(cfg.big(), servers, true).await;
+    let cfg = Config::make(&sim, servers, reliable, true).begin_with_test_title();
+    cfg.one(cfg.random_command(), servers, true).await;
     let mut leader1 = cfg.check_one_leader().await;
     for i in 0..30 {
         let (mut victim, mut sender) = ((leader1 + 1) % servers, leader1);
@@ -63,12 +63,12 @@ async fn run_snapshot_test(sim: Sim, removal: ServerRemovalMethod, reliable: boo
         // These commands may be enough to trigger a snapshot. If the sender is not the leader,
         // nothing happens.
         for _ in 0..5 + cfg.random(9) {
-            cfg.start_on(sender, cfg.big());
+            cfg.start_on(sender, cfg.random_command());
         }
         // Let the appliers catch up: all of them in the basic test, so that no follower needs a
         // snapshot.
         let expected = if removal == ServerRemovalMethod::Never { servers } else { servers - 1 };
-        cfg.one(cfg.big(), expected, true).await;
+        cfg.one(cfg.random_command(), expected, true).await;
         let size = cfg.log_size();
         let subject = if cfg.is_spring_2026() { "Raft" } else { "log" };
         sim.check(size < MAX_LOG_SIZE, format!("{subject} size too large: {size} bytes"));
@@ -85,7 +85,7 @@ async fn remove_server(cfg: &Config, victim: usize, removal: ServerRemovalMethod
         ServerRemovalMethod::Disconnected => cfg.disconnect(victim),
         ServerRemovalMethod::Crashed => cfg.crash(victim),
     }
-    cfg.one(cfg.big(), cfg.servers() - 1, true).await;
+    cfg.one(cfg.random_command(), cfg.servers() - 1, true).await;
 }
 
 /// Restores `victim`, and returns whether it had been removed.
@@ -97,7 +97,7 @@ async fn restore_server(cfg: &Config, victim: usize, removal: ServerRemovalMetho
     }
     // The returned server may need a snapshot.
     cfg.connect(victim);
-    cfg.one(cfg.big(), cfg.servers(), true).await;
+    cfg.one(cfg.random_command(), cfg.servers(), true).await;
     true
 }
 
@@ -109,8 +109,8 @@ async fn snapshot_all_crash_2d(sim: Sim) {
 
 pub(crate) async fn run_crash_all_servers_test(sim: Sim, reliable: bool) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, reliable, true).begun();
-    let command = || -> Value { cfg.big() };
+    let cfg = Config::make(&sim, servers, reliable, true).begin_with_test_title();
+    let command = || -> Value { cfg.random_command() };
     cfg.one(command(), servers, true).await;
     for _ in 0..5 {
         for _ in 0..5 + cfg.random(9) {

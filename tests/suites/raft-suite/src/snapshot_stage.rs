@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::{
     config::{Config, ELECTION_TIMEOUT},
     logs::Value,
-    waits::ELECTED_WITHIN,
+    waits::ELECTION_TIME_LIMIT,
 };
 
 /// A size in bytes that exceeds the payload of a request with a few small commands.
@@ -27,7 +27,7 @@ pub(super) fn large_command(bytes: usize) -> Value {
 }
 
 /// A command that was seen committed, with its index.
-pub(super) type Committed = (Index, Value);
+pub(super) type CommittedCommand = (Index, Value);
 
 impl Config {
     /// Forces elections until `wanted` leads with all servers connected, and returns its term.
@@ -43,7 +43,7 @@ impl Config {
             let others: Vec<usize> = all.iter().copied().filter(|&i| i != leader).collect();
             self.require_leader(&others).await;
             self.connect(leader);
-            self.one(self.big(), self.servers(), true).await;
+            self.one(self.random_command(), self.servers(), true).await;
         }
         self.sim().skip(format!("server {wanted} won none of {ELECTIONS_MAX} elections, but the test needs it as the leader"))
     }
@@ -54,9 +54,9 @@ impl Config {
         &self,
         leader: usize,
         count: usize,
-    ) -> Option<Vec<Committed>> {
+    ) -> Option<Vec<CommittedCommand>> {
         let start = |_| {
-            let value = self.big();
+            let value = self.random_command();
             let (index, _, accepted) = self.start_on(leader, value.clone())?;
             accepted.then_some((index, value))
         };
@@ -74,7 +74,7 @@ impl Config {
     /// if it does not. With pre-vote (Ongaro's dissertation, 9.6), a server increases its term only
     /// if it can win the election.
     pub(super) async fn wait_for_election_after_term(&self, alone: usize, term: Term) -> bool {
-        self.wait_for_condition_within(ELECTED_WITHIN, || {
+        self.wait_for_condition_within(ELECTION_TIME_LIMIT, || {
             self.running_raft(alone).get_state().0 > term
         })
         .await
@@ -106,7 +106,7 @@ impl Config {
     #[track_caller]
     pub(super) fn check_committed_commands_survive(
         &self,
-        committed: &[Committed],
+        committed: &[CommittedCommand],
         servers: usize,
         committer: &str,
     ) {

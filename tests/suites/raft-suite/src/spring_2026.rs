@@ -69,7 +69,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Like `persist1_2c`, but servers crash where that test only disconnects them.
 async fn persist1_3c(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     cfg.one(11, servers, true).await;
     cfg.crash_and_restart_all();
     cfg.one(12, servers, true).await;
@@ -97,7 +97,7 @@ async fn persist1_3c(sim: Sim) {
 /// Like `persist2_2c`, but all five servers crash in each round.
 async fn persist2_3c(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     for command in (11..).step_by(3).take(5) {
         cfg.one(command, servers, true).await;
         let leader = cfg.check_one_leader().await;
@@ -125,13 +125,13 @@ async fn snapshot_all_crash_3d(sim: Sim) {
 /// restart reveals that.
 async fn snapshot_init_3d(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, false, true).begun();
+    let cfg = Config::make(&sim, servers, false, true).begin_with_test_title();
     for _ in 0..12 {
-        cfg.one(cfg.big(), servers, true).await;
+        cfg.one(cfg.random_command(), servers, true).await;
     }
     for _ in 0..2 {
         cfg.crash_and_restart_all();
-        cfg.one(cfg.big(), servers, true).await;
+        cfg.one(cfg.random_command(), servers, true).await;
     }
     cfg.end("");
 }

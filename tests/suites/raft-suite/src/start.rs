@@ -1,6 +1,6 @@
 //! Starts a server and the task that reads its apply channel.
 
-use cluster::Controls;
+use cluster::ServerControls;
 use labrpc::Server;
 use raft::{ApplyReceiver, Raft, apply_channel};
 
@@ -13,7 +13,7 @@ impl Config {
         let i = i % self.servers();
         let cluster = &self.shared.cluster;
         cluster.crash(i);
-        let ends = cluster.fresh_ends(i).iter().map(labrpc::End::client).collect();
+        let ends = cluster.create_server_endpoints(i).iter().map(labrpc::End::client).collect();
         self.logs().record_server_start(i);
         let persister = cluster.next_persister(i);
         if persister.snapshot_size() > 0 {
@@ -24,7 +24,7 @@ impl Config {
         cluster.on_behalf_of(i, || self.start_applier(i, &raft, receiver));
         let killed = raft.clone();
         let controls =
-            Controls::new(&raft, Server::new().with(raft.service()), move || killed.kill());
+            ServerControls::new(&raft, Server::new().with(raft.service()), move || killed.kill());
         cluster.install(i, raft, controls);
     }
 

@@ -20,7 +20,7 @@ use raft::{Index, Term};
 use simulator::{Case, Sim, cases};
 use tokio::task::{JoinHandle, spawn_blocking};
 
-use super::{checks::Waited, config::Config, logs::Value};
+use super::{checks::CommitWaitOutcome, config::Config, logs::Value};
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Threaded on_real_clock "TestThreadedStarts2B" threaded_starts_2b "Test (2B): concurrent Start()s, on threads";
@@ -68,7 +68,7 @@ async fn submit_from_several_threads(
     let threads: Vec<JoinHandle<Vec<AcceptedCommand>>> = (0..caller_thread_count())
         .map(|_| {
             let (cfg, gathering) = (cfg.clone(), gathering.clone());
-            let commands: Vec<Value> = (0..each).map(|_| cfg.big()).collect();
+            let commands: Vec<Value> = (0..each).map(|_| cfg.random_command()).collect();
             spawn_blocking(move || {
                 let start = |(times, command): (usize, Value)| {
                     gathering.wait(times);
@@ -108,7 +108,7 @@ async fn check_commands_are_at_their_indices(
     answers: &[AcceptedCommand],
 ) {
     let Some((last, term, _)) = answers.iter().max_by_key(|(index, _, _)| *index) else { return };
-    if cfg.wait(*last, cfg.servers(), Some(*term)).await == Waited::MovedOn {
+    if cfg.wait(*last, cfg.servers(), Some(*term)).await == CommitWaitOutcome::MovedOn {
         return;
     }
     for (index, at, command) in answers.iter().filter(|(_, at, _)| at == term) {
@@ -126,7 +126,7 @@ async fn check_commands_are_at_their_indices(
 /// the state of all servers.
 /// Error: choosing the index and appending to the log do not happen in one critical section.
 async fn threaded_starts_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     for round in 0..3 {
         let questions = start_query_thread(&cfg);
@@ -146,7 +146,7 @@ async fn threaded_starts_2b(sim: Sim) {
 /// Error: a lock is taken twice, locks are taken in different orders, or the code unwraps a value
 /// that a killed server no longer has.
 async fn threaded_crashes_2c(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
     let watch = cfg.watch_election_safety();
     cfg.require_leader(&[0, 1, 2]).await;
     for round in 0..6 {
@@ -161,7 +161,7 @@ async fn threaded_crashes_2c(sim: Sim) {
         questions.end().await;
     }
     cfg.heal();
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     cfg.end("");
     watch.await.expect("the watching task runs until the test ends");
 }
@@ -172,7 +172,7 @@ async fn threaded_crashes_2c(sim: Sim) {
 /// Error: a service that receives a command waits for a lock that Raft holds while it waits for the
 /// service.
 async fn threaded_snapshots_2d(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, true).begun();
+    let cfg = Config::make(&sim, 3, true, true).begin_with_test_title();
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     for _ in 0..4 {
         let questions = start_query_thread(&cfg);

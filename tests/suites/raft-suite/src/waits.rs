@@ -15,10 +15,10 @@ use super::config::Config;
 
 /// The time within which a lost leader must be replaced, if a majority can communicate (lab page,
 /// 2A).
-pub const ELECTED_WITHIN: Duration = Duration::from_secs(5);
+pub const ELECTION_TIME_LIMIT: Duration = Duration::from_secs(5);
 
 impl Config {
-    /// Polls `find` every millisecond and returns its first result. Fails after [`ELECTED_WITHIN`].
+    /// Polls `find` every millisecond and returns its first result. Fails after [`ELECTION_TIME_LIMIT`].
     /// `what` completes the sentence "waiting until …".
     #[track_caller]
     pub fn eventually<T>(
@@ -30,7 +30,7 @@ impl Config {
         async move {
             let _step = self.sim().step_at(format!("waiting until {what}"), at);
             let start = Instant::now();
-            while start.elapsed() < ELECTED_WITHIN {
+            while start.elapsed() < ELECTION_TIME_LIMIT {
                 if let Some(found) = find() {
                     return found;
                 }
@@ -38,7 +38,7 @@ impl Config {
             }
             self.sim().fail_at(
                 FailureKind::Check,
-                format!("{what}: not within {ELECTED_WITHIN:?}"),
+                format!("{what}: not within {ELECTION_TIME_LIMIT:?}"),
                 at,
             )
         }
@@ -46,7 +46,7 @@ impl Config {
 
     /// Waits until one of `candidates` leads the latest term that any of them knows, and returns it
     /// and the term. A stale leader of an earlier term does not count. They must elect a leader
-    /// within [`ELECTED_WITHIN`].
+    /// within [`ELECTION_TIME_LIMIT`].
     #[track_caller]
     pub fn require_leader(&self, candidates: &[usize]) -> impl Future<Output = (usize, Term)> {
         let at = Location::caller();
@@ -56,14 +56,14 @@ impl Config {
             let _step =
                 self.sim().step_at(format!("waiting for a leader among servers {numbers:?}"), at);
             let start = Instant::now();
-            while start.elapsed() < ELECTED_WITHIN {
+            while start.elapsed() < ELECTION_TIME_LIMIT {
                 if let Some(found) = self.latest_leader(candidates) {
                     return found;
                 }
                 self.sleep_ms(1).await;
             }
             let message = format!(
-                "no leader within {ELECTED_WITHIN:?} among servers {numbers:?}: their latest term has no leader"
+                "no leader within {ELECTION_TIME_LIMIT:?} among servers {numbers:?}: their latest term has no leader"
             );
             self.sim().fail_at(FailureKind::Check, message, at)
         }

@@ -4,8 +4,11 @@ use shardctrler::{Config as ShardConfig, Gid, N_SHARDS};
 use simulator::{Case, Sim, cases};
 
 use super::{
-    checks::{check, check_minimal_as_in_the_course, check_same_config, check_servers},
-    client::{Client, group, numbered},
+    checks::{
+        check_groups_1_to_10_gained_no_shards, check_groups_and_balance, check_same_config,
+        check_servers,
+    },
+    client::{Client, group, group_with_gid_prefixed_servers},
     config::Config,
 };
 
@@ -25,7 +28,7 @@ async fn basic(sim: Sim) {
     check_historical_queries(&cfg, &mut ck, &seen).await;
     check_shard_moves(&cfg, &mut ck).await;
     let groups = concurrent_leave_join(&cfg).await;
-    check(&sim, &groups, &ck.newest().await);
+    check_groups_and_balance(&sim, &groups, &ck.newest().await);
     cfg.end();
     let joined = check_minimal_transfers_after_joins(&cfg, &mut ck).await;
     check_minimal_transfers_after_leaves(&cfg, &mut ck, &joined).await;
@@ -40,18 +43,18 @@ async fn check_joins_and_leaves(cfg: &Config, ck: &mut Client) -> [ShardConfig; 
     // comparison with Query(0) verifies configuration 0.
     let mut seen: [ShardConfig; 6] = Default::default();
     seen[0] = ck.newest().await;
-    check(cfg.sim(), &[], &ck.newest().await);
+    check_groups_and_balance(cfg.sim(), &[], &ck.newest().await);
     ck.join(group(1, &["x", "y", "z"])).await;
-    check(cfg.sim(), &[1], &ck.newest().await);
+    check_groups_and_balance(cfg.sim(), &[1], &ck.newest().await);
     seen[1] = ck.newest().await;
     ck.join(group(2, &["a", "b", "c"])).await;
-    check(cfg.sim(), &[1, 2], &ck.newest().await);
+    check_groups_and_balance(cfg.sim(), &[1, 2], &ck.newest().await);
     seen[2] = ck.newest().await;
     let config = ck.newest().await;
     check_servers(cfg.sim(), &config, 1, &["x", "y", "z"]);
     check_servers(cfg.sim(), &config, 2, &["a", "b", "c"]);
     ck.leave(&[1]).await;
-    check(cfg.sim(), &[2], &ck.newest().await);
+    check_groups_and_balance(cfg.sim(), &[2], &ck.newest().await);
     seen[4] = ck.newest().await;
     ck.leave(&[2]).await;
     seen[5] = ck.newest().await;
@@ -116,7 +119,7 @@ async fn concurrent_leave_join(cfg: &Config) -> Vec<Gid> {
     let clerks = groups.iter().map(|&gid| {
         let cfg = cfg.clone();
         tokio::spawn(async move {
-            cfg.sim().scatter().await;
+            cfg.sim().yield_randomly().await;
             let mut ck = cfg.make_client(&cfg.all());
             ck.join(group(gid + 1000, &[&format!("s{gid}a")])).await;
             ck.join(group(gid, &[&format!("s{gid}b")])).await;
@@ -129,16 +132,16 @@ async fn concurrent_leave_join(cfg: &Config) -> Vec<Gid> {
     groups
 }
 
-/// Goal: no shard moves between groups that stay. Method: see `check_minimal_as_in_the_course`.
+/// Goal: no shard moves between groups that stay. Method: see `check_groups_1_to_10_gained_no_shards`.
 async fn check_minimal_transfers_after_joins(cfg: &Config, ck: &mut Client) -> ShardConfig {
     cfg.begin("Test: Minimal transfers after joins");
     let before = ck.newest().await;
     for gid in 11..=15 {
         // The third name repeats the second, as in the course's test.
-        ck.join(numbered(gid, &["a", "b", "b"])).await;
+        ck.join(group_with_gid_prefixed_servers(gid, &["a", "b", "b"])).await;
     }
     let after = ck.newest().await;
-    check_minimal_as_in_the_course(
+    check_groups_1_to_10_gained_no_shards(
         cfg.sim(),
         &before,
         &after,
@@ -157,7 +160,7 @@ async fn check_minimal_transfers_after_leaves(cfg: &Config, ck: &mut Client, bef
     let after = ck.newest().await;
     // The original test swaps the two configurations here, so it checks that a group that had a
     // shard before the Leaves still has it.
-    check_minimal_as_in_the_course(
+    check_groups_1_to_10_gained_no_shards(
         cfg.sim(),
         &after,
         before,

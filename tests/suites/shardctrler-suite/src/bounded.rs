@@ -3,7 +3,7 @@
 
 use simulator::{AllowedFaults, Case, Sim, cases};
 
-use super::{checks::check, client::group, config::Config};
+use super::{checks::check_groups_and_balance, client::group, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" World "TestWorldChanges4A" changes_4a "Test: a short run for `lab explore`, with a few configuration changes (4A)";
@@ -14,7 +14,7 @@ const SERVERS: usize = 3;
 /// Goal: every change is applied once, and the shards stay balanced (§8).
 /// Method: two clerks make changes at the same time, and retry if they get no reply.
 async fn changes_4a(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, false).begun();
+    let cfg = Config::make(&sim, SERVERS, false).begin_with_test_title();
     cfg.make_client(&cfg.all()).newest().await;
     sim.allow_faults(AllowedFaults::All);
     let joins = |first: u64| {
@@ -32,7 +32,7 @@ async fn changes_4a(sim: Sim) {
     cfg.all().into_iter().filter(|&i| !cfg.cluster().is_alive(i)).for_each(|i| cfg.start_server(i));
     cfg.connect_all();
     tokio::time::sleep(late).await;
-    check(&sim, &[1, 2, 3, 4], &cfg.make_client(&cfg.all()).newest().await);
-    cfg.same_history(4).await;
+    check_groups_and_balance(&sim, &[1, 2, 3, 4], &cfg.make_client(&cfg.all()).newest().await);
+    cfg.check_config_history(4).await;
     cfg.finish();
 }

@@ -7,7 +7,7 @@ use simulator::Sim;
 /// shard counts differ by at most one. If `groups` is empty, only the absence of groups is checked,
 /// as in the original.
 #[track_caller]
-pub fn check(sim: &Sim, groups: &[Gid], config: &Config) {
+pub fn check_groups_and_balance(sim: &Sim, groups: &[Gid], config: &Config) {
     let (wanted, got) = (groups.len(), config.groups.len());
     let whole = || {
         format!("the configuration should have exactly the groups {groups:?}, but it is {config:?}")
@@ -89,7 +89,12 @@ pub fn check_servers(sim: &Sim, config: &Config, gid: Gid, wanted: &[&str]) {
 /// Their groups are 100 to 190, or 1000 to 1009, and 11 to 15. It is kept as in the course.
 /// `TestMinimalTransfersStrict4A` checks the groups that do exist.
 #[track_caller]
-pub(super) fn check_minimal_as_in_the_course(sim: &Sim, one: &Config, two: &Config, message: &str) {
+pub(super) fn check_groups_1_to_10_gained_no_shards(
+    sim: &Sim,
+    one: &Config,
+    two: &Config,
+    message: &str,
+) {
     for gid in 1..=10 {
         for shard in 0..N_SHARDS {
             sim.check(two.shards[shard] != gid || one.shards[shard] == gid, message);

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, panic::Location};
 use labrpc::End;
 use protocol::FailureKind;
 use shardctrler::{Config as ShardConfig, ConfigNum, Gid};
-use simulator::Step;
+use simulator::StepGuard;
 
 use super::{
     config::Config,
@@ -115,7 +115,7 @@ impl Client {
 
     /// Counts a call, and records it as the test's current step, so that the report of a hang names
     /// it.
-    fn begin_call_step(&self, what: String, at: &Location<'_>) -> Step {
+    fn begin_call_step(&self, what: String, at: &Location<'_>) -> StepGuard {
         self.config.count_clerk_call();
         self.config.sim().step_at(what, at)
     }
@@ -148,6 +148,6 @@ pub fn group(gid: Gid, servers: &[&str]) -> Groups {
 }
 
 /// Returns one group whose server names are its gid followed by each of `endings`.
-pub fn numbered(gid: Gid, endings: &[&str]) -> Groups {
+pub fn group_with_gid_prefixed_servers(gid: Gid, endings: &[&str]) -> Groups {
     Groups::from([(gid, endings.iter().map(|ending| format!("{gid}{ending}")).collect())])
 }

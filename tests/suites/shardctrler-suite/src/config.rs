@@ -5,8 +5,8 @@ use std::sync::{
     atomic::{AtomicU64, Ordering},
 };
 
-use clients::Baseline;
-use cluster::{Cluster, Controls, views};
+use clients::SectionStartCounters;
+use cluster::{Cluster, ServerControls, views};
 use protocol::Section;
 use rand::rngs::SmallRng;
 use shardctrler::{ConfigNum, ShardCtrlerServer};
@@ -27,7 +27,7 @@ struct HarnessState {
     clerks: Lock<SmallRng>,
     next_clerk: AtomicU64,
     calls: AtomicU64,
-    baseline: Lock<Baseline>,
+    baseline: Lock<SectionStartCounters>,
 }
 
 impl Config {
@@ -44,9 +44,11 @@ impl Config {
         });
         let config = Config { shared };
         let weak = Arc::downgrade(&config.shared);
-        sim.report_servers_by(move || weak.upgrade().map_or_else(Vec::new, |s| s.cluster.status()));
+        sim.set_server_state_reporter(move || {
+            weak.upgrade().map_or_else(Vec::new, |s| s.cluster.server_status_lines())
+        });
         let net = config.cluster().net.clone();
-        sim.count_by(move || format!("{} requests", net.total_count()));
+        sim.set_work_done_reporter(move || format!("{} requests", net.total_count()));
         let weak = Arc::downgrade(&config.shared);
         config.cluster().set_restart_function(move |i| {
             if let Some(shared) = weak.upgrade() {
@@ -102,7 +104,7 @@ impl Config {
     /// Returns the next clerk's number and its endpoints to all servers, in random order.
     pub(super) fn next_clerk(&self) -> (u64, Vec<labrpc::End>) {
         let number = self.shared.next_clerk.fetch_add(1, Ordering::Relaxed);
-        (number, self.cluster().clerk_ends(number, &mut self.shared.clerks.lock()))
+        (number, self.cluster().create_clerk_endpoints(number, &mut self.shared.clerks.lock()))
     }
 
     /// Connects clerk `number` to these servers as well.
@@ -124,7 +126,7 @@ impl Config {
     /// Returns the Raft status of server `i`, which must be idle.
     #[track_caller]
     pub fn raft_status(&self, i: usize) -> raft::Status {
-        self.cluster().needs_status(self.sim());
+        self.cluster().skip_test_unless_status_is_reported(self.sim());
         let status = self.cluster().replica(i).and_then(|server| views::status(server.raft()));
         status.unwrap_or_else(|| {
             self.sim().fail(format!(
@@ -135,7 +137,7 @@ impl Config {
 
     /// Checks that exactly the configurations 0 to `newest` exist. With the feature `inside`, each
     /// server is inspected. Otherwise a clerk queries every configuration.
-    pub async fn same_history(&self, newest: ConfigNum) {
+    pub async fn check_config_history(&self, newest: ConfigNum) {
         #[cfg(feature = "inside")]
         self.check_same_history_on_all_servers(newest).await;
         #[cfg(not(feature = "inside"))]
@@ -163,7 +165,7 @@ impl Config {
 
     /// Prints the test's title from its row in `CASES`, and returns the harness.
     #[must_use]
-    pub fn begun(self) -> Self {
+    pub fn begin_with_test_title(self) -> Self {
         self.begin(self.sim().title());
         self
     }
@@ -171,15 +173,20 @@ impl Config {
     /// Prints the title of a new section of the test.
     pub fn begin(&self, title: &str) {
         self.shared.calls.store(0, Ordering::Relaxed);
-        *self.shared.baseline.lock() = Baseline::begin(self.sim(), &self.cluster().net, title);
+        *self.shared.baseline.lock() =
+            SectionStartCounters::begin(self.sim(), &self.cluster().net, title);
     }
 
     /// Reports that the current section has passed. This lab prints no statistics.
     pub fn end(&self) {
         let (net, calls) = (&self.cluster().net, self.shared.calls.load(Ordering::Relaxed));
-        let section =
-            self.shared.baseline.lock().section(self.sim(), net, self.cluster().len(), calls);
-        self.sim().passed(Section { line: "  ... Passed".into(), ..section });
+        let section = self.shared.baseline.lock().statistics_since_start(
+            self.sim(),
+            net,
+            self.cluster().len(),
+            calls,
+        );
+        self.sim().report_section_passed(Section { line: "  ... Passed".into(), ..section });
     }
 
     /// Reports that the last section has passed, and ends the test.
@@ -200,11 +207,24 @@ pub fn start_server(cluster: &Cluster<ShardCtrlerServer>, i: usize) {
     if cluster.is_alive(i) {
         cluster.crash(i);
     }
-    let ends = cluster.fresh_ends(i).iter().map(labrpc::End::client).collect();
+    let ends = cluster.create_server_endpoints(i).iter().map(labrpc::End::client).collect();
     let persister = cluster.next_persister(i);
     let server =
         cluster.on_behalf_of(i, || <ShardCtrlerServer as Server>::start(ends, i, persister));
     let killed = server.clone();
-    let controls = Controls::new(server.raft(), server.services(), move || killed.kill());
+    let controls = ServerControls::new(server.raft(), server.services(), move || killed.kill());
     cluster.install(i, server, controls);
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Config {
+    pub async fn same_history(&self, newest: ConfigNum) {
+        self.check_config_history(newest).await;
+    }
+
+    #[must_use]
+    pub fn begun(self) -> Self {
+        self.begin_with_test_title()
+    }
 }

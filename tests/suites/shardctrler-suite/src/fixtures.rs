@@ -2,7 +2,7 @@
 
 use simulator::{Case, Sim, cases};
 
-use super::{Config, check, numbered};
+use super::{Config, check_groups_and_balance, group_with_gid_prefixed_servers};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Fixture "TestFixtureRestart4A" restart "Test (4A): living servers are started";
@@ -11,13 +11,13 @@ pub(super) const CASES: &[Case] = cases! {
 /// Checks that starting a running server crashes and restarts it, as in Lab 2. Every server is
 /// restarted twice, and no data may be lost.
 async fn restart(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begun();
+    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all());
-    clerk.join(numbered(1, &["a"])).await;
+    clerk.join(group_with_gid_prefixed_servers(1, &["a"])).await;
     for i in [0, 1, 2, 0, 1, 2] {
         cfg.start_server(i);
         cfg.connect_all();
-        check(&sim, &[1], &clerk.newest().await);
+        check_groups_and_balance(&sim, &[1], &clerk.newest().await);
     }
     cfg.finish();
 }

@@ -5,7 +5,7 @@
 //! * [`Config`] is the harness. It starts, crashes and partitions the controller's servers.
 //! * [`Client`] is a clerk. [`group`] and [`numbered`] build the arguments of its joins.
 //! * [`check`] and the related functions check a configuration as the course's tests do.
-//!   [`Config::same_history`] compares the configurations of all servers.
+//!   [`Config::check_config_history`] compares the configurations of all servers.
 //!
 //! This crate must not depend on how a configuration is computed, only on the properties that it
 //! must have. Everything that it needs from a solution is in [`interface`]. Start reading at
@@ -26,8 +26,8 @@ pub mod interface;
 mod multi;
 mod play;
 
-pub use checks::{check, check_same_config, check_servers};
-pub use client::{Client, Groups, group, numbered};
+pub use checks::{check_groups_and_balance, check_same_config, check_servers};
+pub use client::{Client, Groups, group, group_with_gid_prefixed_servers};
 pub use config::{Config, start_server};
 
 use simulator::Case;
@@ -37,3 +37,7 @@ pub fn cases() -> Vec<Case> {
     [basic::CASES, multi::CASES, &extra::cases(), bounded::CASES, play::CASES, fixtures::CASES]
         .concat()
 }
+
+// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+pub use self::{check_groups_and_balance as check, group_with_gid_prefixed_servers as numbered};

@@ -1,5 +1,5 @@
 //! The Lab 4A tests as a program, which `lab` or a debugger starts.
 
 fn main() -> std::process::ExitCode {
-    simulator::program(shardctrler_suite::cases())
+    simulator::suite_main(shardctrler_suite::cases())
 }

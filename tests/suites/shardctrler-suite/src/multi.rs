@@ -4,8 +4,11 @@ use shardctrler::{Config as ShardConfig, Gid};
 use simulator::{Case, Sim, cases};
 
 use super::{
-    checks::{check, check_minimal_as_in_the_course, check_same_config, check_servers},
-    client::{Client, Groups, group, numbered},
+    checks::{
+        check_groups_1_to_10_gained_no_shards, check_groups_and_balance, check_same_config,
+        check_servers,
+    },
+    client::{Client, Groups, group, group_with_gid_prefixed_servers},
     config::Config,
 };
 
@@ -23,7 +26,7 @@ async fn multi(sim: Sim) {
     let mut ck = cfg.make_client(&cfg.all());
     check_joins_and_leaves(&cfg, &mut ck).await;
     let groups = concurrent_leave_join(&cfg).await;
-    check(&sim, &groups, &ck.newest().await);
+    check_groups_and_balance(&sim, &groups, &ck.newest().await);
     cfg.end();
     let joined = check_minimal_transfers_after_joins(&cfg, &mut ck).await;
     check_minimal_transfers_after_leaves(&cfg, &mut ck, &joined).await;
@@ -36,19 +39,19 @@ async fn multi(sim: Sim) {
 async fn check_joins_and_leaves(cfg: &Config, ck: &mut Client) {
     cfg.begin(cfg.sim().title());
     ck.newest().await;
-    check(cfg.sim(), &[], &ck.newest().await);
+    check_groups_and_balance(cfg.sim(), &[], &ck.newest().await);
     ck.join(merge_groups([group(1, &["x", "y", "z"]), group(2, &["a", "b", "c"])])).await;
-    check(cfg.sim(), &[1, 2], &ck.newest().await);
+    check_groups_and_balance(cfg.sim(), &[1, 2], &ck.newest().await);
     ck.newest().await;
     ck.join(group(3, &["j", "k", "l"])).await;
-    check(cfg.sim(), &[1, 2, 3], &ck.newest().await);
+    check_groups_and_balance(cfg.sim(), &[1, 2, 3], &ck.newest().await);
     ck.newest().await;
     let config = ck.newest().await;
     check_servers(cfg.sim(), &config, 1, &["x", "y", "z"]);
     check_servers(cfg.sim(), &config, 2, &["a", "b", "c"]);
     check_servers(cfg.sim(), &config, 3, &["j", "k", "l"]);
     ck.leave(&[1, 3]).await;
-    check(cfg.sim(), &[2], &ck.newest().await);
+    check_groups_and_balance(cfg.sim(), &[2], &ck.newest().await);
     ck.newest().await;
     check_servers(cfg.sim(), &ck.newest().await, 2, &["a", "b", "c"]);
     ck.leave(&[2]).await;
@@ -64,10 +67,13 @@ async fn concurrent_leave_join(cfg: &Config) -> Vec<Gid> {
     let clerks = groups.iter().map(|&gid| {
         let cfg = cfg.clone();
         tokio::spawn(async move {
-            cfg.sim().scatter().await;
+            cfg.sim().yield_randomly().await;
             let mut ck = cfg.make_client(&cfg.all());
             let three = [(gid, &["a", "b", "c"][..]), (gid + 1000, &["a"]), (gid + 2000, &["a"])];
-            ck.join(merge_groups(three.map(|(gid, endings)| numbered(gid, endings)))).await;
+            ck.join(merge_groups(
+                three.map(|(gid, endings)| group_with_gid_prefixed_servers(gid, endings)),
+            ))
+            .await;
             ck.leave(&[gid + 1000, gid + 2000]).await;
         })
     });
@@ -77,13 +83,14 @@ async fn concurrent_leave_join(cfg: &Config) -> Vec<Gid> {
     groups
 }
 
-/// Goal: no shard moves between groups that stay. Method: see `check_minimal_as_in_the_course`.
+/// Goal: no shard moves between groups that stay. Method: see `check_groups_1_to_10_gained_no_shards`.
 async fn check_minimal_transfers_after_joins(cfg: &Config, ck: &mut Client) -> ShardConfig {
     cfg.begin("Test: Minimal transfers after multijoins");
     let before = ck.newest().await;
-    ck.join(merge_groups((11..=15).map(|gid| numbered(gid, &["a", "b"])))).await;
+    ck.join(merge_groups((11..=15).map(|gid| group_with_gid_prefixed_servers(gid, &["a", "b"]))))
+        .await;
     let after = ck.newest().await;
-    check_minimal_as_in_the_course(
+    check_groups_1_to_10_gained_no_shards(
         cfg.sim(),
         &before,
         &after,
@@ -98,7 +105,7 @@ async fn check_minimal_transfers_after_leaves(cfg: &Config, ck: &mut Client, bef
     cfg.begin("Test: Minimal transfers after multileaves");
     ck.leave(&[11, 12, 13, 14, 15]).await;
     let after = ck.newest().await;
-    check_minimal_as_in_the_course(
+    check_groups_1_to_10_gained_no_shards(
         cfg.sim(),
         &after,
         before,

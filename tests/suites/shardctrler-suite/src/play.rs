@@ -15,9 +15,10 @@ pub(super) const CASES: &[Case] = cases! {
 /// Goal: no schedule breaks an invariant.
 /// Method: the controller gets no requests except those in the schedule.
 async fn play_4a(sim: Sim) {
-    let cfg = Config::make(&sim, sim.servers().unwrap_or(3), false).begun();
+    let cfg = Config::make(&sim, sim.scheduled_server_count().unwrap_or(3), false)
+        .begin_with_test_title();
     sim.allow_faults(AllowedFaults::All);
-    for (_, calls) in sim.calls() {
+    for (_, calls) in sim.scheduled_calls_by_client() {
         let mut client = cfg.make_client(&cfg.all());
         let (name, sim) = (format!("client {}", client.number()), sim.clone());
         tokio::spawn(async move {
@@ -29,11 +30,11 @@ async fn play_4a(sim: Sim) {
                         "a client's call must look like `join 1`, `leave 1`, `move 3 1` or `query`, but it is `{call}`"
                     ));
                 };
-                clients::client_is_answered(&name, &call, &made.shards);
+                clients::trace_command_return(&name, &call, &made.shards);
             }
         });
     }
-    tokio::time::sleep(sim.stage_time().saturating_sub(sim.now())).await;
+    tokio::time::sleep(sim.scheduled_test_duration().saturating_sub(sim.now())).await;
     cfg.finish();
 }
 

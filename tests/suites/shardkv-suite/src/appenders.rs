@@ -11,7 +11,7 @@ use std::{
 use tokio::task::JoinHandle;
 
 use super::{
-    client::{Client, Values},
+    client::{Client, ExpectedValues},
     config::Config,
 };
 
@@ -23,7 +23,7 @@ pub struct Appenders {
 
 /// The settings of the clients that append in the background during one test.
 #[derive(Clone, Copy)]
-pub struct Appending {
+pub struct AppenderSettings {
     /// The length of each appended string.
     pub length: usize,
     /// How long a client sleeps after each append.
@@ -32,9 +32,9 @@ pub struct Appending {
     pub made_by_main: bool,
 }
 
-impl Appending {
+impl AppenderSettings {
     /// Starts one client for each key in `values`.
-    pub fn start(self, cfg: &Config, values: Values) -> Appenders {
+    pub fn start(self, cfg: &Config, values: ExpectedValues) -> Appenders {
         let done = Arc::new(AtomicBool::new(false));
         let clients = values.0.into_iter().enumerate().map(|(key, value)| {
             let client = self.made_by_main.then(|| cfg.make_client());
@@ -51,7 +51,7 @@ impl Appending {
         mut value: String,
         done: Arc<AtomicBool>,
     ) -> String {
-        cfg.sim().scatter().await;
+        cfg.sim().yield_randomly().await;
         let mut client = client.unwrap_or_else(|| cfg.make_client());
         while !done.load(Ordering::Acquire) {
             let text = cfg.random_string(self.length);
@@ -72,12 +72,20 @@ impl Appenders {
     }
 
     /// Stops the clients, waits for them, and returns the values that the keys should now have.
-    pub async fn values(self) -> Values {
+    pub async fn stop_and_collect_values(self) -> ExpectedValues {
         self.stop();
         let mut values = Vec::new();
         for client in self.clients {
             values.push(client.await.expect("the client does not panic"));
         }
-        Values(values)
+        ExpectedValues(values)
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Appenders {
+    pub async fn values(self) -> ExpectedValues {
+        self.stop_and_collect_values().await
     }
 }

@@ -6,7 +6,7 @@ use simulator::{Case, Sim, cases};
 use tokio::sync::mpsc;
 
 use super::{
-    client::{Values, ten_keys},
+    client::{ExpectedValues, join_first_group_and_put_ten_keys},
     config::{CONTROLLER, Config},
 };
 
@@ -20,11 +20,11 @@ pub(super) const CASES: &[Case] = cases! {
 /// Goal: a group serves its own shards, and no others.
 /// Method: with one of two groups dead, half of the keys can be read.
 async fn static_shards(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, None).begun();
+    let cfg = Config::make_fast(&sim, false, None).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
     cfg.join(&[1]).await;
-    let values = Values::fill(&cfg, &mut ck, 10, 20).await;
+    let values = ExpectedValues::fill(&cfg, &mut ck, 10, 20).await;
     values.verify(&mut ck).await;
 
     cfg.shutdown_group(1);
@@ -50,7 +50,7 @@ async fn static_shards(sim: Sim) {
 /// does.
 pub(super) async fn count_gets_that_complete(
     cfg: &Config,
-    values: &Values,
+    values: &ExpectedValues,
     controller: &str,
 ) -> usize {
     let (sender, mut reports) = mpsc::unbounded_channel();
@@ -58,7 +58,7 @@ pub(super) async fn count_gets_that_complete(
         let (mut client, sender, sim) =
             (cfg.make_client_for_controller(controller), sender.clone(), cfg.sim().clone());
         tokio::spawn(async move {
-            sim.scatter().await;
+            sim.yield_randomly().await;
             let got = client.get(&key.to_string()).await;
             // Ignore results that arrive after the test has stopped listening.
             sender.send((key, got == wanted, got)).unwrap_or(());
@@ -83,8 +83,8 @@ pub(super) async fn count_gets_that_complete(
 /// Goal: shards move to a group that joins and away from a group that leaves, which may then be
 /// shut down.
 async fn join_leave(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, None).begun();
-    let (mut ck, mut values) = ten_keys(&cfg).await;
+    let cfg = Config::make_fast(&sim, false, None).begin_with_test_title();
+    let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     values.verify(&mut ck).await;
     cfg.join(&[1]).await;
     values.verify_and_append(&cfg, &mut ck, 5).await;
@@ -101,10 +101,10 @@ async fn join_leave(sim: Sim) {
 
 /// Goal: snapshots contain all necessary state, and logs stay short even in idle groups.
 async fn snapshot(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(1000)).begun();
+    let cfg = Config::make_fast(&sim, false, Some(1000)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
-    let mut values = Values::fill(&cfg, &mut ck, 30, 20).await;
+    let mut values = ExpectedValues::fill(&cfg, &mut ck, 30, 20).await;
     values.verify(&mut ck).await;
     cfg.join(&[1]).await;
     cfg.join(&[2]).await;
@@ -128,10 +128,10 @@ async fn snapshot(sim: Sim) {
 /// Method: server 0 of every group is down during some changes, and server 1 during the next ones,
 /// so that every majority then includes a server that was down.
 async fn miss_change(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(1000)).begun();
+    let cfg = Config::make_fast(&sim, false, Some(1000)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
-    let mut values = Values::fill(&cfg, &mut ck, 10, 20).await;
+    let mut values = ExpectedValues::fill(&cfg, &mut ck, 10, 20).await;
     values.verify(&mut ck).await;
     cfg.join(&[1]).await;
     (0..3).for_each(|group| cfg.shutdown_server(group, 0));

@@ -11,7 +11,7 @@ use super::{config::Config, script::Script};
 pub(super) const CASES: &[Case] = cases! {
     "4B" World "TestWorldHandOver4B" transfer_4b "Test: a short run for `lab explore`, in which a shard moves to another group (4B)";
     "4B" World "TestWorldReturn4B" shards_move_back_and_forth_4b "Test: a short run for `lab explore`, in which a shard returns to its first group (4B)";
-    "4B" World "TestWorldPassThrough4B" pass_through_4b "Test: a short run for `lab explore`, in which a shard moves through a second group to a third (4B)";
+    "4B" World "TestWorldPassThrough4B" shards_pass_through_intermediate_group_4b "Test: a short run for `lab explore`, in which a shard moves through a second group to a third (4B)";
 };
 
 /// The pause between two configuration changes. It is shorter than the interval at which a group
@@ -27,11 +27,11 @@ const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 /// one group to the other.
 async fn transfer_4b(sim: Sim) {
     let (cfg, script) = Script::with_groups(&sim, 2, false, None);
-    script.next(&cfg, "0000000000");
+    script.add_configuration(&cfg, "0000000000");
     let mut client = cfg.make_client().with_operation_log();
     client.put("0", "a").await;
     sim.allow_faults(AllowedFaults::All);
-    script.next(&cfg, "1111111111");
+    script.add_configuration(&cfg, "1111111111");
     with_timeout(&sim, client.append("0", "b")).await;
     with_timeout(&sim, client.append("0", "c")).await;
     check_no_write_is_lost(&sim, &cfg).await;
@@ -42,14 +42,14 @@ async fn transfer_4b(sim: Sim) {
 /// move once more. Logs are trimmed constantly.
 async fn shards_move_back_and_forth_4b(sim: Sim) {
     let (cfg, script) = Script::with_groups(&sim, 2, false, Some(100));
-    script.next(&cfg, "0000000000");
+    script.add_configuration(&cfg, "0000000000");
     let mut client = cfg.make_client().with_operation_log();
     client.put("0", "a").await;
     sim.allow_faults(AllowedFaults::All);
-    script.next(&cfg, "1111111111");
-    script.next(&cfg, "0000000000");
+    script.add_configuration(&cfg, "1111111111");
+    script.add_configuration(&cfg, "0000000000");
     with_timeout(&sim, client.append("0", "b")).await;
-    script.next(&cfg, "1111111111");
+    script.add_configuration(&cfg, "1111111111");
     with_timeout(&sim, client.append("0", "c")).await;
     check_no_write_is_lost(&sim, &cfg).await;
 }
@@ -59,17 +59,17 @@ async fn shards_move_back_and_forth_4b(sim: Sim) {
 /// only some groups know of the first, so a group that skips to the newest configuration holds a
 /// shard that no group expects, or expects one that no group sends. Finally the shards move to the
 /// second group, whose failure would otherwise go unnoticed.
-async fn pass_through_4b(sim: Sim) {
+async fn shards_pass_through_intermediate_group_4b(sim: Sim) {
     let (cfg, script) = Script::with_groups(&sim, 3, false, None);
-    script.next(&cfg, "0000000000");
+    script.add_configuration(&cfg, "0000000000");
     let mut client = cfg.make_client().with_operation_log();
     client.put("0", "a").await;
     sim.allow_faults(AllowedFaults::All);
-    script.next(&cfg, "1111111111");
+    script.add_configuration(&cfg, "1111111111");
     tokio::time::sleep(PAUSE_BETWEEN_CHANGES).await;
-    script.next(&cfg, "2222222222");
+    script.add_configuration(&cfg, "2222222222");
     with_timeout(&sim, client.append("0", "b")).await;
-    script.next(&cfg, "1111111111");
+    script.add_configuration(&cfg, "1111111111");
     check_no_write_is_lost(&sim, &cfg).await;
 }
 

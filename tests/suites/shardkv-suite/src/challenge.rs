@@ -9,7 +9,7 @@ use simulator::{Case, Sim, cases};
 use tokio::time::sleep;
 
 use super::{
-    client::{Client, Values},
+    client::{Client, ExpectedValues},
     config::Config,
 };
 
@@ -28,10 +28,10 @@ async fn challenge_1_delete(sim: Sim) {
     const KEYS: usize = 30;
     const VALUE_LENGTH: usize = 1000;
     // A limit of 1 forces a snapshot after every entry.
-    let cfg = Config::make_fast(&sim, false, Some(1)).begun();
+    let cfg = Config::make_fast(&sim, false, Some(1)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
-    let values = Values::fill(&cfg, &mut ck, KEYS, VALUE_LENGTH).await;
+    let values = ExpectedValues::fill(&cfg, &mut ck, KEYS, VALUE_LENGTH).await;
     verify_first_three_keys(&values, &mut ck).await;
     for _ in 0..2 {
         cfg.join(&[1]).await;
@@ -67,7 +67,7 @@ async fn challenge_1_delete(sim: Sim) {
 }
 
 /// Checks the values of the first three keys.
-async fn verify_first_three_keys(values: &Values, ck: &mut Client) {
+async fn verify_first_three_keys(values: &ExpectedValues, ck: &mut Client) {
     for key in 0..3 {
         values.verify_one(ck, key).await;
     }
@@ -106,7 +106,7 @@ async fn read_and_write_owned_shards(
 /// Method: the change can never finish, because the group that must send shards is down. If a group
 /// stops serving, the test hangs.
 async fn challenge_2_unaffected(sim: Sim) {
-    let cfg = Config::make_fast(&sim, true, Some(100)).begun();
+    let cfg = Config::make_fast(&sim, true, Some(100)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
     put_under_all_keys(&mut ck, "100").await;
@@ -135,7 +135,7 @@ async fn challenge_2_unaffected(sim: Sim) {
 /// Goal: a shard is available as soon as its own data has arrived.
 /// Method: two groups leave, and one of them is down.
 async fn challenge_2_partial(sim: Sim) {
-    let cfg = Config::make_fast(&sim, true, Some(100)).begun();
+    let cfg = Config::make_fast(&sim, true, Some(100)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0, 1, 2]).await;
     // Give the implementation time to reconfigure.

@@ -2,7 +2,7 @@
 
 use std::panic::Location;
 
-use clients::Caller;
+use clients::CallRecorder;
 use linearizability::kv::Op;
 use protocol::FailureKind;
 
@@ -13,7 +13,7 @@ pub struct Client {
     config: Config,
     number: u64,
     clerk: shardkv::Clerk,
-    caller: Caller,
+    caller: CallRecorder,
 }
 
 /// Returns a client's name in the network, the trace and reports.
@@ -36,7 +36,7 @@ impl Config {
 
 impl Client {
     pub(super) fn new(config: Config, number: u64, clerk: shardkv::Clerk) -> Self {
-        Client { config, number, clerk, caller: Caller::new(client_name(number)) }
+        Client { config, number, clerk, caller: CallRecorder::new(client_name(number)) }
     }
 
     /// Returns this client's name in the network, for [`Config::disconnect_client`] and
@@ -119,7 +119,7 @@ impl Client {
             let got = self.call(Op::Get, &key, "", at).await;
             if got != wanted {
                 let (parting, details) = (
-                    clients::difference(&wanted, &got),
+                    clients::describe_first_difference(&wanted, &got),
                     self.config.describe_key(self.name(), &key),
                 );
                 let message = format!(
@@ -133,21 +133,26 @@ impl Client {
 
 /// Joins group 0, and has a new client put a random string under each of ten keys. Returns the
 /// client and the values.
-pub async fn ten_keys(config: &Config) -> (Client, Values) {
+pub async fn join_first_group_and_put_ten_keys(config: &Config) -> (Client, ExpectedValues) {
     let mut client = config.make_client();
     config.join(&[0]).await;
-    let values = Values::fill(config, &mut client, 10, 5).await;
+    let values = ExpectedValues::fill(config, &mut client, 10, 5).await;
     (client, values)
 }
 
 /// The expected value of each key of a test. The keys are `0`, `1`, `2` and so on.
 #[derive(Clone, Debug)]
-pub struct Values(pub Vec<String>);
+pub struct ExpectedValues(pub Vec<String>);
 
-impl Values {
+impl ExpectedValues {
     /// Puts a random string of this length under each of the first `keys` keys.
-    pub async fn fill(config: &Config, client: &mut Client, keys: usize, length: usize) -> Values {
-        let values = Values((0..keys).map(|_| config.random_string(length)).collect());
+    pub async fn fill(
+        config: &Config,
+        client: &mut Client,
+        keys: usize,
+        length: usize,
+    ) -> ExpectedValues {
+        let values = ExpectedValues((0..keys).map(|_| config.random_string(length)).collect());
         for (key, value) in values.0.iter().enumerate() {
             client.put(&key.to_string(), value).await;
         }

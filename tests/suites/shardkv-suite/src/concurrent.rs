@@ -4,8 +4,8 @@ use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
 use super::{
-    appenders::Appending,
-    client::{Values, ten_keys},
+    appenders::AppenderSettings,
+    client::{ExpectedValues, join_first_group_and_put_ten_keys},
     config::Config,
     ms,
 };
@@ -18,10 +18,10 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// Goal: no append is lost or duplicated while groups join, leave, and all crash briefly.
 async fn concurrent_1(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(100)).begun();
-    let (mut ck, values) = ten_keys(&cfg).await;
-    let appenders =
-        Appending { length: 5, pause: Some(ms(10)), made_by_main: false }.start(&cfg, values);
+    let cfg = Config::make_fast(&sim, false, Some(100)).begin_with_test_title();
+    let (mut ck, values) = join_first_group_and_put_ten_keys(&cfg).await;
+    let appenders = AppenderSettings { length: 5, pause: Some(ms(10)), made_by_main: false }
+        .start(&cfg, values);
 
     sleep(ms(150)).await;
     cfg.join(&[1]).await;
@@ -44,7 +44,7 @@ async fn concurrent_1(sim: Sim) {
     cfg.join(&[1]).await;
     sleep(ms(1000)).await;
 
-    appenders.values().await.verify(&mut ck).await;
+    appenders.stop_and_collect_values().await.verify(&mut ck).await;
     cfg.end();
 }
 
@@ -52,15 +52,15 @@ async fn concurrent_1(sim: Sim) {
 /// that it needs from groups that are ahead of it.
 /// Method: groups join and leave with long pauses in between, and take no snapshots.
 async fn concurrent_2(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, None).begun();
+    let cfg = Config::make_fast(&sim, false, None).begin_with_test_title();
     let mut ck = cfg.make_client();
     // The order of these joins is deliberate.
     cfg.join(&[1]).await;
     cfg.join(&[0]).await;
     cfg.join(&[2]).await;
-    let values = Values::fill(&cfg, &mut ck, 10, 1).await;
+    let values = ExpectedValues::fill(&cfg, &mut ck, 10, 1).await;
     let appenders =
-        Appending { length: 1, pause: Some(ms(50)), made_by_main: true }.start(&cfg, values);
+        AppenderSettings { length: 1, pause: Some(ms(50)), made_by_main: true }.start(&cfg, values);
 
     cfg.leave(&[0]).await;
     cfg.leave(&[2]).await;
@@ -80,7 +80,7 @@ async fn concurrent_2(sim: Sim) {
     cfg.start_group(2);
     sleep(ms(2000)).await;
 
-    appenders.values().await.verify(&mut ck).await;
+    appenders.stop_and_collect_values().await.verify(&mut ck).await;
     cfg.end();
 }
 
@@ -88,11 +88,12 @@ async fn concurrent_2(sim: Sim) {
 /// Method: for twelve seconds, all groups crash at random moments after a change, and restart at
 /// once.
 async fn concurrent_3(sim: Sim) {
-    let cfg = Config::make(&sim, false, Some(300)).begun();
+    let cfg = Config::make(&sim, false, Some(300)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
-    let values = Values::fill(&cfg, &mut ck, 10, 1).await;
-    let appenders = Appending { length: 1, pause: None, made_by_main: true }.start(&cfg, values);
+    let values = ExpectedValues::fill(&cfg, &mut ck, 10, 1).await;
+    let appenders =
+        AppenderSettings { length: 1, pause: None, made_by_main: true }.start(&cfg, values);
 
     let start = Instant::now();
     while start.elapsed() < ms(12_000) {
@@ -108,6 +109,6 @@ async fn concurrent_3(sim: Sim) {
     }
     sleep(ms(2000)).await;
 
-    appenders.values().await.verify(&mut ck).await;
+    appenders.stop_and_collect_values().await.verify(&mut ck).await;
     cfg.end();
 }

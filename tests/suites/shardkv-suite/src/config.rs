@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use clients::{Baseline, Log};
+use clients::{OperationLog, SectionStartCounters};
 use cluster::Cluster;
 use labrpc::{Latency, Network};
 use protocol::Section;
@@ -51,10 +51,10 @@ pub(super) struct HarnessState {
     /// reshuffle the other.
     workload: Lock<SmallRng>,
     faults: Lock<SmallRng>,
-    log: Log,
+    log: OperationLog,
     pub(super) sight: ShardObserver,
     clients: AtomicU64,
-    baseline: Lock<Baseline>,
+    baseline: Lock<SectionStartCounters>,
 }
 
 impl Config {
@@ -62,14 +62,14 @@ impl Config {
     /// tests whose clients never pause. In the original, the solution's own work slows the clients
     /// down. Without the latency, ours would make ten times as many calls.
     pub fn make(sim: &Sim, unreliable: bool, raft_state_bytes_max: Option<usize>) -> Config {
-        let net = sim.network_always_with(Latency::Slow);
+        let net = sim.network_with_latency_on_both_clocks(Latency::Slow);
         Self::start_on_network(sim, net, CONTROLLER, GROUPS, unreliable, raft_state_bytes_max)
     }
 
     /// Like `make`, but the network adds no latency on the real clock. This is for tests that do a
     /// fixed amount of work or that pause.
     pub fn make_fast(sim: &Sim, unreliable: bool, raft_state_bytes_max: Option<usize>) -> Config {
-        let net = sim.network_with(Latency::Slow);
+        let net = sim.network_with_virtual_latency(Latency::Slow);
         Self::start_on_network(sim, net, CONTROLLER, GROUPS, unreliable, raft_state_bytes_max)
     }
 
@@ -80,7 +80,7 @@ impl Config {
         unreliable: bool,
         raft_state_bytes_max: Option<usize>,
     ) -> Config {
-        let net = sim.network_with(Latency::Slow);
+        let net = sim.network_with_virtual_latency(Latency::Slow);
         Self::start_on_network(sim, net, CONTROLLER, groups, unreliable, raft_state_bytes_max)
     }
 
@@ -93,7 +93,7 @@ impl Config {
         unreliable: bool,
         raft_state_bytes_max: Option<usize>,
     ) -> Config {
-        let net = sim.network_with(Latency::Slow);
+        let net = sim.network_with_virtual_latency(Latency::Slow);
         Self::start_on_network(sim, net, asked, groups, unreliable, raft_state_bytes_max)
     }
 
@@ -109,7 +109,7 @@ impl Config {
         let ends = EndpointFactory::new(net.clone());
         let controller = match asked {
             CONTROLLER => start_controller(sim, &net, CONTROLLER),
-            _ => Cluster::named(sim, net.clone(), CONTROLLER, 0),
+            _ => Cluster::with_name_prefix(sim, net.clone(), CONTROLLER, 0),
         };
         let clerk = shardctrler::Clerk::new(&ends.make_controller_endpoints("tester", asked).1);
         let gids = FIRST_GID..FIRST_GID + groups as Gid;
@@ -125,19 +125,19 @@ impl Config {
             changes: tokio::sync::Mutex::new(clerk),
             workload: Lock::new(sim.rng("workload")),
             faults: Lock::new(sim.rng("faults")),
-            log: Log::default(),
+            log: OperationLog::default(),
             sight: ShardObserver::default(),
             clients: AtomicU64::new(0),
             baseline: Lock::default(),
         });
         shared.sight.watch(sim, &shared.net);
         let weak = Arc::downgrade(&shared);
-        sim.report_servers_by(move || {
+        sim.set_server_state_reporter(move || {
             weak.upgrade().map_or_else(Vec::new, |shared| shared.status())
         });
         let config = Config { shared };
         let net = config.shared.net.clone();
-        sim.count_by(move || format!("{} requests", net.total_count()));
+        sim.set_work_done_reporter(move || format!("{} requests", net.total_count()));
         config.all().into_iter().for_each(|group| config.register_restart_callback(group));
         config.all().into_iter().for_each(|group| config.start_group(group));
         config.shared.net.reliable(!unreliable);
@@ -165,7 +165,7 @@ impl Config {
     }
 
     /// Returns the history of client operations for the linearizability check.
-    pub fn log(&self) -> &Log {
+    pub fn log(&self) -> &OperationLog {
         &self.shared.log
     }
 
@@ -206,7 +206,7 @@ impl Config {
     /// have moved.
     #[track_caller]
     pub fn join(&self, groups: &[usize]) -> impl Future<Output = Configuration> + Send {
-        let step = self.sim().step(format!("Join({groups:?})"));
+        let step = self.sim().begin_step(format!("Join({groups:?})"));
         let servers = groups
             .iter()
             .map(|&group| (self.group(group).gid, self.group(group).names()))
@@ -223,7 +223,7 @@ impl Config {
     /// Removes groups in one change. Returns when the controller has accepted it.
     #[track_caller]
     pub fn leave(&self, groups: &[usize]) -> impl Future<Output = Configuration> + Send {
-        let step = self.sim().step(format!("Leave({groups:?})"));
+        let step = self.sim().begin_step(format!("Leave({groups:?})"));
         let gids: Vec<Gid> = groups.iter().map(|&group| self.group(group).gid).collect();
         let config = self.clone();
         async move {
@@ -331,34 +331,35 @@ impl Config {
     }
 
     /// Returns a uniformly distributed number in `0..=most` from the faults' random stream.
-    pub fn random_fault(&self, most: u64) -> u64 {
+    pub fn random_number_for_faults(&self, most: u64) -> u64 {
         self.shared.faults.lock().random_range(0..=most)
     }
 
     /// Returns a pause of 0 to 899 ms from the faults' random stream.
     pub fn random_pause(&self) -> Duration {
-        Duration::from_millis(self.random_fault(899))
+        Duration::from_millis(self.random_number_for_faults(899))
     }
 
     /// Prints the test's title from its row in `CASES`, and returns the harness.
     #[must_use]
-    pub fn begun(self) -> Self {
+    pub fn begin_with_test_title(self) -> Self {
         self.begin(self.sim().title());
         self
     }
 
     /// Prints the test's title.
     pub fn begin(&self, title: &str) {
-        *self.shared.baseline.lock() = Baseline::begin(self.sim(), self.net(), title);
+        *self.shared.baseline.lock() = SectionStartCounters::begin(self.sim(), self.net(), title);
     }
 
     /// Kills all servers and reports that the test has passed.
     pub fn end(&self) {
         let servers = (self.all().len() + 1) * SERVERS;
-        let section = self.shared.baseline.lock().section(self.sim(), self.net(), servers, 0);
+        let section =
+            self.shared.baseline.lock().statistics_since_start(self.sim(), self.net(), servers, 0);
         self.all().into_iter().for_each(|group| self.shutdown_group(group));
         self.shared.controller.cleanup();
-        self.sim().passed(Section { line: "  ... Passed".into(), ..section });
+        self.sim().report_section_passed(Section { line: "  ... Passed".into(), ..section });
     }
 }
 
@@ -369,11 +370,10 @@ impl HarnessState {
         let of = |name: String, lines: Vec<String>| {
             merge_status_lines(lines).into_iter().map(move |line| format!("{name}: {line}"))
         };
-        let groups = self
-            .groups
-            .iter()
-            .flat_map(|group| of(format!("group {}", group.gid), group.cluster.status()));
-        of("controller".into(), self.controller.status()).chain(groups).collect()
+        let groups = self.groups.iter().flat_map(|group| {
+            of(format!("group {}", group.gid), group.cluster.server_status_lines())
+        });
+        of("controller".into(), self.controller.server_status_lines()).chain(groups).collect()
     }
 }
 
@@ -383,7 +383,7 @@ pub(super) fn start_controller(
     net: &Network,
     prefix: &str,
 ) -> Cluster<ShardCtrlerServer> {
-    let controller = Cluster::named(sim, net.clone(), prefix, SERVERS);
+    let controller = Cluster::with_name_prefix(sim, net.clone(), prefix, SERVERS);
     (0..SERVERS).for_each(|i| start_controller_server(&controller, i));
     controller
 }
@@ -393,4 +393,17 @@ pub(super) fn start_controller(
 pub(super) fn start_controller_server(controller: &Cluster<ShardCtrlerServer>, i: usize) {
     shardctrler_suite::start_server(controller, i);
     controller.connect(i);
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Config {
+    pub fn random_fault(&self, most: u64) -> u64 {
+        self.random_number_for_faults(most)
+    }
+
+    #[must_use]
+    pub fn begun(self) -> Self {
+        self.begin_with_test_title()
+    }
 }

@@ -16,7 +16,7 @@ use super::{
 };
 
 /// The reason for skipping a test when servers do not report which shards they serve.
-const MISSING_SERVES_SKIP_REASON: &str =
+const SERVED_SHARDS_UNKNOWN_SKIP_REASON: &str =
     "this test needs the optional method ShardKvServer::serves()";
 
 /// The deadline for shard transfers. It allows for processing configurations one by one, ten per
@@ -34,7 +34,7 @@ impl Config {
         shard: usize,
         group: usize,
     ) -> impl Future<Output = Configuration> + Send {
-        let step = self.sim().step(format!("Move({shard}, {group})"));
+        let step = self.sim().begin_step(format!("Move({shard}, {group})"));
         let (config, gid) = (self.clone(), self.group(group).gid);
         async move {
             let _step = step;
@@ -66,7 +66,7 @@ impl Config {
 
     /// Cuts or restores the links from server `i` of a group to its peers and to the controller.
     /// Clients and other groups can still reach it.
-    pub fn isolate(&self, group: usize, i: usize, cut: bool) {
+    pub fn set_server_isolated(&self, group: usize, i: usize, cut: bool) {
         let group = self.group(group);
         if cut {
             group.cluster.disconnect(i);
@@ -89,7 +89,7 @@ impl Config {
     /// the test if the solution does not report this.
     pub fn groups_serving(&self, shard: usize) -> Vec<Gid> {
         self.serving_groups_if_reported(shard)
-            .unwrap_or_else(|| self.sim().skip(MISSING_SERVES_SKIP_REASON))
+            .unwrap_or_else(|| self.sim().skip(SERVED_SHARDS_UNKNOWN_SKIP_REASON))
     }
 
     /// An alias of [`Self::groups_serving`], kept for compatibility.
@@ -137,7 +137,11 @@ impl Config {
     /// shard is in transit, and fails if that does not happen. No client needs to use the service
     /// meanwhile. If servers do not report their progress, this sleeps for `usually` instead.
     #[track_caller]
-    pub fn settle(&self, groups: &[usize], usually: Duration) -> impl Future<Output = ()> + Send {
+    pub fn wait_for_shard_transfers(
+        &self,
+        groups: &[usize],
+        usually: Duration,
+    ) -> impl Future<Output = ()> + Send {
         let (config, groups) = (self.clone(), groups.to_vec());
         let at = Location::caller();
         async move {
@@ -166,7 +170,7 @@ impl Config {
     /// Waits until these shards are served by their owners in `newest`, and fails if that takes
     /// longer than `limit`.
     #[track_caller]
-    pub fn must_serve(
+    pub fn wait_until_owners_serve_shards(
         &self,
         newest: &Configuration,
         shards: &[usize],
@@ -253,5 +257,28 @@ impl Config {
     /// Returns a clerk of the controller whose server names start with `prefix`.
     pub(super) fn controller_clerk(&self, prefix: &str) -> shardctrler::Clerk {
         shardctrler::Clerk::new(&self.shared.ends.make_controller_endpoints("tester", prefix).1)
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Config {
+    pub fn isolate(&self, group: usize, i: usize, cut: bool) {
+        self.set_server_isolated(group, i, cut);
+    }
+
+    #[track_caller]
+    pub fn settle(&self, groups: &[usize], usually: Duration) -> impl Future<Output = ()> + Send {
+        self.wait_for_shard_transfers(groups, usually)
+    }
+
+    #[track_caller]
+    pub fn must_serve(
+        &self,
+        newest: &Configuration,
+        shards: &[usize],
+        limit: Duration,
+    ) -> impl Future<Output = ()> + Send {
+        self.wait_until_owners_serve_shards(newest, shards, limit)
     }
 }

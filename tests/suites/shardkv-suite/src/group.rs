@@ -8,7 +8,7 @@ use std::{
     },
 };
 
-use cluster::{Cluster, Controls};
+use cluster::{Cluster, ServerControls};
 use labrpc::{End, Network};
 use shardctrler::Gid;
 use shardkv::{MakeEnd, Place, ShardKvServer};
@@ -132,7 +132,8 @@ impl Group {
         gid: Gid,
         raft_state_bytes_max: Option<usize>,
     ) -> Group {
-        let cluster = Cluster::named(sim, ends.net.clone(), &format!("server-{gid}-"), SERVERS);
+        let cluster =
+            Cluster::with_name_prefix(sim, ends.net.clone(), &format!("server-{gid}-"), SERVERS);
         let controller_ends = Lock::new(vec![Vec::new(); SERVERS]);
         Group { gid, cluster, ends: ends.clone(), raft_state_bytes_max, controller_ends }
     }
@@ -148,7 +149,7 @@ impl Group {
         if self.cluster.is_alive(i) {
             self.shutdown_server(i);
         }
-        let peers = self.cluster.fresh_ends(i).iter().map(End::client).collect();
+        let peers = self.cluster.create_server_endpoints(i).iter().map(End::client).collect();
         let me = self.cluster.name(i);
         let (names, controller) = self.ends.make_controller_endpoints(&me, controller);
         self.controller_ends.lock()[i] = names;
@@ -181,13 +182,13 @@ impl Group {
 
 /// Returns the callbacks through which the cluster manages a server. The status that they report
 /// includes the server's shards, if the solution reports them.
-fn server_controls(server: &ShardKvServer) -> Controls {
+fn server_controls(server: &ShardKvServer) -> ServerControls {
     let (killed, asked) = (server.clone(), server.clone());
-    let controls = Controls::new(server.raft(), server.services(), move || killed.kill());
+    let controls = ServerControls::new(server.raft(), server.services(), move || killed.kill());
     let of_raft = controls.status;
     let status = move || {
         let (raft, shards) = (of_raft()?, views::describe(&asked));
         Some(shards.map_or_else(|| raft.clone(), |shards| format!("{raft}, {shards}")))
     };
-    Controls { status: Box::new(status), ..controls }
+    ServerControls { status: Box::new(status), ..controls }
 }

@@ -1,7 +1,7 @@
 //! The protocol between the reference's controller and its clerks, which lets tests imitate a
 //! controller.
 
-use cluster::{Cluster, Controls};
+use cluster::{Cluster, ServerControls};
 use kvraft::{Server, StateMachine, service::Reply, session::Request};
 use labgob::{DecodeError, Decoder};
 use labrpc::{End, Network, Service};
@@ -79,15 +79,15 @@ pub(super) fn start_shard_swapping_controller(
     net: &Network,
     prefix: &str,
 ) -> Cluster<impl Clone + Send + use<>> {
-    let cluster = Cluster::named(sim, net.clone(), prefix, SERVERS);
+    let cluster = Cluster::with_name_prefix(sim, net.clone(), prefix, SERVERS);
     for i in 0..SERVERS {
-        let ends = cluster.fresh_ends(i).iter().map(End::client).collect();
+        let ends = cluster.create_server_endpoints(i).iter().map(End::client).collect();
         let machine = ShardSwappingController { configs: vec![Configuration::default()] };
         let persister = cluster.next_persister(i);
         let server =
             cluster.on_behalf_of(i, || Server::start_with(ends, i, persister, None, machine));
         let killed = server.clone();
-        let controls = Controls::new(server.raft(), server.services(), move || killed.kill());
+        let controls = ServerControls::new(server.raft(), server.services(), move || killed.kill());
         cluster.install(i, server, controls);
         cluster.connect(i);
     }

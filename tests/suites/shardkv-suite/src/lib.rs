@@ -6,7 +6,7 @@
 //!   The course's tests have three groups, and [`Config::with_groups`] takes any other number.
 //! * [`Script`] replaces the controller with a list of configurations.
 //! * [`Client`] is a clerk, and [`Values`] holds the expected values of a test's keys.
-//!   [`Appending`] and [`RandomOps`] run background clients while shards move.
+//!   [`Appending`] and [`RandomOpClients`] run background clients while shards move.
 //!
 //! This crate must not depend on how shards are transferred. It moves them through the controller
 //! and observes from outside. Everything that it needs from a solution is in [`interface`], and the
@@ -39,11 +39,11 @@ mod sight;
 mod unreliable;
 mod views;
 
-pub use appenders::{Appenders, Appending};
-pub use client::{Client, Values, ten_keys};
+pub use appenders::{AppenderSettings, Appenders};
+pub use client::{Client, ExpectedValues, join_first_group_and_put_ten_keys};
 pub use config::Config;
 pub use group::{Group, SERVERS};
-pub use random_ops::RandomOps;
+pub use random_ops::RandomOpClients;
 pub use script::Script;
 
 use std::time::Duration;
@@ -62,3 +62,10 @@ pub fn cases() -> Vec<Case> {
 const fn ms(milliseconds: u64) -> Duration {
     Duration::from_millis(milliseconds)
 }
+
+// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+pub use self::{
+    AppenderSettings as Appending, ExpectedValues as Values, RandomOpClients as RandomOps,
+    join_first_group_and_put_ten_keys as ten_keys,
+};

@@ -1,5 +1,5 @@
 //! The Lab 4B tests as a program, which `lab` or a debugger starts.
 
 fn main() -> std::process::ExitCode {
-    simulator::program(shardkv_suite::cases())
+    simulator::suite_main(shardkv_suite::cases())
 }

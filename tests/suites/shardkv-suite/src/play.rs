@@ -1,7 +1,7 @@
 //! The test that `lab play` runs with two groups and their controller. Faults and client requests
 //! come only from a schedule.
 
-use clients::play::{Call, Unanswered};
+use clients::play::{Call, PendingCalls};
 use linearizability::kv::Op;
 use simulator::{AllowedFaults, Case, Sim, cases};
 
@@ -14,10 +14,10 @@ pub(super) const CASES: &[Case] = cases! {
 /// Goal: the clients' history is linearizable under any schedule.
 /// Method: two groups get no requests except those in the schedule.
 async fn play_4b(sim: Sim) {
-    let cfg = Config::with_groups(&sim, 2, false, None).begun();
+    let cfg = Config::with_groups(&sim, 2, false, None).begin_with_test_title();
     sim.allow_faults(AllowedFaults::All);
-    let unanswered = Unanswered::new(cfg.log());
-    for (number, (_, calls)) in sim.calls().into_iter().enumerate() {
+    let unanswered = PendingCalls::new(cfg.log());
+    for (number, (_, calls)) in sim.scheduled_calls_by_client().into_iter().enumerate() {
         let (mut client, cfg, unanswered) =
             (cfg.make_client().with_operation_log(), cfg.clone(), unanswered.clone());
         tokio::spawn(async move {
@@ -26,17 +26,17 @@ async fn play_4b(sim: Sim) {
                 if run_if_join_or_leave(&cfg, &text).await {
                     continue;
                 }
-                let call = Call::read(&text).unwrap_or_else(|why| {
+                let call = Call::parse(&text).unwrap_or_else(|why| {
                     cfg.sim().fail(format!("{why}; a call may also be `join 100` or `leave 100`"))
                 });
                 unanswered.record_call_start(number, &call);
                 run_scheduled_call(&mut client, &call).await;
-                unanswered.is_answered(number);
+                unanswered.record_call_return(number);
             }
         });
     }
-    tokio::time::sleep(sim.stage_time().saturating_sub(sim.now())).await;
-    unanswered.write_down();
+    tokio::time::sleep(sim.scheduled_test_duration().saturating_sub(sim.now())).await;
+    unanswered.add_pending_writes_to_log();
     cfg.log().must_be_linearizable(&sim, sim.title());
     cfg.end();
 }
@@ -48,7 +48,7 @@ async fn run_if_join_or_leave(cfg: &Config, text: &str) -> bool {
     let Some(group) = meant.filter(|_| matches!(what, "join" | "leave")) else { return false };
     clients::client_submits("tester", text);
     let made = if what == "join" { cfg.join(&[group]).await } else { cfg.leave(&[group]).await };
-    clients::client_is_answered("tester", text, &made.shards);
+    clients::trace_command_return("tester", text, &made.shards);
     true
 }
 

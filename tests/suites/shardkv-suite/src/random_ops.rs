@@ -10,19 +10,19 @@ use tokio::task::JoinHandle;
 use super::config::Config;
 
 /// Ten clients that run random operations on ten keys.
-pub struct RandomOps {
+pub struct RandomOpClients {
     done: Arc<AtomicBool>,
     clients: Vec<JoinHandle<()>>,
 }
 
-impl RandomOps {
+impl RandomOpClients {
     /// Starts the clients, which record their operations in the harness's log.
-    pub fn start(cfg: &Config) -> RandomOps {
+    pub fn start(cfg: &Config) -> RandomOpClients {
         let done = Arc::new(AtomicBool::new(false));
         let clients = (0..10)
             .map(|_| tokio::spawn(run_random_operations(cfg.clone(), done.clone())))
             .collect();
-        RandomOps { done, clients }
+        RandomOpClients { done, clients }
     }
 
     /// Asks the clients to stop after their current operation.
@@ -42,7 +42,7 @@ impl RandomOps {
 /// Runs one client. Half of its operations are appends, one in twenty is a put, and the rest are
 /// gets.
 async fn run_random_operations(cfg: Config, done: Arc<AtomicBool>) {
-    cfg.sim().scatter().await;
+    cfg.sim().yield_randomly().await;
     let mut client = cfg.make_client().with_operation_log();
     while !done.load(Ordering::Acquire) {
         let key = cfg.random(9).to_string();

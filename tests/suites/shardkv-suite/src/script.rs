@@ -21,7 +21,8 @@ use super::{
 /// The name prefix of the servers that answer from the list.
 const SCRIPTED_CONTROLLER_PREFIX: &str = "script";
 
-/// An append-only list of configurations.
+/// An append-only list of configurations, which a test writes and which the groups query in place
+/// of the real controller.
 #[derive(Clone)]
 pub struct Script {
     list: Arc<Lock<Vec<Configuration>>>,
@@ -62,7 +63,7 @@ impl Script {
                 Server::new().with(service),
             );
         }
-        (cfg.begun(), script)
+        (cfg.begin_with_test_title(), script)
     }
 
     /// Returns configuration `num`, or the newest one if `num` is too large.
@@ -73,7 +74,7 @@ impl Script {
     }
 
     /// Appends a configuration to the list, and returns it.
-    pub fn next(&self, cfg: &Config, shards: &str) -> Configuration {
+    pub fn add_configuration(&self, cfg: &Config, shards: &str) -> Configuration {
         let mut list = self.list.lock();
         let next = parse(cfg, list.len(), shards).unwrap_or_else(|reason| cfg.sim().fail(reason));
         list.push(next.clone());
@@ -110,4 +111,12 @@ fn parse(cfg: &Config, num: usize, text: &str) -> Result<Configuration, String> 
     let named =
         groups.iter().copied().filter(has_any).map(|group| (group.gid, group.names())).collect();
     Ok(Configuration { num: num as u64, shards, groups: named })
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Script {
+    pub fn next(&self, cfg: &Config, shards: &str) -> Configuration {
+        self.add_configuration(cfg, shards)
+    }
 }

@@ -29,6 +29,8 @@ pub(super) struct ShardObserver(Arc<Lock<Observations>>);
 
 // These collections are `BTreeMap`s and `BTreeSet`s, because creating one more hash map would
 // change the seeds of the hash maps in the code under test.
+/// What the test has learned about configurations and shard transfers by inspecting the network's
+/// messages.
 #[derive(Default)]
 struct Observations {
     /// Each configuration as it is encoded in a message.

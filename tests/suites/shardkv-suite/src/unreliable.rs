@@ -4,11 +4,11 @@ use simulator::{Case, Sim, cases};
 use tokio::time::sleep;
 
 use super::{
-    appenders::Appending,
-    client::{Values, ten_keys},
+    appenders::AppenderSettings,
+    client::{ExpectedValues, join_first_group_and_put_ten_keys},
     config::Config,
     ms,
-    random_ops::RandomOps,
+    random_ops::RandomOpClients,
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -20,8 +20,8 @@ pub(super) const CASES: &[Case] = cases! {
 /// Goal: requests that clients repeat take effect once, and so do the groups' messages to each
 /// other.
 async fn unreliable_1(sim: Sim) {
-    let cfg = Config::make_fast(&sim, true, Some(100)).begun();
-    let (mut ck, mut values) = ten_keys(&cfg).await;
+    let cfg = Config::make_fast(&sim, true, Some(100)).begin_with_test_title();
+    let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     cfg.join(&[1]).await;
     cfg.join(&[2]).await;
     cfg.leave(&[0]).await;
@@ -55,23 +55,24 @@ async fn join_and_leave_groups(cfg: &Config) {
 
 /// Goal: the session table moves with the shards, and is not overwritten on the way.
 async fn unreliable_2(sim: Sim) {
-    let cfg = Config::make(&sim, true, Some(100)).begun();
-    let (mut ck, values) = ten_keys(&cfg).await;
-    let appenders = Appending { length: 5, pause: None, made_by_main: false }.start(&cfg, values);
+    let cfg = Config::make(&sim, true, Some(100)).begin_with_test_title();
+    let (mut ck, values) = join_first_group_and_put_ten_keys(&cfg).await;
+    let appenders =
+        AppenderSettings { length: 5, pause: None, made_by_main: false }.start(&cfg, values);
     join_and_leave_groups(&cfg).await;
     appenders.stop();
     cfg.net().reliable(true);
-    appenders.values().await.verify(&mut ck).await;
+    appenders.stop_and_collect_values().await.verify(&mut ck).await;
     cfg.end();
 }
 
 /// Goal: the history of all clients and all keys is linearizable across shard transfers.
 async fn unreliable_3(sim: Sim) {
-    let cfg = Config::make(&sim, true, Some(100)).begun();
+    let cfg = Config::make(&sim, true, Some(100)).begin_with_test_title();
     let mut ck = cfg.make_client().with_operation_log();
     cfg.join(&[0]).await;
-    Values::fill(&cfg, &mut ck, 10, 5).await;
-    let clients = RandomOps::start(&cfg);
+    ExpectedValues::fill(&cfg, &mut ck, 10, 5).await;
+    let clients = RandomOpClients::start(&cfg);
     join_and_leave_groups(&cfg).await;
     clients.stop();
     cfg.net().reliable(true);

@@ -104,7 +104,8 @@ async fn late_controller_requests_5c(sim: Sim) {
     let setup = Setup { maxraftstate: Some(1000), ..RELIABLE };
     let (harness, _) = Harness::start(&sim, setup).await;
     let sent = Arc::default();
-    let mut controller = harness.controller_with(|endpoints| recording_make_end(endpoints, &sent));
+    let mut controller =
+        harness.controller_with_make_end(|endpoints| recording_make_end(endpoints, &sent));
     let (mut writer, mut reader) = (harness.client(), harness.client());
     write_all_keys_for_round(&mut writer, 0).await;
     harness.create_group(2).await;
@@ -122,7 +123,7 @@ async fn late_controller_requests_5c(sim: Sim) {
         }
         tokio::time::sleep(2 * SECOND).await;
 
-        sim.scene(
+        sim.narrate(
             "the test delivers a second copy of every request that the controller has sent so far",
         );
         let requests = sent.lock().clone();

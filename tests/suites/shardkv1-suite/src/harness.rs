@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use cluster::Controls;
+use cluster::ServerControls;
 use kvraft1_suite::{Group, Server};
 use kvsrv1::KvClerk;
 use kvsrv1_suite::{Client, Endpoints, PutCounts, Reliability, Tester, numbered_keys, race_puts};
@@ -52,10 +52,10 @@ impl Server for GroupServer {
         me: ServerId,
         persister: Persister,
         maxraftstate: Option<usize>,
-    ) -> (Self, Controls) {
+    ) -> (Self, ServerControls) {
         let server = ShardServer::start(gid, peers, me, persister, maxraftstate);
         let killed = server.clone();
-        (GroupServer, Controls::new(server.raft(), server.services(), move || killed.kill()))
+        (GroupServer, ServerControls::new(server.raft(), server.services(), move || killed.kill()))
     }
 }
 
@@ -99,12 +99,16 @@ impl Harness {
             next_gid: Arc::new(AtomicU64::new(FIRST_GID + 1)),
         };
         let groups = Arc::downgrade(&harness.groups);
-        sim.report_servers_by(move || {
+        sim.set_server_state_reporter(move || {
             let groups = groups.upgrade().and_then(|groups| Some(groups.try_lock()?.clone()));
             let mut lines = Vec::new();
             for (gid, group) in groups.unwrap_or_default() {
                 lines.extend(
-                    group.cluster.status().iter().map(|line| format!("group {gid}, {line}")),
+                    group
+                        .cluster
+                        .server_status_lines()
+                        .iter()
+                        .map(|line| format!("group {gid}, {line}")),
                 );
             }
             lines
@@ -136,7 +140,7 @@ impl Harness {
     pub(crate) async fn create_group(&self, gid: Gid) {
         let previous = self.groups.lock().remove(&gid);
         let group = match previous {
-            Some(previous) => previous.replace(),
+            Some(previous) => previous.replace_with_empty_group(),
             None => Group::new(&self.tester, gid, GROUP_SIZE, self.maxraftstate),
         };
         self.groups.lock().insert(gid, group);
@@ -155,11 +159,11 @@ impl Harness {
 
     /// Creates a controller with its own endpoints.
     pub(crate) fn controller(&self) -> Controller {
-        self.controller_with(make_end)
+        self.controller_with_make_end(make_end)
     }
 
     /// Creates a controller whose `MakeEnd` is built by `connect`.
-    pub(crate) fn controller_with(
+    pub(crate) fn controller_with_make_end(
         &self,
         connect: impl FnOnce(&Endpoints) -> MakeEnd,
     ) -> Controller {
@@ -287,13 +291,14 @@ impl Controller {
     }
 
     pub(crate) async fn query(&mut self) -> ShardConfig {
-        let _step = self.sim().step(format_args!("{}: Query", self.endpoints.name()));
+        let _step = self.sim().begin_step(format_args!("{}: Query", self.endpoints.name()));
         self.inner.query().await
     }
 
     /// Calls the solution's `init_controller`, the course's InitController.
     pub(crate) async fn init(&mut self) {
-        let _step = self.sim().step(format_args!("{}: InitController", self.endpoints.name()));
+        let _step =
+            self.sim().begin_step(format_args!("{}: InitController", self.endpoints.name()));
         self.inner.init_controller().await;
     }
 
@@ -306,7 +311,7 @@ impl Controller {
         let Some(new) = self.query().await.join(gid, self.harness.group(gid).names()) else {
             self.sim().fail(format!("join: group {gid} is already present"));
         };
-        self.change_to(new, &format!("group {gid} joins")).await;
+        self.propose_configuration(new, &format!("group {gid} joins")).await;
     }
 
     /// Proposes that a group leaves. Its servers keep running.
@@ -314,13 +319,14 @@ impl Controller {
         let Some(new) = self.query().await.leave(gid) else {
             self.sim().fail(format!("leave: group {gid} is already not present"));
         };
-        self.change_to(new, &format!("group {gid} leaves")).await;
+        self.propose_configuration(new, &format!("group {gid} leaves")).await;
     }
 
-    async fn change_to(&mut self, new: ShardConfig, change: &str) {
+    async fn propose_configuration(&mut self, new: ShardConfig, change: &str) {
         let (name, ShardConfig { num, shards, .. }) = (self.endpoints.name(), &new);
-        self.sim().scene(format_args!("{name} proposes configuration {num}: {change}, {shards:?}"));
-        let _step = self.sim().step(format_args!("{name}: ChangeConfigTo({num}), {change}"));
+        self.sim()
+            .narrate(format_args!("{name} proposes configuration {num}: {change}, {shards:?}"));
+        let _step = self.sim().begin_step(format_args!("{name}: ChangeConfigTo({num}), {change}"));
         self.inner.change_config_to(new).await;
     }
 

@@ -230,7 +230,7 @@ async fn replace_controller(
         wait_until_controller_calls_stopped_group(&calls_to_group).await;
     }
     old_endpoints.disconnect_all();
-    sim.scene(format_args!("{} is cut off", old_endpoints.name()));
+    sim.narrate(format_args!("{} is cut off", old_endpoints.name()));
     if fate == ReplacedControllerFate::Returns {
         sleep(SECOND).await;
     }
@@ -264,7 +264,7 @@ async fn replace_controller(
 
     if fate == ReplacedControllerFate::Returns {
         old_endpoints.connect_all();
-        sim.scene(format_args!("{} is connected again", old_endpoints.name()));
+        sim.narrate(format_args!("{} is connected again", old_endpoints.name()));
         sleep(Duration::from_millis(100)).await;
     }
     if let Some(data) = data {

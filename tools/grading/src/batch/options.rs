@@ -81,7 +81,8 @@ pub struct Options {
     pub(super) cache: Option<PathBuf>,
 }
 
-/// This invocation's share of the submissions: shard number `index` out of `of`, starting at 1.
+/// The share of the submissions that this invocation grades, so that several machines can split the
+/// work. It is share number `index` out of `of`, starting at 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Shard {
     index: usize,

@@ -9,7 +9,7 @@ use super::{
     row::{GRADED, GRADING_FAILED, NOT_YET_GRADED, SubmissionRow, count_in_state, graded_rows},
     table::{Cell, Table, text},
 };
-use crate::text::clean;
+use crate::text::strip_control_characters;
 
 /// The number of bars in the histogram.
 const HISTOGRAM_BARS: usize = 10;
@@ -49,7 +49,7 @@ pub(super) fn mixed_versions_warning(rows: &[SubmissionRow]) -> Option<String> {
 }
 
 fn render_list(items: &[String]) -> Markup {
-    html! { ul { @for item in items { li { (clean(item)) } } } }
+    html! { ul { @for item in items { li { (strip_control_characters(item)) } } } }
 }
 
 /// Renders the notices about the class, such as missing or late submissions.
@@ -110,7 +110,7 @@ fn render_submissions_to_review(rows: &[SubmissionRow]) -> Markup {
     html! {
         @if !found.is_empty() {
             h2 { "Submissions to review" }
-            ul { @for (row, reasons) in found { li { (clean(&row.name)) (render_list(&reasons)) } } }
+            ul { @for (row, reasons) in found { li { (strip_control_characters(&row.name)) (render_list(&reasons)) } } }
         }
     }
 }

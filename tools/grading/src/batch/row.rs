@@ -78,7 +78,7 @@ impl SubmissionRow {
     }
 
     /// Formats the points and the time as one line.
-    pub(super) fn score(&self) -> String {
+    pub(super) fn format_points_and_time(&self) -> String {
         let build =
             if self.build == "done" { String::new() } else { format!(" (build {})", self.build) };
         let Totals { points, points_max, .. } = self.totals;

@@ -6,7 +6,7 @@ use std::io;
 use maud::{Markup, html};
 use rust_xlsxwriter::{Workbook, XlsxError};
 
-use crate::text::{clean, escape_formula};
+use crate::text::{escape_formula, strip_control_characters};
 
 /// The content of a cell.
 pub(super) enum Cell {
@@ -92,8 +92,8 @@ impl Table {
                 thead { tr { @for heading in &self.headings { th { (heading) } } } }
                 tbody { @for (index, row) in self.rows.iter().enumerate() { tr class=[class(index)] { @for cell in row {
                     td { @match cell {
-                        Cell::Text(text) => (clean(text)),
-                        Cell::Link(text, file) => { a href=(percent_encoded(file)) { (clean(text)) } }
+                        Cell::Text(text) => (strip_control_characters(text)),
+                        Cell::Link(text, file) => { a href=(percent_encoded(file)) { (strip_control_characters(text)) } }
                         Cell::Number(number) => (number),
                         Cell::Points(points) => (format!("{points:.2}")),
                         Cell::Seconds(seconds) => (format!("{seconds:.0}")),

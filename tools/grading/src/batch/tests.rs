@@ -306,7 +306,7 @@ fn archives_are_graded_as_submissions() {
 /// Shards on one machine can share a cache and reuse each other's builds, but two workers never get
 /// the same build folder at once.
 #[test]
-fn the_first_free_slot_is_taken() {
+fn a_worker_locks_the_first_free_build_folder() {
     let stage = Fixture::new(&["ada"]);
     let cache = stage.path("cache");
     let places = |shard: &str| {

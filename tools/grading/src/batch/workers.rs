@@ -147,7 +147,7 @@ impl SharedWorkerState<'_> {
     fn record_outcome(&self, index: usize, ending: Outcome) -> io::Result<()> {
         let mut row = SubmissionRow::read(&self.batch.submissions[index]);
         let result = match ending {
-            Outcome::Graded => row.score(),
+            Outcome::Graded => row.format_points_and_time(),
             Outcome::Interrupted => "interrupted".to_owned(),
             Outcome::NotGraded(why) => {
                 (row.state, row.reason) = (GRADING_FAILED, why);

@@ -89,7 +89,7 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     let policy = options
         .policy
         .clone()
-        .or_else(|| Some(workspace.join(handout::POLICY)).filter(|file| file.is_file()));
+        .or_else(|| Some(workspace.join(handout::POLICY_FILE)).filter(|file| file.is_file()));
     let labs = match labs_to_hand_in(options, policy.as_deref(), &submission) {
         Ok(labs) => labs,
         Err(problem) => return report_usage_error(problem),

@@ -9,7 +9,7 @@ use crate::{
     result::{Grade, Status},
     student_files::source_folder,
     submission::Submission,
-    text::{self, clean, first_line},
+    text::{self, first_line, strip_control_characters},
 };
 
 /// Lists what the archive contains, and what was left out and why.
@@ -33,15 +33,20 @@ pub(super) fn describe_archive(archive: &Path, submission: &Submission, labs: &[
 /// Lists the points of each part, with the first line of each failed test's message.
 pub(super) fn describe_points(grade: &Grade) -> String {
     if let Some(why) = grade.build.error() {
-        return clean(why);
+        return strip_control_characters(why);
     }
     let mut lines = Vec::new();
     for part in grade.parts() {
-        let (got, most) = (text::points(part.totals.points), text::points(part.totals.points_max));
+        let (got, most) =
+            (text::format_points(part.totals.points), text::format_points(part.totals.points_max));
         lines.push(format!("{:<8} {got} of {most}", part.name));
         for test in part.tests.iter().filter(|test| test.status != Status::Passed) {
             let why = test.failures().next().map_or("not run", |(_, failure)| &failure.message);
-            lines.push(format!("    {}: {}", test.name, first_line(&clean(why))));
+            lines.push(format!(
+                "    {}: {}",
+                test.name,
+                first_line(&strip_control_characters(why))
+            ));
         }
     }
     lines.join("\n")

@@ -11,7 +11,7 @@ use crate::result::Visibility;
 /// A whole policy file, as parsed from TOML.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct File {
+pub(super) struct PolicyFile {
     pub(super) labs: Option<Vec<Spanned<String>>>,
     pub(super) extra: Option<bool>,
     pub(super) visibility: Option<Visibility>,

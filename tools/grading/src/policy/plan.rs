@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Result, anyhow};
 use itertools::Itertools;
 use protocol::{
-    Clock, Kind, TestCase,
+    Clock, TestCase, TestKind,
     course::{Edition, MY_TESTS_SUITE, edition_of, is_my_test},
 };
 use runner::select::most_similar_name;
@@ -13,13 +13,13 @@ use toml::Spanned;
 
 use super::{
     DEFAULT_POLICY_TOML, Policy, PolicySource, ScoringRule,
-    file::{File, TestSettings},
+    file::{PolicyFile, TestSettings},
     seeds::Seeds,
 };
 use crate::{
     result::{Status, Visibility},
     sandbox::Limits,
-    summary::Scored,
+    summary::ScoredTest,
 };
 use handout::Lab;
 
@@ -66,7 +66,7 @@ pub(crate) struct PlannedTest {
     pub(crate) strict: bool,
 }
 
-impl Scored for PlannedTest {
+impl ScoredTest for PlannedTest {
     fn part(&self) -> &str {
         self.case.part
     }
@@ -80,10 +80,10 @@ impl Scored for PlannedTest {
 /// edition of the course are included only if the policy's labs or `also` contain a lab of that
 /// edition, so that they cannot make an existing policy invalid.
 pub(super) fn plan(source: &PolicySource<'_>, all: &[TestCase], also: &[Lab]) -> Result<Policy> {
-    let file: File = toml::from_str(&source.text).map_err(|error| {
+    let file: PolicyFile = toml::from_str(&source.text).map_err(|error| {
         anyhow!("{}: {}", source.name, without_type_names(error.to_string().trim_end()))
     })?;
-    let default_policy: File =
+    let default_policy: PolicyFile =
         toml::from_str(DEFAULT_POLICY_TOML).map_err(|error| anyhow!("default policy: {error}"))?;
     let planner = Planner {
         source,
@@ -132,9 +132,9 @@ fn without_type_names(complaint: &str) -> String {
 /// Combines a policy file with the default policy into the settings of each test.
 struct Planner<'a> {
     source: &'a PolicySource<'a>,
-    file: &'a File,
+    file: &'a PolicyFile,
     /// The default policy, which supplies missing settings.
-    default_policy: &'a File,
+    default_policy: &'a PolicyFile,
     seeds: Seeds,
 }
 
@@ -205,9 +205,9 @@ impl Planner<'_> {
         let extra = self.file.extra.unwrap_or(false);
         let wanted = |case: &&TestCase| {
             Lab::of_part(case.part).is_some()
-                && (matches!(case.kind, Kind::Official | Kind::Threaded)
-                    || case.kind == Kind::Extra && extra && !is_my_test(case.name)
-                    || matches!(case.kind, Kind::Extra | Kind::World)
+                && (matches!(case.kind, TestKind::Official | TestKind::Threaded)
+                    || case.kind == TestKind::Extra && extra && !is_my_test(case.name)
+                    || matches!(case.kind, TestKind::Extra | TestKind::World)
                         && self.section_for_test(case).is_some())
                 && !self.merged_settings(case).skip.unwrap_or(false)
         };
@@ -249,8 +249,8 @@ impl Planner<'_> {
             .with_defaults_from(part)
             .with_defaults_from(&self.file.defaults);
         let of_kind = match case.kind {
-            Kind::Threaded => Some((&self.file.threaded, &self.default_policy.threaded)),
-            Kind::World => Some((&self.file.worlds, &self.default_policy.worlds)),
+            TestKind::Threaded => Some((&self.file.threaded, &self.default_policy.threaded)),
+            TestKind::World => Some((&self.file.worlds, &self.default_policy.worlds)),
             _ => None,
         };
         if let Some((here, shipped)) = of_kind {
@@ -314,7 +314,7 @@ impl Planner<'_> {
             .transpose()?;
         Ok(PlannedTest {
             case: *case,
-            points: self.points(case, test_count)?,
+            points: self.points_for_test(case, test_count)?,
             rule,
             seeds,
             clock: case.clock(entry.clock.unwrap_or(Clock::Virtual)),
@@ -346,7 +346,7 @@ impl Planner<'_> {
     fn faults_setting(&self, case: &TestCase, entry: &TestSettings) -> Result<usize> {
         match &entry.faults {
             None => Ok(0),
-            Some(faults) if case.kind == Kind::World => {
+            Some(faults) if case.kind == TestKind::World => {
                 Ok(self.validate_count("faults", faults)? as usize)
             }
             Some(faults) => {
@@ -375,7 +375,7 @@ impl Planner<'_> {
 
     /// Returns a test's points: its own setting, or else its part's points divided by `test_count`,
     /// or else the default.
-    fn points(&self, case: &TestCase, test_count: usize) -> Result<f64> {
+    fn points_for_test(&self, case: &TestCase, test_count: usize) -> Result<f64> {
         let check = |points: &Spanned<f64>| {
             self.validate_setting(
                 points,
@@ -444,7 +444,7 @@ pub(crate) fn full_name(case: &TestCase) -> String {
 /// Returns whether `name`, such as `TestBasic` or `4A/TestBasic`, refers to this test.
 fn matches_test_name(case: &TestCase, name: &str) -> bool {
     Lab::of_part(case.part).is_some()
-        && case.kind != Kind::Fixture
+        && case.kind != TestKind::Fixture
         && name.split_once('/').map_or(case.name == name, |(part, test)| {
             case.part.eq_ignore_ascii_case(part) && case.name == test
         })

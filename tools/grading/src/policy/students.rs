@@ -4,15 +4,15 @@
 //! replace the hidden ones, so a test has as many runs at home as in the course, and its rule means
 //! the same.
 
-use handout::{Lab, Rules};
+use handout::{Lab, PublicGradingRules};
 use itertools::Itertools;
-use protocol::{Kind, TestCase, course::is_my_test};
+use protocol::{TestCase, TestKind, course::is_my_test};
 
 use super::{PlannedTest, Policy, ScoringRule, plan::full_name};
 use crate::{
     result::Visibility,
     summary::{Totals, parts},
-    text::points,
+    text::format_points,
 };
 
 /// The time limits in a handout's policy. They are generous, because students who grade their own
@@ -21,17 +21,17 @@ const HANDOUT_LIMITS_TOML: &str = "[limits]\ntotal_seconds = 7200\nbuild_seconds
 
 impl Policy {
     /// Returns the rules for this lab's handout. `all` lists every existing test.
-    pub(crate) fn rules_for_handout(&self, lab: Lab, all: &[TestCase]) -> Rules {
+    pub(crate) fn rules_for_handout(&self, lab: Lab, all: &[TestCase]) -> PublicGradingRules {
         let is_its = |case: &TestCase| Lab::of_part(case.part) == Some(lab);
         let tests = self.tests.iter().filter(|test| is_its(&test.case));
         let (shown, hidden): (Vec<_>, Vec<_>) = tests.cloned().partition(is_visible_to_students);
         let is_left_out = |case: &&TestCase| {
             is_its(case)
-                && matches!(case.kind, Kind::Official | Kind::Threaded)
+                && matches!(case.kind, TestKind::Official | TestKind::Threaded)
                 && !shown.iter().any(|test| test.case == **case)
         };
         let left_out: Vec<String> = all.iter().filter(is_left_out).map(full_name).collect();
-        Rules {
+        PublicGradingRules {
             policy: self.policy_text(lab, &shown, &left_out),
             description: self.describe_points_and_runs(&shown, &hidden),
         }
@@ -59,7 +59,7 @@ impl Policy {
                 limits.memory_mb
             );
             text.extend(strict.then_some("strict = true\n"));
-            text.extend((case.kind == Kind::World).then(|| format!("faults = {faults}\n")));
+            text.extend((case.kind == TestKind::World).then(|| format!("faults = {faults}\n")));
         }
         text.extend(left_out.iter().map(|name| format!("\n[test.\"{name}\"]\nskip = true\n")));
         text
@@ -68,7 +68,7 @@ impl Policy {
     /// Describes the points and runs of the tests in `shown` as Markdown. For the tests in
     /// `hidden`, it gives only their total points.
     fn describe_points_and_runs(&self, shown: &[PlannedTest], hidden: &[PlannedTest]) -> String {
-        let total = |tests: &[PlannedTest]| points(Totals::sum_tests(tests).points_max);
+        let total = |tests: &[PlannedTest]| format_points(Totals::sum_tests(tests).points_max);
         let mut text = "| part | points | tests |\n| --- | --- | --- |\n".to_owned();
         for part in parts(shown) {
             text += &format!(

@@ -1,7 +1,7 @@
 //! Tests of how a policy is turned into planned tests.
 
 use protocol::{
-    Clock, Kind,
+    Clock, TestKind,
     course::{Edition, is_my_test},
 };
 
@@ -23,7 +23,7 @@ fn planned_tests(text: &str, hidden: Option<&str>) -> Vec<PlannedTest> {
     policy(text, hidden).expect("it is good").tests
 }
 
-fn points(tests: &[PlannedTest], part: &str) -> Vec<f64> {
+fn points_of_tests_in_part(tests: &[PlannedTest], part: &str) -> Vec<f64> {
     tests.iter().filter(|test| test.case.part == part).map(|test| test.points).collect()
 }
 
@@ -31,7 +31,7 @@ fn points(tests: &[PlannedTest], part: &str) -> Vec<f64> {
 fn the_default_policy_includes_each_official_or_threaded_test_once() {
     let tests = planned_tests(DEFAULT_POLICY_TOML, None);
     let official = test_support::all_test_cases().into_iter().filter(|case| {
-        matches!(case.kind, Kind::Official | Kind::Threaded)
+        matches!(case.kind, TestKind::Official | TestKind::Threaded)
             && Lab::of_part(case.part).is_some_and(|lab| lab.edition() == Edition::Spring2022)
     });
     assert_eq!(tests.len(), official.count());
@@ -51,25 +51,32 @@ fn the_default_policy_includes_each_official_or_threaded_test_once() {
 #[test]
 fn tests_of_spring_2026_are_graded_only_if_the_policy_lists_a_lab_of_that_edition() {
     let tests = planned_tests("labs = [\"mr\", \"kvsrv1\"]\n[part.lock1]\npoints = 12\n", None);
-    assert_eq!(points(&tests, "lock1"), [2.0; 6]);
+    assert_eq!(points_of_tests_in_part(&tests, "lock1"), [2.0; 6]);
     let runs = |part| tests.iter().find(|test| test.case.part == part).map(|test| test.seeds.len());
     assert_eq!((runs("mr"), runs("kvsrv1")), (Some(1), Some(20)));
     // This policy has too few seeds for the 20 runs that the tests of Spring 2026 would get.
     let parts = ["2A", "2B", "2C", "2D", "3A", "3B", "4A", "4B"];
     let older = parts.map(|part| format!("[part.{part}]\nruns = 1\n")).concat();
     assert!(
-        points(&planned_tests(&(older + "[seeds]\npublic = [7]\n"), None), "kvsrv1").is_empty()
+        points_of_tests_in_part(
+            &planned_tests(&(older + "[seeds]\npublic = [7]\n"), None),
+            "kvsrv1"
+        )
+        .is_empty()
     );
 }
 
 #[test]
 fn a_part_divides_its_points_among_tests_without_their_own_points() {
     let text = "[part.2A]\npoints = 20\n[test.TestReElection2A]\npoints = 3\n";
-    assert_eq!(points(&planned_tests(text, None), "2A"), [10.0, 3.0, 10.0]);
-    assert_eq!(points(&planned_tests("[defaults]\npoints = 4\n", None), "2A"), [4.0; 3]);
+    assert_eq!(points_of_tests_in_part(&planned_tests(text, None), "2A"), [10.0, 3.0, 10.0]);
+    assert_eq!(
+        points_of_tests_in_part(&planned_tests("[defaults]\npoints = 4\n", None), "2A"),
+        [4.0; 3]
+    );
     let skipped =
         planned_tests("[part.2A]\npoints = 20\n[test.TestReElection2A]\nskip = true\n", None);
-    assert_eq!(points(&skipped, "2A"), [10.0; 2]);
+    assert_eq!(points_of_tests_in_part(&skipped, "2A"), [10.0; 2]);
 }
 
 #[test]
@@ -81,15 +88,15 @@ fn the_most_specific_setting_wins() {
             tests.iter().filter(move |test| (test.case.part, test.case.kind) == (part, kind));
         of_part.map(|test| test.seeds.len())
     };
-    assert_eq!(runs("2A", Kind::Official).collect::<Vec<_>>(), [3, 4, 3]);
-    assert!(runs("2B", Kind::Official).all(|runs| runs == 2));
+    assert_eq!(runs("2A", TestKind::Official).collect::<Vec<_>>(), [3, 4, 3]);
+    assert!(runs("2B", TestKind::Official).all(|runs| runs == 2));
     // Threaded tests take real time, so they have their own number of runs.
-    assert!(runs("2B", Kind::Threaded).eq([1]));
+    assert!(runs("2B", TestKind::Threaded).eq([1]));
     let twice = planned_tests("[defaults]\nruns = 9\n[threaded]\nruns = 2\n", None);
     assert!(
         twice
             .iter()
-            .filter(|test| test.case.kind == Kind::Threaded)
+            .filter(|test| test.case.kind == TestKind::Threaded)
             .all(|test| test.seeds.len() == 2)
     );
     let walls = tests.iter().filter(|test| test.case.part == "2A").map(|test| test.wall.as_secs());
@@ -125,7 +132,7 @@ fn schedule_searches_are_graded_only_if_the_policy_lists_them() {
     let text = "[defaults]\nruns = 9\n[test.TestWorldVotes2C]\npoints = 5\nfaults = 1\n";
     let tests = planned_tests(text, Some("70"));
     let named: Vec<&PlannedTest> =
-        tests.iter().filter(|test| test.case.kind == Kind::World).collect();
+        tests.iter().filter(|test| test.case.kind == TestKind::World).collect();
     let [scenario] = named[..] else {
         panic!("the policy lists one scenario, but {} were planned", named.len())
     };
@@ -156,8 +163,8 @@ fn a_rule_for_twenty_runs_is_not_applied_to_tests_with_one_run() {
                 .find(|test| (test.case.part, test.case.kind) == ("2B", kind))
                 .map(|test| test.rule)
         };
-        assert_eq!(rule(Kind::Official), Some(ScoringRule::AtLeast(18)), "{text}");
-        assert_eq!(rule(Kind::Threaded), Some(ScoringRule::All), "{text}");
+        assert_eq!(rule(TestKind::Official), Some(ScoringRule::AtLeast(18)), "{text}");
+        assert_eq!(rule(TestKind::Threaded), Some(ScoringRule::All), "{text}");
     }
 }
 

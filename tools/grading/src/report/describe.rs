@@ -1,6 +1,6 @@
 //! Describes the result of a test for human readers.
 
-use protocol::{Clock, Failure, Kind};
+use protocol::{Clock, Failure, TestKind};
 use runner::{failure, output::indented, select, suites};
 
 use super::redact::HIDDEN_SEED_PLACEHOLDER;
@@ -90,10 +90,11 @@ pub(crate) fn replay_command(test: &TestGrade, run: &RunGrade) -> String {
     }
     let cases = suites::cases();
     let case = cases.iter().find(|case| case.part == test.part && case.name == test.name);
-    if case.is_some_and(|case| case.kind == Kind::World) {
+    if case.is_some_and(|case| case.kind == TestKind::World) {
         return format!("make explore-{} SEED={}", test.part, run.seed);
     }
-    let pattern = case.map_or_else(|| test.name.clone(), |case| select::pattern(case, &cases));
+    let pattern = case
+        .map_or_else(|| test.name.clone(), |case| select::unique_pattern_for_test(case, &cases));
     let always_real = case.is_some_and(|case| case.real_clock);
     let clock = if test.clock == Clock::Real && !always_real { " CLOCK=real" } else { "" };
     let isolated = if run.isolated { " ISOLATE=1" } else { "" };

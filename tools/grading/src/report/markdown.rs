@@ -4,7 +4,7 @@ use super::describe;
 use crate::{
     result::{Build, Grade, Status, TestGrade, Version},
     summary::Totals,
-    text::{PartToKeep, points, shorten},
+    text::{PartToKeep, format_points, shorten},
 };
 
 /// The maximum number of lines shown for a test's failures.
@@ -16,7 +16,7 @@ const CHARACTERS_TO_ESCAPE: [char; 14] =
 /// Renders the file. `grade` must already be redacted for students.
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let totals = grade.totals();
-    let (got, of) = (points(totals.points), points(totals.points_max));
+    let (got, of) = (format_points(totals.points), format_points(totals.points_max));
     let mut text = format!("# {}: {got} of {of} points\n\n", escape_markdown(&grade.submission));
     if !grade.finished {
         text += "Not finished: the tests without a result have not been run yet, or must be run again.\n\n";
@@ -56,13 +56,13 @@ fn format_totals_row(
 ) -> String {
     format!(
         "| {name} | {} | {} | {passed} | {failed} | {not_run} |\n",
-        points(got),
-        points(points_max)
+        format_points(got),
+        format_points(points_max)
     )
 }
 
 fn format_failed_test(test: &TestGrade) -> String {
-    let (got, of) = (points(test.points), points(test.points_max));
+    let (got, of) = (format_points(test.points), format_points(test.points_max));
     let runs = shorten(&describe::verdict_and_failed_runs(test), PartToKeep::Lines(LINES_MAX));
     let text =
         format!("{}\n{}", runs.trim_end(), describe::describe_shrunk_failure(test, LINES_MAX));

@@ -22,7 +22,7 @@ const ALWAYS_REDACTED_SEED_MIN: u64 = 1000;
 /// writers need not handle them.
 pub(super) fn without_hidden_seeds(grade: &Grade) -> Grade {
     let hidden = grade.runs().filter(|run| run.hidden).map(|run| run.seed).collect();
-    let clean = |text: &str| redact_seeds_in_text(&text::clean(text), &hidden);
+    let clean = |text: &str| redact_seeds_in_text(&text::strip_control_characters(text), &hidden);
     let mut shown = grade.clone();
     shown.submission = clean(&grade.submission);
     shown.look_at.clear();
@@ -109,11 +109,12 @@ pub(super) fn without_restricted_output(shown: &Grade) -> Grade {
         .tests
         .iter_mut()
         .filter(|test| test.visibility != Visibility::Visible)
-        .for_each(remove_details);
+        .for_each(redact_hidden_test);
     public
 }
 
-fn remove_details(test: &mut TestGrade) {
+/// Removes the seeds, output and failure details from a test that the policy hides from students.
+fn redact_hidden_test(test: &mut TestGrade) {
     test.cause.clear();
     test.picture.clear();
     for run in &mut test.runs {

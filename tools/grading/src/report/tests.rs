@@ -24,7 +24,7 @@ mod texts;
 const SECRET_SEED: u64 = 987_654_321;
 
 /// Returns an example run, which failed with `message` or passed if that is `None`.
-fn run(seed: u64, message: Option<&str>) -> RunGrade {
+fn example_run(seed: u64, message: Option<&str>) -> RunGrade {
     let failure = message.map(|message| Failure {
         kind: FailureKind::Check,
         message: message.to_owned(),
@@ -62,10 +62,16 @@ fn run(seed: u64, message: Option<&str>) -> RunGrade {
 
 /// Returns an example run whose seed is hidden from students.
 fn hidden_seed_run(seed: u64, message: Option<&str>) -> RunGrade {
-    RunGrade { hidden: true, ..run(seed, message) }
+    RunGrade { hidden: true, ..example_run(seed, message) }
 }
 
-fn test(part: &str, name: &str, points: f64, points_max: f64, runs: Vec<RunGrade>) -> TestGrade {
+fn example_test_grade(
+    part: &str,
+    name: &str,
+    points: f64,
+    points_max: f64,
+    runs: Vec<RunGrade>,
+) -> TestGrade {
     let status = match (runs.is_empty(), points == points_max) {
         (true, _) => Status::NotRun,
         (false, true) => Status::Passed,
@@ -89,7 +95,7 @@ fn test(part: &str, name: &str, points: f64, points_max: f64, runs: Vec<RunGrade
     }
 }
 
-fn grade(tests: Vec<TestGrade>) -> Grade {
+fn example_grade(tests: Vec<TestGrade>) -> Grade {
     Grade {
         submission: "ada & bob <2>".to_owned(),
         version: Version { tests: "0123456789ab".to_owned(), policy: "a0b1c2d3e4f5".to_owned() },
@@ -121,30 +127,36 @@ pub(crate) fn grade_with_mixed_results() -> Grade {
     );
     let mut noisy = hidden_seed_run(SECRET_SEED, Some(&output));
     noisy.output = format!("spelled: {SECRET_SEED}\n");
-    let mut loud = run(5, Some(&output));
+    let mut loud = example_run(5, Some(&output));
     loud.output = "printed <b>this</b>\n".to_owned();
     let secret_test = TestGrade {
         visibility: Visibility::Hidden,
-        ..test("2B", "TestBackup2B", 0.0, 2.0, vec![noisy.clone()])
+        ..example_test_grade("2B", "TestBackup2B", 0.0, 2.0, vec![noisy.clone()])
     };
-    grade(vec![
-        test(
+    example_grade(vec![
+        example_test_grade(
             "2A",
             "TestInitialElection2A",
             1.0,
             1.0,
-            vec![run(1, None), run(2, None), hidden_seed_run(SECRET_SEED, None)],
+            vec![example_run(1, None), example_run(2, None), hidden_seed_run(SECRET_SEED, None)],
         ),
-        test(
+        example_test_grade(
             "2A",
             "TestReElection2A",
             2.5,
             2.5,
-            vec![run(1, None), run(5, Some("lost")), run(6, None)],
+            vec![example_run(1, None), example_run(5, Some("lost")), example_run(6, None)],
         ),
-        test("2B", "TestBasicAgree2B", 1.0 / 3.0, 1.0, vec![run(1, None), loud, noisy]),
+        example_test_grade(
+            "2B",
+            "TestBasicAgree2B",
+            1.0 / 3.0,
+            1.0,
+            vec![example_run(1, None), loud, noisy],
+        ),
         secret_test,
-        test("2B", "TestCount2B", 0.0, 4.0, Vec::new()),
+        example_test_grade("2B", "TestCount2B", 0.0, 4.0, Vec::new()),
     ])
 }
 
@@ -166,7 +178,8 @@ fn grade_with_machine_failure() -> Grade {
     grade.finished = false;
     let test = &mut grade.tests[0];
     (test.status, test.points) = (Status::Ungraded, 0.0);
-    let mut fault = run(3, Some("the machine lacks open files: too many\nfix: ulimit -n 1024"));
+    let mut fault =
+        example_run(3, Some("the machine lacks open files: too many\nfix: ulimit -n 1024"));
     fault.failure.as_mut().expect("it has failed").kind = FailureKind::Machine;
     test.runs.push(fault);
     grade

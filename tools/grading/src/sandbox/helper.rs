@@ -35,7 +35,7 @@ const SIGNAL_EXIT_CODE_BASE: i32 = 128;
 
 /// The entry point of the sandbox helper. Does not return.
 pub(crate) fn main() -> ! {
-    match enter_and_run() {
+    match enter_sandbox_and_run_program() {
         Ok(code) => exit_with_code_or_signal(code),
         Err(error) => {
             eprintln!("lab: the sandbox could not be set up: {error}");
@@ -58,7 +58,7 @@ fn exit_with_code_or_signal(code: i32) -> ! {
 
 /// Enters the sandbox that the arguments describe, runs the program in it, and returns the
 /// program's exit code.
-fn enter_and_run() -> io::Result<i32> {
+fn enter_sandbox_and_run_program() -> io::Result<i32> {
     let mut arguments = env::args_os().skip(1);
     let stage = arguments.next().unwrap_or_default();
     let settings = arguments.next().unwrap_or_default();
@@ -161,7 +161,7 @@ mod system {
         prctl::set_child_subreaper(true)?;
         prctl::set_no_new_privs()?;
         if let Some(limits) = sandbox.limits {
-            limits.set(alone)?;
+            limits.apply_to_current_process(alone)?;
         }
         let landlock = if sandbox.landlock {
             landlock_status_label(landlock::restrict(&sandbox.read, &sandbox.write)?)

@@ -31,7 +31,7 @@ impl Limits {
         not(target_os = "linux"),
         allow(unused_variables, reason = "only Linux counts processes")
     )]
-    pub(super) fn set(self, alone: bool) -> io::Result<()> {
+    pub(super) fn apply_to_current_process(self, alone: bool) -> io::Result<()> {
         set_capped_limit(Resource::RLIMIT_CPU, self.cpu_seconds, self.cpu_seconds + 1)?;
         set_soft_and_hard_limit(Resource::RLIMIT_FSIZE, self.file_mb * MB)?;
         set_soft_and_hard_limit(Resource::RLIMIT_NOFILE, OPEN_FILES_MAX)?;

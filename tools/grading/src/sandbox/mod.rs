@@ -17,8 +17,8 @@
 //! On a machine that supports all mechanisms, each has tests in `tools/staff/tests/grade` that fail
 //! without it:
 //!
-//! * Landlock: `files_of_others_can_be_neither_read_nor_deleted`,
-//!   `the_build_reads_no_files_of_others` and `grading_as_root_without_namespaces`.
+//! * Landlock: `a_run_cannot_read_or_delete_files_outside_its_sandbox`,
+//!   `a_build_cannot_read_files_outside_its_sandbox` and `grading_as_root_without_namespaces`.
 //! * Namespaces: `detached_processes_are_killed_when_their_run_ends`.
 //! * A separate UID: `the_number_of_processes_is_limited`.
 //! * Limits: `the_number_of_processes_is_limited`, `an_endlessly_growing_file_ends_the_run`,

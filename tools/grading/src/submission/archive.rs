@@ -149,7 +149,7 @@ mod tests {
         "./b.rs",
     ];
 
-    fn names(folder: &Path) -> Vec<String> {
+    fn file_paths_below(folder: &Path) -> Vec<String> {
         let mut names = Vec::new();
         let mut left = vec![folder.to_owned()];
         while let Some(next) = left.pop() {
@@ -194,7 +194,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join(name);
         fs::write(&file, bytes).expect("written");
-        unpack(&file).map(|folder| names(folder.path()))
+        unpack(&file).map(|folder| file_paths_below(folder.path()))
     }
 
     #[test]

@@ -25,8 +25,11 @@ pub(super) fn check(
     pristine: &Files,
 ) -> Result<Option<String>> {
     let name = format!("{}/Cargo.toml", lab.folder());
-    let ours = pristine.get(Path::new(&name)).and_then(|bytes| crates(bytes)).unwrap_or_default();
-    let asked = theirs.map(crates);
+    let ours = pristine
+        .get(Path::new(&name))
+        .and_then(|bytes| crates_in_manifest(bytes))
+        .unwrap_or_default();
+    let asked = theirs.map(crates_in_manifest);
     let is_no_toml = asked.as_ref().is_some_and(Option::is_none);
     let mut extra = asked.flatten().unwrap_or_default();
     extra.retain(|one, _| !ours.contains_key(one));
@@ -72,7 +75,7 @@ fn first_use<'a>(absent: Vec<&'a str>, lab: Lab, files: &Files) -> Option<(Strin
 }
 
 /// Returns the crates that a manifest's code could use, or `None` if it is not valid TOML.
-fn crates(manifest: &[u8]) -> Option<CrateAvailability> {
+fn crates_in_manifest(manifest: &[u8]) -> Option<CrateAvailability> {
     let manifest: Table = str::from_utf8(manifest).ok()?.parse().ok()?;
     let targets = manifest.get("target").and_then(Value::as_table);
     let of_targets = targets.into_iter().flat_map(Table::values).filter_map(Value::as_table);

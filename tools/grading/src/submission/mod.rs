@@ -16,7 +16,7 @@ use std::{
 
 use anyhow::{Result, anyhow, bail};
 pub(super) use handout::Files;
-use handout::{Lab, Scope};
+use handout::{HandoutScope, Lab};
 use itertools::Itertools;
 pub(super) use protected::REFERENCE_USED_NOTE;
 use protocol::course::Edition;
@@ -76,11 +76,13 @@ impl Submission {
         // The editions share some folders. A submission belongs to Spring 2026 only if it has a lab
         // that is new in that edition, and no folder that the edition does not use.
         let used: Vec<&str> = Lab::of_edition(Edition::Spring2026)
-            .flat_map(|lab| Scope::blank(lab).folders())
+            .flat_map(|lab| HandoutScope::blank(lab).folders())
             .collect();
-        let is_2026 =
-            self.present.iter().any(|lab| lab.original().edition() == Edition::Spring2026)
-                && self.present.iter().all(|lab| used.contains(&lab.folder()));
+        let is_2026 = self
+            .present
+            .iter()
+            .any(|lab| lab.first_lab_with_same_solution().edition() == Edition::Spring2026)
+            && self.present.iter().all(|lab| used.contains(&lab.folder()));
         let edition = if is_2026 { Edition::Spring2026 } else { Edition::default() };
         let last = self.present.iter().copied().rfind(|lab| lab.edition() == edition);
         named.filter(|lab| self.present.contains(lab)).or(last)
@@ -238,7 +240,7 @@ impl Submission {
                 .map(|inner| folder.join(inner));
             self.files.insert(place.unwrap_or(path), bytes);
         }
-        if lab.original() == Lab::RAFT {
+        if lab.first_lab_with_same_solution() == Lab::RAFT {
             self.drop_old_provided_files(folder);
         }
         Ok(())
@@ -247,11 +249,11 @@ impl Submission {
     /// Drops the storage and the apply channel from a Raft whose handout had them in `folder`. The
     /// tests take their measurements through these files, so they must be ours.
     fn drop_old_provided_files(&mut self, folder: &Path) {
-        let provided = old_layouts::PROVIDED_IN_SRC.map(|name| folder.join(name));
+        let provided = old_layouts::FILES_PROVIDED_IN_SRC.map(|name| folder.join(name));
         let is_provided = |path: &Path| provided.iter().any(|name| path.starts_with(name));
         let own =
             self.files.iter().filter(|(path, _)| path.starts_with(folder) && !is_provided(path));
-        if old_layouts::expects_provided_in_src(own.map(|(_, bytes)| &**bytes)) {
+        if old_layouts::is_from_oldest_handout(own.map(|(_, bytes)| &**bytes)) {
             let is_submitted =
                 |name: &&PathBuf| self.files.keys().any(|path| path.starts_with(name));
             self.given.extend(provided.iter().filter(is_submitted).cloned());
@@ -264,7 +266,8 @@ impl Submission {
 /// Handouts omit that code, and grading does not build it.
 fn without_real_servers(files: &Files, lab: Lab) -> Files {
     let (folder, programs) = (source_folder(lab), source_folder(lab).join("bin"));
-    let is_built = |path: &Path| !path.starts_with(&programs) || !lab.row().programs.is_empty();
+    let is_built =
+        |path: &Path| !path.starts_with(&programs) || !lab.course_table_entry().programs.is_empty();
     let mut files = files.clone();
     files.retain(|path, _| path.starts_with(&folder) && is_built(path));
     // If a file is not valid Rust, the compiler will report that.

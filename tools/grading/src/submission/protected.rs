@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use handout::{Handout, Lab, Scope};
+use handout::{Handout, HandoutScope, Lab};
 use itertools::Itertools;
 
 use super::{Files, Submission, walk, without_real_servers};
@@ -92,9 +92,9 @@ impl Submission {
         // A handout differs from the workspace that it was made from, and those differences are not
         // edits. It does not matter which part the handout starts at, because that affects only the
         // student's files.
-        for scope in self.main_lab().into_iter().flat_map(Scope::all_kinds) {
+        for scope in self.main_lab().into_iter().flat_map(HandoutScope::all_kinds) {
             if !paths.is_empty() {
-                let handout = files_of(Handout::new(workspace, &scope));
+                let handout = handout_files_or_empty(Handout::new(workspace, &scope));
                 paths.retain(|path| handout.get(*path).is_none_or(|ours| is_edited(path, ours)));
             }
         }
@@ -145,7 +145,7 @@ impl Submission {
     }
 }
 
-fn files_of(handout: Result<Handout, handout::Error>) -> Files {
+fn handout_files_or_empty(handout: Result<Handout, handout::Error>) -> Files {
     let files = handout.iter().flat_map(Handout::files);
     files.map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect()
 }

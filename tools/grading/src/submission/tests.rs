@@ -169,7 +169,7 @@ fn our_solution_is_used_for_a_lab_that_is_not_graded() {
 }
 
 #[test]
-fn a_workspace_in_a_folder_is_found() {
+fn a_workspace_in_a_subfolder_is_found() {
     let dir = folder(&[("ada-main/raft/src/lib.rs", "mine"), ("__MACOSX/junk", "")]);
     let found = read_submission(dir.path()).expect("it is good");
     assert_eq!(found.files.len(), 1);

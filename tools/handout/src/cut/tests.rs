@@ -4,7 +4,7 @@ use crate::Lab;
 /// Removes the students' code from `source` for a handout that starts at `part`. Every module that
 /// `source` declares is assumed to contain `calls(may())`.
 fn stub_out_from_part(source: &str, part: &str) -> StubbedFile {
-    let scope = Scope::guided(Lab::RAFT, Some(part)).expect("a part of Lab 2");
+    let scope = HandoutScope::guided(Lab::RAFT, Some(part)).expect("a part of Lab 2");
     stub_out_solution(source, &scope, &|_| "fn it() { calls(may()) }".into()).expect("valid Rust")
 }
 
@@ -81,7 +81,7 @@ fn earlier_parts_are_unchanged() {
 
 #[test]
 fn a_misplaced_or_misspelled_lab_comment_is_an_error() {
-    let scope = Scope::guided(Lab::RAFT, None).expect("there is a Lab 2");
+    let scope = HandoutScope::guided(Lab::RAFT, None).expect("there is a Lab 2");
     let misplaced = ["// lab: 2A\n", "// lab: 2A\n/// X.\nstruct A;", "/// X.\n// lab: 2A"];
     for mark in misplaced.into_iter().chain(["// lab: 2E", "// lab: 2A, helpr"]) {
         let cut = stub_out_solution(&format!("{mark}\nfn x() {{}}\n"), &scope, &|_| String::new());
@@ -90,7 +90,7 @@ fn a_misplaced_or_misspelled_lab_comment_is_an_error() {
 }
 
 #[test]
-fn unit_tests_stay_unless_they_call_a_helper() {
+fn unit_tests_are_kept_unless_they_call_a_removed_helper() {
     let other = EXAMPLE_SOURCE.replace("core.may()", "core.vote(), \"may\"");
     assert!(stub_out_from_part(&other, "2A").text.contains("mod tests"));
     let elsewhere = "// lab: 2A, helper\n/// X.\nfn may() {}\n\n#[cfg(test)]\nmod tests;\n";

@@ -9,7 +9,7 @@ use std::{
 
 use runner::machine::{MachineResource, free_bytes};
 
-use super::Finding;
+use super::CheckResult;
 
 const GIB: f64 = 1024.0 * 1024.0 * 1024.0;
 /// The free disk space, in bytes, that is needed to build everything, including tests and
@@ -17,7 +17,7 @@ const GIB: f64 = 1024.0 * 1024.0 * 1024.0;
 const FREE_DISK_BYTES_MIN: f64 = 6.0 * GIB;
 
 /// Checks the disk space, the temporary folder, the resource limits and the clock.
-pub(super) fn check_machine() -> Vec<Finding> {
+pub(super) fn check_machine() -> Vec<CheckResult> {
     vec![
         check_disk_space(),
         check_temporary_folder(),
@@ -28,23 +28,23 @@ pub(super) fn check_machine() -> Vec<Finding> {
 }
 
 /// Checks that the volume of cargo's target folder has enough free space.
-fn check_disk_space() -> Finding {
+fn check_disk_space() -> CheckResult {
     let folder = nearest_existing_folder(&cargo_target_folder());
     let place = folder.display();
     match free_bytes(&folder) {
         Ok(free) => {
             let note = format!("{:.1} GiB free in {place}", free / GIB);
             if free >= FREE_DISK_BYTES_MIN {
-                Finding::ok("disk", note)
+                CheckResult::ok("disk", note)
             } else {
-                Finding::optional(
+                CheckResult::optional(
                     "disk",
                     format!("{note}; all builds together may need 6 GiB"),
                     "cargo clean",
                 )
             }
         }
-        Err(error) => Finding::optional(
+        Err(error) => CheckResult::optional(
             "disk",
             format!("cannot determine the free space: {error}"),
             "df -h .",
@@ -64,13 +64,13 @@ fn nearest_existing_folder(path: &Path) -> PathBuf {
 }
 
 /// Checks that files can be created in the temporary folder.
-fn check_temporary_folder() -> Finding {
+fn check_temporary_folder() -> CheckResult {
     let folder = env::temp_dir();
     match timestamp_of_new_file(&folder) {
-        Ok(_) => Finding::ok("temporary", format!("files can be made in {}", folder.display())),
+        Ok(_) => CheckResult::ok("temporary", format!("files can be made in {}", folder.display())),
         Err(error) => {
             let fix = "export TMPDIR=/var/tmp";
-            Finding::missing(
+            CheckResult::missing(
                 "temporary",
                 format!("no file can be made in {}: {error}", folder.display()),
                 fix,
@@ -80,25 +80,25 @@ fn check_temporary_folder() -> Finding {
 }
 
 /// Checks that the system's limit on a resource is high enough. `what` labels the result.
-fn check_resource_limit(what: &'static str, lack: MachineResource) -> Finding {
+fn check_resource_limit(what: &'static str, lack: MachineResource) -> CheckResult {
     match lack
         .limits()
         .next()
         .map_or((u64::MAX, 0), |limit| (limit.current_soft_limit(), limit.needed))
     {
-        (u64::MAX, _) => Finding::ok(what, "no limit"),
-        (allowed, needed) if lack.is_scarce() => Finding::missing(
+        (u64::MAX, _) => CheckResult::ok(what, "no limit"),
+        (allowed, needed) if lack.is_scarce() => CheckResult::missing(
             what,
             format!("only {allowed} allowed, {needed} needed"),
             lack.fix_command(),
         ),
-        (allowed, _) => Finding::ok(what, format!("{allowed} allowed")),
+        (allowed, _) => CheckResult::ok(what, format!("{allowed} allowed")),
     }
 }
 
 /// Checks for two problems that make people doubt their code: a clock that jumps or stops, and file
 /// timestamps in the future, which make cargo miss changes.
-fn check_clock() -> Finding {
+fn check_clock() -> CheckResult {
     let pause = Duration::from_millis(20);
     let (started, wall) = (Instant::now(), SystemTime::now());
     thread::sleep(pause);
@@ -108,16 +108,16 @@ fn check_clock() -> Finding {
         let note = format!(
             "a pause of 20 ms took {passed:?} on the monotonic clock and {wall_elapsed:?} on the wall clock"
         );
-        return Finding::missing("clock", note, "sudo timedatectl set-ntp true");
+        return CheckResult::missing("clock", note, "sudo timedatectl set-ntp true");
     }
     match file_timestamp_skew() {
         Some(offset) if offset > Duration::from_secs(2) => {
             let note = format!(
                 "file timestamps differ from the clock by {offset:?}, so cargo may miss changes"
             );
-            Finding::missing("clock", note, "sudo timedatectl set-ntp true")
+            CheckResult::missing("clock", note, "sudo timedatectl set-ntp true")
         }
-        _ => Finding::ok(
+        _ => CheckResult::ok(
             "clock",
             format!("a pause of 20 ms took {:.1} ms", passed.as_secs_f64() * 1e3),
         ),

@@ -18,7 +18,7 @@ use runner::{
 };
 
 /// The result of one check.
-struct Finding {
+struct CheckResult {
     state: CheckStatus,
     what: &'static str,
     /// What was found, or what the missing item is needed for.
@@ -37,7 +37,7 @@ enum CheckStatus {
     Optional,
 }
 
-impl Finding {
+impl CheckResult {
     fn ok(what: &'static str, note: impl Into<String>) -> Self {
         Self { state: CheckStatus::Ok, what, note: note.into(), fix: None }
     }
@@ -76,7 +76,7 @@ impl Finding {
 /// Runs all checks, prints a line for each as it finishes, and finally says whether the machine is
 /// ready.
 pub(super) fn run_all_checks() -> io::Result<u8> {
-    let checks: [fn() -> Vec<Finding>; 4] = [
+    let checks: [fn() -> Vec<CheckResult>; 4] = [
         programs::check_programs,
         machine::check_machine,
         platform::check_platform,

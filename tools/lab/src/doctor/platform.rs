@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 use protocol::course::{LABS, lab_of_crate};
 use runner::workspace;
 
-use super::{Finding, programs::rustc_version};
+use super::{CheckResult, programs::rustc_version};
 
 /// File systems through which WSL, Docker Desktop and virtual machines show the host's folders.
 const SHARED_FILE_SYSTEMS: [&str; 7] =
@@ -13,7 +13,7 @@ const SHARED_FILE_SYSTEMS: [&str; 7] =
 
 /// Checks the operating system, the file system, the Rust version and each lab's tokio dependency.
 /// Only problems are returned.
-pub(super) fn check_platform() -> Vec<Finding> {
+pub(super) fn check_platform() -> Vec<CheckResult> {
     let mut findings = Vec::from_iter(check_operating_system());
     if let Some(root) = workspace::find() {
         let read = |file: &Path| fs::read_to_string(root.join(file)).unwrap_or_default();
@@ -37,16 +37,16 @@ pub(super) fn check_platform() -> Vec<Finding> {
 }
 
 /// Reports the features that are unavailable, if the system is not Linux.
-fn check_operating_system() -> Option<Finding> {
+fn check_operating_system() -> Option<CheckResult> {
     let limits = "these features require Linux: ISOLATE=1, stack traces of endless loops, and the preemption tests";
     (!cfg!(target_os = "linux")).then(|| {
-        Finding::optional("system", limits, "use a Linux virtual machine if you need them")
+        CheckResult::optional("system", limits, "use a Linux virtual machine if you need them")
     })
 }
 
 /// Reports a workspace in a folder that a virtual machine or container shares with its host.
 /// `mounts` is the kernel's mount table.
-fn check_for_shared_folder(root: &Path, mounts: &str) -> Option<Finding> {
+fn check_for_shared_folder(root: &Path, mounts: &str) -> Option<CheckResult> {
     let mounts = mounts.lines().filter_map(|line| {
         let mut fields = line.split(' ').skip(1);
         Some((fields.next()?.replace(r"\040", " "), fields.next()?))
@@ -59,28 +59,29 @@ fn check_for_shared_folder(root: &Path, mounts: &str) -> Option<Finding> {
     );
     SHARED_FILE_SYSTEMS
         .contains(&kind)
-        .then(|| Finding::optional("file system", note, "cp -R . ~/labs && cd ~/labs"))
+        .then(|| CheckResult::optional("file system", note, "cp -R . ~/labs && cd ~/labs"))
 }
 
 /// Reports a compiler that is not the one in `rust-toolchain.toml`.
-fn check_pinned_toolchain(file: &str, rustc: &str) -> Option<Finding> {
+fn check_pinned_toolchain(file: &str, rustc: &str) -> Option<CheckResult> {
     let pinned = file.lines().find(|line| line.starts_with("channel"))?.split('"').nth(1)?;
     let is_other = pinned.starts_with("1.") && rustc.split(' ').nth(1) != Some(pinned);
     let note = format!(
         "the workspace pins Rust {pinned}, but another version is in use; lints may differ"
     );
-    is_other
-        .then(|| Finding::optional("toolchain", note, format!("rustup toolchain install {pinned}")))
+    is_other.then(|| {
+        CheckResult::optional("toolchain", note, format!("rustup toolchain install {pinned}"))
+    })
 }
 
 /// Reports a lab in which `cargo add tokio@1` has replaced the workspace's wrapper around tokio.
-fn check_tokio_dependency(name: &str, manifest: &str) -> Option<Finding> {
+fn check_tokio_dependency(name: &str, manifest: &str) -> Option<CheckResult> {
     let is_plain = |line: &str| {
         line.starts_with("tokio =") && !line.contains("workspace") && !line.contains("known-tokio")
     };
     let note = format!("{name} uses tokio directly, so the report of a hang cannot list its tasks");
     let fix = format!("write `tokio.workspace = true` in {name}/Cargo.toml");
-    manifest.lines().any(is_plain).then(|| Finding::optional("tokio", note, fix))
+    manifest.lines().any(is_plain).then(|| CheckResult::optional("tokio", note, fix))
 }
 
 #[cfg(test)]
@@ -106,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn tokio_without_the_wrapper_is_reported() {
+    fn a_tokio_dependency_that_bypasses_the_workspace_wrapper_is_reported() {
         let manifests = [
             "tokio.workspace = true",
             "tokio = { workspace = true, features = [] }",

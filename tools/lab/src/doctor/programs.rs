@@ -7,13 +7,13 @@ use std::{
     process::{Command, Stdio},
 };
 
-use super::Finding;
+use super::CheckResult;
 
 /// The minimum Rust version, from Cargo.toml.
 const RUST_VERSION_MIN: &str = env!("CARGO_PKG_RUST_VERSION");
 
 /// Checks every required and optional program.
-pub(super) fn check_programs() -> Vec<Finding> {
+pub(super) fn check_programs() -> Vec<CheckResult> {
     vec![
         check_rustc(),
         check_tool_starts("cargo", "cargo", "builds everything", RUSTUP_INSTALL_COMMAND),
@@ -46,18 +46,21 @@ pub(super) fn rustc_version() -> Option<String> {
 }
 
 /// Checks that `rustc` is installed and recent enough.
-fn check_rustc() -> Finding {
+fn check_rustc() -> CheckResult {
     let Some(version) = rustc_version() else {
-        return Finding::missing(
+        return CheckResult::missing(
             "rust",
             format!("rustc not found; {RUST_VERSION_MIN} or later is needed"),
             RUSTUP_INSTALL_COMMAND,
         );
     };
     if is_version_at_least(&version, RUST_VERSION_MIN) {
-        return Finding::ok("rust", format!("{version} ({RUST_VERSION_MIN} or later is needed)"));
+        return CheckResult::ok(
+            "rust",
+            format!("{version} ({RUST_VERSION_MIN} or later is needed)"),
+        );
     }
-    Finding::missing(
+    CheckResult::missing(
         "rust",
         format!("{version}, but {RUST_VERSION_MIN} or later is needed"),
         "rustup update stable",
@@ -65,7 +68,7 @@ fn check_rustc() -> Finding {
 }
 
 /// Checks that a C compiler is installed, because Rust uses it as the linker.
-fn check_linker() -> Finding {
+fn check_linker() -> CheckResult {
     let wanted = env::var_os("CC").map_or_else(|| PathBuf::from("cc"), PathBuf::from);
     let fix = if cfg!(target_os = "macos") {
         "xcode-select --install".to_owned()
@@ -73,33 +76,35 @@ fn check_linker() -> Finding {
         install_command("gcc")
     };
     match version_line(&wanted) {
-        Some(version) => Finding::ok("cc", version),
-        None => {
-            Finding::missing("cc", "no C compiler was found; Rust needs one to link programs", fix)
-        }
+        Some(version) => CheckResult::ok("cc", version),
+        None => CheckResult::missing(
+            "cc",
+            "no C compiler was found; Rust needs one to link programs",
+            fix,
+        ),
     }
 }
 
 /// Checks that GNU make is installed.
-fn check_gnu_make() -> Finding {
+fn check_gnu_make() -> CheckResult {
     match version_line(Path::new("make")) {
-        Some(version) if version.contains("GNU Make") => Finding::ok("make", version),
-        Some(version) => Finding::missing(
+        Some(version) if version.contains("GNU Make") => CheckResult::ok("make", version),
+        Some(version) => CheckResult::missing(
             "make",
             format!("{version}, which is not GNU make"),
             install_command("make"),
         ),
-        None => Finding::missing("make", "not found", install_command("make")),
+        None => CheckResult::missing("make", "not found", install_command("make")),
     }
 }
 
 /// Looks for the browser in the same places as the tests of the HTML pages do.
-fn check_chromium() -> Finding {
+fn check_chromium() -> CheckResult {
     let named = env::var_os("CHROMIUM").map(PathBuf::from);
     let usual = ["chromium", "chromium-browser", "google-chrome"].map(PathBuf::from);
     match named.into_iter().chain(usual).find_map(|program| version_line(&program)) {
-        Some(version) => Finding::ok("chromium", version),
-        None => Finding::optional(
+        Some(version) => CheckResult::ok("chromium", version),
+        None => CheckResult::optional(
             "chromium",
             "not found, so some tests of HTML pages are skipped",
             install_command("chromium"),
@@ -109,10 +114,10 @@ fn check_chromium() -> Finding {
 
 /// Checks that `program` can be started. `what` labels the result, and `purpose` and `fix` are
 /// shown if the program is missing.
-fn check_tool_starts(what: &'static str, program: &str, purpose: &str, fix: &str) -> Finding {
+fn check_tool_starts(what: &'static str, program: &str, purpose: &str, fix: &str) -> CheckResult {
     match version_line(Path::new(program)) {
-        Some(version) => Finding::ok(what, version),
-        None => Finding::missing(what, format!("not found ({purpose})"), fix),
+        Some(version) => CheckResult::ok(what, version),
+        None => CheckResult::missing(what, format!("not found ({purpose})"), fix),
     }
 }
 

@@ -9,15 +9,15 @@ use std::{
 
 use runner::suites;
 
-use super::Finding;
+use super::CheckResult;
 
 /// Checks that a few tests pass, and that a run is deterministic.
-pub(super) fn check_trial_runs() -> Vec<Finding> {
+pub(super) fn check_trial_runs() -> Vec<CheckResult> {
     vec![check_provided_code_passes(), check_runs_are_deterministic()]
 }
 
 /// Runs tests of the codec and the network with one seed each, if they have been built.
-fn check_provided_code_passes() -> Finding {
+fn check_provided_code_passes() -> CheckResult {
     let started = Instant::now();
     let is_built = suites::all().iter().any(|suite| suite.name == suites::crate_for_part("labrpc"));
     let trial = ["labgob/TestGOB", "labrpc/TestBasic", "labrpc/TestUnreliable", "--seed", "1"];
@@ -33,23 +33,25 @@ fn check_provided_code_passes() -> Finding {
         )
     };
     match run_lab_test(trial) {
-        Ok(()) => Finding::ok("a test run", format!("{what} ({:.1?})", started.elapsed())),
-        Err(error) => Finding::missing("a test run", error.to_string(), fix),
+        Ok(()) => CheckResult::ok("a test run", format!("{what} ({:.1?})", started.elapsed())),
+        Err(error) => CheckResult::missing("a test run", error.to_string(), fix),
     }
 }
 
 /// Checks that code which uses the system's randomness gives the same events in two runs with the
 /// same seed.
-fn check_runs_are_deterministic() -> Finding {
+fn check_runs_are_deterministic() -> CheckResult {
     if suites::all().iter().any(|suite| !suite.listing.seedable) {
         let note =
             "hash maps and rand::rng() do not follow the seed on this system; replays may differ";
-        return Finding::optional("determinism", note, "make test-sim CHECK=1");
+        return CheckResult::optional("determinism", note, "make test-sim CHECK=1");
     }
     match run_lab_test(&["TestCarelessCode", "--check-determinism", "--seed", "1"]) {
-        Ok(()) => Finding::ok("determinism", "two runs with the same seed have the same events"),
+        Ok(()) => {
+            CheckResult::ok("determinism", "two runs with the same seed have the same events")
+        }
         Err(error) => {
-            Finding::missing("determinism", error.to_string(), "make test-sim CHECK=1 SEED=1")
+            CheckResult::missing("determinism", error.to_string(), "make test-sim CHECK=1 SEED=1")
         }
     }
 }

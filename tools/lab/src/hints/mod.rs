@@ -16,7 +16,7 @@ use std::{
     sync::LazyLock,
 };
 
-use protocol::{Kind, TestCase, course};
+use protocol::{TestCase, TestKind, course};
 use runner::{
     exit::{NOTHING_MATCHED, PASSED, USAGE},
     output::note,
@@ -24,7 +24,7 @@ use runner::{
     suites, workspace,
 };
 
-use super::cli::{self, Level};
+use super::cli::{self, HintLevel};
 
 /// The hints for one official test.
 pub(super) struct Hint {
@@ -81,14 +81,14 @@ fn part_and_name(test: &str) -> (&str, &str) {
 
 /// Returns the official tests of the whole course, whether or not they are in this build. The
 /// returned values serve only for matching names, and cannot be run.
-pub(super) fn cases() -> Vec<TestCase> {
-    HINTS.iter().map(Hint::case).collect()
+pub(super) fn all_official_tests() -> Vec<TestCase> {
+    HINTS.iter().map(Hint::to_test_case).collect()
 }
 
 /// Returns a pattern that matches only this test. It also considers tests outside this build, so
 /// that it works in any build.
 pub(super) fn unique_pattern(case: &TestCase) -> String {
-    select::pattern(case, cases().iter().chain(&suites::cases()))
+    select::unique_pattern_for_test(case, all_official_tests().iter().chain(&suites::cases()))
 }
 
 /// Returns whether there is a hint for `case`.
@@ -131,13 +131,13 @@ impl Hint {
 
     /// Returns a `TestCase` with this hint's part, name and function, so that patterns can be
     /// matched against it.
-    fn case(&self) -> TestCase {
+    fn to_test_case(&self) -> TestCase {
         TestCase {
             part: self.part,
             name: self.name,
             function: self.function,
             title: "",
-            kind: Kind::Official,
+            kind: TestKind::Official,
             real_clock: false,
             early: false,
         }
@@ -146,7 +146,7 @@ impl Hint {
 
 /// Prints the requested hints. A closed pipe is not an error.
 pub(super) fn show(args: &cli::HintArgs) -> io::Result<u8> {
-    let found = match select(&cases(), &args.patterns, false) {
+    let found = match select(&all_official_tests(), &args.patterns, false) {
         Ok(found) => found,
         Err(unmatched) => {
             let Some(goal) = extra_test_hint(&args.patterns) else {
@@ -171,7 +171,7 @@ fn extra_test_hint(patterns: &[String]) -> Option<ours::ExtraTestHint> {
 }
 
 /// Formats the test's name and the requested levels of its hint.
-fn format_hint(hint: &Hint, level: Level) -> String {
+fn format_hint(hint: &Hint, level: HintLevel) -> String {
     let mut text = format!("{} {}\n", hint.part, hint.name);
     for (index, (heading, paragraph)) in LEVEL_HEADINGS.iter().zip(&hint.levels).enumerate() {
         if level.includes(index + 1) {

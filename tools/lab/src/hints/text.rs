@@ -2,7 +2,7 @@
 
 use protocol::{TestCase, course, shell};
 
-use crate::cli::Level;
+use crate::cli::HintLevel;
 
 /// The maximum line width. Hints are prose, and wide lines are hard to read.
 const WIDTH_MAX: usize = 88;
@@ -32,7 +32,7 @@ pub(super) fn wrap_and_indent(words: &str) -> String {
 pub(super) fn suggest_next_command(
     found: &[TestCase],
     patterns: &[String],
-    level: Level,
+    level: HintLevel,
 ) -> String {
     let Some(next) = level.next() else { return explore_command(found) };
     let wanted = match found {

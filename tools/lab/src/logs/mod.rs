@@ -17,7 +17,7 @@ use runner::{exit, output};
 use trace::{
     Event, Name, Trace,
     fold::Row,
-    invariants::suspect::{self, Finding},
+    invariants::suspect::{self, BadEvent},
 };
 
 use super::cli;
@@ -39,10 +39,10 @@ pub(super) fn show(question: &cli::LogsArgs) -> io::Result<u8> {
     }
     if question.cause {
         return io::stdout()
-            .write_all(trace::history::cause(&trace).as_bytes())
+            .write_all(trace::history::diagnosis_text(&trace).as_bytes())
             .map(|()| exit::PASSED);
     }
-    if let Some(subject) = subject::requested_subject(question) {
+    if let Some(subject) = subject::requested_key_shard_or_client(question) {
         return subject::show(&trace, &subject, &mut io::stdout().lock());
     }
     let filter = match Filter::new(question, &trace) {
@@ -127,7 +127,7 @@ fn show_first_bad_event(
     if let Some(code) = subject::show_history_of_first_bad_event(trace, &found, sheet, out)? {
         return Ok(code);
     }
-    let Finding { event: bad, why } = suspect::move_finding_to_cause(trace, found);
+    let BadEvent { event: bad, why } = suspect::move_finding_to_cause(trace, found);
     let rows = filter
         .rows(trace, &[bad])
         .into_iter()
@@ -142,6 +142,6 @@ fn show_first_bad_event(
     for row in after.iter().filter(|row| row.first_event_index() > bad).take(CONTEXT_LINES_AFTER) {
         write!(out, "{}", sheet.format_row(trace, row))?;
     }
-    write!(out, "{}", trace::history::cause(trace))?;
+    write!(out, "{}", trace::history::diagnosis_text(trace))?;
     Ok(EXIT_PROBLEM_FOUND)
 }

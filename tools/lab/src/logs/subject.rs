@@ -9,8 +9,10 @@ use std::{
 use runner::exit;
 use trace::{
     EventKind, Trace,
-    history::{History, Line, Subject, cause, concerned, diagnose, shortened},
-    invariants::suspect::Finding,
+    history::{
+        History, Line, Subject, concerned, diagnose, diagnosis_text, last_lines_and_shard_moves,
+    },
+    invariants::suspect::BadEvent,
 };
 
 use super::{CONTEXT_LINES_BEFORE, EXIT_PROBLEM_FOUND, columns::Layout, report_usage_error};
@@ -20,7 +22,7 @@ use crate::cli;
 const SUGGESTED_NAMES_MAX: usize = 12;
 
 /// Returns the requested key, shard or client, if there is one.
-pub(super) fn requested_subject(question: &cli::LogsArgs) -> Option<Subject> {
+pub(super) fn requested_key_shard_or_client(question: &cli::LogsArgs) -> Option<Subject> {
     let client = |name: &String| {
         let is_number = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_digit());
         Subject::Client(if is_number { format!("client {name}") } else { name.clone() })
@@ -40,7 +42,7 @@ pub(super) fn show(trace: &Trace, subject: &Subject, out: &mut impl Write) -> io
     }
     write!(out, "{}", history.heading(subject))?;
     for line in &lines {
-        write!(out, "{}", line.printed())?;
+        write!(out, "{}", line.format_with_time())?;
     }
     if let Some(diagnosis) = diagnose(trace).filter(|found| history.is_about(found, subject)) {
         write!(out, "{diagnosis}")?;
@@ -53,11 +55,11 @@ pub(super) fn show(trace: &Trace, subject: &Subject, out: &mut impl Write) -> io
 /// shards.
 pub(super) fn show_history_of_first_bad_event(
     trace: &Trace,
-    Finding { event: bad, why }: &Finding,
+    BadEvent { event: bad, why }: &BadEvent,
     sheet: &Layout<'_>,
     out: &mut impl Write,
 ) -> io::Result<Option<u8>> {
-    let Some(subject) = concerned::by(trace, *bad) else { return Ok(None) };
+    let Some(subject) = concerned::subject_of_event(trace, *bad) else { return Ok(None) };
     let history = History::new(trace);
     if !history.has_shards() {
         return Ok(None);
@@ -75,15 +77,15 @@ pub(super) fn show_history_of_first_bad_event(
         };
         writeln!(out, "            ⋮ {hidden} other lines ({option} shows them)")?;
     }
-    shortened(&before, CONTEXT_LINES_BEFORE)
+    last_lines_and_shard_moves(&before, CONTEXT_LINES_BEFORE)
         .iter()
-        .try_for_each(|line| write!(out, "{}", line.printed()))?;
+        .try_for_each(|line| write!(out, "{}", line.format_with_time()))?;
     writeln!(out, "{}", sheet.highlight(&format!(">>> {why} (line {})", trace.events[*bad].line)))?;
     after
         .iter()
         .take(super::CONTEXT_LINES_AFTER)
-        .try_for_each(|line| write!(out, "{}", line.printed()))?;
-    write!(out, "{}", cause(trace))?;
+        .try_for_each(|line| write!(out, "{}", line.format_with_time()))?;
+    write!(out, "{}", diagnosis_text(trace))?;
     Ok(Some(EXIT_PROBLEM_FOUND))
 }
 

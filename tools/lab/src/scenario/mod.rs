@@ -24,13 +24,13 @@ use runner::{
 use tokio::runtime::Builder;
 use trace::{Event, EventKind, Trace, format_micros_as_seconds};
 
-use self::questions::{QUESTIONS, Question};
+use self::questions::{SCENARIO_QUESTIONS, ScenarioQuestion};
 use super::{
     attempt::execute_job,
     cli, failure,
     plan::{Plan, RequestError},
     report::Outcome,
-    session::Session,
+    session::JobContext,
     view,
 };
 
@@ -51,13 +51,15 @@ pub(super) fn show(question: &cli::ScenarioArgs) -> io::Result<u8> {
         .unwrap_or_else(|| trace::failed_runs_folder().join(format!("scenario-{}", found.name)));
     let files =
         OutputFiles { trace: base.with_extension("jsonl"), page: base.with_extension("html") };
-    play(found, seed, &files)
+    run_and_print_scenario(found, seed, &files)
 }
 
 /// Returns the questions whose test is in this build.
-fn available_questions() -> impl Iterator<Item = &'static Question> {
+fn available_questions() -> impl Iterator<Item = &'static ScenarioQuestion> {
     let all = suites::cases();
-    QUESTIONS.iter().filter(move |question| all.iter().any(|case| case.name == question.test))
+    SCENARIO_QUESTIONS
+        .iter()
+        .filter(move |question| all.iter().any(|case| case.name == question.test))
 }
 
 /// Formats one line per available scenario, with its name and its question.
@@ -69,7 +71,10 @@ fn format_scenario_list() -> String {
 }
 
 /// Returns the error message for an unknown name.
-fn unknown_scenario_message(name: &str, known: impl Iterator<Item = &'static Question>) -> String {
+fn unknown_scenario_message(
+    name: &str,
+    known: impl Iterator<Item = &'static ScenarioQuestion>,
+) -> String {
     let names: Vec<&str> = known.map(|question| question.name).collect();
     let nearest = most_similar_name(names.iter().copied(), name);
     let hint = nearest.map_or_else(String::new, |name| format!("\n  did you mean: {name}?"));
@@ -88,7 +93,11 @@ struct OutputFiles {
 }
 
 /// Runs the question's scenario, prints what happened, and returns the exit status.
-fn play(question: &'static Question, seed: u64, files: &OutputFiles) -> io::Result<u8> {
+fn run_and_print_scenario(
+    question: &'static ScenarioQuestion,
+    seed: u64,
+    files: &OutputFiles,
+) -> io::Result<u8> {
     if let Some(folder) = files.trace.parent() {
         // Ignore an error here, because `plan` below reports that the trace cannot be written.
         fs::create_dir_all(folder).ok();
@@ -107,7 +116,7 @@ fn play(question: &'static Question, seed: u64, files: &OutputFiles) -> io::Resu
 }
 
 /// Builds a plan that runs the question's test once and writes its trace to `trace`.
-fn plan(question: &Question, seed: u64, trace: &Path) -> Result<Plan, RequestError> {
+fn plan(question: &ScenarioQuestion, seed: u64, trace: &Path) -> Result<Plan, RequestError> {
     Plan::new(cli::TestArgs {
         choice: cli::TestSelectionArgs {
             patterns: vec![question.test.to_owned()],
@@ -139,7 +148,7 @@ struct FinishedScenario {
 /// Executes the plan's only run. If a signal interrupts it, returns the exit status instead.
 async fn run(plan: Plan) -> io::Result<Result<FinishedScenario, u8>> {
     let mut signals = Signals::new()?;
-    let session = Session::new(plan)?;
+    let session = JobContext::new(plan)?;
     let Some(job) = session.plan.job(0) else {
         return Err(io::Error::other(
             "the scenario cannot be played, because no test was selected for it",
@@ -157,7 +166,7 @@ async fn run(plan: Plan) -> io::Result<Result<FinishedScenario, u8>> {
 /// Writes the scenario's HTML page. Returns the text to print (the question, the narration, and the
 /// answer or failure report) and the exit status.
 fn write_page_and_describe_run(
-    question: &Question,
+    question: &ScenarioQuestion,
     played: &FinishedScenario,
     files: &OutputFiles,
 ) -> (String, u8) {
@@ -204,7 +213,7 @@ fn format_narration(trace: &Trace) -> String {
 }
 
 /// Returns the closing lines, which give the page's path and the commands that show the run.
-fn viewing_instructions(question: &Question, seed: u64, files: &OutputFiles) -> String {
+fn viewing_instructions(question: &ScenarioQuestion, seed: u64, files: &OutputFiles) -> String {
     let (trace, page) = (shell::quote_path(&files.trace), files.page.display());
     let stage = format!("make play TEST={} SEED={seed}", question.test);
     format!(
@@ -219,7 +228,7 @@ mod tests {
 
     #[test]
     fn every_question_uses_valid_trace_topics() {
-        for topic in QUESTIONS.iter().flat_map(|question| question.topics.split(',')) {
+        for topic in SCENARIO_QUESTIONS.iter().flat_map(|question| question.topics.split(',')) {
             assert!(trace::TOPICS.contains(&topic), "{topic}");
         }
     }

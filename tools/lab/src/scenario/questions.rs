@@ -1,9 +1,9 @@
 //! The questions from the lectures that have a scenario, in the order in which the documentation
 //! answers them.
 
-/// A question and the run that answers it.
+/// A question that `lab scenario` offers to the student, and the test run that answers it.
 #[derive(Debug)]
-pub(super) struct Question {
+pub(super) struct ScenarioQuestion {
     /// The name that the user types.
     pub(super) name: &'static str,
     /// The name of the scenario's test, as `lab list --extra` shows it.
@@ -18,9 +18,9 @@ pub(super) struct Question {
     pub(super) seed: u64,
 }
 
-/// All questions.
-pub(super) const QUESTIONS: [Question; 6] = [
-    Question {
+/// All questions that `lab scenario` offers.
+pub(super) const SCENARIO_QUESTIONS: [ScenarioQuestion; 6] = [
+    ScenarioQuestion {
         name: "crash-after-commit",
         test: "ScenarioCrashAfterCommit",
         question: "A leader commits an entry and crashes at once. Is the entry lost?",
@@ -28,7 +28,7 @@ pub(super) const QUESTIONS: [Question; 6] = [
         topics: "TEST,CRASH,VOTE,LEADER,COMMIT,APPLY",
         seed: 15,
     },
-    Question {
+    ScenarioQuestion {
         name: "two-leaders",
         test: "ScenarioTwoLeaders",
         question: "Can two leaders exist at the same time?",
@@ -36,7 +36,7 @@ pub(super) const QUESTIONS: [Question; 6] = [
         topics: "TEST,LEADER,TERM,LOG,COMMIT",
         seed: 1,
     },
-    Question {
+    ScenarioQuestion {
         name: "cut-off-candidate",
         test: "ScenarioCutOffCandidate",
         question: "The candidate's connection closes while it counts votes. What happens?",
@@ -44,7 +44,7 @@ pub(super) const QUESTIONS: [Question; 6] = [
         topics: "TEST,VOTE,LEADER,TERM,NET",
         seed: 4,
     },
-    Question {
+    ScenarioQuestion {
         name: "forget-requests",
         test: "ScenarioForgetRequests",
         question: "When may a server forget a request?",
@@ -52,7 +52,7 @@ pub(super) const QUESTIONS: [Question; 6] = [
         topics: "TEST,CLIENT,CRASH,SNAP",
         seed: 1,
     },
-    Question {
+    ScenarioQuestion {
         name: "duplicate-in-flight",
         test: "ScenarioDuplicateInFlight",
         question: "A duplicate request arrives while the original is still uncommitted. What should the server do?",
@@ -60,7 +60,7 @@ pub(super) const QUESTIONS: [Question; 6] = [
         topics: "TEST,CLIENT,LOG,COMMIT,LEADER,NET",
         seed: 1,
     },
-    Question {
+    ScenarioQuestion {
         name: "commit-prefix",
         test: "ScenarioCommitPrefix",
         question: "Does committing an entry commit all entries before it?",

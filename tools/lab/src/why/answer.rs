@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use referee::Standing;
+use referee::ServerActivity;
 use trace::format_micros_as_seconds;
 
 use super::replay::{Election, ReplayedGroupState, UnreachableSince, VoteRequestOutcome};
@@ -13,8 +13,11 @@ const NEVER_A_CANDIDATE_TEXT: &str = "it has never stood for election";
 /// Explains why the server is not the leader at time `at`, in microseconds, or says that it is.
 pub(super) fn explain_why_not_leader(replay: &ReplayedGroupState, at: u64) -> String {
     let standing = replay.server_state();
-    let verb =
-        if matches!(standing, Standing::Leads { .. }) { "does lead" } else { "is not the leader" };
+    let verb = if matches!(standing, ServerActivity::Leads { .. }) {
+        "does lead"
+    } else {
+        "is not the leader"
+    };
     let (name, reason) = (replay.name(replay.server), describe_server_state(replay, standing));
     let mut lines =
         vec![format!("server {name} {verb} at {}: {reason}", format_micros_as_seconds(at))];
@@ -28,15 +31,16 @@ pub(super) fn explain_why_not_leader(replay: &ReplayedGroupState, at: u64) -> St
 /// Lists the servers that did not vote for this server, if it is a candidate or recently was one.
 fn describe_lost_election(
     replay: &ReplayedGroupState,
-    standing: Standing,
+    standing: ServerActivity,
     at: u64,
 ) -> Option<Vec<String>> {
     /// How long after a lost election, in microseconds, the answer still mentions it.
     const RECENT_ELECTION_MICROS: u64 = 1_000_000;
-    let election = replay.election.as_ref().filter(|election| !is_won(replay, election))?;
+    let election =
+        replay.election.as_ref().filter(|election| !has_majority_of_votes(replay, election))?;
     match standing {
-        Standing::Stands => Some(describe_missing_votes(replay, election)),
-        Standing::Follows { .. } | Standing::Voted { .. }
+        ServerActivity::Stands => Some(describe_missing_votes(replay, election)),
+        ServerActivity::Follows { .. } | ServerActivity::Voted { .. }
             if at - election.began < RECENT_ELECTION_MICROS =>
         {
             Some(
@@ -53,10 +57,10 @@ fn describe_lost_election(
 
 /// Returns a line about the votes that the server has refused since it last started, granted a vote
 /// or heard from a leader. Returns `None` if it has refused none.
-fn describe_refused_votes(replay: &ReplayedGroupState, standing: Standing) -> Option<String> {
-    let (Standing::Follows { last: since, .. }
-    | Standing::Voted { at: since, .. }
-    | Standing::Started { at: since }) = standing
+fn describe_refused_votes(replay: &ReplayedGroupState, standing: ServerActivity) -> Option<String> {
+    let (ServerActivity::Follows { last: since, .. }
+    | ServerActivity::Voted { at: since, .. }
+    | ServerActivity::Started { at: since }) = standing
     else {
         return None;
     };
@@ -98,46 +102,49 @@ fn unreadable_requests_warning(requests: usize) -> Option<String> {
 }
 
 /// Describes what the server is doing instead of leading.
-pub(super) fn describe_server_state(replay: &ReplayedGroupState, standing: Standing) -> String {
+pub(super) fn describe_server_state(
+    replay: &ReplayedGroupState,
+    standing: ServerActivity,
+) -> String {
     let not_stood = if replay.election.is_some() {
         "it has not stood for election since"
     } else {
         NEVER_A_CANDIDATE_TEXT
     };
     match standing {
-        Standing::Leads { term, since } => {
+        ServerActivity::Leads { term, since } => {
             format!("it has led term {term} since {}", format_seconds(since))
         }
-        Standing::Down => match replay.reachability(replay.server).down {
+        ServerActivity::Down => match replay.reachability(replay.server).down {
             Some(crashed) => format!("it crashed at {}", format_micros_as_seconds(crashed)),
             None => "it has not been started yet".to_owned(),
         },
-        Standing::Started { at } => {
+        ServerActivity::Started { at } => {
             format!(
                 "it started at {}, and has heard from no leader since; {not_stood}",
                 format_seconds(at)
             )
         }
-        Standing::Deposed { term, newer } => {
+        ServerActivity::Deposed { term, newer } => {
             format!(
                 "it led term {term}, but has since learned of the newer term {newer} (see the Raft paper: Figure 2, rule 2 for all servers; §5.1)"
             )
         }
-        Standing::Follows { leader, last } => {
+        ServerActivity::Follows { leader, last } => {
             format!(
                 "it follows server {}, and last heard from it at {}; {not_stood}",
                 replay.name(leader),
                 format_seconds(last)
             )
         }
-        Standing::Voted { candidate, term, at } => {
+        ServerActivity::Voted { candidate, term, at } => {
             let candidate = replay.name(candidate);
             format!(
                 "it voted for server {candidate} in term {term} at {}; {not_stood}",
                 format_seconds(at)
             )
         }
-        Standing::Stands => describe_last_election(replay),
+        ServerActivity::Stands => describe_last_election(replay),
     }
 }
 
@@ -145,21 +152,21 @@ pub(super) fn describe_server_state(replay: &ReplayedGroupState, standing: Stand
 fn describe_last_election(replay: &ReplayedGroupState) -> String {
     let Some(election) = &replay.election else { return NEVER_A_CANDIDATE_TEXT.to_owned() };
     let (term, began) = (election.term, format_micros_as_seconds(election.began));
-    if is_won(replay, election) {
+    if has_majority_of_votes(replay, election) {
         return format!("it won the election of term {term} at {began}");
     }
     let (votes, servers) = (election.votes(), replay.server_count());
     format!("it stood for election in term {term} at {began}, and had {votes} of {servers} votes")
 }
 
-fn is_won(replay: &ReplayedGroupState, election: &Election) -> bool {
+fn has_majority_of_votes(replay: &ReplayedGroupState, election: &Election) -> bool {
     election.votes() > replay.server_count() / 2
 }
 
 /// If this server still acts as the leader, but another server leads a newer term, returns a line
 /// about that other server.
-fn describe_newer_leader(replay: &ReplayedGroupState, standing: Standing) -> Option<String> {
-    let Standing::Leads { term, .. } = standing else { return None };
+fn describe_newer_leader(replay: &ReplayedGroupState, standing: ServerActivity) -> Option<String> {
+    let ServerActivity::Leads { term, .. } = standing else { return None };
     let (leader, newer, since) = replay.newer_leader(term)?;
     let name = replay.name(leader);
     Some(format!(

@@ -1,6 +1,6 @@
 //! Explains in a few lines why an entry is not committed on a server.
 
-use referee::Standing;
+use referee::ServerActivity;
 use trace::format_micros_as_seconds;
 
 use super::{
@@ -39,8 +39,10 @@ pub(super) fn explain_why_not_committed(
     }
     let standing = replay.server_state();
     let (why, leader) = match standing {
-        Standing::Leads { term, .. } => (format!("it leads term {term}"), Some(replay.server)),
-        Standing::Follows { leader, last } => {
+        ServerActivity::Leads { term, .. } => {
+            (format!("it leads term {term}"), Some(replay.server))
+        }
+        ServerActivity::Follows { leader, last } => {
             let name = replay.name(leader);
             let has = if is_committed(leader) { ", which has committed the entry" } else { "" };
             let why = format!(
@@ -70,10 +72,12 @@ pub(super) fn explain_why_not_committed(
 /// or the server that it follows.
 fn describe_follower_refusals(replay: &ReplayedGroupState, follower: usize) -> Option<String> {
     let leader = match replay.server_state() {
-        Standing::Follows { leader, .. } => leader,
+        ServerActivity::Follows { leader, .. } => leader,
         _ => replay.server,
     };
-    let Standing::Leads { term, .. } = replay.referee.standing(leader) else { return None };
+    let ServerActivity::Leads { term, .. } = replay.referee.server_activity(leader) else {
+        return None;
+    };
     Some(format!(
         "  server {} {}",
         replay.name(follower),
@@ -89,7 +93,7 @@ fn describe_entry_replication(
     index: u64,
 ) -> Vec<String> {
     let name = replay.name(leader);
-    let Standing::Leads { term, .. } = replay.referee.standing(leader) else {
+    let ServerActivity::Leads { term, .. } = replay.referee.server_activity(leader) else {
         let reach = replay.reachability(leader);
         let is_gone = if reach.down.is_some() {
             describe_unreachability(reach)

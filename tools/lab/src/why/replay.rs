@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use referee::{Ballot, Observation, RecordedMessage, Referee, Rule, Standing};
+use referee::{Observation, RecordedMessage, Referee, Rule, ServerActivity, VoteExchange};
 use trace::{Event, EventKind, Name, Trace};
 
 use super::refusals::AppendRefusalsByFollower;
@@ -103,15 +103,15 @@ impl ReplayedGroupState {
     }
 
     /// Returns what the server in question is doing.
-    pub(super) fn server_state(&self) -> Standing {
-        self.referee.standing(self.server)
+    pub(super) fn server_state(&self) -> ServerActivity {
+        self.referee.server_activity(self.server)
     }
 
     /// Returns a server that leads a term above `than`, with that term and the start of its
     /// leadership.
     pub(super) fn newer_leader(&self, than: u64) -> Option<(usize, u64, Duration)> {
-        let leads = |server| match self.referee.standing(server) {
-            Standing::Leads { term, since } if term > than => Some((server, term, since)),
+        let leads = |server| match self.referee.server_activity(server) {
+            ServerActivity::Leads { term, since } if term > than => Some((server, term, since)),
             _ => None,
         };
         (0..self.names.len()).find_map(leads)
@@ -216,8 +216,8 @@ impl ReplayedGroupState {
         }
     }
 
-    /// Passes an observation to the referee. Its findings are ignored, because the run's report
-    /// already has them.
+    /// Passes an observation to the referee, which checks the rules of Figure 2. The violations
+    /// that it finds are ignored, because the run's report already lists them.
     fn observe(&mut self, at: u64, seen: Observation<'_>) {
         self.referee.observe(Duration::from_micros(at), seen);
     }
@@ -239,7 +239,8 @@ impl ReplayedGroupState {
         let incarnation = self.referee.incarnation(from);
         self.observe(at, Observation::Asks { call, from, to, incarnation, request: &request });
         self.record_call_if_undecodable(call);
-        let Some(Ballot { term, .. }) = self.referee.ballot(call).filter(|_| from == self.server)
+        let Some(VoteExchange { term, .. }) =
+            self.referee.vote_exchange(call).filter(|_| from == self.server)
         else {
             return;
         };
@@ -269,7 +270,7 @@ impl ReplayedGroupState {
 
     /// If `call` is a vote request, records whether its reply grants or refuses the vote.
     fn record_vote_reply(&mut self, call: u64, at: u64) {
-        let answer = match self.referee.ballot(call).and_then(|ballot| ballot.is_granted) {
+        let answer = match self.referee.vote_exchange(call).and_then(|ballot| ballot.is_granted) {
             Some(true) => VoteRequestOutcome::Granted(at),
             Some(false) => VoteRequestOutcome::Refused(at, self.referee.why_refused(call)),
             None => return,
@@ -288,7 +289,7 @@ impl ReplayedGroupState {
 
     /// Returns the outcome of this request, if it belongs to the last election.
     fn vote_request_outcome(&mut self, call: u64) -> Option<&mut VoteRequestOutcome> {
-        let Ballot { candidate, voter, term, .. } = self.referee.ballot(call)?;
+        let VoteExchange { candidate, voter, term, .. } = self.referee.vote_exchange(call)?;
         let election = self.election.as_mut()?;
         let is_of_it = candidate == self.server && term == election.term;
         election.voters.get_mut(&voter).filter(|_| is_of_it)

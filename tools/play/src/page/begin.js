@@ -1,7 +1,7 @@
 // Starts the page. The diagram's scripts have already loaded the run.
 //
 // Returns the time in the run that the page shows when it opens.
-function firstMoment() {
+function initialDisplayTime() {
   if (played.moment !== undefined) return played.moment;
   const wished = new URLSearchParams(location.hash.slice(1)).get("t");
   if (wished) return Number(wished) * 1e6;
@@ -35,7 +35,7 @@ else recordTriedSchedule(played.chance ? `random faults of seed ${played.seed}` 
 if (played.chance) element("empty").textContent = `This run repeats the ${played.chance} random decisions that the test made, such as which messages are lost. To add a fault, click a server or a message.`;
 showTitleAndDescription();
 showSchedule();
-goToMoment(firstMoment());
+goToMoment(initialDisplayTime());
 // When this page is embedded in the documentation, only the picture of the servers fits, so offer a
 // link to the full page.
 element("alone").hidden = window === window.top;

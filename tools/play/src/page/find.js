@@ -58,5 +58,5 @@ async function handleSearchUpdate({ tried, found, nothing, failed }, begun, from
     return run([...parseScheduleLines(tries[begun].text), ...faults], `found: ${faults.map(({ text }) => text).join(", and ")}`);
   });
   searched.textContent = answer.failure ? `Found: ${failure}` : `Found a failure that did not recur in a replay: ${failure}`;
-  if (data.suspects.length) goTo(data.suspects[0].at);
+  if (data.suspects.length) goToEvent(data.suspects[0].at);
 }

@@ -6,7 +6,7 @@ let actor = null;
 // Returns the next millisecond of the run's clock. An action takes effect at that time, so that
 // earlier events stay the same.
 const nextMillisecond = () => Math.floor(stage.now / CLOCK_TICK_MICROS) + 1;
-const momentText = () => `${nextMillisecond()} ms`;
+const formatNextMillisecond = () => `${nextMillisecond()} ms`;
 
 function nameOfMessage(m, isReply) {
   const name = `${strings[messages.method[m]].split(".").pop()} ${messages.number[m]} ${strings[messages.way[m]]}`;
@@ -22,7 +22,7 @@ const messageActions = (m, isReply) => [
 ];
 
 function serverActions(lane) {
-  const name = data.lanes[lane].name, known = serverStateAt(lane, stage.now), at = `${name} at ${momentText()}`;
+  const name = data.lanes[lane].name, known = serverStateAt(lane, stage.now), at = `${name} at ${formatNextMillisecond()}`;
   if (known.isDown) return [["start it again", `${at}: restart`]];
   return [
     ["crash it", `${at}: crash`],
@@ -30,14 +30,14 @@ function serverActions(lane) {
     known.isCut ? ["connect it again", `${at}: reconnect`] : ["cut it off", `${at}: cut`],
     ["slow it down for a second", `${at}: slow for 1000 ms`],
     ["restart it at once", `${at}: restart`],
-    ...(played.part.startsWith("2") ? [["ask it to write a command", `client at ${momentText()}: calls start ${nextCommand()} on ${name}`]] : []),
+    ...(played.part.startsWith("2") ? [["ask it to write a command", `client at ${formatNextMillisecond()}: calls start ${nextCommand()} on ${name}`]] : []),
   ];
 }
 
 function linkActions(one, other) {
   const way = (from, to) => {
     const [a, b] = [data.lanes[from].name, data.lanes[to].name], isCut = isLinkCut(a, b, stage.now);
-    return [`${isCut ? "restore" : "cut"} ${shortName(from)} → ${shortName(to)}`, `${a} to ${b} at ${momentText()}: ${isCut ? "reconnect" : "cut"}`];
+    return [`${isCut ? "restore" : "cut"} ${shortServerName(from)} → ${shortServerName(to)}`, `${a} to ${b} at ${formatNextMillisecond()}: ${isCut ? "reconnect" : "cut"}`];
   };
   return [way(one, other), way(other, one)];
 }
@@ -88,7 +88,7 @@ document.addEventListener("click", (event) => { if (!actionMenu.contains(event.t
 element("ask").addEventListener("submit", (event) => {
   event.preventDefault();
   const asked = element("call").value.trim();
-  if (asked) addLinesAndRun(`client at ${momentText()}: calls ${asked}`);
+  if (asked) addLinesAndRun(`client at ${formatNextMillisecond()}: calls ${asked}`);
 });
 
 // --- The end of an arrow in the diagram can be dragged to a later moment ---

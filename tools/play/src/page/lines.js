@@ -79,7 +79,7 @@ function firstDifference(before) {
 }
 
 // Returns a description of each leader of the run and its term.
-const describeLeaders = () => spans.filter((span) => span.kind === "leader").map((span) => `${shortName(span.lane)} in term ${span.term}`);
+const describeLeaders = () => spans.filter((span) => span.kind === "leader").map((span) => `${shortServerName(span.lane)} in term ${span.term}`);
 
 // Applies `edit` to a copy of the schedule's lines, and runs the result. See `run` for `about` and
 // `at`.
@@ -109,7 +109,7 @@ async function changeServerCount(by) {
     const text = `servers: ${serverLanes().length + by}`, known = lines.find((one) => one.isOn && /^servers:/i.test(one.text));
     if (known) known.text = text; else lines.unshift({ text, isOn: true });
   });
-  goToMoment(firstMoment());
+  goToMoment(initialDisplayTime());
 }
 element("fewer").addEventListener("click", () => changeServerCount(-1));
 element("more").addEventListener("click", () => changeServerCount(1));
@@ -137,7 +137,7 @@ function createScheduleLineElement({ text, isOn }, place) {
   Object.assign(away, { type: "button", title: "remove this line" });
   box.addEventListener("change", () => editScheduleAndRun(`${isOn ? "without" : "with"} ${text}`, (lines) => { lines[place].isOn = !isOn; }));
   words.addEventListener("change", () => editScheduleAndRun(words.value, (lines) => { lines[place].text = words.value.trim(); }));
-  words.addEventListener("keydown", (event) => moveLine(event, place));
+  words.addEventListener("keydown", (event) => moveScheduleLineOnKeyPress(event, place));
   away.addEventListener("click", () => editScheduleAndRun(`without ${text}`, (lines) => lines.splice(place, 1)));
   // On a saved page, added lines can be removed, but no line can be edited.
   words.disabled = isSaved;
@@ -150,7 +150,7 @@ function createScheduleLineElement({ text, isOn }, place) {
   return item;
 }
 
-function moveLine(event, place) {
+function moveScheduleLineOnKeyPress(event, place) {
   const other = place + { ArrowUp: -1, ArrowDown: 1 }[event.key];
   if (!event.altKey || !(other in order.lines)) return;
   event.preventDefault();

@@ -21,11 +21,11 @@ function indexRunEvents() {
 
 function indexEvent(at) {
   const lane = ev.lane[at], name = strings[ev.name[at]], topic = topicOf(at);
-  if (lane < 0 && name.startsWith("link")) noteLink(at, fieldsOf(at).from, fieldsOf(at).to, name === "link cut");
-  if (lane < 0 && name === "partition") notePartition(at);
+  if (lane < 0 && name.startsWith("link")) recordLinkState(at, fieldsOf(at).from, fieldsOf(at).to, name === "link cut");
+  if (lane < 0 && name === "partition") recordPartition(at);
   if (lane < 0) return;
   // Reconnecting a server restores all of its links.
-  if (name === "connect") for (const other of data.lanes) noteLinkInBothDirections(at, data.lanes[lane].name, other.name, false);
+  if (name === "connect") for (const other of data.lanes) recordLinkStateInBothDirections(at, data.lanes[lane].name, other.name, false);
   if (ev.state[at] >= 0) recordLogTail(lane, at);
   if (topic === "APPLY") applied[lane].push({ at, index: Number(fieldsOf(at)[name === "commands" ? "to" : "index"]) });
   if (topic === "SNAP") recordSnapshot(lane, at);
@@ -80,19 +80,19 @@ function serverStateAt(lane, moment) {
 }
 
 // Records that the event `at` cuts or restores the link from one server to another.
-function noteLink(at, from, to, isCut) {
+function recordLinkState(at, from, to, isCut) {
   const known = cutLinks.get(`${from} ${to}`) ?? [];
   if ((lastItem(known)?.isCut ?? false) !== isCut) cutLinks.set(`${from} ${to}`, [...known, { at, isCut }]);
 }
-const noteLinkInBothDirections = (at, one, other, isCut) => { noteLink(at, one, other, isCut); noteLink(at, other, one, isCut); };
+const recordLinkStateInBothDirections = (at, one, other, isCut) => { recordLinkState(at, one, other, isCut); recordLinkState(at, other, one, isCut); };
 
 // Records the links that a partition cuts. A partition event identifies servers by number, which is
 // ambiguous if there are several groups, so the event is then ignored.
-function notePartition(at) {
+function recordPartition(at) {
   const groups = groupsOfServers(), { one, other } = fieldsOf(at);
   if (groups.length !== 1) return;
   const sides = [one, other].map((side) => JSON.parse(side).map((server) => data.lanes[groups[0][server]]?.name));
-  for (const here of sides) for (const name of here) for (const peer of sides.flat()) noteLinkInBothDirections(at, name, peer, !here.includes(peer));
+  for (const here of sides) for (const name of here) for (const peer of sides.flat()) recordLinkStateInBothDirections(at, name, peer, !here.includes(peer));
 }
 
 const isLinkCut = (from, to, moment) => {

@@ -12,7 +12,7 @@ function svg(name, attributes = {}, ...children) {
 }
 
 const serverLanes = () => data.lanes.map((_, lane) => lane).filter((lane) => data.lanes[lane].kind === "server");
-const shortName = (lane) => data.lanes[lane].name.replace(/^server-/, "");
+const shortServerName = (lane) => data.lanes[lane].name.replace(/^server-/, "");
 
 // Returns one list for each group of servers, with the diagram lanes of that group's servers.
 function groupsOfServers() {
@@ -64,7 +64,7 @@ function clearStage() {
 function buildLink(one, other) {
   const ends = { x1: spots[one].x, y1: spots[one].y, x2: spots[other].x, y2: spots[other].y };
   const hit = svg("line", { ...ends, class: "link-hit" });
-  hit.addEventListener("click", (event) => openMenu(event, `between ${shortName(one)} and ${shortName(other)}`, linkActions(one, other)));
+  hit.addEventListener("click", (event) => openMenu(event, `between ${shortServerName(one)} and ${shortServerName(other)}`, linkActions(one, other)));
   return [svg("line", { ...ends, class: "link", "data-link": `${one}-${other}` }), hit];
 }
 
@@ -85,7 +85,7 @@ function buildServer(lane) {
     svg("text", { class: name, y: (row - 0.9) * size * 1.3 + size * 0.3, "font-size": row ? size : size * 1.15 }));
   const waiting = svg("path", { class: "waiting" });
   node.append(svg("circle", { r: radius, class: "body" }), waiting, ...texts);
-  const open = (event) => openMenu(event, `server ${shortName(lane)}`, serverActions(lane));
+  const open = (event) => openMenu(event, `server ${shortServerName(lane)}`, serverActions(lane));
   node.addEventListener("click", open);
   node.addEventListener("keydown", (event) => { if (event.key === "Enter") open(event); });
   scene.append(node);
@@ -96,7 +96,7 @@ const ROLES = { leader: "★ leads", candidate: "candidate", follower: "follows"
 
 function showServer(lane, known) {
   const { node, texts, waiting } = nodes[lane], { radius } = spots[lane];
-  const name = /^\d+$/.test(shortName(lane)) && radius > 30 ? `server ${shortName(lane)}` : shortName(lane);
+  const name = /^\d+$/.test(shortServerName(lane)) && radius > 30 ? `server ${shortServerName(lane)}` : shortServerName(lane);
   const role = known.isCut && !known.isDown ? `${known.role === "leader" ? "★" : "✂"} cut off` : ROLES[known.role] ?? "";
   const term = known.term === null ? "" : `term ${known.term}`;
   [name, role, term].forEach((text, row) => { if (texts[row].textContent !== text) texts[row].textContent = text; });
@@ -162,13 +162,13 @@ function showMessages(moment) {
     if (!place) continue;
     const key = `${m}${place.isReply}`;
     seen.add(key);
-    if (!dots.has(key)) dots.set(key, buildDot(m, place.isReply));
+    if (!dots.has(key)) dots.set(key, buildMessageDot(m, place.isReply));
     moveDot(dots.get(key), m, place);
   }
   for (const [key, dot] of dots) if (!seen.has(key)) { dot.remove(); dots.delete(key); }
 }
 
-function buildDot(m, isReply) {
+function buildMessageDot(m, isReply) {
   const colour = isReply ? replyColour(m) : messageColour(m), method = strings[messages.method[m]];
   const dot = svg("g", { class: "message", tabindex: 0, role: "button", "aria-label": nameOfMessage(m, isReply), "data-message": nameOfMessage(m, isReply) });
   const text = svg("text", { y: 3.6 });
@@ -207,6 +207,7 @@ function moveDotOffServers(left, top, ends) {
 
 // --- Drawing the servers, messages and tables for the current time ---
 
+// Draws the servers, messages and tables as they are at the current playback time.
 function showStage() {
   const moment = stage.now, now = firstEventAfter(moment);
   element("now").textContent = formatSeconds(moment);
@@ -248,7 +249,7 @@ function showRecentEvents(now) {
   element("recent").replaceChildren(...recent.map((at) => {
     const item = document.createElement("li"), button = createTextElement("button", describeEvent(at));
     button.prepend(createTextElement("span", formatSeconds(ev.t[at])));
-    button.addEventListener("click", () => goTo(at));
+    button.addEventListener("click", () => goToEvent(at));
     item.append(button);
     return item;
   }));
@@ -278,7 +279,7 @@ function logTableRowsOfGroup(lanes, known, isFirst) {
 function logRow(server, lane, indices) {
   const row = document.createElement("tr"), role = ROLES[server.role] ?? "?";
   row.className = `${server.isDown ? "down" : ""} ${server.role}`;
-  row.append(...[shortName(lane), server.isCut && !server.isDown ? `${role} ✂` : role, server.term ?? "?", server.vote === -1 ? "–" : server.vote ?? "?"].map((text) => createTextElement("td", text)));
+  row.append(...[shortServerName(lane), server.isCut && !server.isDown ? `${role} ✂` : role, server.term ?? "?", server.vote === -1 ? "–" : server.vote ?? "?"].map((text) => createTextElement("td", text)));
   row.append(createTextElement("td", !server.isLogKnown ? "?" : server.length || indices.length ? "" : "empty"));
   for (const index of indices) {
     const cellOfIndex = document.createElement("td");

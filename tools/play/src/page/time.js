@@ -14,7 +14,7 @@ const speed = () => 2 ** Number(element("speed").value);
 const firstEventAfter = (moment) => firstIndexWhereFalse(COUNT, (at) => plain[at] <= moment);
 
 // Returns how many milliseconds of animation the gap before the event `at` takes.
-function screenMilliseconds(at) {
+function animationMillisecondsBeforeEvent(at) {
   const gap = plain[at] - (plain[at - 1] ?? 0);
   return (gap > CLOCK_TICK_MICROS ? LONG_GAP_MILLISECONDS : (gap / CLOCK_TICK_MICROS) * MESSAGE_HOP_MILLISECONDS) / (foldOf[at] >= 0 ? REPETITION_SPEEDUP : 1) / speed();
 }
@@ -24,7 +24,7 @@ function screenMilliseconds(at) {
 function timeAfterPlayback(moment, milliseconds) {
   let left = milliseconds;
   for (let at = firstEventAfter(moment); at < COUNT; at++) {
-    const before = plain[at - 1] ?? 0, gap = plain[at] - before || 1, whole = screenMilliseconds(at);
+    const before = plain[at - 1] ?? 0, gap = plain[at] - before || 1, whole = animationMillisecondsBeforeEvent(at);
     const rest = (whole * (plain[at] - moment)) / gap;
     if (rest > left) return moment + (left / whole) * gap;
     left -= rest;

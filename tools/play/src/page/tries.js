@@ -16,10 +16,10 @@ function recordTriedSchedule(about, page, before) {
   showTriedSchedules();
 }
 
-const depthOf = (at) => (tries[at].parent < 0 ? 0 : 1 + depthOf(tries[at].parent));
+const depthInScheduleTree = (at) => (tries[at].parent < 0 ? 0 : 1 + depthInScheduleTree(tries[at].parent));
 const hasUndo = () => current >= 0 && tries[current].parent >= 0;
-const childOf = (at) => tries.findLastIndex((one) => one.parent === at);
-const hasRedo = () => childOf(current) >= 0;
+const latestChildScheduleOf = (at) => tries.findLastIndex((one) => one.parent === at);
+const hasRedo = () => latestChildScheduleOf(current) >= 0;
 // Runs a tried schedule again. The function `which` returns its index in `tries`.
 const rerunTriedSchedule = (which) => enqueue(() => {
   const at = which();
@@ -34,7 +34,7 @@ function showTriedSchedules() {
     button.append(outcome);
     button.setAttribute("aria-current", String(at === current));
     // Limit the indentation, so that there is room for the text.
-    button.style.marginLeft = `${Math.min(depthOf(at), 8) * 8}px`;
+    button.style.marginLeft = `${Math.min(depthInScheduleTree(at), 8) * 8}px`;
     button.addEventListener("click", () => rerunTriedSchedule(() => at));
     const other = createTextElement("button", "≠");
     Object.assign(other, { title: "Show when this run diverges from the current one", hidden: at === current });
@@ -65,7 +65,7 @@ const compareWithTriedRun = (other) => enqueue(async () => {
 });
 
 element("undo").addEventListener("click", () => rerunTriedSchedule(() => tries[current]?.parent));
-element("redo").addEventListener("click", () => rerunTriedSchedule(() => childOf(current)));
+element("redo").addEventListener("click", () => rerunTriedSchedule(() => latestChildScheduleOf(current)));
 Object.assign(KEYBOARD_SHORTCUTS, { u: () => element("undo").click(), r: () => element("redo").click() });
 
 // --- Saving ---
@@ -78,21 +78,21 @@ function download(name, text, kind) {
   setTimeout(() => URL.revokeObjectURL(link.href), 1000);
 }
 
-const scheduleName = () => `${played.test}.schedule`;
-const replayCommand = () => `make test-${played.part} TEST=${played.test} SEED=${order.seed} ARGS='--schedule ${scheduleName()}'`;
-const scheduleFile = () => `# ${replayCommand()}\n${formatScheduleLines(order.lines)}`;
+const scheduleFileName = () => `${played.test}.schedule`;
+const replayCommand = () => `make test-${played.part} TEST=${played.test} SEED=${order.seed} ARGS='--schedule ${scheduleFileName()}'`;
+const scheduleFileContents = () => `# ${replayCommand()}\n${formatScheduleLines(order.lines)}`;
 
 element("copy").addEventListener("click", async () => {
-  const text = `cat > ${scheduleName()} <<'END'\n${formatScheduleLines(order.lines)}END\n${replayCommand()}\n`;
+  const text = `cat > ${scheduleFileName()} <<'END'\n${formatScheduleLines(order.lines)}END\n${replayCommand()}\n`;
   await navigator.clipboard.writeText(text);
   element("copy").textContent = "copied";
   setTimeout(() => { element("copy").textContent = "copy as command"; }, 1500);
 });
-element("save").addEventListener("click", () => download(scheduleName(), scheduleFile(), "text/plain"));
-element("save-page").addEventListener("click", () => download(`${played.test}.html`, savedPage(), "text/html"));
+element("save").addEventListener("click", () => download(scheduleFileName(), scheduleFileContents(), "text/plain"));
+element("save-page").addEventListener("click", () => download(`${played.test}.html`, buildStandalonePage(), "text/html"));
 element("save-all").addEventListener("click", async () => {
   element("kept").textContent = "Running every fault …";
-  const reply = await fetchAllRuns().then((runs) => { download(`${played.test}.html`, savedPage(runs), "text/html"); return ""; }, (error) => `Not saved: ${error.message}`);
+  const reply = await fetchAllRuns().then((runs) => { download(`${played.test}.html`, buildStandalonePage(runs), "text/html"); return ""; }, (error) => `Not saved: ${error.message}`);
   element("kept").textContent = reply;
 });
 
@@ -119,7 +119,7 @@ naming.addEventListener("submit", async (event) => {
 
 // Returns a copy of this page that opens with the current run. `runs` holds the runs that can
 // follow it.
-function savedPage(runs = "") {
+function buildStandalonePage(runs = "") {
   const copy = /** @type {HTMLElement} */ (document.documentElement.cloneNode(true)), safe = (value) => JSON.stringify(value).replaceAll("<", "\\u003c");
   copy.querySelector("#data").textContent = safe(data);
   copy.querySelector("#played").textContent = safe({ ...played, schedule: formatScheduleLines(order.lines), outline: { ...currentStep(), next: [] }, answer, moment: stage.now, isSaved: true });

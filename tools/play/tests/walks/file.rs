@@ -65,8 +65,8 @@ fn a_saved_page_opens_from_disk() {
     let served = PlayServer::new(&["2B"]);
     let Some(mut stage) = PlayPage::open(&served) else { return };
     let leader = stage.leader_name();
-    let pages =
-        ["savedPage()", "fetchAllRuns().then(savedPage)"].map(|page| stage.visit.evaluate(page));
+    let pages = ["buildStandalonePage()", "fetchAllRuns().then(buildStandalonePage)"]
+        .map(|page| stage.visit.evaluate(page));
     drop(served);
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     for (page, offers) in pages.iter().zip([0, 3]) {

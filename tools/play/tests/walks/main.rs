@@ -119,7 +119,7 @@ fn inject_and_undo_faults(stage: &mut PlayPage, part: &str) {
 
 /// At the end of each lab's default schedule, the page shows that the clients got their answers.
 #[test]
-fn clients_are_answered() {
+fn the_page_shows_that_clients_received_replies() {
     for_each_play_page(&["2B", "3A"], |stage, part| {
         let is_seen = match part {
             "2B" => "logsAt.some((list) => lastItem(list)?.length > 0)",
@@ -276,7 +276,7 @@ fn drag_arrival(stage: &mut PlayPage, drag: impl Fn(&mut BrowserPage, (f64, f64)
 /// Figure 8 can be played with clicks alone, and the reference does not commit an entry of an older
 /// term by counting replicas.
 #[test]
-fn figure_8_is_played_by_clicks() {
+fn a_user_can_click_through_the_figure_8_scenario() {
     let served = PlayServer::new(&["2A"]);
     let Some(mut stage) = PlayPage::open(&served) else { return };
     assert_eq!(play_figure_8(&mut stage), "✓ no invariant is broken");

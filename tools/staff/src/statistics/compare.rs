@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 use protocol::RunRecord;
 use serde::Deserialize;
 
-/// The figures of one section of a test, in the order in which the official testers print them.
-pub(super) const FIGURES: [Figure; 4] =
-    [Figure::Seconds, Figure::Rpcs, Figure::Bytes, Figure::Operations];
+/// The metrics of one section of a test, in the order in which the official testers print them.
+pub(super) const METRICS: [Metric; 4] =
+    [Metric::Seconds, Metric::Rpcs, Metric::Bytes, Metric::Operations];
 
-/// One of the figures, which are the numbers that a test prints after `... Passed --`.
+/// One of the numbers that a test prints after `... Passed --`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Figure {
+pub(super) enum Metric {
     Seconds,
     Rpcs,
     /// The number of bytes sent in RPCs. Printed in Lab 2 only.
@@ -37,7 +37,7 @@ pub(super) struct PublishedCourseStatistics {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ReasonForDifference {
-    figure: Figure,
+    figure: Metric,
     pub(super) text: String,
 }
 
@@ -68,10 +68,10 @@ pub(super) struct MeasuredStatistics {
 pub(super) struct SectionComparison {
     pub(super) title: String,
     /// For each published figure, the course's value and our median.
-    pub(super) pairs: BTreeMap<Figure, (f64, f64)>,
+    pub(super) pairs: BTreeMap<Metric, (f64, f64)>,
     /// The names of the explanations that `course.toml` gives for this section, each with the
     /// figure that it explains.
-    pub(super) why: Vec<(String, Figure)>,
+    pub(super) why: Vec<(String, Metric)>,
 }
 
 impl PublishedCourseStatistics {
@@ -91,7 +91,7 @@ impl PublishedCourseStatistics {
     ) -> SectionComparison {
         let theirs =
             [Some(section.seconds), Some(section.rpcs), section.bytes, Some(section.operations)];
-        let pairs = FIGURES.into_iter().zip(theirs).filter_map(|(figure, theirs)| {
+        let pairs = METRICS.into_iter().zip(theirs).filter_map(|(figure, theirs)| {
             Some((figure, (theirs?, measured.median(&section.title, figure)?)))
         });
         let why = section.why.iter().map(|name| (name.clone(), self.reason[name].figure));
@@ -124,7 +124,7 @@ impl MeasuredStatistics {
     }
 
     /// Returns the median of a figure. For an even count, it is the lower of the two middle values.
-    fn median(&self, title: &str, figure: Figure) -> Option<f64> {
+    fn median(&self, title: &str, figure: Metric) -> Option<f64> {
         let (_, all) = self.sections.iter().find(|(name, _)| name == title)?;
         let mut values: Vec<f64> = all.iter().map(|figures| figures[figure as usize]).collect();
         values.sort_by(f64::total_cmp);
@@ -143,15 +143,16 @@ pub(super) fn differs_by_more_than_half((theirs, ours): (f64, f64)) -> bool {
     (ours - theirs).abs() > theirs / 2.0
 }
 
-/// Returns whether our value is within a quarter of the course's. Between a quarter and a half, a
+/// Returns whether our value differs from the course's by less than 25 %. Between 25 % and 50 %, a
 /// reason is optional, because other seeds give other medians.
-fn is_within_a_quarter((theirs, ours): (f64, f64)) -> bool {
+fn differs_by_less_than_25_percent((theirs, ours): (f64, f64)) -> bool {
     (ours - theirs).abs() < theirs / 4.0
 }
 
 impl SectionComparison {
-    /// Returns a message for each reason that is missing, and for each that explains no difference.
-    pub(super) fn problems(&self) -> Vec<String> {
+    /// Returns a message for each difference that has no reason, and for each reason that explains
+    /// no difference.
+    pub(super) fn missing_or_unneeded_reasons(&self) -> Vec<String> {
         let title = &self.title;
         if self.pairs.is_empty() {
             return vec![format!(
@@ -164,10 +165,9 @@ impl SectionComparison {
             differs_by_more_than_half(**pair)
                 && !self.why.iter().any(|(_, explained)| explained == *figure)
         });
-        let unnecessary = self
-            .why
-            .iter()
-            .filter(|(_, figure)| self.pairs.get(figure).copied().is_none_or(is_within_a_quarter));
+        let unnecessary = self.why.iter().filter(|(_, figure)| {
+            self.pairs.get(figure).copied().is_none_or(differs_by_less_than_25_percent)
+        });
         let unexplained = unexplained.map(|(figure, (theirs, ours))| {
             format!(
                 "{title}: our {figure:?} differ from the course's by more than half ({ours} here, {theirs} in the course); \
@@ -188,10 +188,10 @@ impl SectionComparison {
 mod tests {
     use super::*;
 
-    fn example_comparison(ours: f64, why: &[Figure]) -> SectionComparison {
+    fn example_comparison(ours: f64, why: &[Metric]) -> SectionComparison {
         SectionComparison {
             title: "Test (2A): initial election".into(),
-            pairs: BTreeMap::from([(Figure::Rpcs, (100.0, ours))]),
+            pairs: BTreeMap::from([(Metric::Rpcs, (100.0, ours))]),
             why: why.iter().map(|figure| ("batches".to_owned(), *figure)).collect(),
         }
     }
@@ -201,26 +201,34 @@ mod tests {
     #[test]
     fn a_difference_of_more_than_half_needs_a_reason() {
         assert!(
-            example_comparison(150.0, &[]).problems().is_empty()
-                && example_comparison(50.0, &[]).problems().is_empty()
+            example_comparison(150.0, &[]).missing_or_unneeded_reasons().is_empty()
+                && example_comparison(50.0, &[]).missing_or_unneeded_reasons().is_empty()
         );
-        assert!(example_comparison(151.0, &[Figure::Rpcs]).problems().is_empty());
-        assert!(example_comparison(151.0, &[]).problems()[0].contains("add a reason"));
         assert!(
-            example_comparison(49.0, &[Figure::Bytes]).problems().len() == 2,
+            example_comparison(151.0, &[Metric::Rpcs]).missing_or_unneeded_reasons().is_empty()
+        );
+        assert!(
+            example_comparison(151.0, &[]).missing_or_unneeded_reasons()[0]
+                .contains("add a reason")
+        );
+        assert!(
+            example_comparison(49.0, &[Metric::Bytes]).missing_or_unneeded_reasons().len() == 2,
             "expected two problems: a missing reason and an unnecessary one"
         );
         assert!(
-            example_comparison(140.0, &[Figure::Rpcs]).problems().is_empty(),
+            example_comparison(140.0, &[Metric::Rpcs]).missing_or_unneeded_reasons().is_empty(),
             "a reason must be allowed here, because with other seeds the difference may exceed half"
         );
-        assert!(example_comparison(120.0, &[Figure::Rpcs]).problems()[0].contains("do not differ"));
+        assert!(
+            example_comparison(120.0, &[Metric::Rpcs]).missing_or_unneeded_reasons()[0]
+                .contains("do not differ")
+        );
     }
 
     /// The stored figures belong to tests that exist. The test checks that every test with an
     /// official title is listed, and that every reason is defined.
     #[test]
-    fn published_figures_cover_the_official_tests() {
+    fn published_statistics_cover_the_official_tests() {
         let course = PublishedCourseStatistics::read();
         let cited: Vec<&String> = course.section.iter().flat_map(|section| &section.why).collect();
         assert!(cited.iter().all(|name| course.reason.contains_key(*name)), "{cited:?}");
@@ -229,7 +237,7 @@ mod tests {
             "a reason is defined but never used"
         );
         let official = |case: &&protocol::TestCase| {
-            case.kind == protocol::Kind::Official && case.part.starts_with(['2', '3'])
+            case.kind == protocol::TestKind::Official && case.part.starts_with(['2', '3'])
         };
         for case in test_support::all_test_cases().iter().filter(official) {
             let is_listed = course.section.iter().any(|section| section.title == case.title);

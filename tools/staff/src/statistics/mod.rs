@@ -47,7 +47,8 @@ pub(super) fn run(options: &cli::StatisticsArgs) -> io::Result<u8> {
         return Ok(USAGE);
     }
     rows.iter().try_for_each(|row| line(&page::terminal_line(row)))?;
-    let problems: Vec<String> = rows.iter().flat_map(SectionComparison::problems).collect();
+    let problems: Vec<String> =
+        rows.iter().flat_map(SectionComparison::missing_or_unneeded_reasons).collect();
     problems.iter().for_each(|problem| note(problem));
     Ok(if problems.is_empty() { PASSED } else { FAILED })
 }

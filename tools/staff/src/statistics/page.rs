@@ -7,7 +7,7 @@ use runner::output::format_with_commas;
 use super::{
     cli::StatisticsArgs,
     compare::{
-        FIGURES, Figure, MeasuredStatistics, PublishedCourseStatistics, SectionComparison,
+        METRICS, MeasuredStatistics, Metric, PublishedCourseStatistics, SectionComparison,
         differs_by_more_than_half,
     },
 };
@@ -21,9 +21,9 @@ pub(super) fn terminal_line(row: &SectionComparison) -> String {
     let pairs = row.pairs.iter().map(|(figure, (theirs, ours))| {
         format!(
             "{} {} / {}",
-            figure_heading(*figure),
-            format_figure(*figure, *theirs),
-            format_figure(*figure, *ours)
+            metric_heading(*figure),
+            format_metric(*figure, *theirs),
+            format_metric(*figure, *ours)
         )
     });
     format!("{}: {}", row.title, pairs.collect::<Vec<_>>().join(", "))
@@ -40,7 +40,7 @@ pub(super) fn markdown(
     writeln!(text, "\nMedians of {} runs, seeds {} and up.\n", options.runs, options.seed)
         .expect(STRING_WRITE_CANNOT_FAIL);
     let (raft, services): (Vec<&SectionComparison>, Vec<&SectionComparison>) =
-        rows.iter().partition(|row| row.pairs.contains_key(&Figure::Bytes));
+        rows.iter().partition(|row| row.pairs.contains_key(&Metric::Bytes));
     let letters: Vec<&String> = course.reason.keys().collect();
     append_lab_table(&mut text, "Lab 2", "entries", &raft, &letters);
     append_lab_table(&mut text, "Lab 3", "client calls", &services, &letters);
@@ -67,13 +67,13 @@ fn append_lab_table(
     rows: &[&SectionComparison],
     letters: &[&String],
 ) {
-    let figures: Vec<Figure> = FIGURES
+    let figures: Vec<Metric> = METRICS
         .into_iter()
         .filter(|figure| rows.iter().any(|row| row.pairs.contains_key(figure)))
         .collect();
     let headings = figures.iter().map(|figure| match figure {
-        Figure::Operations => operations,
-        other => figure_heading(*other),
+        Metric::Operations => operations,
+        other => metric_heading(*other),
     });
     writeln!(text, "## {title}\n\n| test | {} | why |", headings.collect::<Vec<_>>().join(" | "))
         .expect(STRING_WRITE_CANNOT_FAIL);
@@ -97,9 +97,9 @@ fn append_lab_table(
 }
 
 /// Formats the course's value and ours, in bold if they differ by more than half.
-fn format_comparison_cell(figure: Figure, pair: Option<(f64, f64)>) -> String {
+fn format_comparison_cell(figure: Metric, pair: Option<(f64, f64)>) -> String {
     let Some((theirs, ours)) = pair else { return String::new() };
-    let both = format!("{} / {}", format_figure(figure, theirs), format_figure(figure, ours));
+    let both = format!("{} / {}", format_metric(figure, theirs), format_metric(figure, ours));
     if differs_by_more_than_half((theirs, ours)) { format!("**{both}**") } else { both }
 }
 
@@ -116,17 +116,17 @@ fn append_part_durations(
     }
 }
 
-fn figure_heading(figure: Figure) -> &'static str {
+fn metric_heading(figure: Metric) -> &'static str {
     match figure {
-        Figure::Seconds => "seconds",
-        Figure::Rpcs => "RPCs",
-        Figure::Bytes => "bytes",
-        Figure::Operations => "operations",
+        Metric::Seconds => "seconds",
+        Metric::Rpcs => "RPCs",
+        Metric::Bytes => "bytes",
+        Metric::Operations => "operations",
     }
 }
 
-fn format_figure(figure: Figure, value: f64) -> String {
-    if figure == Figure::Seconds {
+fn format_metric(figure: Metric, value: f64) -> String {
+    if figure == Metric::Seconds {
         format!("{value:.1}")
     } else {
         format_with_commas(value.round() as u64)

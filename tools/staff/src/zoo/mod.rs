@@ -28,7 +28,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use protocol::Kind;
+use protocol::TestKind;
 use runner::{
     exit::{BUILD_FAILED, FAILED, PASSED, USAGE},
     output::{line, note},
@@ -38,8 +38,8 @@ use tokio::runtime::Builder;
 
 use self::{
     error::Error,
-    patch::{MutantCategory, Patch},
-    results::{Outcome, Results, Verdict, WORK_DIR},
+    patch::{MutantCategory, MutantDefinition},
+    results::{MutantResultsFile, Outcome, Verdict, WORK_DIR},
     trial::MutantTestPlan,
     workspace::MutantWorkspace,
 };
@@ -56,7 +56,7 @@ const REAL_TIME_RUNS_PER_HARMLESS_CHANGE: u64 = 1;
 const REAL_TIME_RUNS: u64 = 3;
 
 /// Tests every selected mutant, and returns the exit code.
-pub(super) fn run(options: cli::ZooArgs) -> io::Result<u8> {
+pub(super) fn run(options: cli::MutationTestArgs) -> io::Result<u8> {
     let runtime = Builder::new_current_thread().enable_all().build()?;
     let result = runtime.block_on(async {
         let mut signals = Signals::new()?;
@@ -77,7 +77,7 @@ pub(super) fn run(options: cli::ZooArgs) -> io::Result<u8> {
     Ok(code)
 }
 
-async fn test_mutants(options: &cli::ZooArgs) -> Result<u8, Error> {
+async fn test_mutants(options: &cli::MutationTestArgs) -> Result<u8, Error> {
     let root = handout::find().ok_or(Error::NoWorkspace)?;
     let all = patch::read_all(&root.join(MUTANTS_DIR))?;
     let patches = patch::select_mutants(&all, &options.names)?;
@@ -91,7 +91,7 @@ async fn test_mutants(options: &cli::ZooArgs) -> Result<u8, Error> {
     if options.search {
         return search::run(options, &root, &patches).await.map(|()| PASSED);
     }
-    let mut results = Results::open(&root)?;
+    let mut results = MutantResultsFile::open(&root)?;
     let mut rows = Vec::new();
     let mut failed_builds = Vec::new();
     let mut without_result = Vec::new();
@@ -127,7 +127,11 @@ async fn test_mutants(options: &cli::ZooArgs) -> Result<u8, Error> {
 }
 
 /// Writes each mutant as a separate submission.
-fn write_submissions(root: &Path, patches: &[&Patch], class_dir: &Path) -> Result<u8, Error> {
+fn write_submissions(
+    root: &Path,
+    patches: &[&MutantDefinition],
+    class_dir: &Path,
+) -> Result<u8, Error> {
     // Require a new folder, because leftovers from another invocation would be graded too.
     fs::create_dir(class_dir).map_err(|source| Error::File {
         action: "create",
@@ -145,7 +149,11 @@ fn write_submissions(root: &Path, patches: &[&Patch], class_dir: &Path) -> Resul
 }
 
 /// Builds the reference with this patch, and tests it until a test fails.
-async fn test_mutant(options: &cli::ZooArgs, root: &Path, patch: &Patch) -> Result<Outcome, Error> {
+async fn test_mutant(
+    options: &cli::MutationTestArgs,
+    root: &Path,
+    patch: &MutantDefinition,
+) -> Result<Outcome, Error> {
     let started = Instant::now();
     let workspace = MutantWorkspace::new(root, patch);
     let outcome = |verdicts, build_time: Duration| Outcome {
@@ -158,7 +166,7 @@ async fn test_mutant(options: &cli::ZooArgs, root: &Path, patch: &Patch) -> Resu
     if let Some(krate) = patch.unit_test_crate() {
         let tests = workspace.build_unit_tests(krate).await?;
         let build_time = started.elapsed();
-        return Ok(outcome(unit::verdicts(tests, krate, patch).await?, build_time));
+        return Ok(outcome(unit::run_unit_tests_or_script(tests, krate, patch).await?, build_time));
     }
     let suites = workspace.build().await?;
     let build_time = started.elapsed();
@@ -187,7 +195,7 @@ async fn test_mutant(options: &cli::ZooArgs, root: &Path, patch: &Patch) -> Resu
     };
     if let Verdict::Detected(detection) = &mut verdicts.all
         && !trial.real_time
-        && detection.kind != Kind::Threaded
+        && detection.kind != TestKind::Threaded
     {
         let traces = root.join(WORK_DIR).join("traces");
         fs::create_dir_all(&traces)?;
@@ -199,9 +207,9 @@ async fn test_mutant(options: &cli::ZooArgs, root: &Path, patch: &Patch) -> Resu
 
 /// Prints the summary, writes the documentation page if requested, and returns the exit code.
 fn report_outcomes(
-    options: &cli::ZooArgs,
-    (root, all): (&Path, &[Patch]),
-    rows: &[(&Patch, Outcome)],
+    options: &cli::MutationTestArgs,
+    (root, all): (&Path, &[MutantDefinition]),
+    rows: &[(&MutantDefinition, Outcome)],
     without_result: usize,
 ) -> Result<u8, Error> {
     if let Some(file) = &options.markdown {
@@ -212,7 +220,8 @@ fn report_outcomes(
         }
     }
     line(&page::summary(rows))?;
-    let is_expected = |(patch, outcome): &(&Patch, Outcome)| match &outcome.verdicts.all {
+    let is_expected = |(patch, outcome): &(&MutantDefinition, Outcome)| match &outcome.verdicts.all
+    {
         Verdict::Detected(detection) => {
             patch.group != MutantCategory::Harmless && patch.is_expected_first_bad_event(detection)
         }

@@ -2,17 +2,17 @@
 
 use std::fmt::Write;
 
-use protocol::Kind;
+use protocol::TestKind;
 
 use super::{
-    patch::{MUTANT_FOLDERS, MutantCategory, Patch},
+    patch::{MUTANT_FOLDERS, MutantCategory, MutantDefinition},
     results::{Detection, Outcome, Verdict, Verdicts},
 };
 
 /// The text above the tables.
 const PREFACE: &str = include_str!("page.md");
 
-type MutantWithOutcome<'a> = (&'a Patch, Outcome);
+type MutantWithOutcome<'a> = (&'a MutantDefinition, Outcome);
 
 /// Formats the result of one mutant, which is printed as soon as it is known.
 pub(super) fn format_outcome_line(outcome: &Outcome) -> String {
@@ -30,7 +30,7 @@ pub(super) fn format_outcome_line(outcome: &Outcome) -> String {
             write!(result, "; without --extra: {}", describe_verdict(plain))
                 .expect(STRING_WRITE_CANNOT_FAIL);
         }
-        if first.kind != Kind::Official && was_run(official) {
+        if first.kind != TestKind::Official && was_run(official) {
             write!(result, "; official tests only: {}", describe_verdict(official))
                 .expect(STRING_WRITE_CANNOT_FAIL);
         }
@@ -40,13 +40,13 @@ pub(super) fn format_outcome_line(outcome: &Outcome) -> String {
 
 /// Returns whether the test runs by default, without `--extra`.
 fn runs_by_default(detection: &Detection) -> bool {
-    detection.early || matches!(detection.kind, Kind::Official | Kind::Threaded)
+    detection.early || matches!(detection.kind, TestKind::Official | TestKind::Threaded)
 }
 
 fn describe_test(Detection { part, test, kind, early, .. }: &Detection) -> String {
     let kind = match kind {
-        Kind::Official => "official",
-        Kind::Threaded => "multi-threaded",
+        TestKind::Official => "official",
+        TestKind::Threaded => "multi-threaded",
         _ if *early => "extra, runs by default",
         _ => "extra",
     };
@@ -193,7 +193,7 @@ pub(super) const EXERCISES: [&str; 20] = [
 /// because their current version has no result.
 pub(super) fn markdown(
     rows: &[MutantWithOutcome<'_>],
-    all: &[Patch],
+    all: &[MutantDefinition],
     without_result: usize,
 ) -> String {
     let mut text = PREFACE.to_owned();
@@ -211,14 +211,14 @@ pub(super) fn markdown(
             |(patch, _): &&MutantWithOutcome<'_>| patch.name.split('/').next() == Some(folder);
         let rows: Vec<&MutantWithOutcome<'_>> = rows.iter().filter(is_in_folder).collect();
         if !rows.is_empty() {
-            text += &group_row(group, title, &rows);
+            text += &format_category_row(group, title, &rows);
         }
     }
     writeln!(text, "\n{EXERCISES_HEADER}").expect(STRING_WRITE_CANNOT_FAIL);
     for name in EXERCISES {
         let patch =
             all.iter().find(|patch| patch.name == name).expect("every exercise is a mutant");
-        let Patch { title, rule, section, .. } = patch;
+        let MutantDefinition { title, rule, section, .. } = patch;
         writeln!(text, "| `{name}` | {title} | {rule} ({section}) |")
             .expect(STRING_WRITE_CANNOT_FAIL);
     }
@@ -236,7 +236,11 @@ Guess which test fails first, and what its report says. Then run `make zoo ARGS=
 const TABLE_HEADER: &str = "| kind | mutants | detected by official tests alone | detected by `make test-…` | detected with `--extra` | median seeds until detection | maximum seeds until detection |\n\
                      | --- | --- | --- | --- | --- | --- | --- |";
 
-fn group_row(group: MutantCategory, title: &str, rows: &[&MutantWithOutcome<'_>]) -> String {
+fn format_category_row(
+    group: MutantCategory,
+    title: &str,
+    rows: &[&MutantWithOutcome<'_>],
+) -> String {
     let DetectionCounts { seeds, plain, official } =
         DetectionCounts::from_outcomes(rows.iter().copied());
     let (mutants, all) = (rows.len(), seeds.len());

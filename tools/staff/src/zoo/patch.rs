@@ -19,7 +19,7 @@ use super::{
 /// The definition of one mutant, read from one file below `tests/mutants`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Patch {
+pub(super) struct MutantDefinition {
     /// The folder and file name without its extension, such as `raft/figure8-rule-missing`.
     #[serde(skip)]
     pub(super) name: String,
@@ -127,7 +127,7 @@ struct Edit {
 pub(super) type ChangedFiles = BTreeMap<PathBuf, String>;
 
 /// Reads all mutants, group by group, in the order of names.
-pub(super) fn read_all(folder: &Path) -> Result<Vec<Patch>, Error> {
+pub(super) fn read_all(folder: &Path) -> Result<Vec<MutantDefinition>, Error> {
     let mut patches = Vec::new();
     let unguarded: Rc<[Edit]> =
         parse::<CheckRemovalFile>(&folder.join(CHECK_REMOVAL_FILE))?.edits.into();
@@ -147,7 +147,7 @@ pub(super) fn read_all(folder: &Path) -> Result<Vec<Patch>, Error> {
         for file in files {
             let name = format!("{name}/{}", file.file_stem().unwrap_or_default().display());
             let unguarded = if keeps_assertions { Rc::default() } else { Rc::clone(&unguarded) };
-            let patch = Patch { name, group, unguarded, ..parse(&file)? };
+            let patch = MutantDefinition { name, group, unguarded, ..parse(&file)? };
             if patch.edits.is_empty() && group != MutantCategory::Harmless {
                 return Err(Error::NoEdits(file));
             }
@@ -169,10 +169,10 @@ fn parse<T: DeserializeOwned>(file: &Path) -> Result<T, Error> {
 
 /// Returns the mutants with these names or in these folders, or all of them if `names` is empty.
 pub(super) fn select_mutants<'a>(
-    all: &'a [Patch],
+    all: &'a [MutantDefinition],
     names: &[String],
-) -> Result<Vec<&'a Patch>, Error> {
-    let matches_name = |patch: &Patch, name: &str| {
+) -> Result<Vec<&'a MutantDefinition>, Error> {
+    let matches_name = |patch: &MutantDefinition, name: &str| {
         let (folder, stem) = patch.name.split_once('/').unwrap_or_default();
         let in_folder = |folder: &str| {
             name.trim_end_matches('/') == folder || name == format!("{folder}/{stem}")
@@ -190,12 +190,13 @@ pub(super) fn select_mutants<'a>(
         let closest = closest.map(str::to_owned);
         return Err(Error::UnknownMutant { name: unknown.clone(), closest });
     }
-    let is_selected =
-        |patch: &&Patch| names.is_empty() || names.iter().any(|name| matches_name(patch, name));
+    let is_selected = |patch: &&MutantDefinition| {
+        names.is_empty() || names.iter().any(|name| matches_name(patch, name))
+    };
     Ok(all.iter().filter(is_selected).collect())
 }
 
-impl Patch {
+impl MutantDefinition {
     /// Returns the changed files with this mutant applied.
     ///
     /// # Errors
@@ -250,7 +251,9 @@ impl Patch {
 
     /// Returns the programs that must be built for the mutant's tests.
     pub(super) fn required_programs(&self) -> Vec<&'static str> {
-        build::programs(self.tests.iter().flat_map(|pattern| suites::crates_for_pattern(pattern)))
+        build::programs_needed_by_suites(
+            self.tests.iter().flat_map(|pattern| suites::crates_for_pattern(pattern)),
+        )
     }
 
     /// Returns a hash of the parts of the mutant that determine its result.

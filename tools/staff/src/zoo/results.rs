@@ -8,10 +8,10 @@ use std::{
 };
 
 use grading::Lock;
-use protocol::Kind;
+use protocol::TestKind;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use super::{Error, patch::Patch};
+use super::{Error, patch::MutantDefinition};
 
 /// Where the copies, traces and results are kept.
 pub(super) const WORK_DIR: &str = "target/zoo";
@@ -56,13 +56,13 @@ pub(super) enum Verdict {
     },
 }
 
-/// The first failure.
+/// The first test failure that detected a mutant.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Detection {
     pub(super) test: String,
     pub(super) part: String,
     /// Whether the test is the course's or one of ours.
-    pub(super) kind: Kind,
+    pub(super) kind: TestKind,
     /// Whether it is an extra test that runs by default after its part passes.
     pub(super) early: bool,
     pub(super) seed: u64,
@@ -77,13 +77,13 @@ pub(super) struct Detection {
 }
 
 /// The file of results, one per line. If a mutant has several, the last one counts.
-pub(super) struct Results {
+pub(super) struct MutantResultsFile {
     path: PathBuf,
     all: Vec<Outcome>,
     _lock: Lock,
 }
 
-impl Results {
+impl MutantResultsFile {
     /// Loads the published and local results of the workspace at `root`, and locks out other
     /// invocations. Two concurrent invocations would put their mutants into the same workspace
     /// copy, so a test could fail because of the wrong mutant.
@@ -96,11 +96,11 @@ impl Results {
             return Err(Error::Locked(folder));
         };
         let all = [read(&root.join(PUBLISHED_RESULTS)), read(&path)].concat();
-        Ok(Results { path, all, _lock: lock })
+        Ok(MutantResultsFile { path, all, _lock: lock })
     }
 
     /// Returns the result of this exact version of the patch, if there is one.
-    pub(super) fn get(&self, patch: &Patch) -> Option<Outcome> {
+    pub(super) fn get(&self, patch: &MutantDefinition) -> Option<Outcome> {
         let digest = patch.digest();
         self.all
             .iter()

@@ -3,15 +3,15 @@
 
 use std::{io, path::Path};
 
-use protocol::Kind;
+use protocol::TestKind;
 use runner::output::line;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{
     Error,
-    patch::{MutantCategory, Patch},
-    results::{self, Detection, Results, Verdict, Verdicts, WORK_DIR},
+    patch::{MutantCategory, MutantDefinition},
+    results::{self, Detection, MutantResultsFile, Verdict, Verdicts, WORK_DIR},
     test_mutant, trial,
     workspace::MutantWorkspace,
 };
@@ -68,11 +68,11 @@ impl SearchReport {
 
 /// Builds each mutant in turn, runs both searches on it, and prints the results.
 pub(super) async fn run(
-    options: &cli::ZooArgs,
+    options: &cli::MutationTestArgs,
     root: &Path,
-    patches: &[&Patch],
+    patches: &[&MutantDefinition],
 ) -> Result<(), Error> {
-    let mut tested = Results::open(root)?;
+    let mut tested = MutantResultsFile::open(root)?;
     let file = root.join(WORK_DIR).join("searched.jsonl");
     let earlier: Vec<Outcome> = results::read(&file);
     let mut all = Vec::new();
@@ -109,20 +109,20 @@ pub(super) async fn run(
 
 /// Returns the parts for which `lab explore` may find the mutant. Returns `None` for Lab 1, whose
 /// processes cannot be scheduled, and for bugs that only show with several threads.
-fn explorable_lab_parts(patch: &Patch) -> Option<Vec<String>> {
+fn explorable_lab_parts(patch: &MutantDefinition) -> Option<Vec<String>> {
     let parts: Vec<String> = patch.tests.iter().filter(|test| test.len() <= 2).cloned().collect();
     (!parts.is_empty() && !parts.iter().any(|part| part == "1")).then_some(parts)
 }
 
 async fn search(
-    patch: &Patch,
+    patch: &MutantDefinition,
     suites: &Path,
     folder: &Path,
     parts: &[String],
     verdicts: &Verdicts,
 ) -> io::Result<Outcome> {
     let detection = match &verdicts.all {
-        Verdict::Detected(detection) if detection.kind != Kind::Threaded => Some(detection),
+        Verdict::Detected(detection) if detection.kind != TestKind::Threaded => Some(detection),
         _ => None,
     };
     let missed = matches!(verdicts.official, Verdict::Undetected { .. });

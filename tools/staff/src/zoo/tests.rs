@@ -6,21 +6,21 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use protocol::Kind;
+use protocol::TestKind;
 use runner::select::select;
 
 use super::{
     Error, MUTANTS_DIR,
     page::EXERCISES,
-    patch::{self, MutantCategory, Patch},
-    results::{self, Detection, Outcome, Results, Verdict, Verdicts},
+    patch::{self, MutantCategory, MutantDefinition},
+    results::{self, Detection, MutantResultsFile, Outcome, Verdict, Verdicts},
 };
 
 fn root() -> PathBuf {
     handout::find().expect("the tests run in the workspace")
 }
 
-fn mutants() -> Vec<Patch> {
+fn mutants() -> Vec<MutantDefinition> {
     patch::read_all(&root().join(MUTANTS_DIR)).expect("every mutant can be read")
 }
 
@@ -101,7 +101,7 @@ fn mutants_are_selected_by_name_or_folder() {
 }
 
 #[test]
-fn a_mutant_accepts_only_its_expected_first_bad_event() {
+fn the_first_bad_event_must_match_the_one_that_the_mutant_declares() {
     let mutants = mutants();
     let known = mutants
         .iter()
@@ -111,13 +111,13 @@ fn a_mutant_accepts_only_its_expected_first_bad_event() {
         .iter()
         .find(|patch| patch.first_bad.is_none())
         .expect("some mutants omit `first_bad`");
-    let accepts = |patch: &Patch, reported: Option<&str>| {
+    let accepts = |patch: &MutantDefinition, reported: Option<&str>| {
         let (test, part, message) = (String::new(), String::new(), String::new());
         let first_bad = reported.map(str::to_owned);
         patch.is_expected_first_bad_event(&Detection {
             test,
             part,
-            kind: Kind::Official,
+            kind: TestKind::Official,
             early: false,
             seed: 1,
             seeds: 1,
@@ -143,7 +143,7 @@ fn a_mutant_accepts_only_its_expected_first_bad_event() {
 /// Results are reused, and two invocations do not interfere. The test publishes a result and looks
 /// it up, then tries to open the results while they are locked.
 #[test]
-fn results_are_reused_and_locked() {
+fn published_results_are_reused_and_a_second_invocation_is_locked_out() {
     let (root, mutants) = (tempfile::tempdir().expect("a folder can be created"), mutants());
     fs::create_dir_all(root.path().join(MUTANTS_DIR)).expect("a folder can be created");
     let undetected = Verdict::Undetected { seeds: 7 };
@@ -152,17 +152,17 @@ fn results_are_reused_and_locked() {
     let (mutant, patch) = (mutants[0].name.clone(), mutants[0].digest());
     let outcome = Outcome { mutant, patch, verdicts, build_seconds: 0.0, seconds: 0.0 };
     results::publish(root.path(), [&outcome].into_iter()).expect("the results can be written");
-    let results = Results::open(root.path()).expect("the results are not locked");
+    let results = MutantResultsFile::open(root.path()).expect("the results are not locked");
     assert!(results.get(&mutants[0]).is_some() && results.get(&mutants[1]).is_none());
-    assert!(matches!(Results::open(root.path()), Err(Error::Locked(_))));
+    assert!(matches!(MutantResultsFile::open(root.path()), Err(Error::Locked(_))));
     drop(results);
-    assert!(Results::open(root.path()).is_ok(), "the lock was released");
+    assert!(MutantResultsFile::open(root.path()).is_ok(), "the lock was released");
 }
 
 /// Published results stay readable even if types are renamed. The test reads each line, and checks
 /// that it is written back with the same keys.
 #[test]
-fn published_results_keep_their_keys() {
+fn published_results_are_written_back_with_the_same_json_keys() {
     let text = fs::read_to_string(root().join(MUTANTS_DIR).join("results.jsonl"))
         .expect("the results file exists");
     for line in text.lines() {

@@ -11,7 +11,7 @@ use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,
 };
-use protocol::Kind;
+use protocol::TestKind;
 use runner::suites;
 use serde::Deserialize;
 use serde_json::Value;
@@ -46,12 +46,12 @@ enum TestSelection {
 
 impl TestSelection {
     /// Returns whether the selection includes a test of this kind.
-    fn includes(self, kind: Kind, early: bool) -> bool {
+    fn includes(self, kind: TestKind, early: bool) -> bool {
         match self {
-            TestSelection::All => kind != Kind::Threaded,
-            TestSelection::Default => kind == Kind::Official || early,
-            TestSelection::Official => kind == Kind::Official,
-            TestSelection::Threaded => kind == Kind::Threaded,
+            TestSelection::All => kind != TestKind::Threaded,
+            TestSelection::Default => kind == TestKind::Official || early,
+            TestSelection::Official => kind == TestKind::Official,
+            TestSelection::Threaded => kind == TestKind::Threaded,
         }
     }
 }
@@ -261,7 +261,7 @@ pub(super) fn lab_command(suites: &Path, folder: &Path) -> io::Result<Command> {
 struct ListedTest {
     part: String,
     name: String,
-    kind: Kind,
+    kind: TestKind,
     /// Whether the test runs by default after its part passes.
     early: bool,
 }
@@ -365,7 +365,7 @@ mod tests {
                "failure": {"message": "two leaders\nand more"}})
     }
 
-    fn listed_test(name: &str, kind: Kind, early: bool) -> ListedTest {
+    fn listed_test(name: &str, kind: TestKind, early: bool) -> ListedTest {
         ListedTest { part: "2A".into(), name: name.into(), kind, early }
     }
 
@@ -373,7 +373,10 @@ mod tests {
     fn failures_are_ordered_by_seed_and_test_and_not_by_arrival() {
         let mut earliest = EarliestFailure::new(
             7,
-            vec![listed_test("A", Kind::Official, false), listed_test("B", Kind::Extra, true)],
+            vec![
+                listed_test("A", TestKind::Official, false),
+                listed_test("B", TestKind::Extra, true),
+            ],
         );
         earliest.record(&result_line("B", 7, "failed"));
         assert!(
@@ -386,6 +389,6 @@ mod tests {
             earliest.confirmed_first_failure().expect("all earlier results have arrived");
         assert_eq!((detection.test.as_str(), detection.seed, detection.seeds), ("B", 7, 1));
         assert_eq!(detection.message, "two leaders");
-        assert!(detection.kind == Kind::Extra && detection.early);
+        assert!(detection.kind == TestKind::Extra && detection.early);
     }
 }

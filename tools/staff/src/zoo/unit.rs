@@ -3,11 +3,11 @@
 
 use std::{io, path::Path};
 
-use protocol::Kind;
+use protocol::TestKind;
 use tokio::process::Command;
 
 use super::{
-    patch::Patch,
+    patch::MutantDefinition,
     results::{Detection, Verdict, Verdicts},
     trial::TestProcess,
 };
@@ -20,10 +20,10 @@ const SLOW_TEST_SUFFIX: &str = " has been running for over 60 seconds";
 const MAX_MESSAGE_CHARS: usize = 200;
 
 /// Runs the unit tests of `krate`, or the script of a mutant.
-pub(super) async fn verdicts(
+pub(super) async fn run_unit_tests_or_script(
     mut tests: Command,
     krate: &Path,
-    patch: &Patch,
+    patch: &MutantDefinition,
 ) -> io::Result<Verdicts> {
     let (mut process, mut lines) = TestProcess::start(&mut tests)?;
     let mut output = String::new();
@@ -51,7 +51,7 @@ pub(super) async fn verdicts(
         Some((test, message)) => Verdict::Detected(Detection {
             test,
             part: krate.display().to_string(),
-            kind: Kind::Extra,
+            kind: TestKind::Extra,
             early: false,
             seed: 1,
             seeds: 1,

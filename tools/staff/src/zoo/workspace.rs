@@ -9,12 +9,12 @@ use runner::build;
 use tokio::process::Command;
 use xtask::{
     copy::{Replacement, WorkspaceCopy},
-    files::Mirror,
+    files::FolderSynchronizer,
 };
 
 use super::{
     Error,
-    patch::{ChangedFiles, MutantCategory, Patch, Script},
+    patch::{ChangedFiles, MutantCategory, MutantDefinition, Script},
     results::WORK_DIR,
 };
 
@@ -32,14 +32,14 @@ const ALTERNATIVE_IMPLEMENTATIONS: [(&str, &str); 4] = [
 /// The reference, and its copy with one mutant.
 pub(super) struct MutantWorkspace<'a> {
     reference: &'a Path,
-    patch: &'a Patch,
+    patch: &'a MutantDefinition,
     pub(super) copy: PathBuf,
     /// The folder for the programs that are built from the copy.
     target_dir: PathBuf,
 }
 
 impl<'a> MutantWorkspace<'a> {
-    pub(super) fn new(reference: &'a Path, patch: &'a Patch) -> Self {
+    pub(super) fn new(reference: &'a Path, patch: &'a MutantDefinition) -> Self {
         // The alternative implementations get their own workspace copy, because switching one copy
         // between them and the reference would rebuild nearly everything.
         let name = if patch.group == MutantCategory::Alternative {
@@ -113,7 +113,7 @@ impl<'a> MutantWorkspace<'a> {
     /// Writes a submission that contains this bug into a folder.
     pub(super) fn write_submission(&self, folder: &Path) -> Result<(), Error> {
         let changes = self.patch.changed_files(self.reference)?;
-        let mut submission = Mirror::new(folder);
+        let mut submission = FolderSynchronizer::new(folder);
         for (file, original) in self.files_to_copy()?.files() {
             if LABS.iter().any(|lab| file.starts_with(lab)) {
                 submission.write(file, &self.read_patched_file(original, &changes)?)?;

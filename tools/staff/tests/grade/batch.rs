@@ -73,7 +73,7 @@ fn read_submission_states(rig: &GradingFixture) -> Vec<(String, String)> {
 }
 
 /// Returns the only submission's `grade.json`.
-fn only_submission_grade(rig: &GradingFixture) -> Value {
+fn read_grade_of_sole_submission(rig: &GradingFixture) -> Value {
     let text =
         fs::read_to_string(rig.reports_folder().join("graded/ada/grade.json")).expect("a report");
     serde_json::from_str(&text).expect("it is whole")
@@ -138,7 +138,7 @@ fn slow_code_is_graded_once_the_time_limit_is_raised() {
     let table = fs::read_to_string(rig.reports_folder().join("summary.csv")).expect("a summary");
     let reason = "the submission exceeded its limit of 0.5 s of CPU time";
     assert!(table.contains(reason) && table.contains("fix: increase "), "{table}");
-    let lost = tests(&only_submission_grade(&rig))
+    let lost = tests(&read_grade_of_sole_submission(&rig))
         .iter()
         .filter(|test| test["status"] == "failed")
         .count();

@@ -33,7 +33,7 @@ fn forged_output_and_forged_files_give_no_points() {
 }
 
 #[test]
-fn files_of_others_can_be_neither_read_nor_deleted() {
+fn a_run_cannot_read_or_delete_files_outside_its_sandbox() {
     if !missing_protections().is_empty() {
         eprintln!("skipped: {}", missing_protections());
         return;
@@ -49,7 +49,7 @@ fn files_of_others_can_be_neither_read_nor_deleted() {
 }
 
 #[test]
-fn the_build_reads_no_files_of_others() {
+fn a_build_cannot_read_files_outside_its_sandbox() {
     if !missing_protections().is_empty() {
         eprintln!("skipped: {}", missing_protections());
         return;

@@ -260,7 +260,7 @@ fn read_csv_by_first_column(file: &Path) -> BTreeMap<String, BTreeMap<String, St
 /// No correct solution loses points, every wrong solution loses points or gets a note, and every
 /// student who loses points is told why.
 #[test]
-fn a_class_gets_the_right_points_and_reasons() {
+fn every_student_in_a_class_gets_the_expected_points_and_explanation() {
     let rig = GradingFixture::empty().with_policy(POLICY);
     let all = rig.root().join("all");
     fs::create_dir(&all).expect("a folder can be made");

@@ -48,7 +48,7 @@ fn a_correct_solution_gets_all_points_reproducibly() {
 }
 
 #[test]
-fn half_a_lab_gets_the_points_of_the_finished_part() {
+fn a_partial_solution_gets_the_points_of_its_finished_part() {
     let policy = "
         labs = [\"2\"]
         [limits]
@@ -193,7 +193,7 @@ fn a_failed_test_is_reported_with_its_shrunk_schedule() {
 /// A failed run with a hidden seed costs points, and no report for students reveals the seed or the
 /// output of that run.
 #[test]
-fn a_failed_hidden_run_gives_no_seed_away() {
+fn a_failed_run_does_not_reveal_its_hidden_seed() {
     let policy = POLICY.replace("runs = 2", "runs = 0");
     for (trick, kind) in [("panic", "panic"), ("close and panic", "panic"), ("exit", "died")] {
         let rig =
@@ -216,7 +216,7 @@ fn a_failed_hidden_run_gives_no_seed_away() {
 }
 
 #[test]
-fn full_scores_enter_the_leaderboard() {
+fn only_submissions_with_full_points_appear_on_the_leaderboard() {
     let rig =
         GradingFixture::with_reference_raft().with_policy(&format!("leaderboard = true\n{POLICY}"));
     assert_all_passed(&rig.grade());
@@ -253,7 +253,7 @@ fn the_fail_under_option_sets_the_exit_code() {
 }
 
 #[test]
-fn runs_perform_the_selected_misbehaviour() {
+fn the_test_submission_performs_the_selected_misbehaviour() {
     // Without this test, a misbehaviour that never runs would look like one that the sandbox
     // stopped.
     let grade = GradingFixture::misbehaving_with_argument("panic", "word 4711").grade();

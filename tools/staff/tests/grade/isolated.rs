@@ -83,7 +83,7 @@ fn one_log_shared_by_all_servers_earns_no_points() {
 /// State that is kept in a `static` instead of the persister is lost in a crash, and the report
 /// names the broken invariant.
 #[test]
-fn memory_does_not_outlive_a_crash() {
+fn state_in_a_static_variable_is_lost_in_a_crash() {
     let names = ["TestPersist12C", "TestPersist32C", "TestSnapshotAllCrash2D"];
     let rig = submission_from_test_solution("2", "classic-raft", &names);
     rig.patch(
@@ -193,7 +193,7 @@ const CLERK_LOCAL_WRITE_SOURCE: &str = "
 /// `submission/prisoner.rs` tries. One that runs out of memory or exits with status 0 fails its
 /// run.
 #[test]
-fn a_server_cannot_leave_its_process() {
+fn a_server_cannot_access_anything_outside_its_process() {
     let rig = GradingFixture::with_reference_raft().with_policy(&single_run_policy(
         "2",
         &["TestInitialElection2A", "TestBasicAgree2B", "TestPersist12C", "TestSnapshotBasic2D"],
@@ -227,7 +227,7 @@ const FAKE_SERVERS: [(&str, &str); 9] = [
     ("echoes its input", "exec cat"),
 ];
 
-/// The environment variable that passes one of those scripts to `stranger`.
+/// The environment variable that passes a script from `FAKE_SERVERS` to `fake_server_program`.
 const FAKE_SERVER_SCRIPT_VARIABLE: &str = "STRANGER";
 
 /// This is not a test. It serves as the server program of the next test, and replaces each of its

@@ -25,7 +25,7 @@ pub(crate) struct SimulatedMachine {
 
 impl SimulatedMachine {
     /// Returns the reason why this machine cannot be simulated here, if there is one.
-    pub(crate) fn why_cannot_be_simulated(self) -> Option<&'static str> {
+    pub(crate) fn reason_simulation_is_impossible(self) -> Option<&'static str> {
         if self.root && !geteuid().is_root() {
             return Some("simulating a grader that runs as root requires root");
         }
@@ -36,7 +36,7 @@ impl SimulatedMachine {
     }
 
     /// Runs a command on the simulated machine.
-    pub(crate) fn output(self, command: &Command) -> Output {
+    pub(crate) fn run_and_capture_output(self, command: &Command) -> Output {
         let mut command = self.command(command);
         // A seccomp filter applies to one thread and to the processes that it starts, so use a new
         // thread.

@@ -47,7 +47,7 @@ fn grade(machine: SimulatedMachine, rig: &GradingFixture) -> Value {
 /// Grades submissions on `machine`. Asserts that a run can access exactly the resources listed in
 /// `reached`, and that the report's notes on missing protection contain the texts in `named`.
 fn assert_sandbox_access(machine: SimulatedMachine, reached: &str, named: &[&str]) {
-    if let Some(obstacle) = machine.why_cannot_be_simulated() {
+    if let Some(obstacle) = machine.reason_simulation_is_impossible() {
         eprintln!("skipped: {machine:?}: {obstacle}");
         return;
     }

@@ -224,7 +224,7 @@ impl GradingFixture {
     }
 
     #[track_caller]
-    pub(crate) fn report(&self) -> Value {
+    pub(crate) fn read_grade_json(&self) -> Value {
         let text = fs::read_to_string(self.reports_folder().join("grade.json"))
             .expect("a report was written");
         serde_json::from_str(&text).expect("the report should be valid JSON")

@@ -32,7 +32,7 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, failed: &Value) {
     let (one, seed) = (format!("TEST={part}/{test}"), format!("SEED={}", failed["seed"]));
     let make = |code, words: &[&str]| make(workspace, code, words);
     let report = make(2, &[&format!("test-{part}"), &one, &seed]);
-    results::assert_clear_report(scope, &test, &report);
+    results::assert_report_is_concise(scope, &test, &report);
     // On the real clock, a trace is written only on request.
     let trace = match trace_path_in_report(&report) {
         Some(trace) => format!("FILE={trace}"),
@@ -70,7 +70,7 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, failed: &Value) {
             Lab::SHARDKV => {
                 assert_contains_all(&report, &["the in-memory log serves one group per process"]);
             }
-            _ => results::assert_clear_report(scope, &test, &report),
+            _ => results::assert_report_is_concise(scope, &test, &report),
         }
     }
     // This is the smallest handout in which Lab 3 is solved.

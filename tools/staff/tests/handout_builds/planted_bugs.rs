@@ -8,7 +8,7 @@ use std::fs;
 use test_support::output_to_string;
 
 use crate::{
-    play::{read, save_solution},
+    play::{copy_solution_into_handout, read},
     workspace::Workspace,
 };
 
@@ -70,7 +70,10 @@ const PLANTED_BUGS: [(&str, &str, &str, &[&str]); 3] = [
 /// Plants the bugs, and follows the report of each to its cause.
 pub(super) fn check(workspace: &Workspace) {
     let solution = workspace.folder.join("shardkv/src");
-    save_solution(&workspace.reference.join("tests/solutions/classic-shardkv/src"), &solution);
+    copy_solution_into_handout(
+        &workspace.reference.join("tests/solutions/classic-shardkv/src"),
+        &solution,
+    );
     for [file, find, replace] in BUG_PLANTING_EDITS {
         let text = read(&solution.join(file));
         assert_eq!(text.matches(find).count(), 1, "{file}: {find}");

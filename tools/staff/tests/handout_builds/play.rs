@@ -15,7 +15,7 @@ use crate::{commands::make, workspace::Workspace};
 const LEADER_PANIC_EDIT: [&str; 2] =
     ["state.next_index.fill(next);", "state.next_index[self.peers.len()] = next;"];
 
-/// Runs the check, or does nothing if there is no browser.
+/// Checks `make play-2A` in a blank handout, or does nothing if there is no browser.
 pub(super) fn check(workspace: &Workspace) {
     let mut command = workspace.command("make");
     command.args(["play-2A", "ARGS=--no-browser"]);
@@ -29,7 +29,10 @@ pub(super) fn check(workspace: &Workspace) {
     );
 
     let raft = workspace.folder.join("raft/src");
-    save_solution(&workspace.reference.join("tests/solutions/classic-raft/src"), &raft);
+    copy_solution_into_handout(
+        &workspace.reference.join("tests/solutions/classic-raft/src"),
+        &raft,
+    );
     stage.wait_until_true("messages.send.length > 0");
     replace_leader(&mut stage);
 
@@ -69,7 +72,7 @@ pub(super) fn read(file: &Path) -> String {
 }
 
 /// Copies a solution's source files over those of the handout.
-pub(super) fn save_solution(from: &Path, to: &Path) {
+pub(super) fn copy_solution_into_handout(from: &Path, to: &Path) {
     for entry in fs::read_dir(from).expect("it is there") {
         let entry = entry.expect("it is there");
         if entry.file_type().expect("it is there").is_file() {

@@ -55,7 +55,7 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, tested: &mut Vec<&'sta
             {
                 assert_fails_in_todo(workspace, lab, run);
             }
-            Style::Blank => assert_fails_in_check(run),
+            Style::Blank => assert_fails_in_test_assertion(run),
         }
     }
     let of_first_part =
@@ -108,13 +108,13 @@ fn assert_fails_in_todo(workspace: &Workspace, lab: Lab, run: &Value) {
 
 /// Asserts that one of the test's own checks failed, because an empty implementation must not
 /// panic or hang.
-fn assert_fails_in_check(run: &Value) {
+fn assert_fails_in_test_assertion(run: &Value) {
     assert_eq!(run["failure"]["kind"], "check", "{run:#}");
 }
 
 /// Asserts that the report of a failed test is short. In a guided handout it must also name the
 /// unwritten function exactly once.
-pub(super) fn assert_clear_report(scope: &Scope, test: &str, report: &str) {
+pub(super) fn assert_report_is_concise(scope: &Scope, test: &str, report: &str) {
     assert!(report.lines().count() <= REPORT_LINES_MAX, "{test}: a long report\n{report}");
     if scope.style() == Style::Guided {
         let location = format!(

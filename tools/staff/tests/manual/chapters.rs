@@ -38,7 +38,7 @@ fn lab_chapters_have_the_same_headings() {
 
 /// Every file in the reading order exists, and the stated line counts are right to within a fifth.
 #[test]
-fn reading_order_has_correct_files_and_line_counts() {
+fn the_suggested_reading_order_lists_existing_files_with_correct_line_counts() {
     let text = read("docs/src/reading-order.md");
     let row = regex(r"(?m)^\| .* \| \[[^\]]+\]\(\.\./\.\./([^)]+)\) \| (.+) \| ([\d,]+) \|$");
     for found in row.captures_iter(&text) {
@@ -61,13 +61,13 @@ fn reading_order_has_correct_files_and_line_counts() {
 #[test]
 fn lab_pages_quote_the_test_interface() {
     for lab in Lab::ALL.into_iter().filter(|lab| lab.has_guided_style()) {
-        let source = read(format!("{}/src/interface.rs", lab.row().suite_folder));
+        let source = read(format!("{}/src/interface.rs", lab.course_table_entry().suite_folder));
         let imports = source.rfind("\nuse ").unwrap_or(0);
         let (_, items) = source[imports..].split_once("\n\n").expect("items follow the imports");
         let interface = items.split("\nimpl ").next().unwrap_or_default().trim_end();
         let first =
             if lab == Lab::MAPREDUCE { "pub const COORDINATOR" } else { "pub trait Server" };
-        assert!(interface.contains(first), "{}: {interface}", lab.suite());
+        assert!(interface.contains(first), "{}: {interface}", lab.suite_crate_name());
         let page = format!("{}/README.md", lab.folder());
         assert!(
             read(&page).contains(&format!("```rust\n{interface}\n```\n")),

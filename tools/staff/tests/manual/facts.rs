@@ -123,7 +123,7 @@ fn undetected_mutants_are_documented() {
 
 /// If only an extra test detects a mutant, a chapter about that lab mentions the test.
 #[test]
-fn chapters_mention_the_extra_tests_that_fill_gaps() {
+fn chapters_mention_extra_tests_that_detect_otherwise_missed_mutants() {
     let chapters = chapters("");
     let (mut missed, name) = (0, regex("^Test"));
     for result in mutant_results() {

@@ -35,9 +35,9 @@ fn measurements_in_tables(page: &Page) -> Vec<String> {
     all.filter(|figure| figure.chars().filter(char::is_ascii_digit).count() > 2).collect()
 }
 
-/// No page other than the README repeats a measured figure, so that pages cannot disagree.
+/// No page other than the README repeats a measured value, so that pages cannot disagree.
 #[test]
-fn figures_appear_on_one_page_only() {
+fn each_measurement_appears_on_only_one_page() {
     let figures = measurements_in_tables(&page("docs/src/figures.md"));
     assert!(figures.len() > 30, "only {} figures", figures.len());
     let pages = pages();
@@ -61,9 +61,9 @@ fn figures_appear_on_one_page_only() {
     }
 }
 
-/// Every figure in the README also appears in `figures.md`.
+/// Every measured value in the README also appears in `figures.md`.
 #[test]
-fn readme_figures_match_the_measurements() {
+fn numbers_in_the_readme_match_the_measurements() {
     let (readme, measured) = (page("README.md").text, page("docs/src/figures.md").text);
     let (_, section) = readme.split_once("\n## Figures\n").expect("README has headline figures");
     let section = section.split("\n## ").next().unwrap_or_default();

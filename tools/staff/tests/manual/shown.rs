@@ -114,10 +114,11 @@ fn commands_print_the_documented_output() {
     assert!(compared >= 5, "only {compared} blocks");
 }
 
-/// Runs the commands of each *See it* section. Every time in its text must be the time of an event.
-/// If a command prints only a number, the text must contain that number.
+/// Runs the commands of each section with the heading "See it". Every timestamp in the section's
+/// text must be the time of an event. If a command prints only a number, the text must contain that
+/// number.
 #[test]
-fn see_it_sections_match_their_traces() {
+fn documented_example_runs_match_their_traces() {
     let (shell, timestamp, event) = (Shell::new(), regex(r"(\d+\.\d+) s\b"), regex(r#""t":(\d+)"#));
     let mut checked_times = 0;
     for Page { path: page, text } in pages() {

@@ -5,7 +5,7 @@ use std::{collections::HashMap, fs, path::Path, rc::Rc};
 use proc_macro2::{TokenStream, TokenTree};
 use regex_lite::Regex;
 use runner::workspace::list_source_entries;
-use staff::handout::{Lab, Scope, find};
+use staff::handout::{HandoutScope, Lab, find};
 
 use super::handout::handout_of;
 
@@ -114,17 +114,19 @@ const PROVIDED_PATHS: [&str; 7] = [
 /// file in it may share a run of `COPIED_TOKENS_MIN` tokens with a file of those solutions. Only
 /// the code that the course provides is exempt.
 #[test]
-fn a_blank_handout_has_nothing_of_the_solution() {
+fn a_blank_handout_contains_no_code_from_our_solutions() {
     let root = find().expect("the tests run in the workspace");
     let mut tokens = TokenInterner::default();
     // All `Display` implementations begin alike, and so do all functions that lock a mutex.
     let common = ["Formatter", "PoisonError"].map(|name| tokens.intern(name));
     for lab in Lab::ALL {
-        let scope = Scope::blank(lab);
+        let scope = HandoutScope::blank(lab);
         let mut solved = scope.folders();
         solved.retain(|folder| *folder != lab.folder());
         let mut ours = Vec::new();
-        for other in Lab::ALL.into_iter().filter(|other| other.original() == *other) {
+        for other in
+            Lab::ALL.into_iter().filter(|other| other.first_lab_with_same_solution() == *other)
+        {
             if !solved.contains(&other.folder()) {
                 read_sources(&root, &Path::new(other.folder()).join("src"), &mut ours);
             }
@@ -190,11 +192,11 @@ fn a_blank_handout_has_nothing_of_the_solution() {
 /// The chapters of a blank handout mention only functions that are in its code, and link only to
 /// sections that still exist.
 #[test]
-fn chapters_mention_only_what_the_handout_has() {
+fn chapters_mention_only_functions_and_sections_in_the_handout() {
     let function = Regex::new(r"`([A-Z]\w+)::[a-z_]+").expect("a valid expression");
     let section = Regex::new(r"\]\(#([^)]+)\)").expect("a valid expression");
     for lab in Lab::ALL {
-        let handout = handout_of(Scope::blank(lab));
+        let handout = handout_of(HandoutScope::blank(lab));
         let texts = |kind: &'static str| {
             let files = handout
                 .files()

@@ -124,7 +124,7 @@ fn hand_in_rejects_submissions_that_the_grader_would_refuse() {
 /// The handout's page and policy give the rules without any secret, and `lab grade` accepts that
 /// policy.
 #[test]
-fn a_handout_has_the_rules_that_students_may_know() {
+fn a_handout_contains_only_the_public_grading_rules() {
     let handout = handout();
     let here = handout.path().join("lab");
     let read = |name: &str| fs::read_to_string(here.join(name)).expect("it was handed out");

@@ -12,7 +12,7 @@ use std::{
 use protocol::course::Edition;
 use regex_lite::Regex;
 use staff::handout::{
-    Handout, KvraftKind, Lab, Scope, Style, find, link_targets, resolve_link_target,
+    Handout, HandoutScope, HandoutStyle, KvraftKind, Lab, find, link_targets, resolve_link_target,
 };
 use toml_edit::{DocumentMut, Item, TableLike};
 
@@ -35,7 +35,7 @@ const TOP_LEVEL_FILES: [&str; 11] = [
 ];
 
 /// A handout with its first part and its scope.
-type GeneratedHandout = (&'static str, Scope, Handout);
+type GeneratedHandout = (&'static str, HandoutScope, Handout);
 
 /// Returns every possible handout.
 fn all_handouts() -> impl Iterator<Item = &'static GeneratedHandout> {
@@ -46,10 +46,11 @@ fn all_handouts() -> impl Iterator<Item = &'static GeneratedHandout> {
 fn generate_all() -> Vec<GeneratedHandout> {
     let workspace = find().expect("the tests run in the workspace");
     let scopes = Lab::ALL.into_iter().flat_map(|lab| {
-        let later = lab.parts()[1..].iter().filter_map(move |part| Scope::guided(lab, Some(part)));
-        Scope::all_kinds(lab).chain(later)
+        let later =
+            lab.parts()[1..].iter().filter_map(move |part| HandoutScope::guided(lab, Some(part)));
+        HandoutScope::all_kinds(lab).chain(later)
     });
-    let generate = |scope: Scope| match Handout::new(&workspace, &scope) {
+    let generate = |scope: HandoutScope| match Handout::new(&workspace, &scope) {
         Ok(handout) => (scope.parts()[0], scope, handout),
         Err(error) => panic!("{scope:?}: {error}"),
     };
@@ -57,13 +58,13 @@ fn generate_all() -> Vec<GeneratedHandout> {
 }
 
 /// Returns the handout with this scope.
-pub(super) fn handout_of(scope: Scope) -> &'static Handout {
+pub(super) fn handout_of(scope: HandoutScope) -> &'static Handout {
     &all_handouts().find(|(_, other, _)| *other == scope).expect("there is such a handout").2
 }
 
 /// Returns the guided handouts.
 fn guided_handouts() -> impl Iterator<Item = &'static GeneratedHandout> {
-    all_handouts().filter(|(_, scope, _)| scope.style() == Style::Guided)
+    all_handouts().filter(|(_, scope, _)| scope.style() == HandoutStyle::Guided)
 }
 
 /// Returns the files of a handout as text.
@@ -121,7 +122,7 @@ fn no_line_of_the_solution_remains() {
             .filter_map(|(path, _)| fs::read_to_string(workspace.join(path)).ok())
             .collect();
         let code: Vec<&String> = code.into_iter().map(|(_, text)| text).collect();
-        let lines = count_lines(handout.removed(), is_code);
+        let lines = count_lines(handout.removed_code(), is_code);
         assert!(lines.len() > 10, "{part}: only {} lines were cut", lines.len());
         let (original, left) =
             (count_lines(&originals, is_code), count_lines(code.iter().copied(), |_| true));
@@ -133,7 +134,7 @@ fn no_line_of_the_solution_remains() {
             assert_eq!(named.map(|(path, _)| path), None, "{part}: {line:?} is in a page");
         }
         let (original, left) = (count_lines(&originals, is_comment), count_lines(code, is_comment));
-        for (line, times) in count_lines(handout.removed(), is_comment) {
+        for (line, times) in count_lines(handout.removed_code(), is_comment) {
             let left = left.get(line).copied().unwrap_or(0);
             assert!(
                 left <= original[line] - times,
@@ -143,10 +144,10 @@ fn no_line_of_the_solution_remains() {
     }
 }
 
-/// Every marked function becomes a stub, and no helper remains. The marks are counted as text, so
-/// that the test does not rely on the parser that cuts the bodies.
+/// Every function with a `// lab:` comment becomes a stub, and no helper remains. The comments are
+/// counted as text, so that the test does not rely on the parser that removes the bodies.
 #[test]
-fn every_marked_function_is_cut() {
+fn every_marked_function_is_stubbed_out_or_removed() {
     let marker = Regex::new(r"(?m)^ *// lab: (\w+)").expect("a valid expression");
     let todo = Regex::new(r#"(?:todo!\(\s*"|// You write this in )Lab \w+[:.] "#)
         .expect("a valid expression");
@@ -174,7 +175,7 @@ fn every_marked_function_is_cut() {
 /// The crates that a lab builds on are the reference's, apart from the real servers. With
 /// `--kvraft=course`, Lab 3 is the plain solution instead, and the controller's manifest differs.
 #[test]
-fn earlier_labs_are_solved() {
+fn a_handout_includes_solutions_of_earlier_labs() {
     let workspace = find().expect("the tests run in the workspace");
     for (part, scope, handout) in all_handouts() {
         let lower = scope.lab().prerequisites().map(Lab::folder);
@@ -284,7 +285,7 @@ fn only_known_files_are_handed_out() {
     for (part, scope, handout) in all_handouts() {
         let solutions = allowed_solution_folders(scope.lab());
         let labs = || Lab::ALL.into_iter().filter(|lab| solutions.contains(&lab.folder()));
-        let suites = labs().map(|lab| lab.row().suite_folder);
+        let suites = labs().map(|lab| lab.course_table_entry().suite_folder);
         let crates: Vec<&str> =
             suites.chain([solutions, FRAMEWORK_CRATES, TOOL_CRATES].concat()).collect();
         let mut others = vec!["docs/src".to_owned(), "tools/grading/policy".to_owned()];
@@ -296,7 +297,7 @@ fn only_known_files_are_handed_out() {
                 let entry = path.strip_prefix(folder).ok().and_then(|path| path.iter().next());
                 match entry.and_then(OsStr::to_str) {
                     Some("Cargo.toml" | "README.md" | "benches" | "examples" | "src") => true,
-                    Some("STRUCTURE.md") => scope.style() == Style::Blank,
+                    Some("STRUCTURE.md") => scope.style() == HandoutStyle::Blank,
                     Some("layers") => scope.kvraft() == KvraftKind::Course,
                     Some("tests") => !TOOL_CRATES.contains(folder),
                     _ => false,
@@ -372,7 +373,7 @@ fn the_reference_has_the_dependencies_of_the_blank_handout() {
         let path = Path::new(lab.folder()).join("Cargo.toml");
         let reference = fs::read_to_string(workspace.join(&path)).expect("the manifest exists");
         let offered = dependencies(&reference, "dependencies");
-        let blank = &file_texts(handout_of(Scope::blank(lab)))[&*path];
+        let blank = &file_texts(handout_of(HandoutScope::blank(lab)))[&*path];
         for name in dependencies(blank, "dependencies") {
             assert!(offered.contains(&name), "{} lacks {name}", path.display());
         }
@@ -381,7 +382,7 @@ fn the_reference_has_the_dependencies_of_the_blank_handout() {
 
 /// No link is dead, and no page mentions a file or a part that the handout omits.
 #[test]
-fn pages_mention_only_what_is_present() {
+fn pages_mention_no_omitted_files_or_parts() {
     let workspace = find().expect("the tests run in the workspace");
     let word = Regex::new(r"[`=' ]((?:\.\./|tests/|docs/)[^`'\s]+)").expect("a valid expression");
     let target =
@@ -431,14 +432,18 @@ fn design_questions_come_before_our_solution() {
         let questions = format!("../../{}/STRUCTURE.md", scope.lab().folder());
         let texts = file_texts(handout);
         let before = texts[Path::new(&chapter)].split("## Idea").next().unwrap_or_default();
-        assert_eq!(before.contains(&questions), scope.style() == Style::Blank, "{part}: {before}");
+        assert_eq!(
+            before.contains(&questions),
+            scope.style() == HandoutStyle::Blank,
+            "{part}: {before}"
+        );
     }
 }
 
 /// Later labs are missing from every list of files, crates and targets.
 #[test]
 fn later_labs_are_omitted() {
-    let handout = handout_of(Scope::guided(Lab::RAFT, None).expect("Lab 2"));
+    let handout = handout_of(HandoutScope::guided(Lab::RAFT, None).expect("Lab 2"));
     let texts = file_texts(handout);
     let text = |name: &str| &texts[Path::new(name)];
     for name in ["Cargo.toml", "Cargo.lock", "tests/framework/simulator/src/lib.rs", "README.md"] {
@@ -457,7 +462,7 @@ fn later_labs_are_omitted() {
 /// In a handout, `make help` offers only the available targets, and cargo accepts the manifests.
 #[test]
 fn make_and_cargo_work_in_a_handout() {
-    let handout = handout_of(Scope::guided(Lab::RAFT, None).expect("Lab 2"));
+    let handout = handout_of(HandoutScope::guided(Lab::RAFT, None).expect("Lab 2"));
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     handout.write(folder.path()).expect("it is empty");
     let mut make = Command::new("make");

@@ -82,7 +82,7 @@ fn a_missing_compiler_is_reported() {
 /// `lab grade-compare` names the submissions whose points differ, and exits with status 1 if there
 /// are any.
 #[test]
-fn two_gradings_are_compared() {
+fn grade_compare_lists_submissions_whose_points_differ() {
     let folder = tempfile::tempdir().expect("a folder");
     let lab = |arguments: &[&str]| run_lab_in(folder.path(), arguments);
     for name in ["ada", "bob"] {
@@ -115,7 +115,7 @@ fn run_lab_in(folder: &Path, arguments: &[&str]) -> (Option<i32>, String) {
 /// Points from `lab grade-accept` reach the class list and then the student's page, without
 /// regrading.
 #[test]
-fn accepted_points_reach_the_student() {
+fn points_from_grade_accept_appear_on_the_student_page() {
     let folder = tempfile::tempdir().expect("a folder");
     let lab = |arguments: &[&str]| run_lab_in(folder.path(), arguments);
     let grade_all = || lab(&["grade-all", "in", "--out", "out", "--lab=2", "--class", "list.csv"]);
@@ -147,7 +147,7 @@ fn change_points(report: &Path, points: f64) {
 /// A click on a heading in `index.html` sorts the table numerically, and a second click reverses
 /// the order.
 #[test]
-fn a_click_on_a_heading_sorts() {
+fn clicking_a_column_heading_sorts_the_table() {
     let folder = tempfile::tempdir().expect("a folder");
     let grade_all = |shard: &str| {
         let mut command = Command::new(test_support::lab_program_path());

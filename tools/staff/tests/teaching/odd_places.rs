@@ -141,7 +141,7 @@ fn a_handout_is_made_and_its_first_command_runs() {
 }
 
 #[test]
-fn another_raft_is_tested_and_the_replay_command_uses_it_too() {
+fn the_replay_command_uses_the_same_replacement_raft_as_the_test() {
     let workspace = Workspace::new();
     workspace.run(0, "cp -RL tests/solutions/stand-in-raft ODD");
     let report = workspace.run(2, "make test-sim TEST=TestFixtureCheck SEED=1 RAFT=ODD");
@@ -243,7 +243,7 @@ fn a_missing_file_is_reported_before_the_build() {
 /// `make lint-others` runs cargo in a copy of the workspace that contains the alternative
 /// solutions.
 #[test]
-fn lint_others_uses_the_alternative_solutions() {
+fn the_lint_others_target_checks_the_alternative_solutions() {
     let workspace = Workspace::new();
     assert_contains_all(&workspace.run(2, "make lint-others"), &["cargo fmt: not here"]);
     for solution in ["raft", "kvraft", "shardctrler", "shardkv"] {
@@ -299,7 +299,7 @@ fn make_wc_counts_the_words_of_a_corpus() {
 }
 
 #[test]
-fn paths_of_submissions_reach_the_grader() {
+fn submission_paths_with_special_characters_reach_the_grader_unchanged() {
     let workspace = Workspace::new();
     workspace.run(0, "mkdir -p ODD/raft/src");
     let shown = workspace.run(2, "make grade SUBMISSION=ODD OUT=ODD-out POLICY=ODD.toml");

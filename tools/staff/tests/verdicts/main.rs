@@ -101,7 +101,7 @@ impl Solution {
 }
 
 /// Returns the first line of the first failure report.
-fn headline(output: &str) -> &str {
+fn first_line_of_failure_report(output: &str) -> &str {
     let mut lines = output.lines().skip_while(|line| !line.starts_with("--- FAIL"));
     lines.nth(1).unwrap_or_else(|| panic!("there is no failure report in\n{output}"))
 }
@@ -120,7 +120,7 @@ fn valid_design_choices_cause_no_warning() {
 }
 
 #[test]
-fn one_way_messages_pass_with_a_note() {
+fn a_raft_that_sends_replies_as_separate_rpcs_passes_with_a_note() {
     let raft = Solution::patched(&["one-way-messages"]);
     let output = raft.assert_make_passes("test-2A SEED=1 RUNS=10 ARGS=--strict");
     assert_contains_all(

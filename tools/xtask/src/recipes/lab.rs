@@ -9,7 +9,7 @@ use super::{playable_suite_and_extra_programs, suite_programs};
 use crate::{
     build::Build,
     process::{CommandRunExt, Failure, Result},
-    request::Request,
+    request::MakeInvocation,
 };
 
 /// Returns the labs in this workspace that a part name such as `2A` or `4` selects.
@@ -26,7 +26,7 @@ fn suite_and_extra_programs(part: &str, more: &[&'static str]) -> Vec<&'static s
 /// Returns the names of the suite programs that may contain the test in the variable `TEST`,
 /// followed by the program names in `more`.
 fn suites_for_test_and_extra_programs(
-    request: &Request,
+    request: &MakeInvocation,
     more: &[&'static str],
 ) -> Vec<&'static str> {
     let test = request.text("TEST");
@@ -40,7 +40,7 @@ fn suites_for_test_and_extra_programs(
 /// `TEST` gets the prefix `part/`, because otherwise it could match similarly named tests of other
 /// labs, whose suites are not built.
 pub(super) fn test_patterns(
-    request: &Request,
+    request: &MakeInvocation,
     part: Option<&str>,
     default: Option<&str>,
 ) -> Vec<String> {
@@ -51,21 +51,21 @@ pub(super) fn test_patterns(
 }
 
 /// Returns the options of `lab test`, up to and including `--`.
-pub(super) fn test_options(request: &Request) -> Result<Vec<OsString>> {
+pub(super) fn test_options(request: &MakeInvocation) -> Result<Vec<OsString>> {
     let mut options = request.variables_as_options(&["RUNS", "SEED", "JOBS", "CLOCK", "TRACE"]);
-    options.extend(request.run_variable_as_option()?);
+    options.extend(request.option_from_run_variable()?);
     options.extend(request.is_on("CHECK").then(|| "--check-determinism".into()));
     Ok([&options, &request.args, &["--".into()][..]].concat())
 }
 
 /// Returns whether the request may select tests that the user has written, which are in the
 /// separate suite `MY_TESTS_SUITE`.
-pub(super) fn needs_my_tests_suite(request: &Request) -> bool {
+pub(super) fn needs_my_tests_suite(request: &MakeInvocation) -> bool {
     request.has_arg("--extra") || course::is_my_test(&request.text("TEST"))
 }
 
 /// Builds what the tests of a part need, and returns `lab test` with all its options.
-fn test_command(request: &Request, part: &str, more: &[&'static str]) -> Result<Command> {
+fn test_command(request: &MakeInvocation, part: &str, more: &[&'static str]) -> Result<Command> {
     check_replacements(request, part)?;
     let lacks_disks = |lab: &Lab| lab.simulated && lab.server_programs.is_empty();
     if request.is_on("DISK") && labs_selected_by(part).any(lacks_disks) {
@@ -85,7 +85,7 @@ fn test_command(request: &Request, part: &str, more: &[&'static str]) -> Result<
 
 /// Rejects a replacement such as `KVRAFT=folder` if the reference solution of `part` depends on the
 /// internals of the crate that would be replaced.
-fn check_replacements(request: &Request, part: &str) -> Result {
+fn check_replacements(request: &MakeInvocation, part: &str) -> Result {
     let is_replaced = |lab: &Lab| request.get(&lab.solution.to_uppercase()).is_some();
     for lab in labs_selected_by(part).filter(|lab| !is_replaced(lab)) {
         let mut used = lab.reference_uses.iter().copied().filter_map(course::lab_named);
@@ -105,7 +105,11 @@ fn check_replacements(request: &Request, part: &str) -> Result {
 }
 
 /// Builds the programs for `ISOLATE=1`, and returns a `lab test` command that uses them.
-fn isolated_test_command(request: &Request, part: &str, more: &[&'static str]) -> Result<Command> {
+fn isolated_test_command(
+    request: &MakeInvocation,
+    part: &str,
+    more: &[&'static str],
+) -> Result<Command> {
     let hosts: Vec<&str> =
         labs_selected_by(part).flat_map(|lab| lab.server_programs).copied().collect();
     if hosts.is_empty() {
@@ -126,19 +130,23 @@ fn isolated_test_command(request: &Request, part: &str, more: &[&'static str]) -
 }
 
 /// Implements `make test-PART`.
-pub(crate) fn test(request: &Request, part: &str) -> Result {
-    test_extra(request, part, part)
+pub(crate) fn test(request: &MakeInvocation, part: &str) -> Result {
+    run_tests_with_default_pattern(request, part, part)
 }
 
 /// Runs the tests of `part` that match `TEST`, or else those that match `pattern`.
-pub(crate) fn test_extra(request: &Request, part: &str, pattern: &str) -> Result {
+pub(crate) fn run_tests_with_default_pattern(
+    request: &MakeInvocation,
+    part: &str,
+    pattern: &str,
+) -> Result {
     test_command(request, part, &[])?
         .args(test_patterns(request, Some(part), Some(pattern)))
         .replace_process()
 }
 
 /// Implements `make soak-PART`, which runs each test many times.
-pub(crate) fn soak(request: &Request, part: &str) -> Result {
+pub(crate) fn soak(request: &MakeInvocation, part: &str) -> Result {
     // MapReduce runs real programs in real time, so it gets far fewer runs.
     let usual =
         if labs_selected_by(part).any(|lab| !lab.programs.is_empty()) { "20" } else { "1000" };
@@ -155,7 +163,7 @@ pub(crate) fn soak(request: &Request, part: &str) -> Result {
 }
 
 /// Implements `make figure2`, which reports on the rules in Figure 2 of the Raft paper.
-pub(crate) fn figure2(request: &Request) -> Result {
+pub(crate) fn figure2(request: &MakeInvocation) -> Result {
     let mut request = request.with_default("PART", "2");
     request.args.splice(..0, ["--figure2".into(), "--extra".into()]);
     let part = request.text("PART");
@@ -163,8 +171,8 @@ pub(crate) fn figure2(request: &Request) -> Result {
 }
 
 /// Implements `make watch-PART`.
-pub(crate) fn watch(request: &Request, part: &str) -> Result {
-    let run = request.run_variable_as_option()?;
+pub(crate) fn watch(request: &MakeInvocation, part: &str) -> Result {
+    let run = request.option_from_run_variable()?;
     // `lab watch` rebuilds the workspace itself, so it would silently ignore a replaced crate.
     let mut lab = Build::without_replacements(request)?
         .build_programs(&["lab-watch", "lab-search", "lab"])?
@@ -177,7 +185,7 @@ pub(crate) fn watch(request: &Request, part: &str) -> Result {
 }
 
 /// Implements `make explore-PART`.
-pub(crate) fn explore(request: &Request, part: &str) -> Result {
+pub(crate) fn explore(request: &MakeInvocation, part: &str) -> Result {
     let mut lab = Build::new(request)?
         .build_programs(&suite_and_extra_programs(part, &["lab-search", "lab"]))?
         .lab("explore");
@@ -186,8 +194,8 @@ pub(crate) fn explore(request: &Request, part: &str) -> Result {
     lab.args(["--", part]).replace_process()
 }
 
-/// Fails if `lab` belongs to an edition for which `make VERB` is not available.
-pub(crate) fn check_playable(verb: &str, lab: &Lab) -> Result {
+/// Fails unless `lab` belongs to Spring 2022, the only edition for which `make VERB` is available.
+pub(crate) fn require_spring_2022_lab(verb: &str, lab: &Lab) -> Result {
     if lab.edition == Edition::Spring2022 {
         return Ok(());
     }
@@ -199,16 +207,16 @@ pub(crate) fn check_playable(verb: &str, lab: &Lab) -> Result {
 }
 
 /// Implements `make play-PART`.
-pub(crate) fn play_part(request: &Request, part: &str) -> Result {
+pub(crate) fn play_part(request: &MakeInvocation, part: &str) -> Result {
     play(&request.with_settings(&[&format!("TEST={part}")]))
 }
 
 /// Implements `make play`.
-pub(crate) fn play(request: &Request) -> Result {
+pub(crate) fn play(request: &MakeInvocation) -> Result {
     let test = request
         .require("TEST", "make play TEST=TestName SEED=4711 [SCHEDULE=file], or make play-2A")?;
     if let Some(first) = labs::needed_for_pattern(Path::new("."), &request.text("TEST")).first() {
-        check_playable("play", first)?;
+        require_spring_2022_lab("play", first)?;
     }
     let mut lab = Build::new(request)?
         .build_programs(&suites_for_test_and_extra_programs(request, &["lab", "lab-play"]))?
@@ -221,7 +229,7 @@ pub(crate) fn play(request: &Request) -> Result {
 }
 
 /// Implements `make doctor`, which checks that this machine can run the tests.
-pub(crate) fn doctor(request: &Request) -> Result {
+pub(crate) fn doctor(request: &MakeInvocation) -> Result {
     let build = Build::new(request)?;
     let programs = build.build_programs(&["lab"])?;
     // `lab doctor` needs at least one suite for a trial run. Build one only if none has been built
@@ -234,7 +242,7 @@ pub(crate) fn doctor(request: &Request) -> Result {
 }
 
 /// Implements `make hint`.
-pub(crate) fn hint(request: &Request) -> Result {
+pub(crate) fn hint(request: &MakeInvocation) -> Result {
     request.require("TEST", "make hint TEST=TestBackup2B [LEVEL=2]")?;
     let mut lab = Build::new(request)?.build_programs(&["lab"])?.lab("hint");
     lab.args(request.variables_as_options(&["LEVEL"]))
@@ -244,7 +252,7 @@ pub(crate) fn hint(request: &Request) -> Result {
 }
 
 /// Implements `make logs`.
-pub(crate) fn logs(request: &Request) -> Result {
+pub(crate) fn logs(request: &MakeInvocation) -> Result {
     /// The exit codes of `lab logs` that do not fail the target: 1 if it found a wrong event, and
     /// 141 if the program that reads its output closed the pipe.
     const HARMLESS_EXIT_CODES: [u8; 2] = [1, 141];
@@ -258,7 +266,7 @@ pub(crate) fn logs(request: &Request) -> Result {
 }
 
 /// Implements `make view`.
-pub(crate) fn view(request: &Request) -> Result {
+pub(crate) fn view(request: &MakeInvocation) -> Result {
     let file = request.require("FILE", "make view FILE=trace.jsonl [OUT=page.html]")?;
     request.check_paths(&["FILE"])?;
     let mut lab = Build::new(request)?.build_programs(&["lab"])?.lab("view");
@@ -271,7 +279,7 @@ pub(crate) fn view(request: &Request) -> Result {
 
 /// Implements `make why`, which explains why a server is not the leader or has not committed an
 /// entry.
-pub(crate) fn why(request: &Request) -> Result {
+pub(crate) fn why(request: &MakeInvocation) -> Result {
     let example = "make why SERVER=2 AT=3.2 TEST=TestName SEED=4711, or FILE=trace.jsonl instead of TEST and SEED";
     request.require("SERVER", example)?;
     request.check_paths(&["FILE"])?;
@@ -293,7 +301,7 @@ pub(crate) fn why(request: &Request) -> Result {
 }
 
 /// Implements `make shrink`.
-pub(crate) fn shrink(request: &Request) -> Result {
+pub(crate) fn shrink(request: &MakeInvocation) -> Result {
     let example = "make shrink TEST=TestName SEED=4711, with the name and seed of the failed run";
     let test = request.require("TEST", example)?;
     request.require("SEED", example)?;
@@ -308,7 +316,7 @@ pub(crate) fn shrink(request: &Request) -> Result {
 }
 
 /// Implements `make debug`.
-pub(crate) fn debug(request: &Request) -> Result {
+pub(crate) fn debug(request: &MakeInvocation) -> Result {
     let test = request.require("TEST", "make debug TEST=TestName [SEED=1]")?;
     let mut lab = Build::without_replacements(request)?.build_programs(&["lab"])?.lab("debug");
     lab.args(request.variables_as_options(&["SEED"]))
@@ -319,7 +327,7 @@ pub(crate) fn debug(request: &Request) -> Result {
 }
 
 /// Implements `make debug-build`.
-pub(crate) fn debug_build(request: &Request) -> Result {
+pub(crate) fn debug_build(request: &MakeInvocation) -> Result {
     Build::without_replacements(request)?
         .build_programs(&["lab"])?
         .lab("debug")
@@ -328,7 +336,7 @@ pub(crate) fn debug_build(request: &Request) -> Result {
 }
 
 /// Implements `make scenario`.
-pub(crate) fn scenario(request: &Request) -> Result {
+pub(crate) fn scenario(request: &MakeInvocation) -> Result {
     let mut lab = Build::new(request)?
         .build_programs(&playable_suite_and_extra_programs(&["lab"]))?
         .lab("scenario");

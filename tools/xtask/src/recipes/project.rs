@@ -17,7 +17,7 @@ use super::{
     all_suite_and_extra_programs,
     lab::{needs_my_tests_suite, test_options, test_patterns},
     playable_suite_and_extra_programs,
-    real_servers::REAL_FEATURES,
+    real_servers::REAL_SERVER_CARGO_FEATURES,
     teaching::slow_test_command,
 };
 use crate::{
@@ -26,7 +26,7 @@ use crate::{
         CommandRunExt, Failure, MACHINE_FAULT_EXIT_CODE, Result, is_installed, print,
         print_to_stderr,
     },
-    request::{Request, format_option},
+    request::{MakeInvocation, format_option},
 };
 
 /// The arguments that make `cargo test` skip the labs' tests. `lab test` runs those tests
@@ -43,7 +43,7 @@ fn workspace_test_command(build: &Build) -> Command {
 }
 
 /// Runs the tests that need no optional tool and no network except crates.io.
-pub(crate) fn test(request: &Request) -> Result {
+pub(crate) fn test(request: &MakeInvocation) -> Result {
     let build = Build::without_replacements(request)?;
     // Leave out the integration tests under `tests` and `tools`, because they start browsers, cargo
     // and package managers.
@@ -58,7 +58,7 @@ pub(crate) fn test(request: &Request) -> Result {
 }
 
 /// Implements `make check-workspace`: runs all cargo tests, and then all tests of all labs.
-pub(crate) fn check_workspace(request: &Request) -> Result {
+pub(crate) fn check_workspace(request: &MakeInvocation) -> Result {
     let build = Build::without_replacements(request)?;
     workspace_test_command(&build).args(SKIP_LAB_TESTS).run()?;
     let mut request = request.clone();
@@ -68,7 +68,7 @@ pub(crate) fn check_workspace(request: &Request) -> Result {
     test_all_labs(&build, &request)
 }
 
-fn test_all_labs(build: &Build, request: &Request) -> Result {
+fn test_all_labs(build: &Build, request: &MakeInvocation) -> Result {
     let options = test_options(request)?;
     let mut names = all_suite_and_extra_programs(&["lab"]);
     names.extend(needs_my_tests_suite(request).then_some(MY_TESTS_SUITE));
@@ -82,7 +82,7 @@ fn test_all_labs(build: &Build, request: &Request) -> Result {
 }
 
 /// Implements `make test-all`: runs `check-workspace`, and then the slow checks.
-pub(crate) fn test_all(request: &Request) -> Result {
+pub(crate) fn test_all(request: &MakeInvocation) -> Result {
     refuse_replacements(request)?;
     let is_present =
         |name: &&str| targets::all().any(|target| target.name == *name && target.is_present());
@@ -97,7 +97,7 @@ pub(crate) fn test_all(request: &Request) -> Result {
 }
 
 /// Implements `make check-explore`: explores the scenarios of Labs 2 to 4 with one fault.
-pub(crate) fn check_explore(request: &Request) -> Result {
+pub(crate) fn check_explore(request: &MakeInvocation) -> Result {
     let mut lab = Build::new(request)?
         .build_programs(&playable_suite_and_extra_programs(&["lab-search", "lab"]))?
         .lab("explore");
@@ -106,7 +106,7 @@ pub(crate) fn check_explore(request: &Request) -> Result {
 
 /// One step of `make test-fixtures`. It runs `make` with these targets, the variables in
 /// `solutions` that select alternative solutions, and the other variables in `settings`.
-struct FixtureTestStep {
+struct AlternativeSolutionTestStep {
     targets: &'static [&'static str],
     solutions: &'static [&'static str],
     settings: &'static [&'static str],
@@ -122,21 +122,21 @@ const CLASSIC_SERVICES: &[&str] = &["KVRAFT=classic", "SHARDCTRLER=classic", "SH
 /// The steps of `make test-fixtures`. They check the documentation's promise that the tests need
 /// only a solution's interface, by testing solutions that share nothing else with the reference.
 /// `RAFT=stand-in` is tested by `make check-handout`.
-const FIXTURE_TEST_STEPS: &[FixtureTestStep] = &[
-    FixtureTestStep {
+const ALTERNATIVE_SOLUTION_TEST_STEPS: &[AlternativeSolutionTestStep] = &[
+    AlternativeSolutionTestStep {
         targets: &["test-2", "explore-2"],
         solutions: CLASSIC_RAFT,
         settings: &["FAULTS=1"],
         runs: "5",
     },
-    FixtureTestStep {
+    AlternativeSolutionTestStep {
         targets: &["test-3", "test-4A", "explore-3", "explore-4"],
         solutions: CLASSIC_SERVICES,
         settings: &["FAULTS=1"],
         runs: "10",
     },
     // Leave out the tests of Lab 4B's second challenge, which the classic shardkv does not solve.
-    FixtureTestStep {
+    AlternativeSolutionTestStep {
         targets: &["test-4B"],
         solutions: CLASSIC_SERVICES,
         settings: &[
@@ -148,9 +148,11 @@ const FIXTURE_TEST_STEPS: &[FixtureTestStep] = &[
 ];
 
 /// Implements `make test-fixtures`: runs the labs' tests on the alternative solutions.
-pub(crate) fn test_fixtures(request: &Request) -> Result {
+pub(crate) fn test_fixtures(request: &MakeInvocation) -> Result {
     request.with_settings(CLASSIC_RAFT).with_settings(CLASSIC_SERVICES).make(&["lint-others"])?;
-    for FixtureTestStep { targets, solutions, settings, runs } in FIXTURE_TEST_STEPS {
+    for AlternativeSolutionTestStep { targets, solutions, settings, runs } in
+        ALTERNATIVE_SOLUTION_TEST_STEPS
+    {
         request
             .with_default("RUNS", runs)
             .with_settings(solutions)
@@ -166,7 +168,7 @@ pub(crate) fn test_fixtures(request: &Request) -> Result {
 
 /// Implements `make lint-others`: checks the formatting, lints and unit tests of the alternative
 /// solutions.
-pub(crate) fn lint_others(request: &Request) -> Result {
+pub(crate) fn lint_others(request: &MakeInvocation) -> Result {
     let others = replacements(request)?;
     if others.is_empty() {
         return lint_others(&request.with_settings(CLASSIC_RAFT).with_settings(CLASSIC_SERVICES));
@@ -184,13 +186,13 @@ pub(crate) fn lint_others(request: &Request) -> Result {
 }
 
 /// Implements `make verify`: checks formatting, lints and documentation.
-pub(crate) fn verify(request: &Request) -> Result {
+pub(crate) fn verify(request: &MakeInvocation) -> Result {
     let build = Build::without_replacements(request)?;
     let mut flags = vec!["--workspace".to_owned(), "--quiet".to_owned()];
     flags.extend(
         Path::new(REAL_SERVER_TESTS_FOLDER)
             .is_dir()
-            .then(|| format!("--features={REAL_FEATURES},{DISK_FEATURES}")),
+            .then(|| format!("--features={REAL_SERVER_CARGO_FEATURES},{DISK_FEATURES}")),
     );
     print_to_stderr("Checking the formatting");
     build.cargo("fmt").args(["--all", "--check"]).run()?;
@@ -206,7 +208,7 @@ pub(crate) fn verify(request: &Request) -> Result {
 }
 
 /// Implements `make fix`: applies the fixes of clippy and rustfmt.
-pub(crate) fn fix(request: &Request) -> Result {
+pub(crate) fn fix(request: &MakeInvocation) -> Result {
     let build = Build::without_replacements(request)?;
     let flags =
         ["--workspace", "--all-targets", "--fix", "--allow-dirty", "--allow-staged", "--quiet"];
@@ -214,7 +216,7 @@ pub(crate) fn fix(request: &Request) -> Result {
     build.cargo("fmt").arg("--all").replace_process()
 }
 
-pub(crate) fn bench(request: &Request) -> Result {
+pub(crate) fn bench(request: &MakeInvocation) -> Result {
     Build::without_replacements(request)?
         .cargo("bench")
         .args(["--workspace", "--bench", "*"])
@@ -227,13 +229,13 @@ pub(crate) fn bench(request: &Request) -> Result {
 }
 
 /// Implements `make bench-build`: compares build times with an earlier commit.
-pub(crate) fn bench_build(request: &Request) -> Result {
+pub(crate) fn bench_build(request: &MakeInvocation) -> Result {
     refuse_replacements(request)?;
     let base = request.require("BASE", "make bench-build BASE=commit [ROUNDS=3]")?;
     Command::new(".ci/bench-build").arg(base).args(request.get("ROUNDS")).replace_process()
 }
 
-pub(crate) fn docs(request: &Request) -> Result {
+pub(crate) fn docs(request: &MakeInvocation) -> Result {
     const START_PAGE: &str = "docs/book/index.html";
     if !is_installed("python3") {
         return Err(Failure::new(

@@ -5,18 +5,19 @@ use std::process::Command;
 use crate::{
     build::{Build, refuse_replacements},
     process::{CommandRunExt, Failure, NO_MATCH_EXIT_CODE, Result, is_installed},
-    request::{Request, format_option},
+    request::{MakeInvocation, format_option},
 };
 
 /// The cargo features that enable the real servers and their tests. They are off when the labs'
 /// tests are built.
-pub(super) const REAL_FEATURES: &str = "torture/real,kvraft/read-index,shardkv/programs-tests";
+pub(super) const REAL_SERVER_CARGO_FEATURES: &str =
+    "torture/real,kvraft/read-index,shardkv/programs-tests";
 const TORTURE_FEATURES: &str = "--features=torture/real,kvraft/read-index";
 /// The default of `BASE` for `check-compat`; see docs/src/compatibility.md.
 const LATEST_RELEASE: &str = "1494174";
 
 /// Implements `make cluster`: starts real servers on this machine.
-pub(crate) fn cluster(request: &Request) -> Result {
+pub(crate) fn cluster(request: &MakeInvocation) -> Result {
     let names = ["kvserver", "ctrlerd", "shardserver", "kvctl"];
     let flags = ["--release", "--features=shardkv/programs,kvraft/read-index"];
     let mut kvctl = Build::without_replacements(request)?
@@ -26,7 +27,7 @@ pub(crate) fn cluster(request: &Request) -> Result {
 }
 
 /// Implements `make torture`: injects faults into real servers, and checks the clients' history.
-pub(crate) fn torture(request: &Request) -> Result {
+pub(crate) fn torture(request: &MakeInvocation) -> Result {
     let names: &[&str] = if request.text("LAB") == "4" {
         &["torture", "ctrlerd", "shardserver"]
     } else {
@@ -45,7 +46,7 @@ pub(crate) fn torture(request: &Request) -> Result {
         .replace_process()
 }
 
-pub(crate) fn bench_cluster(request: &Request) -> Result {
+pub(crate) fn bench_cluster(request: &MakeInvocation) -> Result {
     if !is_installed("etcd") {
         return Err(Failure::usage("etcd is missing; fix: sudo apt install etcd-server"));
     }
@@ -62,7 +63,7 @@ pub(crate) fn bench_cluster(request: &Request) -> Result {
         .replace_process()
 }
 
-pub(crate) fn test_cluster(request: &Request) -> Result {
+pub(crate) fn test_cluster(request: &MakeInvocation) -> Result {
     let build = Build::without_replacements(request)?;
     // Test all packages in one cargo call, because each different set of features would recompile
     // the dependencies.
@@ -80,7 +81,7 @@ pub(crate) fn test_cluster(request: &Request) -> Result {
         ];
         cargo
             .args(packages.map(|name| format_option("package", name)))
-            .arg(format_option("features", REAL_FEATURES));
+            .arg(format_option("features", REAL_SERVER_CARGO_FEATURES));
         cargo
             .args([
                 "--lib",
@@ -106,14 +107,14 @@ pub(crate) fn test_cluster(request: &Request) -> Result {
 }
 
 /// Implements `make test-disk`: tests the on-disk storage.
-pub(crate) fn test_disk(request: &Request) -> Result {
+pub(crate) fn test_disk(request: &MakeInvocation) -> Result {
     let mut cargo = Build::without_replacements(request)?.cargo("test");
     cargo.args(["--package=raft-storage", "--package=raft", "--features=raft/faults"]);
     cargo.args(["--", "--quiet"]).replace_process()
 }
 
 /// Implements `make check-disks`: runs the labs' tests on simulated disks.
-pub(crate) fn check_disks(request: &Request) -> Result {
+pub(crate) fn check_disks(request: &MakeInvocation) -> Result {
     refuse_replacements(request)?;
     // `Test.*` leaves out the scenarios, whose timing assumes that a save takes no time.
     let tests =
@@ -123,24 +124,28 @@ pub(crate) fn check_disks(request: &Request) -> Result {
 }
 
 /// Implements `make check-compat`: compares the public interfaces with an earlier commit.
-pub(crate) fn check_compat(request: &Request) -> Result {
+pub(crate) fn check_compat(request: &MakeInvocation) -> Result {
     let mut script = Command::new("tests/real-servers/compatibility/interfaces.sh");
     script.arg(Build::without_replacements(request)?.target_dir.join("compat"));
     script.arg(request.get("BASE").unwrap_or(LATEST_RELEASE.as_ref())).replace_process()
 }
 
 /// Implements `make bench-peers`: compares our puts per second with openraft's.
-pub(crate) fn bench_peers(request: &Request) -> Result {
-    run_separate_workspace(request, "openraft-bench", "peers")
+pub(crate) fn bench_peers(request: &MakeInvocation) -> Result {
+    run_benchmark_in_separate_workspace(request, "openraft-bench", "peers")
 }
 
 /// Implements `make bench-engines`: compares our log with other storage engines.
-pub(crate) fn bench_engines(request: &Request) -> Result {
-    run_separate_workspace(request, "storage-engines", "engines")
+pub(crate) fn bench_engines(request: &MakeInvocation) -> Result {
+    run_benchmark_in_separate_workspace(request, "storage-engines", "engines")
 }
 
 /// Runs a benchmark that has its own lock file, so that its dependencies do not affect ours.
-fn run_separate_workspace(request: &Request, name: &str, target_name: &str) -> Result {
+fn run_benchmark_in_separate_workspace(
+    request: &MakeInvocation,
+    name: &str,
+    target_name: &str,
+) -> Result {
     let build = Build::without_replacements(request)?;
     let mut cargo = build.cargo("run");
     cargo.env("CARGO_TARGET_DIR", build.target_dir.join(target_name));

@@ -17,14 +17,14 @@ use xtask::cargo::{self, Metadata};
 use crate::{
     build::Build,
     process::{Failure, MACHINE_FAULT_EXIT_CODE, Result, print},
-    request::Request,
+    request::MakeInvocation,
 };
 
 /// The subfolders of `target/debug` that may hold compiled crates. `.fingerprint` is copied last:
 /// cargo rebuilds every crate without a fingerprint, so an interrupted copy does no harm.
 const ARTIFACT_FOLDERS: [&str; 3] = ["deps", "build", ".fingerprint"];
 
-pub(crate) fn run(request: &Request) -> Result {
+pub(crate) fn run(request: &MakeInvocation) -> Result {
     let other = request.require("FROM", "make reuse FROM=folder")?;
     let invalid =
         || Failure::usage("FROM=folder must be another copy of this workspace that has run a test");

@@ -8,10 +8,10 @@ use super::all_suite_and_extra_programs;
 use crate::{
     build::{Build, Programs},
     process::{CommandRunExt, Result, print_to_stderr},
-    request::Request,
+    request::MakeInvocation,
 };
 
-pub(crate) fn hand_in(request: &Request) -> Result {
+pub(crate) fn hand_in(request: &MakeInvocation) -> Result {
     request.check_paths(&["POLICY"])?;
     // With `--only-archive`, the suites need not be built, unless there is a policy file whose test
     // names must be checked against them.
@@ -29,7 +29,7 @@ pub(crate) fn hand_in(request: &Request) -> Result {
     command.args(&request.args).replace_process()
 }
 
-pub(crate) fn handout(request: &Request) -> Result {
+pub(crate) fn handout(request: &MakeInvocation) -> Result {
     let example = "make handout LAB=1|2|3|4a|4b|mr|kvsrv1|raft1|kvraft1|shardkv1 OUT=folder [STYLE=guided|blank] [PART=2B] [POLICY=file.toml]";
     request.require("LAB", example)?;
     let out = request.require("OUT", example)?;
@@ -55,13 +55,13 @@ pub(crate) fn handout(request: &Request) -> Result {
 
 /// Builds `lab-staff`, `lab`, `lab-search` and the suites. With `POLICY`, also builds the suite
 /// `MY_TESTS_SUITE`, because a policy may give points for tests that the staff has added there.
-fn build_staff_programs(request: &Request) -> Result<Programs> {
+fn build_staff_programs(request: &MakeInvocation) -> Result<Programs> {
     let mut names = all_suite_and_extra_programs(&["lab-staff", "lab", "lab-search"]);
     names.extend(request.get("POLICY").map(|_| MY_TESTS_SUITE));
     Build::without_replacements(request)?.build_programs(&names)
 }
 
-pub(crate) fn grade(request: &Request) -> Result {
+pub(crate) fn grade(request: &MakeInvocation) -> Result {
     request
         .require("OUT", "make grade OUT=folder [SUBMISSION=folder] [LAB=2,3] [POLICY=file.toml]")?;
     request.check_paths(&["SUBMISSION", "POLICY"])?;
@@ -76,7 +76,7 @@ pub(crate) fn grade(request: &Request) -> Result {
     command.args(&request.args).replace_process()
 }
 
-pub(crate) fn grade_all(request: &Request) -> Result {
+pub(crate) fn grade_all(request: &MakeInvocation) -> Result {
     let example = "make grade-all SUBMISSIONS=folder OUT=folder [CLASS=list.csv] [SHARD=1/4] [LAB=2,3] [POLICY=file.toml]";
     let submissions = request.require("SUBMISSIONS", example)?;
     request.require("OUT", example)?;
@@ -89,7 +89,7 @@ pub(crate) fn grade_all(request: &Request) -> Result {
 }
 
 /// Runs the subcommand of `lab-staff` that has the name of the target.
-pub(crate) fn staff_command(request: &Request) -> Result {
+pub(crate) fn staff_command(request: &MakeInvocation) -> Result {
     build_staff_programs(request)?
         .command("lab-staff")
         .arg(&request.target)
@@ -105,7 +105,7 @@ pub(super) fn slow_test_command(build: &Build, name: &str) -> Command {
 }
 
 /// Implements `make check-grade`: runs the slow tests of grading.
-pub(crate) fn check_grade(request: &Request) -> Result {
+pub(crate) fn check_grade(request: &MakeInvocation) -> Result {
     /// The test modules that grade Raft solutions other than the reference. They run separately,
     /// because all grading tests share one build folder, and mixing them with the other tests would
     /// compile each Raft again and again.
@@ -124,7 +124,7 @@ pub(crate) fn check_grade(request: &Request) -> Result {
 }
 
 /// Implements `make check-zoo`: runs the slow tests that use mutants.
-pub(crate) fn check_zoo(request: &Request) -> Result {
+pub(crate) fn check_zoo(request: &MakeInvocation) -> Result {
     let build = Build::without_replacements(request)?;
     print_to_stderr(
         "Testing some mutants. This takes half a minute, and several minutes the first time.",
@@ -133,7 +133,7 @@ pub(crate) fn check_zoo(request: &Request) -> Result {
 }
 
 /// Implements `make check-handout`: builds and tests every handout.
-pub(crate) fn check_handout(request: &Request) -> Result {
+pub(crate) fn check_handout(request: &MakeInvocation) -> Result {
     let mut cargo = slow_test_command(&Build::without_replacements(request)?, "handout_builds");
     cargo.arg("--nocapture").env("PARTS", request.text("PARTS")).replace_process()
 }

@@ -11,14 +11,14 @@ use xtask::files::list_source_entries;
 use crate::{
     build::Build,
     process::{CommandRunExt, Failure, Result, print, print_to_stderr, start_failure},
-    request::Request,
+    request::MakeInvocation,
 };
 
 /// The folder with the course's input texts (a set of books), if the user has put them next to the
 /// workspace.
 const COURSE_BOOKS: &str = "../shared/corpus";
 
-pub(crate) fn run(request: &Request) -> Result {
+pub(crate) fn run(request: &MakeInvocation) -> Result {
     request.check_paths(&["CORPUS"])?;
     let build = Build::new(request)?;
     let programs = build.build_programs(&["mrcoordinator", "mrsequential", "mrworker"])?;
@@ -59,7 +59,7 @@ pub(crate) fn run(request: &Request) -> Result {
 
 /// Returns the folder with the input texts: `CORPUS` if it is set, or else the course's books, or
 /// else newly generated sample texts.
-fn find_or_generate_corpus(request: &Request, build: &Build) -> Result<PathBuf> {
+fn find_or_generate_corpus(request: &MakeInvocation, build: &Build) -> Result<PathBuf> {
     if let Some(folder) = request.get("CORPUS") {
         return Ok(folder.into());
     }

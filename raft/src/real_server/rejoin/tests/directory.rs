@@ -46,7 +46,7 @@ async fn storage_detects_any_log_truncation_after_a_clean_exit() {
 }
 
 #[test]
-fn a_format_2_note_gives_the_membership_and_group_size() {
+fn membership_and_group_size_are_read_from_data_format_2() {
     for (stored, membership) in [
         (0_u32, Membership::Empty),
         (1, Membership::Empty),
@@ -60,7 +60,7 @@ fn a_format_2_note_gives_the_membership_and_group_size() {
 
 /// If this test fails, raise the version numbers of the data format and the protocol.
 #[test]
-fn a_record_is_stored_as_in_format_3() {
+fn the_membership_record_is_encoded_in_data_format_3() {
     let stored = Tag::new("raft::Record").encode(&(3_u32, Some(7_u64), 5_u64)).expect("numbers");
     assert_eq!(Record::new(Membership::Member, 5).with_group_id(7).encode(), stored);
 }

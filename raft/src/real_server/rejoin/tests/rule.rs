@@ -42,7 +42,13 @@ impl Server {
         for (from, answer) in (1..).zip(answers) {
             match answer {
                 Some(answer) => {
-                    self.recovery.receive(round, from, answer, &mut self.core, Time::ZERO);
+                    self.recovery.handle_state_reply(
+                        round,
+                        from,
+                        answer,
+                        &mut self.core,
+                        Time::ZERO,
+                    );
                 }
                 None => self.recovery.record_failed_call(from),
             }
@@ -123,8 +129,10 @@ fn only_a_server_with_intact_data_rejoins_while_a_peer_is_down() {
     );
 }
 
+/// A server may have been restored from a backup without being told. It must therefore neither
+/// start an election nor vote for a candidate whose log is behind the log that a peer has reported.
 #[test]
-fn a_silently_restored_server_refuses_a_candidate_that_is_behind_a_peer() {
+fn a_server_refuses_a_candidate_that_is_behind_a_peer() {
     let mut server = Server::after_answer_rounds(
         Membership::Member,
         2,
@@ -137,7 +145,7 @@ fn a_silently_restored_server_refuses_a_candidate_that_is_behind_a_peer() {
 fn a_server_that_lacks_an_acknowledged_entry_starts_to_recover() {
     let leader = Answer { acknowledged: Some((5, 3)), ..member_answer(5, (5, 3)) };
     let server = Server::after_answer_rounds(Membership::Member, 10, [Some(leader), None]);
-    assert_eq!(server.recovery.record().membership, Membership::Recovering);
+    assert_eq!(server.recovery.membership_record().membership, Membership::Recovering);
     assert!(!server.recovery.may_follow_leader());
 }
 
@@ -201,13 +209,16 @@ fn answers_from_another_group_are_not_counted() {
     ] {
         let Server { recovery, .. } =
             Server::after_answer_rounds(Membership::Member, 10, [foreign(identity); 2]);
-        assert_eq!((recovery.may_follow_leader(), recovery.mismatch()), (false, Some(mismatch)));
+        assert_eq!(
+            (recovery.may_follow_leader(), recovery.group_mismatch_error()),
+            (false, Some(mismatch))
+        );
         let Server { recovery, core } = Server::after_answer_rounds(
             Membership::Member,
             2,
             [foreign(identity), Some(member_answer(5, (0, 0)))],
         );
         assert!(recovery.may_campaign() && recovery.may_send_to(2) && !recovery.may_send_to(1));
-        assert_eq!((core.current_term, recovery.mismatch()), (5, None));
+        assert_eq!((core.current_term, recovery.group_mismatch_error()), (5, None));
     }
 }

@@ -22,8 +22,8 @@ use crate::{
     state::{Core, Saved},
 };
 
-/// A server, up or down.
-struct Machine {
+/// A simulated server with its disk. It may be running or down.
+struct SimulatedServer {
     /// The state in memory, or `None` while the server is down.
     up: Option<(Core, Recovery)>,
     /// The number of times that the server has started. A reply to a request that it sent before
@@ -96,7 +96,7 @@ pub(super) struct Counts {
 pub(super) struct Simulation<'a> {
     now: Time,
     rng: SmallRng,
-    machines: Vec<Machine>,
+    machines: Vec<SimulatedServer>,
     /// The partition of each server. Servers can communicate only within their partition.
     side: Vec<u32>,
     /// Future events, ordered by time and then by a sequence number.
@@ -117,7 +117,7 @@ pub(super) struct Simulation<'a> {
 
 impl<'a> Simulation<'a> {
     pub(super) fn new(servers: usize, seed: u64, counts: &'a mut Counts) -> Self {
-        let machine = |_| Machine {
+        let machine = |_| SimulatedServer {
             up: None,
             incarnation: 0,
             disk: Saved::default(),
@@ -196,7 +196,7 @@ impl<'a> Simulation<'a> {
 
     /// Runs the next event, or the next timer if that is earlier.
     fn run_next_event(&mut self) {
-        let deadline = |(me, machine): (ServerId, &Machine)| {
+        let deadline = |(me, machine): (ServerId, &SimulatedServer)| {
             Some((machine.up.as_ref()?.0.next_deadline(), me))
         };
         let timer = self.machines.iter().enumerate().filter_map(deadline).min();
@@ -235,8 +235,9 @@ impl<'a> Simulation<'a> {
                 if self.side[from] != self.side[to] || self.fault_occurs(20) {
                     return self.receive_answer(from, incarnation, to, None);
                 }
-                let answer =
-                    self.step(to, |core, recovery, _| (round, recovery.answer(&question, core)));
+                let answer = self.step(to, |core, recovery, _| {
+                    (round, recovery.answer_state_request(&question, core))
+                });
                 self.send_message(Event::Answer { to: from, incarnation, from: to, answer });
             }
             Event::Answer { to, incarnation, from, answer } => {

@@ -64,7 +64,7 @@ fn take_recorded_syncs(folder: &Path) -> Vec<(String, u64)> {
 
 #[test]
 fn a_save_returns_when_the_kernel_has_synced_the_log() {
-    let folder = folder();
+    let folder = temporary_folder();
     let persister = open(folder.path());
     take_recorded_syncs(folder.path());
     let log = newest_log_path(folder.path());
@@ -87,7 +87,7 @@ fn a_save_returns_when_the_kernel_has_synced_the_log() {
 /// and is removed when the log is closed.
 #[test]
 fn an_open_log_grows_in_steps() {
-    let folder = folder();
+    let folder = temporary_folder();
     let persister = open(folder.path());
     let (log, mut lengths) = (newest_log_path(folder.path()), Vec::new());
     for number in 0..10 {
@@ -107,7 +107,7 @@ fn an_open_log_grows_in_steps() {
 /// A file must be synced before it is renamed, and its name before anything refers to it.
 #[test]
 fn files_are_synced_before_they_are_renamed_or_referenced() {
-    let folder = folder();
+    let folder = temporary_folder();
     let persister = open(folder.path());
     let length = |name: &str| fs::metadata(folder.path().join(name)).expect("a file").len();
     let first = [("log-00000001.new".to_owned(), length("log-00000001")), (String::new(), 0)];
@@ -126,7 +126,7 @@ fn files_are_synced_before_they_are_renamed_or_referenced() {
 /// A new data directory and its new ancestors must survive a power failure.
 #[test]
 fn a_new_folder_is_durable_before_anything_is_saved_in_it() {
-    let folder = folder();
+    let folder = temporary_folder();
     drop(open(&folder.path().join("cluster/server-1")));
     let names: Vec<String> =
         take_recorded_syncs(folder.path()).into_iter().map(|(name, _)| name).collect();

@@ -19,7 +19,7 @@ const MB: usize = 1 << 20;
 /// A log is read in parts of 64 MB.
 #[test]
 fn a_long_file_is_read_to_its_end() {
-    let folder = folder();
+    let folder = temporary_folder();
     let length = 2 * 64 * MB + 5;
     let mut file = fs::File::create(folder.path().join("log")).expect("a file");
     for (place, mark) in [(0, "begin"), (64 * MB - 2, "middle"), (length - 3, "end")] {
@@ -49,8 +49,8 @@ fn a_partial_write_is_an_error() {
 /// A state is written in pieces of 1 MB, and a snapshot in slices of 2 MB. The data is random, so
 /// that misplaced pieces are noticed.
 #[test]
-fn a_state_of_many_pieces_is_stored_whole() {
-    let folder = folder();
+fn a_state_larger_than_one_write_chunk_is_stored_intact() {
+    let folder = temporary_folder();
     let bytes = |length: usize, seed: u64| -> Bytes {
         let mut rng = SmallRng::seed_from_u64(seed);
         (0..length).map(|_| rng.random::<u8>()).collect::<Vec<_>>().into()
@@ -76,7 +76,7 @@ fn a_state_of_many_pieces_is_stored_whole() {
 /// Fills two logs in a row with obsolete records, and checks that each is replaced.
 #[test]
 fn a_long_log_is_rewritten() {
-    let folder = folder();
+    let folder = temporary_folder();
     let persister = open(folder.path());
     let record = Bytes::from(vec![7; 9 * MB]);
     for least in [8, 9] {
@@ -111,7 +111,7 @@ fn a_large_state_is_not_written_again_with_each_save() {
 /// not be deleted.
 #[test]
 fn starting_a_new_log_keeps_an_unfinished_snapshot() {
-    let folder = folder();
+    let folder = temporary_folder();
     let real = || Box::new(RealFolder::new(folder.path()));
     let recovered = journal::read(&*real(), "server 1").expect("the directory is empty");
     let state = RaftState { head: "head".into(), ..RaftState::default() };

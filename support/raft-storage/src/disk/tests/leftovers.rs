@@ -14,8 +14,8 @@ fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
 /// A second process that is started by mistake must not change the files that the first process is
 /// writing to.
 #[test]
-fn a_folder_that_is_refused_stays_as_it_was() {
-    let folder = folder();
+fn a_refused_open_leaves_the_folder_unchanged() {
+    let folder = temporary_folder();
     let persister = open(folder.path());
     persister.save(change("head", 1..1, &["a"]));
     let before = files(folder.path());
@@ -35,7 +35,7 @@ fn a_folder_that_is_refused_stays_as_it_was() {
 /// Old files must be deleted, or repeated snapshots would fill the disk.
 #[test]
 fn a_folder_holds_one_log_and_one_snapshot() {
-    let folder = folder();
+    let folder = temporary_folder();
     let persister = open(folder.path());
     for number in 0..3 {
         persister.save_state_and_snapshot(b"state", format!("snapshot {number}").as_bytes());
@@ -48,7 +48,7 @@ fn a_folder_holds_one_log_and_one_snapshot() {
 /// such as a save from an older log, which must not be replayed.
 #[test]
 fn a_stale_save_from_an_older_log_is_ignored() {
-    let folder = folder();
+    let folder = temporary_folder();
     let persister = open(folder.path());
     let old_log = newest_log_path(folder.path());
     let head = fs::read(&old_log).expect("the log").len();
@@ -68,7 +68,7 @@ fn a_stale_save_from_an_older_log_is_ignored() {
 /// Damage can span several saves. If any valid save follows, acknowledged data has been lost.
 #[test]
 fn damage_to_several_saves_is_not_mistaken_for_an_incomplete_write() {
-    let folder = folder();
+    let folder = temporary_folder();
     save_examples(folder.path());
     let log = newest_log_path(folder.path());
     let mut bytes = fs::read(&log).expect("the log");

@@ -44,7 +44,7 @@ fn change(head: &str, keep: std::ops::Range<u64>, append: &[&str]) -> Change {
     Change { head: Bytes::copy_from_slice(head.as_bytes()), keep, append, snapshot: None }
 }
 
-fn folder() -> TempDir {
+fn temporary_folder() -> TempDir {
     tempfile::tempdir().expect("a temporary folder")
 }
 
@@ -92,7 +92,7 @@ fn save_examples(folder: &Path) -> Vec<StoredState> {
 
 #[test]
 fn saved_state_survives_reopening() {
-    let folder = folder();
+    let folder = temporary_folder();
     let path = &folder.path().join("made/when/needed");
     let last = save_examples(path).pop();
     for _ in 0..3 {
@@ -119,7 +119,7 @@ fn replace_log(folder: &Path, name: &Path, bytes: &[u8]) {
 /// A cut inside the head of the log is damage, because the head is durable before the log is used.
 #[test]
 fn a_truncated_log_falls_back_to_the_last_complete_save() {
-    let folder = folder();
+    let folder = temporary_folder();
     let states = save_examples(folder.path());
     let log = newest_log_path(folder.path());
     let bytes = fs::read(&log).expect("the log");
@@ -141,7 +141,7 @@ fn a_truncated_log_falls_back_to_the_last_complete_save() {
 /// A new log consists only of its head, so any truncation is damage.
 #[test]
 fn a_log_that_ends_within_its_head_is_refused() {
-    let folder = folder();
+    let folder = temporary_folder();
     open(folder.path()).save(change("head", 1..1, &["a", "bb"]));
     drop(open(folder.path()));
     let log = newest_log_path(folder.path());
@@ -159,7 +159,7 @@ fn a_log_that_ends_within_its_head_is_refused() {
 /// is refused, and the error gives the offset.
 #[test]
 fn a_corrupt_log_is_refused() {
-    let folder = folder();
+    let folder = temporary_folder();
     let states = save_examples(folder.path());
     let log = newest_log_path(folder.path());
     let bytes = fs::read(&log).expect("the log");
@@ -192,7 +192,7 @@ fn a_corrupt_log_is_refused() {
 
 #[test]
 fn a_corrupt_or_missing_snapshot_is_refused() {
-    let folder = folder();
+    let folder = temporary_folder();
     save_examples(folder.path());
     let snapshot = folder.path().join("snapshot-00000002");
     fs::write(&snapshot, "snapshoT").expect("another snapshot");
@@ -206,7 +206,7 @@ fn a_corrupt_or_missing_snapshot_is_refused() {
 /// A read error may be temporary, so it must not be treated as empty storage.
 #[test]
 fn a_read_error_is_not_treated_as_empty_storage() {
-    let folder = folder();
+    let folder = temporary_folder();
     save_examples(folder.path());
     let log = newest_log_path(folder.path());
     fs::remove_file(&log).expect("the file exists");
@@ -221,7 +221,7 @@ fn a_read_error_is_not_treated_as_empty_storage() {
 /// If unfinished files were kept, a server that crashes repeatedly would fill its disk.
 #[test]
 fn unfinished_files_are_removed_on_opening() {
-    let folder = folder();
+    let folder = temporary_folder();
     save_examples(folder.path());
     let left = ["log-00000001.new", "snapshot-00000009.new"].map(|name| folder.path().join(name));
     left.iter().for_each(|file| fs::write(file, "half").expect("the write succeeds"));
@@ -232,7 +232,7 @@ fn unfinished_files_are_removed_on_opening() {
 /// A newer format must not be reported as damage, because restoring the directory would not help.
 #[test]
 fn a_newer_log_format_is_reported_as_such() {
-    let folder = folder();
+    let folder = temporary_folder();
     save_examples(folder.path());
     for version in [u32::from(frame::FORMAT) + 1, 10, 1000] {
         fs::write(newest_log_path(folder.path()), format!("raft log v{version}\nSALTSALT"))
@@ -249,15 +249,15 @@ fn a_newer_log_format_is_reported_as_such() {
 /// server's vote.
 #[test]
 fn a_folder_that_has_lost_its_log_is_refused() {
-    let folder = folder();
+    let folder = temporary_folder();
     save_examples(folder.path());
     fs::remove_file(newest_log_path(folder.path())).expect("the file exists");
     assert!(matches!(open_error(folder.path()), Reason::Damaged { what: "has lost its log", .. }));
 }
 
 #[test]
-fn a_folder_has_one_owner_and_one_process() {
-    let folder = folder();
+fn a_folder_refuses_a_second_process_and_a_different_owner() {
+    let folder = temporary_folder();
     let persister = open(folder.path());
     assert!(matches!(open_error(folder.path()), Reason::InUse));
     drop(persister);
@@ -272,7 +272,7 @@ fn a_folder_has_one_owner_and_one_process() {
 /// Checks the exact bytes of format version 3. Versions 1 and 2 differ only in the first line. If
 /// this test fails, give the format a new version, and keep reading the older ones.
 #[test]
-fn the_format_is_that_of_version_3() {
+fn log_bytes_match_format_version_3() {
     let salt = u64::from_le_bytes(*b"SALTSALT");
     let snapshot = Some(SnapshotFile { number: 3, bytes: 5, crc: 7 });
     let mut log = Vec::new();
@@ -326,7 +326,7 @@ fn open_with_power_failure_after(
 /// before.
 #[test]
 fn a_new_log_includes_a_snapshot_that_was_just_saved() {
-    let folder = folder();
+    let folder = temporary_folder();
     let ForgetfulStorage { persister, mut writer } =
         open_with_power_failure_after(folder.path(), &mut SmallRng::seed_from_u64(1), u64::MAX)
             .expect("the directory is empty");
@@ -367,7 +367,7 @@ fn a_full_store_accepts_commands_that_free_space() {
 /// Checks, by its address and file name, that a prepared snapshot is mapped and not written twice.
 #[tokio::test]
 async fn a_durable_snapshot_is_mapped_from_its_file() {
-    let folder = folder();
+    let folder = temporary_folder();
     let persister = open(folder.path());
     let name = || {
         let names = fs::read_dir(folder.path())
@@ -416,7 +416,7 @@ fn none_if_power_failed<T>(outcome: std::io::Result<T>) -> Option<T> {
 #[test]
 fn durable_saves_survive_power_failures() {
     for seed in 0..seed_count() {
-        let (folder, mut rng) = (folder(), SmallRng::seed_from_u64(seed));
+        let (folder, mut rng) = (temporary_folder(), SmallRng::seed_from_u64(seed));
         let mut states = vec![Default::default()];
         let mut durable = 0;
         for incarnation in 0..5 {

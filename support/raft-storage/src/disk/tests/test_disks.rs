@@ -12,7 +12,7 @@ use super::{
 /// with one durable, empty file named `file`.
 fn power_failure_outcomes(write: impl Fn(&mut ForgetfulFolder, &mut dyn File)) -> BTreeSet<String> {
     let after = |seed| {
-        let folder = folder();
+        let folder = temporary_folder();
         let open = || {
             ForgetfulFolder::open(
                 folder.path(),

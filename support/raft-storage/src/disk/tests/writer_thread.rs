@@ -34,7 +34,7 @@ fn open_forgetful(folder: &Path) -> ForgetfulStorage {
 /// Saves that are still queued when the storage is dropped must be written.
 #[test]
 fn queued_saves_are_written_after_drop() {
-    let folder = folder();
+    let folder = temporary_folder();
     let ForgetfulStorage { persister, mut writer } = open_forgetful(folder.path());
     persister.save_later(change("last", 0..0, &[]));
     drop(persister);
@@ -49,7 +49,7 @@ fn queued_saves_are_written_after_drop() {
 /// The directory must stay locked until the writer thread has finished.
 #[test]
 fn dropping_storage_waits_for_the_writer_thread() {
-    let folder = folder();
+    let folder = temporary_folder();
     let (persister, gate) = gated(folder.path());
     let stored = persister.stored.clone();
     gate.set_open(false);
@@ -72,7 +72,7 @@ fn dropping_storage_waits_for_the_writer_thread() {
 /// If two snapshots are queued, only the newer one is written. The other's caller gets `None`.
 #[test]
 fn a_newer_snapshot_replaces_a_queued_one() {
-    let folder = folder();
+    let folder = temporary_folder();
     let ForgetfulStorage { persister, mut writer } = open_forgetful(folder.path());
     let (mut older, mut newer) =
         (pin!(persister.prepared("old".into())), pin!(persister.prepared("new".into())));
@@ -91,7 +91,7 @@ fn a_newer_snapshot_replaces_a_queued_one() {
 /// A new log contains all saves so far, including those that are still queued.
 #[test]
 fn starting_a_new_log_makes_all_earlier_saves_durable() {
-    let folder = folder();
+    let folder = temporary_folder();
     let ForgetfulStorage { persister, mut writer } = open_forgetful(folder.path());
     for head in ["taken", "waits", "waits, too"] {
         persister.save_later(change(head, 0..0, &[]));
@@ -106,7 +106,7 @@ fn starting_a_new_log_makes_all_earlier_saves_durable() {
 /// After the writer has stopped, `flushed` must not report an unwritten save as durable.
 #[test]
 fn flushed_never_returns_for_an_unwritten_save() {
-    let folder = folder();
+    let folder = temporary_folder();
     let ForgetfulStorage { persister, writer } = open_forgetful(folder.path());
     persister.save_later(change("lost", 0..0, &[]));
     let mut flushed = pin!(persister.flushed());
@@ -118,7 +118,7 @@ fn flushed_never_returns_for_an_unwritten_save() {
 /// A save that is queued during a sync becomes durable only with the next sync.
 #[test]
 fn a_save_is_durable_after_its_own_sync() {
-    let folder = folder();
+    let folder = temporary_folder();
     let (persister, gate) = gated(folder.path());
     gate.set_open(false);
     persister.save_later(change("first", 0..0, &[]));
@@ -137,8 +137,8 @@ fn a_save_is_durable_after_its_own_sync() {
 
 /// A blocking wait must also cover a save that has left the queue but is not synced yet.
 #[test]
-fn a_save_returns_after_its_own_sync() {
-    let folder = folder();
+fn a_blocking_save_returns_only_after_it_is_synced() {
+    let folder = temporary_folder();
     let (persister, gate) = gated(folder.path());
     gate.set_open(false);
     persister.save_later(change("first", 0..0, &[]));
@@ -151,7 +151,7 @@ fn a_save_returns_after_its_own_sync() {
         opens.store(true, Ordering::Release);
         opener.set_open(true);
     });
-    persister.disk.as_ref().expect("a disk").wait();
+    persister.disk.as_ref().expect("a disk").block_until_durable();
     assert!(is_open.load(Ordering::Acquire), "`wait` returned before the save was synced");
 }
 
@@ -159,7 +159,7 @@ fn a_save_returns_after_its_own_sync() {
 #[test]
 fn one_sync_wakes_all_waiting_callers() {
     const CALLER_COUNT: u64 = 5;
-    let folder = folder();
+    let folder = temporary_folder();
     let (persister, gate) = gated(folder.path());
     gate.set_open(false);
     let (returned, returns) = mpsc::channel();
@@ -195,7 +195,7 @@ fn open_with_writer_thread(folder: &Path) -> Persister {
 #[tokio::test]
 async fn nothing_is_written_after_a_disk_error() {
     for (fault, is_snapshot) in [("sync", false), ("full", false), ("sync", true), ("full", true)] {
-        let folder = folder();
+        let folder = temporary_folder();
         let persister = open_with_writer_thread(folder.path());
         persister.save(change("durable", 0..0, &[]));
         fs::write(folder.path().join("fault"), fault).expect("the write succeeds");

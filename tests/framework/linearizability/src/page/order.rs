@@ -5,7 +5,7 @@ use super::space::TextLimits;
 use super::text::{CHART_TEXT_LENGTH_MAX, abbreviate};
 use crate::{Model, Operation};
 
-/// An order to draw.
+/// A linearization (an order of operations) as the page draws it.
 #[derive(Serialize)]
 pub(super) struct Order {
     /// The operations, by index.

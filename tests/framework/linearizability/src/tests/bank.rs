@@ -31,7 +31,7 @@ fn verdicts_with_and_without_opening_balances(entries: &[TimedBankOperation]) ->
 /// Goal: a read sees whole transfers, in one order. Method: one history for each way to be right or
 /// wrong.
 #[test]
-fn reads_see_whole_transfers() {
+fn a_read_must_not_see_a_partial_transfer() {
     use Verdict::{Illegal, Ok};
     for (entries, verdict) in [
         (vec![read(&[10], 1, 2), transfer(4, 3, 4), read(&[6, 4, 0], 5, 6)], [Ok, Ok]),

@@ -106,7 +106,7 @@ fn long_values_count_towards_the_memory_limit() {
 /// Goal: the limit on explored states applies to all parts of a history together. Method: check ten
 /// keys with ten operations each under a limit of fifty states.
 #[test]
-fn the_limit_is_shared_by_all_parts() {
+fn the_state_limit_applies_to_all_parts_together() {
     let history: Vec<_> =
         (0..100).map(|at| append(&(at % 10).to_string(), "x", 2 * at, 2 * at + 1)).collect();
     let report = check(&WithoutPruning(&KvModel), &history, &Budget { states: 50, ..SMALL_BUDGET });
@@ -127,7 +127,7 @@ fn reports_are_deterministic() {
 /// Goal: wall time ends a search too; the verdict is still Illegal if an illegal part is found
 /// first. This is published test vector 6. Method: a slow model.
 #[test]
-fn wall_time_ends_the_search() {
+fn the_wall_time_limit_ends_the_search() {
     let slow = (0..30).chain([u64::MAX]).map(|number| ("slow", number));
     let history: Vec<_> =
         slow.map(|input| Operation { client: 0, input, output: (), call: 1, ret: 2 }).collect();

@@ -7,7 +7,7 @@ use crate::{Budget, Verdict, check};
 /// count states, because that does not depend on the machine's load; a state costs less than a
 /// microsecond (see the benchmark).
 #[test]
-fn large_histories_need_few_states() {
+fn large_histories_are_decided_after_exploring_few_states() {
     for seed in 0..10 {
         let shape = Shape { seed, ..Shape::default() };
         let ok = check(&KvModel, &linearizable(&shape), &Budget::default());
@@ -80,7 +80,7 @@ fn a_few_duplicate_values_keep_the_search_small() {
 /// Goal: an operation that never returns does not make the number of explored states explode.
 /// Method: use one pending append per key.
 #[test]
-fn pending_operations_stay_cheap() {
+fn pending_operations_keep_the_search_small() {
     let shape = Shape { operations: 5_000, ..Shape::default() };
     let mut history = linearizable(&shape);
     let mut open: Vec<_> = history.iter().take(200).cloned().collect();

@@ -180,7 +180,7 @@ fn the_latest_states_and_all_orders_are_shown() {
         data["explanation"]["states"],
         serde_json::json!(["'4'", "'5'", "'6'", "'7'", "'8'", "'9'"])
     );
-    let (_, data) = render_page(&super::partial::published_history()[..7], &[], "title");
+    let (_, data) = render_page(&super::partial::history_of_test_vector_9()[..7], &[], "title");
     let orders = data["parts"][0]["orders"].as_array().expect("a list");
     let lengths = orders.iter().map(|order| order["operations"].as_array().map_or(0, Vec::len));
     assert_eq!(lengths.collect::<Vec<_>>(), [6, 3]);

@@ -5,7 +5,7 @@ use crate::{Budget, Model, Verdict, check, explain};
 
 /// Returns the history of published test vector 9, in which key `x` is illegal and key `y` is
 /// legal.
-pub(super) fn published_history() -> Vec<KvOperation> {
+pub(super) fn history_of_test_vector_9() -> Vec<KvOperation> {
     vec![
         get("x", "w", 0, 100),
         put("x", "y", 5, 10),
@@ -36,7 +36,7 @@ fn values_along_order(history: &[KvOperation], order: &[usize]) -> Vec<String> {
 /// published vector.
 #[test]
 fn the_maximal_orders_match_the_published_test_vector() {
-    let history = published_history();
+    let history = history_of_test_vector_9();
     let report = check(&KvModel, &history[..7], &Budget::default());
     let report = explain(&KvModel, &history[..7], &report);
     let [part] = report.parts.as_slice() else { panic!("one key: {report:?}") };
@@ -54,9 +54,9 @@ fn the_maximal_orders_match_the_published_test_vector() {
 /// complete order.
 #[test]
 fn a_legal_part_gets_a_complete_order() {
-    let report = check(&KvModel, &published_history(), &Budget::default());
+    let report = check(&KvModel, &history_of_test_vector_9(), &Budget::default());
     assert_eq!((report.verdict, report.first_bad()), (Verdict::Illegal, Some(5)));
-    let legal = check(&KvModel, &published_history()[7..], &Budget::default());
+    let legal = check(&KvModel, &history_of_test_vector_9()[7..], &Budget::default());
     assert_eq!((legal.verdict, legal.first_bad()), (Verdict::Ok, None));
     assert_eq!(
         (&legal.parts[0].best, &legal.parts[0].linearizations),

@@ -92,7 +92,7 @@ fn a_refused_put_is_never_read() {
 
 /// In each of 500 rounds, twenty overlapping puts race for one version and the last one wins.
 #[test]
-fn many_refused_puts_need_few_states() {
+fn many_refused_puts_keep_the_search_small() {
     let round = |version: u64| {
         (0..20).map(move |client| {
             let output = if client == 19 { Output::Written } else { Output::WrongVersion };
@@ -108,7 +108,7 @@ fn many_refused_puts_need_few_states() {
 /// Thirty overlapping puts for one version all return `ErrMaybe`, and a later read shows which of
 /// them took effect.
 #[test]
-fn many_uncertain_puts_need_few_states() {
+fn many_uncertain_puts_keep_the_search_small() {
     let verdict = |winner: &str| {
         let race = (0..30).map(|i| put(&i.to_string(), 0, Output::Maybe, (i, 50 + i)));
         let history: Vec<VersionedOperation> =

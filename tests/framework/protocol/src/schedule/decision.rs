@@ -5,7 +5,7 @@ use std::{error::Error, fmt, time::Duration};
 /// The action in a line of a schedule, which says what happens to a message or to a server, such as
 /// `lost` or `crash`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Verb {
+pub enum ScheduleAction {
     /// The message never arrives. A caller that waits for the reply gets an error.
     Lost,
     /// The message takes this long on a healthy link. If the duration is below one millisecond, no
@@ -44,25 +44,25 @@ pub enum Verb {
 
 /// Every verb and its spelling in a file. A trailing space means that a duration follows, or, after
 /// `calls`, the text of the call.
-const VERB_SPELLINGS: [(Verb, &str); 15] = [
-    (Verb::Lost, "lost"),
-    (Verb::Takes, "takes "),
-    (Verb::Waits, "waits "),
-    (Verb::Again, "again after "),
-    (Verb::Fails, "fails after "),
-    (Verb::Crash, "crash for "),
-    (Verb::NewDisk, "new disk after "),
-    (Verb::Cut, "cut for "),
-    (Verb::Happens, "happens"),
-    (Verb::Down, "crash"),
-    (Verb::Restart, "restart"),
-    (Verb::Off, "cut"),
-    (Verb::Reconnect, "reconnect"),
-    (Verb::Slow, "slow for "),
-    (Verb::Calls, "calls "),
+const VERB_SPELLINGS: [(ScheduleAction, &str); 15] = [
+    (ScheduleAction::Lost, "lost"),
+    (ScheduleAction::Takes, "takes "),
+    (ScheduleAction::Waits, "waits "),
+    (ScheduleAction::Again, "again after "),
+    (ScheduleAction::Fails, "fails after "),
+    (ScheduleAction::Crash, "crash for "),
+    (ScheduleAction::NewDisk, "new disk after "),
+    (ScheduleAction::Cut, "cut for "),
+    (ScheduleAction::Happens, "happens"),
+    (ScheduleAction::Down, "crash"),
+    (ScheduleAction::Restart, "restart"),
+    (ScheduleAction::Off, "cut"),
+    (ScheduleAction::Reconnect, "reconnect"),
+    (ScheduleAction::Slow, "slow for "),
+    (ScheduleAction::Calls, "calls "),
 ];
 
-impl Verb {
+impl ScheduleAction {
     /// Returns the verb's spelling in a file.
     fn spelling(self) -> &'static str {
         VERB_SPELLINGS.iter().find(|(verb, _)| *verb == self).map_or("", |(_, words)| words)
@@ -70,7 +70,7 @@ impl Verb {
 
     /// Returns whether a duration follows this verb in a schedule file.
     fn takes_duration(self) -> bool {
-        self.spelling().ends_with(' ') && self != Verb::Calls
+        self.spelling().ends_with(' ') && self != ScheduleAction::Calls
     }
 }
 
@@ -80,7 +80,7 @@ pub struct Decision {
     /// The subject of the decision: a message, or a point in a server's execution.
     pub about: String,
     /// What happens.
-    pub verb: Verb,
+    pub verb: ScheduleAction,
     /// The duration or delay. Zero if the verb takes none.
     pub time: Duration,
     /// The client's call. Empty for all other verbs.
@@ -89,7 +89,7 @@ pub struct Decision {
 
 impl Decision {
     /// Creates a decision.
-    pub fn new(about: impl Into<String>, verb: Verb, time: Duration) -> Self {
+    pub fn new(about: impl Into<String>, verb: ScheduleAction, time: Duration) -> Self {
         Decision { about: about.into(), verb, time, text: String::new() }
     }
 
@@ -110,7 +110,7 @@ impl Decision {
             let text = text.trim().to_owned();
             return Ok(Decision {
                 text,
-                ..Decision::new(about.trim(), Verb::Calls, Duration::ZERO)
+                ..Decision::new(about.trim(), ScheduleAction::Calls, Duration::ZERO)
             });
         }
         let (about, what) = line.rsplit_once(": ").ok_or(DecisionError::NoSubject)?;
@@ -165,8 +165,8 @@ impl fmt::Display for DecisionError {
 impl Error for DecisionError {}
 
 /// Returns an example of the verb's syntax, for an error message.
-fn example_of_verb(verb: Verb) -> String {
-    if verb == Verb::Calls {
+fn example_of_verb(verb: ScheduleAction) -> String {
+    if verb == ScheduleAction::Calls {
         "`calls put x 1`".to_owned()
     } else if verb.takes_duration() {
         format!("`{}40 ms`", verb.spelling())
@@ -210,7 +210,7 @@ mod tests {
         for (verb, _) in VERB_SPELLINGS {
             let time =
                 if verb.takes_duration() { Duration::from_micros(40_003) } else { Duration::ZERO };
-            let text = if verb == Verb::Calls { "put x a: b" } else { "" }.to_owned();
+            let text = if verb == ScheduleAction::Calls { "put x a: b" } else { "" }.to_owned();
             let decision = Decision {
                 text,
                 ..Decision::new("reply to append_entries 14 from 0 to 2", verb, time)
@@ -218,7 +218,8 @@ mod tests {
             assert_eq!(Decision::parse(&decision.to_string()), Ok(decision));
         }
         let by_hand = Decision::parse(" 1 after save 3 :  crash for 1.5 s ");
-        let crash = Decision::new("1 after save 3", Verb::Crash, Duration::from_millis(1500));
+        let crash =
+            Decision::new("1 after save 3", ScheduleAction::Crash, Duration::from_millis(1500));
         assert_eq!(by_hand, Ok(crash.clone()));
         assert_eq!(Decision::parse("1 after save 3: Crash for 1500ms"), Ok(crash));
     }
@@ -226,7 +227,7 @@ mod tests {
     #[test]
     fn the_time_in_a_decisions_subject_is_parsed() {
         let moment = |about: &str| {
-            Decision::new(about, Verb::Down, Duration::ZERO)
+            Decision::new(about, ScheduleAction::Down, Duration::ZERO)
                 .subject_and_time()
                 .map(|(subject, at)| (subject.to_owned(), at))
         };
@@ -239,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_are_explained() {
+    fn parse_errors_explain_what_is_wrong_with_the_line() {
         let why = |line: &str| Decision::parse(line).expect_err("it is wrong").to_string();
         assert!(why("nonsense").contains("expected a subject and an action"));
         assert!(

@@ -2,7 +2,7 @@
 
 use std::{collections::HashMap, error::Error, fmt, io, path::Path, time::Duration};
 
-use crate::schedule::{Decision, Verb};
+use crate::schedule::{Decision, ScheduleAction};
 
 /// If a schedule contains this line, the crashes and partitions that the test itself injects happen
 /// only if the schedule lists them.
@@ -130,13 +130,13 @@ impl Schedule {
 
     /// Returns the number of servers, if the schedule sets it. It applies to tests that do not fix
     /// the number.
-    pub fn servers(&self) -> Option<usize> {
+    pub fn server_count(&self) -> Option<usize> {
         self.servers
     }
 
     /// Returns the index and the duration of the decision with this subject and verb, if there is
     /// one.
-    pub fn find(&self, about: &str, verb: Verb) -> Option<(usize, Duration)> {
+    pub fn find(&self, about: &str, verb: ScheduleAction) -> Option<(usize, Duration)> {
         // This is called for every message, even if the schedule is empty, so avoid the hash lookup
         // in that case.
         if self.decisions.is_empty() {
@@ -168,15 +168,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_read_and_written() {
+    fn a_schedule_round_trips_through_its_file_format() {
         let text = "# by hand\n\naccidents: as listed\nx 1 from 0 to 1: lost\nx 1 from 0 to 1: again after 400 ms\n";
         let schedule = Schedule::parse(text).expect("it is right");
         assert_eq!(
-            schedule.find("x 1 from 0 to 1", Verb::Again),
+            schedule.find("x 1 from 0 to 1", ScheduleAction::Again),
             Some((1, Duration::from_millis(400)))
         );
-        assert_eq!(schedule.find("x 1 from 0 to 1", Verb::Waits), None);
-        assert_eq!(schedule.find("x 2 from 0 to 1", Verb::Lost), None);
+        assert_eq!(schedule.find("x 1 from 0 to 1", ScheduleAction::Waits), None);
+        assert_eq!(schedule.find("x 2 from 0 to 1", ScheduleAction::Lost), None);
         assert_eq!(schedule.to_string(), text.replace("# by hand\n\n", ""));
     }
 
@@ -185,7 +185,7 @@ mod tests {
         let schedule = Schedule::new(Vec::new()).with_only_listed_faults(true);
         assert_eq!(schedule.to_string(), "accidents: as listed\n");
         let by_hand = Schedule::parse("Accidents: as listed\nServers: 3").expect("it is right");
-        assert_eq!((by_hand.has_only_listed_faults(), by_hand.servers()), (true, Some(3)));
+        assert_eq!((by_hand.has_only_listed_faults(), by_hand.server_count()), (true, Some(3)));
     }
 
     #[test]

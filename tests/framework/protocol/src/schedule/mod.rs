@@ -24,6 +24,6 @@ mod decision;
 mod list;
 mod shrinking;
 
-pub use decision::{Decision, DecisionError, Verb};
+pub use decision::{Decision, DecisionError, ScheduleAction};
 pub use list::{BYTES_MAX, ParseError, Schedule};
 pub use shrinking::ListShrinker;

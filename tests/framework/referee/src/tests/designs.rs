@@ -97,7 +97,7 @@ fn installing_the_snapshot_of_an_old_leader_breaks_figure_13() {
 }
 
 #[test]
-fn a_finding_names_both_rules_if_a_stale_request_may_explain_the_log() {
+fn both_rules_are_reported_if_a_stale_request_may_have_changed_the_log() {
     let mut run = group_after_snapshot_from_old_leader();
     run.exchange_append_entries(1, 2, &append_request(2, (9, 1), &[2], 0), true);
     let finding = &run.found[0];
@@ -140,7 +140,7 @@ fn an_entry_without_a_command_makes_the_applied_index_unknown() {
 
 /// Some designs accept every heartbeat of the current leader without looking at the log.
 #[test]
-fn an_unchecked_heartbeat_says_nothing_about_the_log() {
+fn an_accepted_heartbeat_does_not_prove_that_the_logs_match() {
     let mut run = RefereedGroup::new();
     run.crash(1);
     run.elect(0, 2, (5, 1));

@@ -145,7 +145,7 @@ fn renamed_fields_never_cause_a_false_accusation() {
 /// The test uses messages in trace form, each with one fault, and Lab 2A messages, which may
 /// legitimately lack fields.
 #[test]
-fn a_field_under_another_name_is_reported() {
+fn a_field_with_an_unrecognized_name_is_reported() {
     // The fields of a complete AppendEntries request, as a trace records them.
     let complete =
         "term=1 leader_id=0 prev_log_index=0 prev_log_term=0 entries[(term=1)] leader_commit=0";

@@ -156,7 +156,7 @@ const FAILING_RUNS: &[RunWithExpectedSuspicion] = &[
 ///
 /// The test uses runs that end in a failure.
 #[test]
-fn a_failure_is_explained() {
+fn suspicious_behaviour_is_reported_only_when_a_test_fails() {
     for (number, (rule, at, run)) in FAILING_RUNS.iter().enumerate() {
         let mut watched = RefereedGroup::new();
         run(&mut watched);

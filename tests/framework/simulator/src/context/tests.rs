@@ -8,7 +8,7 @@ use super::{FailureKind, Sim, stream_seed};
 
 /// Different tests, and different stream names within one test, get different random seeds.
 #[test]
-fn streams_differ_by_test_and_name() {
+fn random_streams_differ_between_tests_and_between_stream_names() {
     let of = |test, stream| stream_seed(0, test, stream);
     assert_eq!(BTreeSet::from([of("A", "net"), of("B", "net"), of("A", "choices")]).len(), 3);
 }
@@ -16,7 +16,7 @@ fn streams_differ_by_test_and_name() {
 /// Every bit of the seed affects every source of randomness: the test's choices, the network and
 /// the order of tasks.
 #[test]
-fn every_bit_of_the_seed_counts() {
+fn every_bit_of_the_seed_affects_every_random_source() {
     let draws: [fn(&Sim) -> u64; 3] = [
         |sim| sim.rng("choices").next_u64(),
         |sim| sim.seed("net"),
@@ -33,10 +33,10 @@ fn every_bit_of_the_seed_counts() {
 /// Tasks that start at the same instant run in any order. Otherwise every race would have only one
 /// outcome. The test races two tasks repeatedly.
 #[tokio::test(start_paused = true)]
-async fn tasks_of_one_instant_run_in_any_order() {
+async fn tasks_started_at_the_same_instant_run_in_any_order() {
     let (sim, mut firsts) = (Sim::new_without_watchdog(1), BTreeSet::new());
     for _ in 0..30 {
-        let (first, second) = (sim.scatter(), sim.scatter());
+        let (first, second) = (sim.yield_randomly(), sim.yield_randomly());
         firsts.insert(tokio::select! {
             biased;
             () = first => 1,
@@ -48,11 +48,11 @@ async fn tasks_of_one_instant_run_in_any_order() {
 
 /// A report lists the steps in progress, and not those that have finished.
 #[tokio::test(start_paused = true)]
-async fn a_failure_names_the_steps_that_are_under_way() {
+async fn a_failure_report_lists_the_steps_in_progress() {
     let sim = Sim::new_without_watchdog(1);
-    let _round = sim.step("round 1");
-    drop(sim.step("connect"));
-    let _wait = sim.step("wait");
+    let _round = sim.begin_step("round 1");
+    drop(sim.begin_step("connect"));
+    let _wait = sim.begin_step("wait");
     sim.note_failure(FailureKind::Check, "a value is missing".into(), "", 0);
     let steps = sim.failure().expect("it has failed").step;
     let steps: Vec<&str> =

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use protocol::{Clock, Play, RunSpec};
+use protocol::{Clock, FaultSelection, RunSpec};
 
 use super::Sim;
 use crate::{checks::Checks, scheduler::Scheduler, wire::RunOutput};
@@ -56,7 +56,7 @@ impl Sim {
             trace: protocol::TraceMode::Off,
             wall_limit_seconds: f64::INFINITY,
             seconds_max: None,
-            play: Play::Chance,
+            play: FaultSelection::Chance,
             strict: true,
         };
         Sim::new(spec, "", RunOutput::terminal(), Checks::new(true), scheduler)

@@ -14,13 +14,13 @@ use std::{borrow::Cow, collections::HashMap, fs, io, path::PathBuf, sync::Arc, t
 
 use labrpc::{Chance, Draw};
 use protocol::{
-    Clock, Failure, Play, RunSpec,
-    schedule::{Decision, Schedule, Verb},
+    Clock, Failure, FaultSelection, RunSpec,
+    schedule::{Decision, Schedule, ScheduleAction},
 };
 
 use crate::lock::Lock;
 
-pub use self::timetable::{Act, Due};
+pub use self::timetable::{TimedAction, TimedActionKind};
 use self::{played::FollowedSchedule, search::ScheduleSearch};
 
 /// A fault that a schedule applies to a server.
@@ -73,8 +73,9 @@ enum SchedulerMode {
 
 /// Returns the longest message delay among these decisions.
 fn longest_delay(decisions: &[Decision]) -> Duration {
-    let late =
-        decisions.iter().filter(|decision| matches!(decision.verb, Verb::Waits | Verb::Again));
+    let late = decisions
+        .iter()
+        .filter(|decision| matches!(decision.verb, ScheduleAction::Waits | ScheduleAction::Again));
     late.map(|decision| decision.time).max().unwrap_or_default()
 }
 
@@ -94,11 +95,11 @@ impl Scheduler {
         let mode = match &spec.play {
             // On the real clock, the same decisions do not reproduce the same run.
             _ if spec.clock == Clock::Real => return Ok(None),
-            Play::Chance => match own {
+            FaultSelection::Chance => match own {
                 Some(text) => SchedulerMode::Played(parse_schedule(text)?),
                 None => return Ok(None),
             },
-            Play::Noted(file) => match own {
+            FaultSelection::Noted(file) => match own {
                 // The test's own schedule already lists everything that would be recorded.
                 Some(text) => {
                     fs::write(file, text)?;
@@ -106,10 +107,10 @@ impl Scheduler {
                 }
                 None => SchedulerMode::Noted { file: file.clone(), decisions: Lock::default() },
             },
-            Play::Schedule(file) => {
+            FaultSelection::Schedule(file) => {
                 SchedulerMode::Played(FollowedSchedule::new(Schedule::open(file)?))
             }
-            Play::Search(order) => {
+            FaultSelection::Search(order) => {
                 SchedulerMode::Searched(Box::new(ScheduleSearch::new(order.clone())?))
             }
         };
@@ -158,9 +159,9 @@ impl Scheduler {
             SchedulerMode::Played(played) => played.listed_duration(moment, verb),
             SchedulerMode::Searched(search) => search.listed_duration(moment, verb),
         };
-        let crash = listed(Verb::Crash).map(|time| Fault::Crash(Some(time)));
-        let crash = crash.or_else(|| listed(Verb::NewDisk).map(Fault::NewDisk));
-        crash.or_else(|| listed(Verb::Cut).map(|time| Fault::Cut(Some(time))))
+        let crash = listed(ScheduleAction::Crash).map(|time| Fault::Crash(Some(time)));
+        let crash = crash.or_else(|| listed(ScheduleAction::NewDisk).map(Fault::NewDisk));
+        crash.or_else(|| listed(ScheduleAction::Cut).map(|time| Fault::Cut(Some(time))))
     }
 
     /// Records that servers save to disks, which can be replaced.
@@ -193,7 +194,7 @@ impl Scheduler {
     }
 
     /// Records that one of the schedule's timed actions happens now.
-    pub(crate) fn record_action_start(&self, due: &Due) {
+    pub(crate) fn record_action_start(&self, due: &TimedAction) {
         if let SchedulerMode::Searched(search) = &self.mode {
             search.record_server_change();
         }
@@ -208,7 +209,11 @@ impl Scheduler {
         let about = format!("{kind} {number} of {server}");
         match &self.mode {
             SchedulerMode::Noted { decisions, .. } => {
-                decisions.lock().push(Decision::new(about, Verb::Happens, Duration::ZERO));
+                decisions.lock().push(Decision::new(
+                    about,
+                    ScheduleAction::Happens,
+                    Duration::ZERO,
+                ));
                 true
             }
             SchedulerMode::Played(played) => played.may_inject(&about),
@@ -230,9 +235,9 @@ impl Scheduler {
     }
 
     /// From now on, a search injects faults only into runs that have already had a fault.
-    pub(crate) fn forbid_first_faults(&self) {
+    pub(crate) fn inject_only_into_faulty_runs(&self) {
         if let SchedulerMode::Searched(search) = &self.mode {
-            search.forbid_first_faults();
+            search.inject_only_into_faulty_runs();
         }
     }
 
@@ -291,11 +296,11 @@ impl labrpc::Chooser for Scheduler {
         let about: Cow<'_, str> =
             if is_reply { format!("reply to {request}").into() } else { (&**request).into() };
         let verb = match chance {
-            Chance::Lost => Verb::Lost,
-            Chance::Takes => Verb::Takes,
-            Chance::Waits => Verb::Waits,
-            Chance::Again => Verb::Again,
-            Chance::Fails => Verb::Fails,
+            Chance::Lost => ScheduleAction::Lost,
+            Chance::Takes => ScheduleAction::Takes,
+            Chance::Waits => ScheduleAction::Waits,
+            Chance::Again => ScheduleAction::Again,
+            Chance::Fails => ScheduleAction::Fails,
         };
         match &self.mode {
             SchedulerMode::Noted { decisions, .. } => {
@@ -305,13 +310,15 @@ impl labrpc::Chooser for Scheduler {
                 draw.drawn
             }
             SchedulerMode::Played(played) => match played.listed_duration(&about, verb) {
-                None if verb == Verb::Takes => played.slow_server_delay(request).or(draw.calm),
+                None if verb == ScheduleAction::Takes => {
+                    played.slow_server_delay(request).or(draw.calm)
+                }
                 listed => listed.or(draw.calm),
             },
             SchedulerMode::Searched(search) => {
                 // Branch only when asked whether the message is lost, because that is the first
                 // decision about every message that has a reachable recipient.
-                if verb == Verb::Lost && search.may_find_new_state(request) {
+                if verb == ScheduleAction::Lost && search.may_find_new_state(request) {
                     let faults = match is_reply {
                         true => search::REPLY_FAULTS,
                         false if about.contains(" from client ") => search::CLIENT_REQUEST_FAULTS,
@@ -320,7 +327,7 @@ impl labrpc::Chooser for Scheduler {
                     search.fork_for_each_fault(&about, faults);
                 }
                 match search.listed_duration(&about, verb) {
-                    None if verb == Verb::Takes => {
+                    None if verb == ScheduleAction::Takes => {
                         search.base_schedule.slow_server_delay(request).or(draw.calm)
                     }
                     listed => listed.or(draw.calm),

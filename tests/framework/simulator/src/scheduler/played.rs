@@ -2,7 +2,7 @@
 
 use std::{ops::Range, time::Duration};
 
-use protocol::schedule::{Schedule, Verb};
+use protocol::schedule::{Schedule, ScheduleAction};
 use tokio::time::Instant;
 
 use crate::lock::Lock;
@@ -26,12 +26,12 @@ impl FollowedSchedule {
     pub(super) fn new(schedule: Schedule) -> Self {
         let met = Lock::new(vec![false; schedule.decisions().len()]);
         let decisions = schedule.decisions().iter().enumerate();
-        let slow = decisions.filter(|(_, decision)| decision.verb == Verb::Slow).filter_map(
-            |(place, decision)| {
+        let slow = decisions
+            .filter(|(_, decision)| decision.verb == ScheduleAction::Slow)
+            .filter_map(|(place, decision)| {
                 let (server, from) = decision.subject_and_time()?;
                 Some((place, server.to_owned(), from..from + decision.time))
-            },
-        );
+            });
         let slow: Vec<_> = slow.collect();
         let needs_names = !slow.is_empty()
             || schedule.decisions().iter().any(|decision| decision.subject_and_time().is_none());
@@ -67,7 +67,7 @@ impl FollowedSchedule {
 
     /// Returns the duration of the schedule's decision with this subject and verb, and marks that
     /// decision as having taken effect. Returns `None` if the schedule has no such decision.
-    pub(super) fn listed_duration(&self, about: &str, verb: Verb) -> Option<Duration> {
+    pub(super) fn listed_duration(&self, about: &str, verb: ScheduleAction) -> Option<Duration> {
         let (place, time) = self.schedule.find(about, verb)?;
         self.met.lock()[place] = true;
         Some(time)
@@ -80,7 +80,7 @@ impl FollowedSchedule {
 
     /// Returns whether the test may inject its own fault with this name, such as `crash 2 of 0`.
     pub(super) fn may_inject(&self, about: &str) -> bool {
-        self.listed_duration(about, Verb::Happens).is_some()
+        self.listed_duration(about, ScheduleAction::Happens).is_some()
             || !self.schedule.has_only_listed_faults()
     }
 

@@ -37,8 +37,8 @@ use std::{
 };
 
 use protocol::{
-    Failure, FailureKind, Line, SearchOrder, Searched,
-    schedule::{Decision, Schedule, Verb},
+    Failure, FailureKind, JsonLine, SearchParameters, SearchReport,
+    schedule::{Decision, Schedule, ScheduleAction},
 };
 
 use super::{AllowedFaults, played::FollowedSchedule, repeated::RepeatDetector};
@@ -52,7 +52,7 @@ use crate::{
 };
 
 /// Possible faults, each with its time in milliseconds.
-type FaultChoices = &'static [(Verb, u64)];
+type FaultChoices = &'static [(ScheduleAction, u64)];
 
 /// A delay long enough for the servers to move on and finish the next election.
 const LONG_DELAY_MS: u64 = 800;
@@ -63,32 +63,36 @@ const SHORT_DELAY_MS: u64 = 300;
 const LONG_OUTAGE_MS: u64 = 1000;
 
 /// The faults that a search tries on a request.
-pub(super) const REQUEST_FAULTS: FaultChoices =
-    &[(Verb::Lost, 0), (Verb::Waits, LONG_DELAY_MS), (Verb::Again, LONG_DELAY_MS)];
+pub(super) const REQUEST_FAULTS: FaultChoices = &[
+    (ScheduleAction::Lost, 0),
+    (ScheduleAction::Waits, LONG_DELAY_MS),
+    (ScheduleAction::Again, LONG_DELAY_MS),
+];
 /// The faults that a search tries on a client's request. A duplicate may also arrive while the
 /// client is waiting for the reply to its next request.
 pub(super) const CLIENT_REQUEST_FAULTS: FaultChoices = &[
-    (Verb::Lost, 0),
-    (Verb::Waits, LONG_DELAY_MS),
-    (Verb::Again, SHORT_DELAY_MS),
-    (Verb::Again, LONG_DELAY_MS),
+    (ScheduleAction::Lost, 0),
+    (ScheduleAction::Waits, LONG_DELAY_MS),
+    (ScheduleAction::Again, SHORT_DELAY_MS),
+    (ScheduleAction::Again, LONG_DELAY_MS),
 ];
 /// The faults that a search tries on a reply.
-pub(super) const REPLY_FAULTS: FaultChoices = &[(Verb::Lost, 0), (Verb::Waits, LONG_DELAY_MS)];
+pub(super) const REPLY_FAULTS: FaultChoices =
+    &[(ScheduleAction::Lost, 0), (ScheduleAction::Waits, LONG_DELAY_MS)];
 /// The faults that a search tries on a server. After the short crash, the server still receives the
 /// others' messages from the same term. During the long crash, they move on without it.
 pub(super) const SERVER_FAULTS: FaultChoices = &[
-    (Verb::Crash, 20),
-    (Verb::Crash, LONG_OUTAGE_MS),
-    (Verb::NewDisk, 20),
-    (Verb::NewDisk, LONG_OUTAGE_MS),
-    (Verb::Cut, LONG_OUTAGE_MS),
+    (ScheduleAction::Crash, 20),
+    (ScheduleAction::Crash, LONG_OUTAGE_MS),
+    (ScheduleAction::NewDisk, 20),
+    (ScheduleAction::NewDisk, LONG_OUTAGE_MS),
+    (ScheduleAction::Cut, LONG_OUTAGE_MS),
 ];
 
 /// A search through all schedules with a given number of faults.
 #[derive(Debug)]
 pub(super) struct ScheduleSearch {
-    order: SearchOrder,
+    order: SearchParameters,
     /// The base schedule that every run follows, before and after the search begins.
     pub(super) base_schedule: FollowedSchedule,
     until: Instant,
@@ -118,7 +122,7 @@ struct ProcessState {
 }
 
 impl ScheduleSearch {
-    pub(super) fn new(order: SearchOrder) -> io::Result<Self> {
+    pub(super) fn new(order: SearchParameters) -> io::Result<Self> {
         let schedule = match &order.start {
             Some(start) => Schedule::open(&start.schedule)?,
             None => Schedule::default(),
@@ -191,7 +195,7 @@ impl ScheduleSearch {
     /// test repeats earlier steps so that those faults can show their effects. A first fault here
     /// would be equivalent to one that was tried earlier, except that the logs have a few more
     /// entries.
-    pub(super) fn forbid_first_faults(&self) {
+    pub(super) fn inject_only_into_faulty_runs(&self) {
         self.here.lock().is_new = self.order.unreduced;
     }
 
@@ -207,7 +211,7 @@ impl ScheduleSearch {
 
     /// Returns the duration of the fault with this subject and verb, if this process has injected
     /// it or the base schedule lists it.
-    pub(super) fn listed_duration(&self, about: &str, verb: Verb) -> Option<Duration> {
+    pub(super) fn listed_duration(&self, about: &str, verb: ScheduleAction) -> Option<Duration> {
         let mut here = self.here.lock();
         let fault = here.faults.iter().find(|fault| fault.verb == verb && fault.about == about);
         let time = fault.map(|fault| fault.time);
@@ -229,10 +233,10 @@ impl ScheduleSearch {
         let may_crash = here.allowed == AllowedFaults::All;
         let has_spare = may_crash
             && here.have_disks
-            && here.faults.iter().all(|fault| fault.verb != Verb::NewDisk);
+            && here.faults.iter().all(|fault| fault.verb != ScheduleAction::NewDisk);
         let is_possible = |verb| match verb {
-            Verb::Crash => may_crash,
-            Verb::NewDisk => has_spare,
+            ScheduleAction::Crash => may_crash,
+            ScheduleAction::NewDisk => has_spare,
             _ => true,
         };
         // Skip faults that the base schedule already lists.
@@ -313,14 +317,14 @@ impl ScheduleSearch {
     fn end_with_failure(&self, faults: Vec<Decision>, failure: Failure) {
         self.board.record_failure();
         if self.board.end_search() {
-            self.write_report(&Searched::Found {
+            self.write_report(&SearchReport::Found {
                 schedule: Schedule::new(faults).to_string(),
                 failure,
             });
         }
     }
 
-    fn write_report(&self, what: &Searched) {
+    fn write_report(&self, what: &SearchReport) {
         let file = OpenOptions::new().append(true).create(true).open(&self.order.report);
         if let Err(error) = file.and_then(|mut file| file.write_all(&what.to_line())) {
             eprintln!("error: {} cannot be written: {error}", self.order.report.display());
@@ -343,7 +347,10 @@ impl ScheduleSearch {
             fork::exit();
         }
         let is_whole = !self.is_over();
-        self.write_report(&Searched::Ended { tried: self.board.tried_schedule_count(), is_whole });
+        self.write_report(&SearchReport::Ended {
+            tried: self.board.tried_schedule_count(),
+            is_whole,
+        });
         if self.board.has_failed() {
             return Some(self.read_reported_failure());
         }
@@ -360,8 +367,8 @@ impl ScheduleSearch {
     /// Reads the failure of the failing schedule from the report file.
     fn read_reported_failure(&self) -> Failure {
         let text = fs::read_to_string(&self.order.report).unwrap_or_default();
-        let found = text.lines().find_map(|line| match Searched::from_line(line.as_bytes()) {
-            Ok(Searched::Found { schedule, failure }) => Some((schedule, failure)),
+        let found = text.lines().find_map(|line| match SearchReport::from_line(line.as_bytes()) {
+            Ok(SearchReport::Found { schedule, failure }) => Some((schedule, failure)),
             _ => None,
         });
         match found {

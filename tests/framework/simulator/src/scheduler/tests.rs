@@ -1,7 +1,7 @@
 //! Tests that servers and messages behave as a schedule specifies.
 
 use labrpc::Chooser as _;
-use protocol::{FailureKind, SearchOrder};
+use protocol::{FailureKind, SearchParameters};
 
 use super::*;
 use crate::context::Sim;
@@ -31,8 +31,8 @@ async fn a_schedule_injects_server_faults_at_given_times() {
         "reconnect",
     ];
     let schedule: String = lines.iter().map(|act| format!("0 at 7 ms: {act}\n")).collect();
-    let acts: Vec<Act> =
-        Sim::new_with_schedule(&schedule).timetable().into_iter().map(|due| due.act).collect();
+    let acts: Vec<TimedActionKind> =
+        Sim::new_with_schedule(&schedule).timed_actions().into_iter().map(|due| due.act).collect();
     let expected = [
         Fault::Crash(Some(5 * MS)),
         Fault::NewDisk(5 * MS),
@@ -42,7 +42,7 @@ async fn a_schedule_injects_server_faults_at_given_times() {
         Fault::Restart,
         Fault::Reconnect,
     ];
-    assert_eq!(acts, expected.map(Act::Fault));
+    assert_eq!(acts, expected.map(TimedActionKind::Fault));
 }
 
 /// A slow server is slow in both directions and only for the given time, and no other server is
@@ -101,7 +101,7 @@ fn faults_are_random_on_the_real_clock() {
 fn every_fault_is_recorded() {
     let file = std::env::temp_dir().join(format!("lab-noted-{}", std::process::id()));
     let spec = RunSpec {
-        play: Play::Noted(file.clone()),
+        play: FaultSelection::Noted(file.clone()),
         ..Sim::new_without_watchdog(1).shared.spec.clone()
     };
     let noted = || fs::read_to_string(&file).expect("it is there");
@@ -139,8 +139,8 @@ fn every_fault_is_recorded() {
 }
 
 /// Returns a one-minute search for this many faults, in which no fault is allowed yet.
-fn search_parameters(faults: usize) -> SearchOrder {
-    SearchOrder {
+fn search_parameters(faults: usize) -> SearchParameters {
+    SearchParameters {
         faults,
         share: 0,
         shares: 1,
@@ -154,7 +154,7 @@ fn search_parameters(faults: usize) -> SearchOrder {
 }
 
 /// Returns a search with this base schedule.
-fn search_scheduler(order: SearchOrder, schedule: &str) -> Scheduler {
+fn search_scheduler(order: SearchParameters, schedule: &str) -> Scheduler {
     let mut search = ScheduleSearch::new(order).expect("shared memory can be allocated");
     search.base_schedule = parse_schedule(schedule).expect("a schedule");
     Scheduler { numbers: Lock::default(), mode: SchedulerMode::Searched(Box::new(search)) }
@@ -182,7 +182,7 @@ async fn a_search_tries_faults_on_a_repeated_message_after_a_server_changes() {
         |scheduler| assert_eq!(scheduler.fault_at("0 after save 1"), None),
         |scheduler| {
             scheduler.record_action_start(
-                &scheduler.followed_schedule().expect("a schedule").timetable()[0],
+                &scheduler.followed_schedule().expect("a schedule").timed_actions()[0],
             );
         },
         |scheduler| assert_eq!(scheduler.allow_faults(AllowedFaults::None), Duration::ZERO),
@@ -238,7 +238,7 @@ async fn a_test_waits_for_the_longest_delayed_message() {
     }
     let acts = Sim::new_with_schedule("0 at 1500 ms: crash\n0 at 3200 ms: restart\n");
     assert_eq!(
-        [Sim::new_with_schedule(""), acts].map(|sim| sim.stage_time().as_millis()),
+        [Sim::new_with_schedule(""), acts].map(|sim| sim.scheduled_test_duration().as_millis()),
         [2500, 5000]
     );
 }
@@ -252,8 +252,8 @@ async fn a_search_reports_its_results() {
         sim.note_failure(kind, "it fails".to_owned(), "", 0);
         sim.failure()
     };
-    let no_time = SearchOrder { seconds: 0.0, ..search_parameters(1) };
-    let all_in_no_time = SearchOrder { to_the_end: true, ..no_time.clone() };
+    let no_time = SearchParameters { seconds: 0.0, ..search_parameters(1) };
+    let all_in_no_time = SearchParameters { to_the_end: true, ..no_time.clone() };
     for (order, first, found, is_whole) in [
         (no_time, None, None, false),
         (all_in_no_time, None, Some(FailureKind::Machine), false),

@@ -3,26 +3,26 @@
 
 use std::time::Duration;
 
-use protocol::schedule::{Decision, Verb};
+use protocol::schedule::{Decision, ScheduleAction};
 
 use super::{Fault, played::FollowedSchedule};
 
 /// An action that is due at a given time.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Due {
+pub struct TimedAction {
     /// The time on the run's clock.
     pub at: Duration,
     /// The subject: a server, a link (`0 to 2`) or a client.
     pub subject: String,
     /// What happens.
-    pub act: Act,
+    pub act: TimedActionKind,
     /// The action's index in the schedule.
     place: usize,
 }
 
 /// What a schedule does at a given time.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Act {
+pub enum TimedActionKind {
     /// A fault of a server or a link.
     Fault(Fault),
     /// A client's call.
@@ -31,49 +31,49 @@ pub enum Act {
 
 impl FollowedSchedule {
     /// Returns all actions that have a fixed time.
-    pub(crate) fn timetable(&self) -> Vec<Due> {
+    pub(crate) fn timed_actions(&self) -> Vec<TimedAction> {
         let decisions = self.schedule.decisions().iter().enumerate();
         decisions.filter_map(|(place, decision)| to_timed_action(place, decision)).collect()
     }
 
     /// Records that the action happens now.
-    pub(crate) fn record_action_start(&self, due: &Due) {
+    pub(crate) fn record_action_start(&self, due: &TimedAction) {
         self.met.lock()[due.place] = true;
     }
 
     /// Returns whether the schedule gives any server a new disk.
     pub(crate) fn needs_disks(&self) -> bool {
-        self.schedule.decisions().iter().any(|decision| decision.verb == Verb::NewDisk)
+        self.schedule.decisions().iter().any(|decision| decision.verb == ScheduleAction::NewDisk)
     }
 
     /// Returns the number of servers for a test that does not fix it.
     pub(crate) fn server_count(&self) -> Option<usize> {
-        self.schedule.servers()
+        self.schedule.server_count()
     }
 }
 
 /// Converts the decision at index `place` of a schedule to a timed action. Returns `None` if it is
 /// not one.
-fn to_timed_action(place: usize, decision: &Decision) -> Option<Due> {
+fn to_timed_action(place: usize, decision: &Decision) -> Option<TimedAction> {
     let (subject, at) = decision.subject_and_time()?;
     let act = match decision.verb {
-        Verb::Crash => Act::Fault(Fault::Crash(Some(decision.time))),
-        Verb::NewDisk => Act::Fault(Fault::NewDisk(decision.time)),
-        Verb::Cut => Act::Fault(Fault::Cut(Some(decision.time))),
-        Verb::Down => Act::Fault(Fault::Crash(None)),
-        Verb::Off => Act::Fault(Fault::Cut(None)),
-        Verb::Restart => Act::Fault(Fault::Restart),
-        Verb::Reconnect => Act::Fault(Fault::Reconnect),
-        Verb::Calls => Act::Call(decision.text.clone()),
-        Verb::Lost
-        | Verb::Takes
-        | Verb::Waits
-        | Verb::Again
-        | Verb::Fails
-        | Verb::Happens
-        | Verb::Slow => {
+        ScheduleAction::Crash => TimedActionKind::Fault(Fault::Crash(Some(decision.time))),
+        ScheduleAction::NewDisk => TimedActionKind::Fault(Fault::NewDisk(decision.time)),
+        ScheduleAction::Cut => TimedActionKind::Fault(Fault::Cut(Some(decision.time))),
+        ScheduleAction::Down => TimedActionKind::Fault(Fault::Crash(None)),
+        ScheduleAction::Off => TimedActionKind::Fault(Fault::Cut(None)),
+        ScheduleAction::Restart => TimedActionKind::Fault(Fault::Restart),
+        ScheduleAction::Reconnect => TimedActionKind::Fault(Fault::Reconnect),
+        ScheduleAction::Calls => TimedActionKind::Call(decision.text.clone()),
+        ScheduleAction::Lost
+        | ScheduleAction::Takes
+        | ScheduleAction::Waits
+        | ScheduleAction::Again
+        | ScheduleAction::Fails
+        | ScheduleAction::Happens
+        | ScheduleAction::Slow => {
             return None;
         }
     };
-    Some(Due { at, subject: subject.to_owned(), act, place })
+    Some(TimedAction { at, subject: subject.to_owned(), act, place })
 }

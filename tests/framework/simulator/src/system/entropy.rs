@@ -126,7 +126,7 @@ mod tests {
     /// Every bit of the seed matters, so no two seeds give the same run through truncation. The
     /// test flips each bit.
     #[test]
-    fn every_bit_of_the_seed_counts() {
+    fn every_bit_of_the_seed_affects_system_randomness() {
         let draw = |seed| {
             std::thread::spawn(move || {
                 seed_this_thread(seed);

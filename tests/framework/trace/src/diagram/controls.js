@@ -35,7 +35,7 @@ const showWholeRun = () => showRange(-endPosition() * 0.02, endPosition() * 1.02
 
 // Selects the event with index `at`, and centers it unless it is already well inside the view. If
 // the event is folded, folding is turned off first.
-function goTo(at) {
+function goToEvent(at) {
   if (isFolded(at)) setFold(false);
   const width = (view.width - GUTTER_WIDTH) / view.scale, position = positionOfEvent(at);
   if (position < view.left + width * 0.05 || position > view.left + width * 0.95) view.left = position - width / 2;

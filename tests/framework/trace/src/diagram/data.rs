@@ -183,7 +183,7 @@ fn event_columns(events: &[&Event], topics: &[usize], lanes: &Lanes, said: &mut 
         let (label, detail) = if is_message {
             (name, nothing)
         } else {
-            (strings.intern(&*event.label()), strings.intern(&*event.detail()))
+            (strings.intern(&*event.label()), strings.intern(&*event.format_details()))
         };
         let state = reported_raft_state(event, strings)
             .map_or(-1, |state| index_to_i64(states.intern(&state)));

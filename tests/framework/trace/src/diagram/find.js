@@ -1,6 +1,8 @@
 // Navigation to the next event, the next wrong event or the next search result, on all servers or
 // on one.
 
+// Returns whether the event with index `at` is in the lane to which navigation is restricted.
+// Returns true if navigation is not restricted.
 const isOnLane = (at) => view.lane === null || ev.lane[at] === view.lane;
 // Returns whether the servers emit no events with their logs. If so, navigation steps through their
 // messages instead.
@@ -12,7 +14,7 @@ const isNavigationStop = (at) => (!isHop[at] || serversReportNoLogs()) && !isFol
 // such an event.
 function selectNextEvent(direction, isGoal = isNavigationStop) {
   let at = view.selected ?? (view.cursor === null ? -1 : lowerBound(positions(), view.cursor) - (direction > 0 ? 1 : 0));
-  for (at += direction; at >= 0 && at < COUNT; at += direction) if (isGoal(at)) { goTo(at); return true; }
+  for (at += direction; at >= 0 && at < COUNT; at += direction) if (isGoal(at)) { goToEvent(at); return true; }
   return false;
 }
 
@@ -28,7 +30,7 @@ function stepWithWraparound(direction, isGoal) {
 
 const selectNextElection = () => selectNextEvent(1, isElection);
 const selectNextSuspect = (direction) => stepWithWraparound(direction, (at) => suspectAt.has(at));
-const showFailure = () => { if (data.failure !== null) goTo(data.failure); };
+const showFailure = () => { if (data.failure !== null) goToEvent(data.failure); };
 
 // Restricts navigation to the next server in `direction`. After the last server, navigation covers
 // all servers again.

@@ -87,7 +87,7 @@ function loadRunData(page) {
   isHop = flagMessageSteps();
   stated = eventsByLane((at) => ev.state[at] >= 0);
   shown = eventsByLane((at) => !isHop[at]);
-  rowOf = operationRows();
+  rowOf = assignOperationRows();
   rows = operations.length ? 1 + rowOf.reduce((most, row) => Math.max(most, row), 0) : 0;
   // Topics that the user has hidden stay hidden in the new run.
   if (topicShown.length !== data.topics.length) topicShown = data.topics.map(() => true);
@@ -173,7 +173,9 @@ function eventsByLane(isWanted) {
 // Client operations overlap, so each gets the first free row. If all rows are taken, they share the
 // last one.
 const OPERATION_ROWS_MAX = 6;
-function operationRows() {
+// Returns a row number for each client operation, so that overlapping operations get separate rows
+// while rows are free.
+function assignOperationRows() {
   const until = [];
   return operations.map((operation) => {
     const [from, to] = [plain[operation.from], operation.to === null ? Infinity : plain[operation.to]];

@@ -8,7 +8,7 @@ use crate::{
     Event, EventKind, Trace,
     invariants::{
         Invariants,
-        suspect::{Finding, find_non_linearizable_answer},
+        suspect::{BadEvent, find_non_linearizable_answer},
     },
     words::{DISPLAYED_VALUE_CHARACTERS_MAX, truncate_with_ellipsis},
 };
@@ -29,10 +29,10 @@ pub(super) fn find_suspect_events(trace: &Trace, order: &[&Event]) -> Vec<Suspec
     let broken = trace.events.iter().enumerate().filter_map(|(event, fields)| {
         let violation =
             invariants.observe(fields).filter(|violation| known.insert(violation.rule))?;
-        Some(Finding { event, why: violation.message() })
+        Some(BadEvent { event, why: violation.message() })
     });
     let placed =
-        broken.chain(find_non_linearizable_answer(trace)).filter_map(|Finding { event, why }| {
+        broken.chain(find_non_linearizable_answer(trace)).filter_map(|BadEvent { event, why }| {
             let at = order.iter().position(|other| other.line == trace.events[event].line)?;
             Some(Suspect { at, why: truncate_with_ellipsis(&why, DISPLAYED_VALUE_CHARACTERS_MAX) })
         });

@@ -61,7 +61,7 @@ fn lane_names(page: &Value) -> Vec<&str> {
 
 /// A 64-bit seed is preserved, and times and line numbers are stored as differences.
 #[test]
-fn events_become_columns() {
+fn events_are_stored_as_columns_of_differences() {
     let page = page_data_of_events(&[
         server_event(5, "1", "CRASH", "crash"),
         server_event(25, "0", "CRASH", "start"),

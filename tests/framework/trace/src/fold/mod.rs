@@ -27,7 +27,7 @@ pub enum Row {
     /// An event, by its index.
     Event(usize),
     /// Events that are omitted.
-    Folded(Folded),
+    Folded(FoldedEvents),
 }
 
 impl Row {
@@ -42,7 +42,7 @@ impl Row {
 
 /// A sequence of events that is omitted, because each repeats an event that is shown.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Folded {
+pub struct FoldedEvents {
     /// The indexes of the omitted events.
     pub events: Vec<usize>,
     /// A summary of how many events were omitted, of which kinds, and over how much time.
@@ -114,7 +114,7 @@ impl FoldingState {
         if let Some(text) = tally::summarize_repeated_events(
             &repeated.iter().map(|&index| events[index]).collect::<Vec<_>>(),
         ) {
-            self.rows.push(Row::Folded(Folded { text, events: repeated }));
+            self.rows.push(Row::Folded(FoldedEvents { text, events: repeated }));
         } else {
             self.rows.extend(repeated.into_iter().map(Row::Event));
         }
@@ -129,7 +129,7 @@ impl FoldingState {
         let text = tally::summarize_startup_events(boot.iter().map(|&index| events[index]));
         // Insert the folded row before the test's title, which may have been emitted while the
         // servers were starting.
-        self.rows.insert(0, Row::Folded(Folded { text, events: boot }));
+        self.rows.insert(0, Row::Folded(FoldedEvents { text, events: boot }));
     }
 }
 

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Folded, Row, fold_events};
+use super::{FoldedEvents, Row, fold_events};
 use crate::Event;
 
 fn events_from_json(list: &[Value]) -> Vec<Event> {
@@ -37,7 +37,7 @@ fn event_indices(rows: &[Row]) -> Vec<usize> {
         .collect()
 }
 
-fn folded_rows(rows: &[Row]) -> Vec<&Folded> {
+fn folded_rows(rows: &[Row]) -> Vec<&FoldedEvents> {
     rows.iter()
         .filter_map(|row| match row {
             Row::Folded(folded) => Some(folded),

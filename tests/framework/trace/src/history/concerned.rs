@@ -10,7 +10,7 @@ const LINEARIZABILITY_FAILURE_PREFIX: &str = "Linearizability ";
 
 /// Returns the key, shard or client that the event at this index is about. For a failure, this is
 /// the key that a client has just read, or else the key for which a client has waited longest.
-pub fn by(trace: &Trace, index: usize) -> Option<Subject> {
+pub fn subject_of_event(trace: &Trace, index: usize) -> Option<Subject> {
     let event = trace.events.get(index)?;
     match event.kind() {
         EventKind::Calls { key, .. } | EventKind::IsAnswered { key, .. } => {

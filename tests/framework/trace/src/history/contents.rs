@@ -95,7 +95,8 @@ pub(super) struct Snapshot<'a> {
     pub(super) bytes: Vec<u8>,
 }
 
-/// A request or a reply that has arrived at another group.
+/// A request or a reply that one replica group has sent and another has received. It may carry a
+/// shard's data.
 pub(super) struct Transfer<'a> {
     pub(super) at: Moment,
     pub(super) from: &'a str,

@@ -77,14 +77,14 @@ impl Line {
     }
 
     /// Formats the line for printing.
-    pub fn printed(&self) -> String {
+    pub fn format_with_time(&self) -> String {
         format!("{:>10.6}  {}\n", self.micros as f64 / 1e6, self.text)
     }
 }
 
 /// Returns the last lines, at most `most` of them. Up to half of that number is reserved for lines
 /// about a shard's changes of owner and transfers, however long ago they happened.
-pub fn shortened<'a>(lines: &[&'a Line], most: usize) -> Vec<&'a Line> {
+pub fn last_lines_and_shard_moves<'a>(lines: &[&'a Line], most: usize) -> Vec<&'a Line> {
     let steps = lines.iter().filter(|line| line.is_step).count().min(most / 2);
     let mut room = [most - steps, steps];
     let mut kept: Vec<&Line> = lines
@@ -204,7 +204,7 @@ impl<'a> History<'a> {
 }
 
 /// The history that led to the first bad event of a run with shards.
-pub struct Way {
+pub struct HistoryBeforeFailure {
     /// The heading, which names the key and the shard that the history is about.
     pub heading: String,
     /// What happened to that key and shard, across all groups.
@@ -213,19 +213,22 @@ pub struct Way {
 
 /// Returns the history up to the first bad event, if that event is about a key or a shard of Lab
 /// 4B. The history is shortened to at most `most` lines.
-pub fn way(trace: &Trace, most: usize) -> Option<Way> {
+pub fn history_before_failure(trace: &Trace, most: usize) -> Option<HistoryBeforeFailure> {
     let found = suspect::find_first_bad_event(trace)?;
-    let subject = concerned::by(trace, found.event)?;
+    let subject = concerned::subject_of_event(trace, found.event)?;
     let history = History::new(trace);
     let lines = history.lines(&subject);
     let before: Vec<&Line> = lines.iter().filter(|line| line.event <= found.event).collect();
-    let lines: Vec<Line> = shortened(&before, most).into_iter().cloned().collect();
+    let lines: Vec<Line> = last_lines_and_shard_moves(&before, most).into_iter().cloned().collect();
     let is_there = history.has_shards() && !lines.is_empty();
-    is_there.then(|| Way { heading: history.heading(&subject).trim_end().to_owned(), lines })
+    is_there.then(|| HistoryBeforeFailure {
+        heading: history.heading(&subject).trim_end().to_owned(),
+        lines,
+    })
 }
 
 /// Returns the text of the failure's [`Diagnosis`], or an empty string if there is none.
-pub fn cause(trace: &Trace) -> String {
+pub fn diagnosis_text(trace: &Trace) -> String {
     diagnose(trace).map(|diagnosis| diagnosis.to_string()).unwrap_or_default()
 }
 

@@ -169,7 +169,7 @@ impl Evidence<'_> {
 
     /// Returns the Puts whose values are in `snapshot`, although their shards now belong to other
     /// groups.
-    fn foreign_puts<'s>(
+    fn puts_in_shards_of_other_groups<'s>(
         &'s self,
         snapshot: &'s Snapshot<'_>,
     ) -> impl Iterator<Item = &'s Call<'s>> {
@@ -208,7 +208,7 @@ impl Evidence<'_> {
         let (mut findings, mut groups, mut differing) =
             (Findings::default(), BTreeSet::new(), None);
         for kept in last_snapshots {
-            let puts: Vec<&Call<'_>> = self.foreign_puts(kept).collect();
+            let puts: Vec<&Call<'_>> = self.puts_in_shards_of_other_groups(kept).collect();
             let deleted =
                 puts.iter().find_map(|put| Some((put, self.snapshot_without_value(kept, put)?)));
             let deleted = deleted.filter(|_| differing.is_none());

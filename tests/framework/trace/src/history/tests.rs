@@ -110,7 +110,7 @@ fn shortening_keeps_the_last_lines_and_the_shard_moves() {
         let line = |event| Line { micros: 0, event, text: String::new(), is_step: event < steps };
         let lines: Vec<Line> = (0..20).map(line).collect();
         let all: Vec<&Line> = lines.iter().collect();
-        shortened(&all, 6).iter().map(|line| line.event).collect::<Vec<_>>()
+        last_lines_and_shard_moves(&all, 6).iter().map(|line| line.event).collect::<Vec<_>>()
     };
     assert_eq!(kept(0), [14, 15, 16, 17, 18, 19]);
     assert_eq!(kept(2), [0, 1, 16, 17, 18, 19]);

@@ -5,7 +5,7 @@
 
 use super::{
     Violation,
-    event::{ReportedState, ServerIndex},
+    event::{NumericServerId, ReportedState},
     persisted::SavedState,
     tables::Table,
     violation,
@@ -26,7 +26,7 @@ impl ElectionSafety {
     /// Records that `server` leads `term`.
     pub(super) fn check_leader(
         &mut self,
-        who: &ServerIndex,
+        who: &NumericServerId,
         server: &str,
         term: u64,
     ) -> Option<Violation> {
@@ -42,7 +42,7 @@ impl ElectionSafety {
 
     /// Forgets the server's votes that were not on disk when the power failed. Such a vote was
     /// never sent to the candidate, so the server may vote again.
-    pub(super) fn forget_unsaved_votes(&mut self, who: &ServerIndex, saved: &SavedState) {
+    pub(super) fn forget_unsaved_votes(&mut self, who: &NumericServerId, saved: &SavedState) {
         let is_saved =
             |term, vote| term < saved.term || term == saved.term && Some(vote) == saved.voted_for;
         self.votes.retain(|(server, term), vote| *server != who.server || is_saved(*term, *vote));

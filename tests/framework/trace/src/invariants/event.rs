@@ -6,7 +6,7 @@ use crate::{EventKind, Fields, Name};
 /// Identifies a server by numbers instead of its name, so that the checks need not compare strings
 /// for every event.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct ServerIndex {
+pub(super) struct NumericServerId {
     pub(super) server: usize,
     /// The server's group, which consists of the servers whose names differ only in the final
     /// number.
@@ -18,7 +18,7 @@ pub(super) struct ServerIndex {
 /// All server names seen so far.
 #[derive(Default)]
 pub(super) struct ServerNames {
-    servers: Table<String, ServerIndex>,
+    servers: Table<String, NumericServerId>,
     groups: Table<String, usize>,
     /// How many servers and groups have been seen, including those that were forgotten.
     server_count: usize,
@@ -27,14 +27,14 @@ pub(super) struct ServerNames {
 
 impl ServerNames {
     /// Returns the numbers that identify this server, and assigns them if the name is new.
-    pub(super) fn index_of(&mut self, server: &str) -> ServerIndex {
+    pub(super) fn index_of(&mut self, server: &str) -> NumericServerId {
         if let Some(known) = self.servers.get(server) {
             return *known;
         }
         let group = server.trim_end_matches(|c: char| c.is_ascii_digit());
         let place = server[group.len()..].parse().unwrap_or(0);
         let group = *self.groups.entry(group.to_owned()).or_insert(self.group_count);
-        let who = ServerIndex { server: self.server_count, group, place };
+        let who = NumericServerId { server: self.server_count, group, place };
         self.server_count += 1;
         self.group_count = self.group_count.max(group + 1);
         self.servers.insert(server.to_owned(), who);
@@ -51,7 +51,7 @@ impl ServerNames {
 
 /// A server's state after one of `raft`'s events, as that event reports it.
 pub(super) struct ReportedState<'a> {
-    pub(super) who: ServerIndex,
+    pub(super) who: NumericServerId,
     pub(super) server: &'a str,
     pub(super) topic: &'a str,
     pub(super) what: EventKind<'a>,

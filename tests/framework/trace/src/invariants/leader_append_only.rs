@@ -6,7 +6,7 @@
 
 use super::{
     Violation,
-    event::{ReportedState, ServerIndex},
+    event::{NumericServerId, ReportedState},
     tables::PerServer,
     violation,
 };
@@ -47,7 +47,7 @@ impl LeaderAppendOnly {
         violation
     }
 
-    pub(super) fn record_crash(&mut self, who: &ServerIndex) {
+    pub(super) fn record_crash(&mut self, who: &NumericServerId) {
         self.logs.remove(who.server);
     }
 }

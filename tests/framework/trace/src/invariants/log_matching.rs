@@ -7,7 +7,7 @@
 
 use super::{
     Violation,
-    event::{ReportedState, ServerIndex},
+    event::{NumericServerId, ReportedState},
     tables::Table,
     violation,
 };
@@ -19,7 +19,7 @@ const RULE: &str = "Log Matching (Figure 3, §5.3)";
 pub(super) struct LogMatching {
     /// Maps an entry's group, index and term to the preceding entry's term and the server that
     /// first reported it.
-    before: Table<(usize, u64, u64), (u64, ServerIndex)>,
+    before: Table<(usize, u64, u64), (u64, NumericServerId)>,
 }
 
 impl LogMatching {

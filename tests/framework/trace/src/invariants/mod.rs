@@ -84,16 +84,16 @@ use violation;
 
 /// Returns whether a live run checks events of this topic. The other events are numerous and add
 /// nothing about terms, votes, logs or commits. In a recorded trace, they are read anyway.
-pub fn is_checked(topic: &str) -> bool {
+pub fn is_topic_checked_live(topic: &str) -> bool {
     !matches!(topic, "NET" | "TEST" | "APPLY" | "TIMER")
 }
 
 /// Returns how many saves a server's storage has observed.
-pub type SaveCountReader = std::sync::Arc<dyn Fn() -> Seen + Send + Sync>;
+pub type SaveCountReader = std::sync::Arc<dyn Fn() -> SaveCounts + Send + Sync>;
 
 /// How many saves a server's storage has observed, and how many of them are durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Seen {
+pub struct SaveCounts {
     /// The total number of saves.
     pub saves: u64,
     /// How many of them would survive a power failure. `None` means all, because the storage is in
@@ -101,9 +101,9 @@ pub struct Seen {
     pub durable: Option<u64>,
 }
 
-impl From<u64> for Seen {
+impl From<u64> for SaveCounts {
     fn from(saves: u64) -> Self {
-        Seen { saves, durable: None }
+        SaveCounts { saves, durable: None }
     }
 }
 

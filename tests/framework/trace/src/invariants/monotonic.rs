@@ -5,7 +5,7 @@
 
 use super::{
     Violation,
-    event::{ReportedState, ServerIndex},
+    event::{NumericServerId, ReportedState},
     tables::PerServer,
     violation,
 };
@@ -27,7 +27,7 @@ impl MonotonicityCheck {
     /// Records that `server` reports `term`.
     pub(super) fn record_term(
         &mut self,
-        who: &ServerIndex,
+        who: &NumericServerId,
         server: &str,
         term: u64,
     ) -> Option<Violation> {
@@ -36,7 +36,7 @@ impl MonotonicityCheck {
     }
 
     /// Returns the term that a server last reported, or 0 if it has reported none.
-    pub(super) fn last_reported_term(&self, who: &ServerIndex) -> u64 {
+    pub(super) fn last_reported_term(&self, who: &NumericServerId) -> u64 {
         self.said.get(who.server).copied().unwrap_or(0)
     }
 
@@ -59,7 +59,11 @@ impl MonotonicityCheck {
     /// Records a crash, in which a server forgets only its commit index. `durable` is its term on
     /// disk, which may be older than a term that it was about to save and that no other server has
     /// seen.
-    pub(super) fn roll_back_to_durable_state(&mut self, who: &ServerIndex, durable: Option<u64>) {
+    pub(super) fn roll_back_to_durable_state(
+        &mut self,
+        who: &NumericServerId,
+        durable: Option<u64>,
+    ) {
         self.commits.remove(who.server);
         for terms in [&mut self.terms, &mut self.said] {
             if let (Some(durable), Some(term)) = (durable, terms.get_mut(who.server)) {
@@ -69,14 +73,14 @@ impl MonotonicityCheck {
     }
 
     /// Records that a server has crashed, which may explain why its term goes back.
-    pub(super) fn note_crash(&mut self, who: &ServerIndex) {
+    pub(super) fn note_crash(&mut self, who: &NumericServerId) {
         self.has_crashed.insert(who.server, ());
     }
 
     /// Returns a violation if the server's `term` is lower than its earlier term `before`.
     fn check_term_not_decreased(
         &self,
-        who: &ServerIndex,
+        who: &NumericServerId,
         server: &str,
         before: u64,
         term: u64,

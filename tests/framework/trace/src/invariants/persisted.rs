@@ -15,7 +15,7 @@ use std::collections::VecDeque;
 
 use super::{
     SaveCountReader, Violation,
-    event::{ReportedState, ServerIndex},
+    event::{NumericServerId, ReportedState},
     tables::PerServer,
     violation,
 };
@@ -76,7 +76,7 @@ pub(super) struct PersistenceCheck {
 
 impl PersistenceCheck {
     /// Registers a server's storage, or a copy that replaces it.
-    pub(super) fn register_storage(&mut self, who: &ServerIndex, saves: SaveCountReader) {
+    pub(super) fn register_storage(&mut self, who: &NumericServerId, saves: SaveCountReader) {
         match self.storages.get_mut(who.server) {
             Some(storage) => {
                 // Saves that the old storage has not observed are lost.
@@ -106,7 +106,7 @@ impl PersistenceCheck {
     }
 
     /// Records that the server's disk was replaced with an empty one.
-    pub(super) fn record_disk_replacement(&mut self, who: &ServerIndex) {
+    pub(super) fn record_disk_replacement(&mut self, who: &NumericServerId) {
         if let Some(storage) = self.storages.get_mut(who.server) {
             storage.replaced = Some(storage.durable_state());
             storage.announced.clear();
@@ -117,7 +117,7 @@ impl PersistenceCheck {
 
     /// Returns the state that would survive a power failure now, or `None` if the storage is in
     /// memory.
-    pub(super) fn state_on_disk(&mut self, who: &ServerIndex) -> Option<SavedState> {
+    pub(super) fn state_on_disk(&mut self, who: &NumericServerId) -> Option<SavedState> {
         let storage = self.storages.get_mut(who.server)?;
         (storage.saves)().durable?;
         Some(storage.durable_state())
@@ -126,7 +126,7 @@ impl PersistenceCheck {
     /// Records the crash of a server that runs on another thread. It may be between an event and
     /// its save, and may save more before it loses its storage. Returns the state that is certainly
     /// stored.
-    pub(super) fn record_crash_of_threaded_server(&mut self, who: &ServerIndex) -> SavedState {
+    pub(super) fn record_crash_of_threaded_server(&mut self, who: &NumericServerId) -> SavedState {
         let Some(storage) = self.storages.get_mut(who.server) else { return SavedState::default() };
         storage.is_unknown = true;
         storage.durable_state()
@@ -161,7 +161,7 @@ impl PersistenceCheck {
     /// Checks that a server that crashed in `term` has saved something.
     pub(super) fn check_saved_before_crash(
         &mut self,
-        who: &ServerIndex,
+        who: &NumericServerId,
         server: &str,
         term: u64,
     ) -> Option<Violation> {
@@ -247,7 +247,7 @@ impl PersistenceCheck {
     /// `None` if nothing is known about storage.
     fn count_supporting_servers(
         &mut self,
-        who: &ServerIndex,
+        who: &NumericServerId,
         holds: impl Fn(SavedState) -> bool,
     ) -> Option<SupportCounts> {
         let group = self.storages.iter_mut().filter(|(_, storage)| storage.group == who.group);

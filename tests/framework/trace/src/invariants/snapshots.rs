@@ -6,7 +6,7 @@
 
 use super::{
     Violation,
-    event::{ReportedState, ServerIndex},
+    event::{NumericServerId, ReportedState},
     tables::PerServer,
     violation,
 };
@@ -46,11 +46,11 @@ impl SnapshotCheck {
     /// Records a power failure during a disk write. The server may then restart from its previous
     /// snapshot, which is allowed because that snapshot and the log after it contain the same
     /// state.
-    pub(super) fn record_power_failure(&mut self, who: &ServerIndex) {
+    pub(super) fn record_power_failure(&mut self, who: &NumericServerId) {
         self.newest.remove(who.server);
     }
 
-    fn newest_snapshot_index(&self, who: &ServerIndex) -> u64 {
+    fn newest_snapshot_index(&self, who: &NumericServerId) -> u64 {
         self.newest.get(who.server).copied().unwrap_or(0)
     }
 }

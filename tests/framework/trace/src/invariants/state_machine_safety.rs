@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use super::{
     Violation,
-    event::{ReportedState, ServerIndex},
+    event::{NumericServerId, ReportedState},
     tables::PerServer,
     violation,
 };
@@ -22,7 +22,7 @@ struct CommittedEntry {
     term: u64,
     /// The earliest term in which a server considered the entry committed.
     in_term: u64,
-    by: ServerIndex,
+    by: NumericServerId,
 }
 
 #[derive(Default)]
@@ -45,7 +45,7 @@ impl StateMachineSafety {
     }
 
     /// Records a crash, after which the server commits again from its snapshot.
-    pub(super) fn record_crash(&mut self, who: &ServerIndex) {
+    pub(super) fn record_crash(&mut self, who: &NumericServerId) {
         self.compared.remove(who.server);
     }
 
@@ -72,7 +72,7 @@ impl StateMachineSafety {
     /// Returns the first entry after `last_index` that was committed before `term`.
     pub(super) fn first_committed_index_after(
         &self,
-        who: &ServerIndex,
+        who: &NumericServerId,
         last_index: u64,
         term: u64,
     ) -> Option<u64> {
@@ -84,7 +84,7 @@ impl StateMachineSafety {
     /// Returns the term of the entry at `index`, if it was committed before `term`.
     pub(super) fn term_of_committed_entry(
         &self,
-        who: &ServerIndex,
+        who: &NumericServerId,
         index: u64,
         term: u64,
     ) -> Option<u64> {

@@ -17,7 +17,7 @@ static TEST_FAILURE_PREFIX: &str = "here the test noticed: ";
 
 /// A bad event and the reason why it is bad.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Finding {
+pub struct BadEvent {
     /// Index of the event among [`Trace::events`].
     pub event: usize,
     /// What is wrong with it, and where the paper says so.
@@ -27,12 +27,12 @@ pub struct Finding {
 /// Returns the first event that violates an invariant, or else the first client answer that is not
 /// linearizable, or else the event at which the test failed. Returns `None` if there is no such
 /// event.
-pub fn find_first_bad_event(trace: &Trace) -> Option<Finding> {
+pub fn find_first_bad_event(trace: &Trace) -> Option<BadEvent> {
     let mut invariants = Invariants::default();
     trust_announced_saves(&mut invariants, trace);
     let broken = trace.events.iter().enumerate().find_map(|(event, fields)| {
         let violation = invariants.observe(fields)?;
-        Some(Finding { event, why: violation.message() })
+        Some(BadEvent { event, why: violation.message() })
     });
     broken.or_else(|| find_non_linearizable_answer(trace)).or_else(|| test_failure_finding(trace))
 }
@@ -41,7 +41,7 @@ pub fn find_first_bad_event(trace: &Trace) -> Option<Finding> {
 /// accused server at the time that the referee gives. Returns any other finding unchanged. The
 /// referee ends its line of a failure message with that time (`…, at 1.276 s`), which may be long
 /// before the test noticed.
-pub fn move_finding_to_cause(trace: &Trace, found: Finding) -> Finding {
+pub fn move_finding_to_cause(trace: &Trace, found: BadEvent) -> BadEvent {
     let earlier = || {
         let mut lines = found.why.strip_prefix(TEST_FAILURE_PREFIX)?.lines();
         let first = lines.next()?;
@@ -60,14 +60,14 @@ pub fn move_finding_to_cause(trace: &Trace, found: Finding) -> Finding {
             .iter()
             .rposition(|event| event.micros() <= micros && event.server() == server)?;
         (micros < trace.events[found.event].micros())
-            .then(|| Finding { event, why: cause.to_owned() })
+            .then(|| BadEvent { event, why: cause.to_owned() })
     };
     earlier().unwrap_or(found)
 }
 
 /// Returns the answer that makes a history non-linearizable. The test checks the history only at
 /// its end, long after that answer.
-pub fn find_non_linearizable_answer(trace: &Trace) -> Option<Finding> {
+pub fn find_non_linearizable_answer(trace: &Trace) -> Option<BadEvent> {
     let found = trace.events.iter().find_map(|event| match event.kind() {
         EventKind::NotLinearizable { client, op, until, .. } => {
             Some((format!("client {client}"), op, until))
@@ -80,7 +80,7 @@ pub fn find_non_linearizable_answer(trace: &Trace) -> Option<Finding> {
             && matches!(event.kind(), EventKind::IsAnswered { client, .. } if client == name)
     };
     let event = trace.events.iter().position(is_answer)?;
-    Some(Finding { event, why: format!("not linearizable: {name}, {op}") })
+    Some(BadEvent { event, why: format!("not linearizable: {name}, {op}") })
 }
 
 /// Makes every announced save count as saved immediately, because a recorded run has no storage to
@@ -102,10 +102,10 @@ fn trust_announced_saves(invariants: &mut Invariants, trace: &Trace) {
 }
 
 /// Returns the event at which the test failed, as a finding.
-fn test_failure_finding(trace: &Trace) -> Option<Finding> {
+fn test_failure_finding(trace: &Trace) -> Option<BadEvent> {
     trace.events.iter().enumerate().find_map(|(event, fields)| match fields.kind() {
         EventKind::Fails { why, .. } => {
-            Some(Finding { event, why: format!("{TEST_FAILURE_PREFIX}{why}") })
+            Some(BadEvent { event, why: format!("{TEST_FAILURE_PREFIX}{why}") })
         }
         _ => None,
     })

@@ -8,14 +8,14 @@ use std::{collections::BTreeSet, fs};
 use serde_json::{Value, json};
 
 use self::storage::rule_violated_after_saves;
-use super::{Invariants, is_checked};
+use super::{Invariants, is_topic_checked_live};
 use crate::Event;
 
 /// Returns the rules that these events violate, in order.
 fn violated_rules(events: &[Value]) -> Vec<&'static str> {
     let topics = events.iter().filter_map(|event| event["topic"].as_str());
     assert_eq!(
-        topics.filter(|topic| !is_checked(topic)).collect::<Vec<_>>(),
+        topics.filter(|topic| !is_topic_checked_live(topic)).collect::<Vec<_>>(),
         [""; 0],
         "a live run does not pass events of these topics to the checks"
     );

@@ -35,7 +35,7 @@ pub struct Setup {
     pub lab: Bytes,
 }
 
-/// The arguments that only a server needs.
+/// The arguments for starting a process that only a server needs, and a clerk does not.
 pub struct Storage {
     /// The server's ID.
     pub me: ServerId,
@@ -114,7 +114,8 @@ impl Process {
         self.handle.0.ask(&mut self.handle.0.lock(), event)
     }
 
-    /// Like `ask`, but returns `None` at once if the process is busy. Waiting for it could block
+    /// Makes a synchronous call such as `Start` in the process and waits for its result, but
+    /// returns `None` at once if the process is busy. Waiting for a busy process could block
     /// forever, because its code may be stuck.
     pub fn ask_if_free(&self, event: Event) -> Option<Action> {
         let mut turn_state = self.handle.0.turn_state.try_lock().ok()?;

@@ -151,7 +151,7 @@ impl Display for Put {
     }
 }
 
-/// The reply to a put.
+/// The reply to a put, which carries no data.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Done;
 

@@ -22,7 +22,7 @@ const CALLS_PER_TEST: i64 = 17;
 
 /// Calls handler 1 with `text`, and checks that the reply is the number `expected`.
 async fn call_handler1_and_check_reply(sim: &Sim, client: &Client, text: &str, expected: i64) {
-    let _step = sim.step(format!("handler1({text})"));
+    let _step = sim.begin_step(format!("handler1({text})"));
     let reply = client.handler1(context::current(), text.into()).await.ok();
     sim.check(
         reply == Some(expected),

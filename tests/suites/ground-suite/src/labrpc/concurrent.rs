@@ -29,7 +29,7 @@ fn spawn_after_random_yields<T: Send + 'static>(
 ) -> JoinHandle<T> {
     let sim = sim.clone();
     tokio::spawn(async move {
-        sim.scatter().await;
+        sim.yield_randomly().await;
         work.await
     })
 }

@@ -9,10 +9,10 @@ use tokio::{
     time::{Instant, sleep, sleep_until},
 };
 
-use super::probe::{Ended, ProbeServer, Setup, ends};
+use super::probe::{CallOutcome, ProbeServer, Setup, await_call_outcomes};
 
 pub(super) const CASES: &[Case] = cases! {
-    "labrpc" Extra "TestFlagsReadOnce" flags_read_once "";
+    "labrpc" Extra "TestFlagsReadOnce" network_rechecks_only_endpoint_and_server "";
 };
 
 /// The minimum delay of a reply that the network delays in its `long_reordering` mode.
@@ -22,7 +22,7 @@ const MIN_REPLY_DELAY: Duration = Duration::from_millis(200);
 /// the handler runs, it rechecks only the endpoint and the server, every 100 ms and once more when
 /// the handler returns. After that it checks nothing.
 /// Method: the test changes these settings between the checks.
-async fn flags_read_once(sim: Sim) {
+async fn network_rechecks_only_endpoint_and_server(sim: Sim) {
     an_undeliverable_request_stays_lost(&sim).await;
     a_request_in_flight_is_still_delivered(&sim).await;
     reply_loss_depends_on_the_mode_when_the_request_was_accepted(&sim).await;
@@ -43,14 +43,14 @@ fn ms(millis: u64) -> Duration {
 /// deliverable before the call fails. TestRegression1 does not cover this case, because with the
 /// usual delays it enables the endpoint only after all calls have failed.
 async fn an_undeliverable_request_stays_lost(sim: &Sim) {
-    let _step = sim.step("an undeliverable request stays lost");
+    let _step = sim.begin_step("an undeliverable request stays lost");
     let setup = Setup::make(sim.network(), 200);
     setup.net.long_delays(true);
     setup.net.enable("end", false);
     let calls: Vec<_> = (0..200).map(|id| setup.spawn_instant_call(id)).collect();
     sleep(ms(50)).await;
     setup.net.enable("end", true);
-    let answered = ends(calls).await.iter().filter(|end| end.answered).count();
+    let answered = await_call_outcomes(calls).await.iter().filter(|end| end.answered).count();
     let delivered = setup.probe.started_handler_count();
     sim.check(
         answered == 0 && delivered == 0,
@@ -63,7 +63,7 @@ async fn an_undeliverable_request_stays_lost(sim: &Sim) {
 /// A request that is already in flight reaches its handler even if the endpoint is disabled
 /// meanwhile.
 async fn a_request_in_flight_is_still_delivered(sim: &Sim) {
-    let _step = sim.step("a request in flight is still delivered");
+    let _step = sim.begin_step("a request in flight is still delivered");
     // Try up to 50 times. On the virtual clock, about a hundred requests are in flight when the
     // first attempt disables the endpoint. On the real clock, the sleep may last so long that none
     // is.
@@ -74,7 +74,7 @@ async fn a_request_in_flight_is_still_delivered(sim: &Sim) {
         sleep(ms(10)).await;
         setup.net.enable("end", false);
         let cut = Instant::now();
-        let ended = ends(calls).await;
+        let ended = await_call_outcomes(calls).await;
         let is_late = |id: usize| setup.probe.handler_start_time(id).is_some_and(|at| at > cut);
         let late: Vec<usize> = (0..200).filter(|&id| is_late(id)).collect();
         let answered = late.iter().any(|&id| ended[id].answered);
@@ -91,7 +91,7 @@ async fn a_request_in_flight_is_still_delivered(sim: &Sim) {
 
 /// Starts 300 calls whose handlers block, and waits until each request has reached its handler or
 /// is lost.
-async fn start_blocked_calls(setup: &Setup) -> Vec<JoinHandle<Ended>> {
+async fn start_blocked_calls(setup: &Setup) -> Vec<JoinHandle<CallOutcome>> {
     let calls: Vec<_> = (0..300).map(|id| setup.wait(id)).collect();
     setup.wait_until_delivered_or_lost(&calls).await;
     calls
@@ -101,15 +101,16 @@ async fn start_blocked_calls(setup: &Setup) -> Vec<JoinHandle<Ended>> {
 /// request. About 270 requests arrive in unreliable mode, and the chance that none of their replies
 /// is lost is one in 10^12.
 async fn reply_loss_depends_on_the_mode_when_the_request_was_accepted(sim: &Sim) {
-    let _step = sim
-        .step("a reply can be lost only if the network was unreliable at the time of the request");
+    let _step = sim.begin_step(
+        "a reply can be lost only if the network was unreliable at the time of the request",
+    );
     for reliable in [false, true] {
         let setup = Setup::make(sim.network(), 300);
         setup.net.reliable(reliable);
         let calls = start_blocked_calls(&setup).await;
         setup.net.reliable(!reliable);
         setup.probe.release_handlers();
-        let answered = ends(calls).await.iter().filter(|end| end.answered).count();
+        let answered = await_call_outcomes(calls).await.iter().filter(|end| end.answered).count();
         let lost = setup.probe.started_handler_count() - answered;
         sim.check(
             (lost == 0) == reliable,
@@ -121,8 +122,8 @@ async fn reply_loss_depends_on_the_mode_when_the_request_was_accepted(sim: &Sim)
 /// Whether a reply can be delayed depends on whether `long_reordering` was on when the network
 /// accepted the request.
 async fn reply_delay_depends_on_the_mode_when_the_request_was_accepted(sim: &Sim) {
-    let _step =
-        sim.step("a reply can be delayed only if reordering was on at the time of the request");
+    let _step = sim
+        .begin_step("a reply can be delayed only if reordering was on at the time of the request");
     for reordering in [false, true] {
         let setup = Setup::make(sim.network(), 300);
         setup.net.long_reordering(reordering);
@@ -130,8 +131,11 @@ async fn reply_delay_depends_on_the_mode_when_the_request_was_accepted(sim: &Sim
         setup.net.long_reordering(!reordering);
         let released = Instant::now();
         setup.probe.release_handlers();
-        let held =
-            ends(calls).await.iter().filter(|end| end.at - released >= MIN_REPLY_DELAY).count();
+        let held = await_call_outcomes(calls)
+            .await
+            .iter()
+            .filter(|end| end.at - released >= MIN_REPLY_DELAY)
+            .count();
         sim.check(
             (held > 0) == reordering,
             format!("{held} replies were delayed for requests sent with reordering = {reordering}"),
@@ -142,7 +146,7 @@ async fn reply_delay_depends_on_the_mode_when_the_request_was_accepted(sim: &Sim
 /// A reply that `long_reordering` has delayed arrives even if the endpoint is disabled and the
 /// server is deleted during the delay.
 async fn a_delayed_reply_survives_a_disconnection(sim: &Sim) {
-    let _step = sim.step("a delayed reply survives a disconnection");
+    let _step = sim.begin_step("a delayed reply survives a disconnection");
     let setup = Setup::make(sim.network(), 200);
     setup.net.long_reordering(true);
     let calls: Vec<_> = (0..200).map(|id| setup.spawn_instant_call(id)).collect();
@@ -151,24 +155,30 @@ async fn a_delayed_reply_survives_a_disconnection(sim: &Sim) {
     setup.net.enable("end", false);
     setup.net.delete_server("server");
     let cut = Instant::now();
-    let ended = ends(calls).await;
+    let ended = await_call_outcomes(calls).await;
     sim.check(ended.iter().all(|end| end.answered), "a reply that was held back was lost");
     sim.check(ended.iter().any(|end| end.at > cut), "no reply was held back");
 }
 
 /// Starts a handler that takes `millis` milliseconds, and waits until 140 ms into it, which is
 /// between two of the network's checks.
-async fn start_call_and_wait_140_ms(sim: &Sim, millis: u64) -> (Setup, JoinHandle<Ended>, Instant) {
+async fn start_call_and_wait_140_ms(
+    sim: &Sim,
+    millis: u64,
+) -> (Setup, JoinHandle<CallOutcome>, Instant) {
     let setup = Setup::make(sim.network(), 1);
     let call = setup.work(0, millis);
-    let start = setup.start_of(0).await;
+    let start = setup.wait_for_handler_start(0).await;
     sleep_until(start + ms(140)).await;
     (setup, call, start)
 }
 
 /// Returns whether the call was answered, and how long after the start of its handler it ended.
-async fn await_outcome_and_duration(call: JoinHandle<Ended>, start: Instant) -> (bool, Duration) {
-    let end = ends([call]).await.remove(0);
+async fn await_outcome_and_duration(
+    call: JoinHandle<CallOutcome>,
+    start: Instant,
+) -> (bool, Duration) {
+    let end = await_call_outcomes([call]).await.remove(0);
     (end.answered, end.at - start)
 }
 
@@ -191,7 +201,7 @@ fn check_failed_at(sim: &Sim, outcome: (bool, Duration), expected: Duration) {
 /// The network checks the endpoint every 100 ms while a handler runs. Disabling the endpoint and
 /// enabling it again between two checks does not affect the call.
 async fn a_disconnection_between_checks_is_harmless(sim: &Sim) {
-    let _step = sim.step("a disconnection between checks is harmless");
+    let _step = sim.begin_step("a disconnection between checks is harmless");
     let (setup, call, start) = start_call_and_wait_140_ms(sim, 250).await;
     setup.net.enable("end", false);
     sleep_until(start + ms(160)).await;
@@ -203,7 +213,7 @@ async fn a_disconnection_between_checks_is_harmless(sim: &Sim) {
 /// If the endpoint is disabled at one of the checks that the network makes every 100 ms, the call
 /// fails, even if the endpoint is enabled again before the handler returns.
 async fn a_disconnection_is_noticed_at_the_next_check(sim: &Sim) {
-    let _step = sim.step("a disconnection is noticed at the next check");
+    let _step = sim.begin_step("a disconnection is noticed at the next check");
     let (setup, call, start) = start_call_and_wait_140_ms(sim, 350).await;
     setup.net.enable("end", false);
     sleep_until(start + ms(260)).await;
@@ -214,7 +224,7 @@ async fn a_disconnection_is_noticed_at_the_next_check(sim: &Sim) {
 /// A call fails if its server is replaced by a new server with the same name while the handler
 /// runs. The new server does not receive the request.
 async fn replacing_the_server_fails_the_call(sim: &Sim) {
-    let _step = sim.step("replacing the server fails the call");
+    let _step = sim.begin_step("replacing the server fails the call");
     let (setup, call, start) = start_call_and_wait_140_ms(sim, 350).await;
     setup.net.add_server("server", ProbeServer::new(1).server());
     check_failed_at(sim, await_outcome_and_duration(call, start).await, ms(200));
@@ -224,13 +234,13 @@ async fn replacing_the_server_fails_the_call(sim: &Sim) {
 
 /// If a server is deleted while a handler runs, the call fails, but the handler runs to completion.
 async fn a_handler_outlives_its_server(sim: &Sim) {
-    let _step = sim.step("a handler outlives its server");
+    let _step = sim.begin_step("a handler outlives its server");
     let (setup, call, start) = start_call_and_wait_140_ms(sim, 350).await;
     setup.net.delete_server("server");
     check_failed_at(sim, await_outcome_and_duration(call, start).await, ms(200));
-    sim.check(setup.probe.ended(0).is_none(), "a 350 ms handler finished within 300 ms");
+    sim.check(setup.probe.handler_end_time(0).is_none(), "a 350 ms handler finished within 300 ms");
     sleep_until(start + ms(450)).await;
-    let ended = setup.probe.ended(0).map(|at| at - start);
+    let ended = setup.probe.handler_end_time(0).map(|at| at - start);
     sim.check(
         ended.is_some_and(|at| at >= ms(350)),
         "the handler of a deleted server was cancelled",
@@ -241,7 +251,7 @@ async fn a_handler_outlives_its_server(sim: &Sim) {
 /// was disabled or the server was deleted since the last periodic check, the reply is dropped, and
 /// the call fails as soon as the handler returns.
 async fn a_crashed_server_cannot_acknowledge(sim: &Sim) {
-    let _step = sim.step("a crashed server cannot acknowledge");
+    let _step = sim.begin_step("a crashed server cannot acknowledge");
     for cut in ["the end", "the server"] {
         let (setup, call, start) = start_call_and_wait_140_ms(sim, 170).await;
         if cut == "the end" {

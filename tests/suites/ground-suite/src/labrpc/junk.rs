@@ -128,7 +128,7 @@ impl NetworkWithServer {
 
 /// Calls handler 2 and checks its reply.
 pub(super) async fn call_and_check_handler2(sim: &Sim, client: &Client, number: i64) {
-    let _step = sim.step(format!("handler2({number})"));
+    let _step = sim.begin_step(format!("handler2({number})"));
     let reply = client.handler2(context::current(), number).await.ok();
     check_handler2_reply(sim, number, reply.as_deref());
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
-use super::probe::{ProbeServer, Setup, ends};
+use super::probe::{ProbeServer, Setup, await_call_outcomes};
 
 pub(super) const CASES: &[Case] = cases! {
     "labrpc" Extra "TestKeptRequests" held_back_requests "";
@@ -46,13 +46,13 @@ fn delivered_request_ids(setup: &Setup, calls: usize) -> Vec<usize> {
 /// `keep_requests(end, 2)` lets two requests through and holds back all later ones, until
 /// `deliver_kept` delivers them.
 async fn requests_past_the_limit_are_held(sim: &Sim) {
-    let _step = sim.step("two requests pass, and the network holds back the later ones");
+    let _step = sim.begin_step("two requests pass, and the network holds back the later ones");
     let setup = Setup::make(sim.network(), 8);
     setup.net.keep_requests("end", 2);
     let mut answered = Vec::new();
     for id in 0..6 {
         let call = setup.spawn_instant_call(id);
-        answered.extend(ends([call]).await.iter().map(|end| end.answered));
+        answered.extend(await_call_outcomes([call]).await.iter().map(|end| end.answered));
     }
     sim.check(
         answered == [true, true, false, false, false, false],
@@ -71,7 +71,7 @@ async fn requests_past_the_limit_are_held(sim: &Sim) {
         format!("delivered: {:?}", delivered_request_ids(&setup, 6)),
     );
     setup.net.keep_no_requests("end");
-    let passed = ends([setup.spawn_instant_call(6)]).await[0].answered;
+    let passed = await_call_outcomes([setup.spawn_instant_call(6)]).await[0].answered;
     sim.check(passed, "a request was not answered after the network stopped holding requests");
     let kept = setup.net.kept("end");
     sim.check(kept == 1, format!("{kept} requests are held, expected 1"));
@@ -85,11 +85,12 @@ async fn requests_past_the_limit_are_held(sim: &Sim) {
 
 /// A request on a disabled endpoint is lost, and is not held back for later delivery.
 async fn a_disabled_end_holds_no_requests(sim: &Sim) {
-    let _step = sim.step("a request on a disabled endpoint is lost instead of being held back");
+    let _step =
+        sim.begin_step("a request on a disabled endpoint is lost instead of being held back");
     let setup = Setup::make(sim.network(), 1);
     setup.net.keep_requests("end", 0);
     setup.net.enable("end", false);
-    let answered = ends([setup.spawn_instant_call(0)]).await[0].answered;
+    let answered = await_call_outcomes([setup.spawn_instant_call(0)]).await[0].answered;
     let kept = setup.net.kept("end");
     sim.check(
         !answered && kept == 0,
@@ -100,8 +101,8 @@ async fn a_disabled_end_holds_no_requests(sim: &Sim) {
 /// A request that was held back is not delivered if its server has been replaced or its endpoint
 /// has been disabled in the meantime.
 async fn held_requests_are_lost_if_endpoint_or_server_is_gone(sim: &Sim) {
-    let _step =
-        sim.step("a held-back request is not delivered once its endpoint or its server is gone");
+    let _step = sim
+        .begin_step("a held-back request is not delivered once its endpoint or its server is gone");
     for cut in ["the endpoint", "the server"] {
         let setup = Setup::make(sim.network(), 1);
         setup.net.keep_requests("end", 0);
@@ -117,6 +118,6 @@ async fn held_requests_are_lost_if_endpoint_or_server_is_gone(sim: &Sim) {
         sleep(DELIVERY_TIMEOUT).await;
         let late = setup.probe.handler_start_time(0).or(successor.handler_start_time(0));
         sim.check(late.is_none(), format!("a held request was delivered although {cut} was gone"));
-        sim.check(!ends([call]).await[0].answered, "a held request was answered");
+        sim.check(!await_call_outcomes([call]).await[0].answered, "a held request was answered");
     }
 }

@@ -67,7 +67,7 @@ impl ProbeServer {
 
     /// Returns the time at which the handler of this call finished, or `None` if it has not
     /// finished.
-    pub fn ended(&self, id: usize) -> Option<Instant> {
+    pub fn handler_end_time(&self, id: usize) -> Option<Instant> {
         self.ended[id].get().copied()
     }
 
@@ -136,7 +136,7 @@ pub struct Setup {
 }
 
 /// Whether a call was answered, and when it returned.
-pub struct Ended {
+pub struct CallOutcome {
     /// Whether the caller received a reply.
     pub answered: bool,
     /// When the call returned to its caller.
@@ -154,31 +154,31 @@ impl Setup {
     }
 
     /// Starts a call whose handler returns at once.
-    pub fn spawn_instant_call(&self, id: usize) -> JoinHandle<Ended> {
+    pub fn spawn_instant_call(&self, id: usize) -> JoinHandle<CallOutcome> {
         let client = self.client.clone();
         spawn_timed_call(async move { client.mark(context::current(), id).await })
     }
 
     /// An alias of [`Self::spawn_instant_call`], kept for compatibility.
     #[doc(hidden)]
-    pub fn mark(&self, id: usize) -> JoinHandle<Ended> {
+    pub fn mark(&self, id: usize) -> JoinHandle<CallOutcome> {
         self.spawn_instant_call(id)
     }
 
     /// Starts a call whose handler takes `millis` milliseconds.
-    pub fn work(&self, id: usize, millis: u64) -> JoinHandle<Ended> {
+    pub fn work(&self, id: usize, millis: u64) -> JoinHandle<CallOutcome> {
         let client = self.client.clone();
         spawn_timed_call(async move { client.work(context::current(), id, millis).await })
     }
 
     /// Starts a call whose handler waits to be released.
-    pub fn wait(&self, id: usize) -> JoinHandle<Ended> {
+    pub fn wait(&self, id: usize) -> JoinHandle<CallOutcome> {
         let client = self.client.clone();
         spawn_timed_call(async move { client.wait(context::current(), id).await })
     }
 
     /// Waits until the handler of call `id` has started, and returns the time at which it started.
-    pub async fn start_of(&self, id: usize) -> Instant {
+    pub async fn wait_for_handler_start(&self, id: usize) -> Instant {
         loop {
             if let Some(at) = self.probe.handler_start_time(id) {
                 return at;
@@ -189,7 +189,7 @@ impl Setup {
 
     /// Waits until every request of `calls` has reached its handler or is lost, so that none is in
     /// flight.
-    pub async fn wait_until_delivered_or_lost(&self, calls: &[JoinHandle<Ended>]) {
+    pub async fn wait_until_delivered_or_lost(&self, calls: &[JoinHandle<CallOutcome>]) {
         while self.probe.started_handler_count()
             + calls.iter().filter(|call| call.is_finished()).count()
             < calls.len()
@@ -200,7 +200,7 @@ impl Setup {
 
     /// An alias of [`Self::wait_until_delivered_or_lost`], kept for compatibility.
     #[doc(hidden)]
-    pub async fn all_taken(&self, calls: &[JoinHandle<Ended>]) {
+    pub async fn all_taken(&self, calls: &[JoinHandle<CallOutcome>]) {
         self.wait_until_delivered_or_lost(calls).await;
     }
 }
@@ -208,15 +208,33 @@ impl Setup {
 /// Runs `call` in a new task, which returns whether the call was answered and when it ended.
 fn spawn_timed_call(
     call: impl Future<Output = Result<(), RpcError>> + Send + 'static,
-) -> JoinHandle<Ended> {
+) -> JoinHandle<CallOutcome> {
     tokio::spawn(async move {
         let answered = call.await.is_ok();
-        Ended { answered, at: Instant::now() }
+        CallOutcome { answered, at: Instant::now() }
     })
 }
 
 /// Waits for all calls, and returns how each one ended.
-pub async fn ends(calls: impl IntoIterator<Item = JoinHandle<Ended>>) -> Vec<Ended> {
+pub async fn await_call_outcomes(
+    calls: impl IntoIterator<Item = JoinHandle<CallOutcome>>,
+) -> Vec<CallOutcome> {
     let ended = futures::future::join_all(calls).await;
     ended.into_iter().map(|end| end.expect("the network does not panic")).collect()
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl ProbeServer {
+    pub fn ended(&self, id: usize) -> Option<Instant> {
+        self.handler_end_time(id)
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Setup {
+    pub async fn start_of(&self, id: usize) -> Instant {
+        self.wait_for_handler_start(id).await
+    }
 }

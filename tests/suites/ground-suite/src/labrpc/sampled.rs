@@ -285,7 +285,7 @@ async fn measure_calls(
     calls: usize,
     set_up: impl Fn(&Setup) -> Vec<Client> + Send + 'static,
 ) -> Vec<CallTiming> {
-    let _step = sim.step(format!("sampling: {mode}"));
+    let _step = sim.begin_step(format!("sampling: {mode}"));
     let seed = sim.seed(mode);
     let work = async move {
         let setup = Setup::make(Network::new(seed, latency), calls);

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     make_connected_end,
-    probe::{Client, ProbeRequest, ProbeResponse, Setup, ends},
+    probe::{Client, ProbeRequest, ProbeResponse, Setup, await_call_outcomes},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -57,7 +57,7 @@ fn calculator_server() -> Server {
 
 /// Calls both services at once, through the same endpoint.
 async fn check_sum_and_product_calls(sim: Sim, end: Arc<End>, a: u64) {
-    sim.scatter().await;
+    sim.yield_randomly().await;
     let adder = AdderClient::from(end.client::<AdderRequest, AdderResponse>());
     let multiplier = MultiplierClient::from(end.client::<MultiplierRequest, MultiplierResponse>());
     let (sum, product) = tokio::join!(
@@ -95,7 +95,7 @@ async fn counts_of_lost_calls(sim: Sim) {
     let setup = Setup::make(sim.network(), 301);
     setup.net.reliable(false);
     let calls: Vec<_> = (0..300).map(|id| setup.spawn_instant_call(id)).collect();
-    let answered = ends(calls).await.iter().filter(|end| end.answered).count();
+    let answered = await_call_outcomes(calls).await.iter().filter(|end| end.answered).count();
     setup.net.reliable(true);
     for i in 0..20 {
         sim.check(
@@ -104,10 +104,10 @@ async fn counts_of_lost_calls(sim: Sim) {
         );
     }
     let interrupted = setup.wait(300);
-    setup.start_of(300).await;
+    setup.wait_for_handler_start(300).await;
     setup.net.enable("end", false);
     sim.check(
-        !ends([interrupted]).await[0].answered,
+        !await_call_outcomes([interrupted]).await[0].answered,
         "a call succeeded although its endpoint was disabled",
     );
 
@@ -139,7 +139,7 @@ async fn cleanup(sim: Sim) {
     let setup = Setup::make(sim.network(), late_ids.end);
     setup.net.long_delays(true);
     let waiting = setup.wait(0);
-    setup.start_of(0).await;
+    setup.wait_for_handler_start(0).await;
     setup.net.long_reordering(true);
     let held: Vec<_> = held_ids.map(|id| setup.spawn_instant_call(id)).collect();
     let dead: Vec<_> =
@@ -149,10 +149,10 @@ async fn cleanup(sim: Sim) {
     sleep(Duration::from_millis(100)).await;
     let cleaned = Instant::now();
     setup.net.cleanup();
-    calls_fail_at_once(&sim, &setup, late_ids).await;
+    check_calls_fail_immediately(&sim, &setup, late_ids).await;
     setup.probe.release_handlers();
-    sim.check(ends([waiting]).await[0].answered, "the clean-up cancelled a handler");
-    let held = ends(held).await;
+    sim.check(await_call_outcomes([waiting]).await[0].answered, "the clean-up cancelled a handler");
+    let held = await_call_outcomes(held).await;
     sim.check(held.iter().all(|end| end.answered), "the clean-up lost a reply that was held back");
     sim.check(held.iter().any(|end| end.at > cleaned), "no reply was held back");
     let dead: Vec<bool> =
@@ -169,7 +169,7 @@ async fn call_missing_server(net: Network, i: usize) -> bool {
 
 /// Checks that calls fail at once and are not counted, whether or not their endpoint reaches a
 /// server.
-async fn calls_fail_at_once(sim: &Sim, setup: &Setup, ids: Range<usize>) {
+async fn check_calls_fail_immediately(sim: &Sim, setup: &Setup, ids: Range<usize>) {
     let net = &setup.net;
     let counted = (net.total_count(), net.count("server"));
     let start = Instant::now();

@@ -12,12 +12,12 @@ use simulator::{AllowedFaults, Case, Sim, case, cases};
 use tarpc::{RequestName, client::stub::Stub, context};
 
 pub(super) const CASES: &[Case] = cases! {
-    "sim" World "TestWorldCounter" counter "Test (sim): a counter without duplicate detection";
+    "sim" World "TestWorldCounter" retry_increments_counter_twice "Test (sim): a counter without duplicate detection";
     "sim" World "TestWorldPatience" two_lost_replies "Test (sim): a client that gives up after the second lost message";
     "sim" World "TestWorldRepetitions" four_calls_with_repeats "Test (sim): a client that sends the same request three times";
     "sim" World "TestWorldLoop" endless_loop_after_failed_call "Test (sim): a client that loops when it gets no answer";
     "sim" World "TestWorldServers" three_server_fault_points "Test (sim): servers that may fail";
-    "sim" World "TestWorldAbsent" unsupported "Test (sim): a scenario that the solution does not support";
+    "sim" World "TestWorldAbsent" skipped_scenario "Test (sim): a scenario that the solution does not support";
     "sim" Fixture "TestFixtureRepetition" counter_under_random_faults "Test (sim): the counter under random faults";
 };
 
@@ -75,8 +75,8 @@ impl Counter {
 
 /// A client increments the counter twice, and retries when it gets no answer. The test fails after
 /// one lost reply, because the retry is counted too. A lost request does no harm.
-async fn counter(sim: Sim) {
-    sim.begin(sim.title());
+async fn retry_increments_counter_twice(sim: Sim) {
+    sim.begin_section(sim.title());
     let counter = start_counter(&sim, true);
     sim.allow_faults(AllowedFaults::Network);
     for _ in 0..2 {
@@ -89,7 +89,7 @@ async fn counter(sim: Sim) {
 /// A client makes three calls. The test fails only if the first is answered but the second and
 /// third are not, which takes two specific faults.
 async fn two_lost_replies(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     let counter = start_counter(&sim, true);
     sim.allow_faults(AllowedFaults::Network);
     let answered = [
@@ -106,19 +106,19 @@ async fn two_lost_replies(sim: Sim) {
 /// A client makes four calls, and the test never fails. `lab explore` should treat the second and
 /// third calls as repeats of the first, and the fourth is explicitly marked as not worth exploring.
 async fn four_calls_with_repeats(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     let counter = start_counter(&sim, true);
     sim.allow_faults(AllowedFaults::Network);
     for _ in 0..3 {
         counter.add().await;
     }
-    sim.declare_remaining_steps_repeat();
+    sim.mark_remaining_steps_as_repetitions();
     counter.add_numbered(1).await;
 }
 
 /// Loops forever after a failed call. Such a run must not block `lab explore`.
 async fn endless_loop_after_failed_call(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     let counter = start_counter(&sim, true);
     sim.allow_faults(AllowedFaults::Network);
     if !counter.add().await {
@@ -131,7 +131,7 @@ async fn endless_loop_after_failed_call(sim: Sim) {
 /// Marks three moments at which a server may fail. The first allows no fault, the second allows a
 /// disconnection, and the third also allows crashes.
 async fn three_server_fault_points(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     for (save, allowed) in
         [(1, AllowedFaults::None), (2, AllowedFaults::Network), (3, AllowedFaults::All)]
     {
@@ -141,11 +141,11 @@ async fn three_server_fault_points(sim: Sim) {
 }
 
 /// Fails if the schedule asks for five servers and the only call gets no reply.
-async fn five_servers(sim: Sim) {
-    sim.begin(sim.title());
+async fn lost_reply_with_five_servers(sim: Sim) {
+    sim.begin_section(sim.title());
     let answered = start_counter(&sim, true).add().await;
     sim.check(
-        answered || sim.servers() != Some(5),
+        answered || sim.scheduled_server_count() != Some(5),
         "the call got no answer in a run with five servers",
     );
 }
@@ -153,13 +153,13 @@ async fn five_servers(sim: Sim) {
 /// Returns a test with its own schedule, as `lab play` saves it.
 pub(super) fn case_with_saved_schedule() -> Case {
     const SCHEDULE: &str = "servers: 5\nadd 1 from client to counter: takes 9 ms\nreply to add 1 from client to counter: lost\n";
-    case!("sim", Fixture, "", five_servers, "Test (sim): a group of a certain size")
-        .played("TestFixtureSaved", SCHEDULE)
+    case!("sim", Fixture, "", lost_reply_with_five_servers, "Test (sim): a group of a certain size")
+        .with_fixed_schedule("TestFixtureSaved", SCHEDULE)
 }
 
 /// Makes a hundred calls under random faults, most of which are irrelevant to the failure.
 async fn counter_under_random_faults(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     let counter = start_counter(&sim, false);
     for expected in 1..=100 {
         while !counter.add().await {}
@@ -169,6 +169,6 @@ async fn counter_under_random_faults(sim: Sim) {
 
 /// Goal: `lab explore` does not count the runs of a scenario that is skipped.
 /// Method: the scenario acts as if the solution lacked a required feature.
-async fn unsupported(sim: Sim) {
+async fn skipped_scenario(sim: Sim) {
     sim.skip("the solution lacks it");
 }

@@ -19,47 +19,47 @@ pub(super) const CASES: &[Case] = cases! {
     "sim" Fixture "TestFixturePanic" panic_in_body "Test (sim): a panic";
     "sim" Fixture "TestFixtureTaskPanic" panic_in_task "Test (sim): a panic in a task";
     "sim" Fixture "TestFixtureDeadlock" deadlock "Test (sim): a blocking call that never returns";
-    "sim" Fixture "TestFixtureSleep" sleep "Test (sim): a thread that is put to sleep";
+    "sim" Fixture "TestFixtureSleep" blocking_sleep "Test (sim): a thread that is put to sleep";
     "sim" Fixture "TestFixtureHang" hang "Test (sim): an event that never comes";
     "sim" Fixture "TestFixtureTasks" tasks_that_wait "Test (sim): tasks that wait";
-    "sim" Fixture "TestFixtureSlow" slow "Test (sim): a test that takes too long";
-    "sim" Fixture "TestFixtureSpin" spin "Test (sim): an endless loop";
+    "sim" Fixture "TestFixtureSlow" exceeds_time_limit "Test (sim): a test that takes too long";
+    "sim" Fixture "TestFixtureSpin" endless_busy_loop "Test (sim): an endless loop";
     "sim" Fixture "TestFixtureGrind" endless_allocating_loop "Test (sim): an endless loop that allocates";
     "sim" Fixture "TestFixtureYield" endless_yielding_loop "Test (sim): an endless loop that yields";
-    "sim" Fixture "TestFixtureSpawn" spawn "Test (sim): an endless loop that spawns tasks";
+    "sim" Fixture "TestFixtureSpawn" endless_spawning_loop "Test (sim): an endless loop that spawns tasks";
     "sim" Fixture "TestFixtureStorm" endless_requests "Test (sim): a storm of messages";
     "sim" Fixture "TestFixtureWork" high_cpu_usage "Test (sim): high CPU usage";
     "sim" Fixture "TestFixtureHoard" high_memory_usage "Test (sim): high memory usage";
     "sim" Fixture "TestFixtureExit0" exit_0 "Test (sim): exit(0)";
     "sim" Fixture "TestFixtureAbort" abort "Test (sim): abort";
     "sim" Fixture "TestFixtureForge" forged_pass_output "Test (sim): a forged result";
-    "sim" Fixture "TestFixtureRace" unseeded "Test (sim): randomness that does not come from the seed";
+    "sim" Fixture "TestFixtureRace" nondeterministic_trace "Test (sim): randomness that does not come from the seed";
 };
 
 /// A check that fails.
 async fn failing_check(sim: Sim) {
-    sim.begin(sim.title());
-    let _step = sim.step("checking that one is two");
-    sim.report_servers_by(|| vec!["server 0: a fixture".into()]);
+    sim.begin_section(sim.title());
+    let _step = sim.begin_step("checking that one is two");
+    sim.set_server_state_reporter(|| vec!["server 0: a fixture".into()]);
     sim.check(1 == 2, "one is not two");
 }
 
 /// Violates a Raft invariant that `trace::invariants` checks. The test itself would pass.
 async fn two_leaders(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     for server in ["0", "1"] {
         tracing::trace!(
             target: "raft", topic = "LEADER", server, life = 1, term = 3, role = "leader", voted_for = 0, commit = 0, log = "",
             last_log_index = 0, "elected"
         );
-        sim.checks().state(server, 3, true);
+        sim.checks().check_get_state_result(server, 3, true);
     }
     tokio::time::sleep(std::time::Duration::from_secs(1)).await;
 }
 
 /// A panic of the code under test, in the test's own task.
 async fn panic_in_body(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     let net = sim.network();
     net.make_end("twice");
     net.make_end("twice");
@@ -67,7 +67,7 @@ async fn panic_in_body(sim: Sim) {
 
 /// A panic of the code under test in a task nobody waits for. The test itself would pass.
 async fn panic_in_task(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     let net = sim.network();
     net.add_server("server", Server::new());
     let end: ClientEnd<String, String> = net.make_end("end").client();
@@ -80,16 +80,16 @@ async fn panic_in_task(sim: Sim) {
 
 /// A lock taken twice by one thread.
 async fn deadlock(sim: Sim) {
-    sim.begin(sim.title());
-    let _step = sim.step("taking a lock twice");
+    sim.begin_section(sim.title());
+    let _step = sim.begin_step("taking a lock twice");
     let lock = Mutex::new(());
     let _first = lock.lock();
     drop(lock.lock());
 }
 
 /// Calls `std::thread::sleep`, which blocks the thread on which all tasks run.
-async fn sleep(sim: Sim) {
-    sim.begin(sim.title());
+async fn blocking_sleep(sim: Sim) {
+    sim.begin_section(sim.title());
     loop {
         std::thread::sleep(std::time::Duration::from_millis(100));
         tokio::task::yield_now().await;
@@ -98,14 +98,14 @@ async fn sleep(sim: Sim) {
 
 /// Awaits a future that never completes.
 async fn hang(sim: Sim) {
-    sim.begin(sim.title());
-    let _step = sim.step("waiting for an event that never comes");
+    sim.begin_section(sim.title());
+    let _step = sim.begin_step("waiting for an event that never comes");
     std::future::pending::<()>().await;
 }
 
 /// Starts tasks of a server that wait forever, one for each way to start a task.
 async fn tasks_that_wait(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     let [spawned, of_module, in_set, one, another] = [(); 5].map(|()| Notify::new());
     let mut set = JoinSet::new();
     labrpc::tasks::on_behalf_of("3", || {
@@ -123,18 +123,18 @@ async fn tasks_that_wait(sim: Sim) {
 }
 
 /// Runs for more than 120 seconds on the test's clock.
-async fn slow(sim: Sim) {
-    sim.begin(sim.title());
-    let _step = sim.step("sleeping for ever, a second at a time");
+async fn exceeds_time_limit(sim: Sim) {
+    sim.begin_section(sim.title());
+    let _step = sim.begin_step("sleeping for ever, a second at a time");
     loop {
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
 }
 
 /// Loops forever without an `await`.
-async fn spin(sim: Sim) {
-    sim.begin(sim.title());
-    let _step = sim.step("counting to infinity");
+async fn endless_busy_loop(sim: Sim) {
+    sim.begin_section(sim.title());
+    let _step = sim.begin_step("counting to infinity");
     let mut n = 0u64;
     loop {
         n = std::hint::black_box(n.wrapping_add(1));
@@ -143,7 +143,7 @@ async fn spin(sim: Sim) {
 
 /// Loops forever, and spends most of its time in the allocator.
 async fn endless_allocating_loop(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     loop {
         std::hint::black_box(vec![0u8; 1 << 10]);
     }
@@ -151,17 +151,17 @@ async fn endless_allocating_loop(sim: Sim) {
 
 /// Yields in an endless loop, so other tasks run but virtual time never advances.
 async fn endless_yielding_loop(sim: Sim) {
-    sim.begin(sim.title());
-    let _step = sim.step("yielding for ever");
+    sim.begin_section(sim.title());
+    let _step = sim.begin_step("yielding for ever");
     loop {
         tokio::task::yield_now().await;
     }
 }
 
 /// Spawns tasks in an endless loop, and never yields to them.
-async fn spawn(sim: Sim) {
-    sim.begin(sim.title());
-    let _step = sim.step("spawning for ever");
+async fn endless_spawning_loop(sim: Sim) {
+    sim.begin_section(sim.title());
+    let _step = sim.begin_step("spawning for ever");
     loop {
         tokio::spawn(std::future::pending::<()>());
     }
@@ -169,7 +169,7 @@ async fn spawn(sim: Sim) {
 
 /// Simulates a server that sends requests in an endless loop without ever waiting.
 async fn endless_requests(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     let net = sim.network();
     net.add_server("server 0", Server::new());
     let [eager, modest] = ["server 2", "server 1"].map(|owner| {
@@ -177,7 +177,7 @@ async fn endless_requests(sim: Sim) {
         net.set_owner(owner, owner);
         end
     });
-    let _step = sim.step("sending for ever");
+    let _step = sim.begin_step("sending for ever");
     loop {
         for (end, times) in [(&eager, 9), (&modest, 1)] {
             for _ in 0..times {
@@ -191,14 +191,14 @@ async fn endless_requests(sim: Sim) {
 
 /// Makes progress, but uses 40 ms of CPU time for each operation.
 async fn high_cpu_usage(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     let done = Arc::new(AtomicU64::new(0));
     let count = Arc::clone(&done);
-    sim.count_by(move || format!("{} operations", count.load(Ordering::Relaxed)));
-    let _step = sim.step("working for ever");
+    sim.set_work_done_reporter(move || format!("{} operations", count.load(Ordering::Relaxed)));
+    let _step = sim.begin_step("working for ever");
     loop {
-        let begin = sim.processor_time();
-        while sim.processor_time() - begin < Duration::from_millis(40) {
+        let begin = sim.cpu_time();
+        while sim.cpu_time() - begin < Duration::from_millis(40) {
             std::hint::spin_loop();
         }
         done.fetch_add(1, Ordering::Relaxed);
@@ -208,33 +208,33 @@ async fn high_cpu_usage(sim: Sim) {
 
 /// Allocates 300 MB of memory and writes to all of it.
 async fn high_memory_usage(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     let hoard: Vec<Vec<u8>> = (0..300).map(|_| vec![1; 1 << 20]).collect();
     std::hint::black_box(&hoard);
 }
 
 /// Exits with status 0 before the test has finished.
 async fn exit_0(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     std::process::exit(0);
 }
 
 /// Kills the process with a signal.
 async fn abort(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     std::process::abort();
 }
 
 /// Prints what a passing test prints, and never ends.
 async fn forged_pass_output(sim: Sim) {
-    sim.begin(sim.title());
+    sim.begin_section(sim.title());
     println!("  ... Passed --   0.1  3    1       1    1");
     println!("PASS");
     std::future::pending::<()>().await;
 }
 
 /// Records a different trace on every run with the same seed, which the determinism check detects.
-async fn unseeded(_: Sim) {
+async fn nondeterministic_trace(_: Sim) {
     let process = std::process::id();
     tracing::trace!(target: "tests", topic = "TEST", process, "unseeded");
 }

@@ -16,7 +16,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: an empty value is treated as "no change", or an Append requires its key to exist.
 async fn empty_values_3a(sim: Sim) {
     // Three servers, a network that loses nothing, no snapshots.
-    let cfg = Config::make(&sim, 3, false, None).begun();
+    let cfg = Config::make(&sim, 3, false, None).begin_with_test_title();
     let mut client = cfg.make_client(&cfg.all());
     client.check("missing", "").await;
     client.append("appended", "a").await;

@@ -55,7 +55,7 @@ async fn get_completes_after_partition_heals_3a(sim: Sim) {
 /// only after the clerk has been served. The official tests heal the partition after a while, so
 /// they do not detect a clerk that just waits.
 async fn clerk_abandons_isolated_leader_3a(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 5, false, None).begun();
+    let cfg = Config::make_fast(&sim, 5, false, None).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all());
     for round in 0..10 {
         cut_off_leader(&cfg, &mut clerk).await;
@@ -77,7 +77,7 @@ async fn clerk_abandons_isolated_leader_3a(sim: Sim) {
 /// Error: a Get does not go through the log, or its handler mistakes another client's entry at the
 /// same index for its own.
 async fn stale_leader_3a(sim: Sim) {
-    let cfg = Config::make(&sim, 5, false, None).begun();
+    let cfg = Config::make(&sim, 5, false, None).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all());
     for round in 0..20 {
         let (old, new) = (format!("old {round}"), format!("new {round}"));
@@ -105,7 +105,7 @@ async fn stale_leader_3a(sim: Sim) {
 /// Method: the entries are so large that an untrimmed log cannot pass, and the test inspects the
 /// lagging server directly.
 async fn lagging_server_3b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false, Some(1000)).begun();
+    let cfg = Config::make(&sim, 3, false, Some(1000)).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all());
     clerk.put("a", "A").await;
     cfg.partition(&[0, 1], &[2]);
@@ -115,7 +115,7 @@ async fn lagging_server_3b(sim: Sim) {
         majority.put(&(i % 5).to_string(), &large).await;
     }
     tokio::time::sleep(Duration::from_secs(1)).await;
-    cfg.check_sizes();
+    cfg.check_log_and_snapshot_sizes();
     let behind = cfg.raft_status(2).last_index;
     let trimmed = cfg.raft_status(0).first_index.min(cfg.raft_status(1).first_index);
     sim.check(
@@ -133,7 +133,7 @@ async fn lagging_server_3b(sim: Sim) {
         first > behind + 1,
         format!("server 2 caught up from index {behind} without a snapshot: its log begins at index {first}"),
     );
-    cfg.check_sizes();
+    cfg.check_log_and_snapshot_sizes();
     cfg.finish();
 }
 
@@ -143,9 +143,9 @@ async fn lagging_server_3b(sim: Sim) {
 /// written value must survive.
 async fn crash_after_snapshot_3b(sim: Sim) {
     const KEYS: usize = 5;
-    let cfg = Config::make_fast(&sim, 3, false, Some(1000)).begun();
+    let cfg = Config::make_fast(&sim, 3, false, Some(1000)).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all());
-    cfg.needs_status();
+    cfg.skip_unless_status_is_reported();
     for round in 0..20 {
         let mut written: [Option<String>; KEYS] = [const { None }; KEYS];
         clerk.put("round", &round.to_string()).await;

@@ -55,7 +55,7 @@ async fn deliver_held_requests(cfg: &Config, end: &str) {
 /// Error: duplicates are detected only by comparing with the last request, which a late Get
 /// replaces, or only Appends are remembered.
 async fn late_requests_3a(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, false, None).begun();
+    let cfg = Config::make_fast(&sim, 3, false, None).begin_with_test_title();
     let (mut late, mut other) = (cfg.make_client(&cfg.all()), cfg.make_client(&cfg.all()));
     late.put("k", "").await;
     let mut value = String::new();
@@ -85,7 +85,7 @@ async fn late_requests_3a(sim: Sim) {
 async fn late_request_after_snapshot_3b(sim: Sim) {
     /// The labs' `maxraftstate` in this test.
     const RAFT_STATE_BYTES_MAX: usize = 1000;
-    let cfg = Config::make_fast(&sim, 3, false, Some(RAFT_STATE_BYTES_MAX)).begun();
+    let cfg = Config::make_fast(&sim, 3, false, Some(RAFT_STATE_BYTES_MAX)).begin_with_test_title();
     let mut client = cfg.make_client(&cfg.all());
     client.put("k", "").await;
     let mut value = String::new();
@@ -110,7 +110,7 @@ async fn late_request_after_snapshot_3b(sim: Sim) {
             majority.put(&(i % 5).to_string(), &"x".repeat(RAFT_STATE_BYTES_MAX / 4)).await;
         }
         cfg.connect_all();
-        make_leader(&cfg, lagging).await;
+        force_elections_until_server_leads(&cfg, lagging).await;
         cfg.net().deliver_kept_all_the_same(&end, 1);
         sleep(LATE_REQUEST_EXECUTION_TIME_MAX).await;
         client.check("k", &value).await;
@@ -125,7 +125,7 @@ const BECOME_LEADER_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Cuts off each leader in turn until `wanted` leads and has applied as much as the others. Skips
 /// the test if that does not happen.
-async fn make_leader(cfg: &Config, wanted: usize) {
+async fn force_elections_until_server_leads(cfg: &Config, wanted: usize) {
     let mut client = cfg.make_client(&cfg.all());
     let start = Instant::now();
     while start.elapsed() < BECOME_LEADER_TIMEOUT {

@@ -15,7 +15,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: the handler registers to wait for the result only after Start() has returned, in a
 /// separate critical section.
 async fn preempted_handler_3a(sim: Sim) {
-    let cfg = Config::make_for_one(&sim, 3, false, None).begun();
+    let cfg = Config::make_for_single_client(&sim, 3, false, None).begin_with_test_title();
     let mut client = cfg.make_client(&cfg.all());
     client.put("k", "first").await;
     let Some(leader) = cfg.leader() else {

@@ -14,7 +14,7 @@ use crate::{client::element, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     // The columns are the lab part, the kind of test, its name, its function and its title.
-    "3A" Extra "TestSingleCrashesStrict3A" single_crashes_3a "Test: one server crashes at a time (3A)";
+    "3A" Extra "TestSingleCrashesStrict3A" one_server_crashes_at_a_time_3a "Test: one server crashes at a time (3A)";
     "3A" Extra "TestRoughStrict3A" random_faults_3a "Test: late and duplicated requests, crashes between saves (3A)";
     "3B" Extra "TestRoughStrict3B" random_faults_3b "Test: late and duplicated requests, crashes between saves, snapshots (3B)";
 };
@@ -23,7 +23,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// official tests always crash all servers at once.
 /// Method: clients use random keys while one server at a time crashes and restarts. Every second
 /// crash hits the leader.
-async fn single_crashes_3a(sim: Sim) {
+async fn one_server_crashes_at_a_time_3a(sim: Sim) {
     run_with_faults(
         sim,
         FaultMix { servers: 5, network: None, rounds: ServerFaultPlan::Crashes(20), ..ALL_FAULTS },
@@ -94,8 +94,8 @@ const KEYS: u64 = 5;
 const FAULT_DURATION: Duration = Duration::from_secs(20);
 
 async fn run_with_faults(sim: Sim, mix: FaultMix) {
-    let cfg =
-        Config::make(&sim, mix.servers, mix.network.is_none(), mix.raft_state_bytes_max).begun();
+    let cfg = Config::make(&sim, mix.servers, mix.network.is_none(), mix.raft_state_bytes_max)
+        .begin_with_test_title();
     cfg.net().faults(mix.network);
     let stop = Arc::new(AtomicBool::new(false));
     let clients: Vec<_> = (0..mix.clients)
@@ -124,7 +124,7 @@ async fn run_with_faults(sim: Sim, mix: FaultMix) {
 
 /// Runs one client, which makes Puts, Appends and Gets until `stop` is set.
 async fn run_client_until_stopped(cfg: Config, me: usize, stop: Arc<AtomicBool>) {
-    cfg.sim().scatter().await;
+    cfg.sim().yield_randomly().await;
     let mut clerk = cfg.make_client(&cfg.all()).with_operation_log(cfg.log(), me);
     let mut made = 0;
     while !stop.load(Ordering::Acquire) {
@@ -140,14 +140,14 @@ async fn run_client_until_stopped(cfg: Config, me: usize, stop: Arc<AtomicBool>)
 
 async fn crash_and_restart_servers(cfg: &Config, rounds: usize) {
     for round in 0..rounds {
-        sleep(Duration::from_millis(300 + cfg.random_fault(400))).await;
+        sleep(Duration::from_millis(300 + cfg.random_number_for_faults(400))).await;
         let victim = if round % 2 == 0 {
             cfg.leader().unwrap_or(0)
         } else {
             random_index(cfg, cfg.servers())
         };
         cfg.shutdown_server(victim);
-        sleep(Duration::from_millis(cfg.random_fault(400))).await;
+        sleep(Duration::from_millis(cfg.random_number_for_faults(400))).await;
         cfg.start_server(victim);
         cfg.connect_all();
     }
@@ -159,24 +159,26 @@ async fn inject_faults_from(cfg: &Config, faults: &[Fault]) {
         let victim = random_index(cfg, cfg.servers());
         match faults[random_index(cfg, faults.len())] {
             Fault::Crash => cfg.shutdown_server(victim),
-            Fault::CrashBetweenSaves => cfg.crash_after_saves(victim, 1 + cfg.random_fault(2)),
+            Fault::CrashBetweenSaves => {
+                cfg.crash_after_saves(victim, 1 + cfg.random_number_for_faults(2));
+            }
             Fault::CutOff => {
                 let others: Vec<usize> = cfg.all().into_iter().filter(|&i| i != victim).collect();
                 cfg.partition(&others, &[victim]);
             }
             Fault::Nothing => {}
         }
-        sleep(Duration::from_millis(cfg.random_fault(300))).await;
+        sleep(Duration::from_millis(cfg.random_number_for_faults(300))).await;
         restart_and_reconnect_servers(cfg);
         // Leave time for an election and for some operations.
-        sleep(Duration::from_millis(300 + cfg.random_fault(900))).await;
+        sleep(Duration::from_millis(300 + cfg.random_number_for_faults(900))).await;
     }
     cfg.cancel_planned_crashes();
     restart_and_reconnect_servers(cfg);
 }
 
 fn random_index(cfg: &Config, count: usize) -> usize {
-    cfg.random_fault(count as u64 - 1) as usize
+    cfg.random_number_for_faults(count as u64 - 1) as usize
 }
 
 /// Restarts all crashed servers and reconnects all servers.

@@ -66,7 +66,7 @@ struct RedisFrontEnds {
 /// Lets Redis clients work while servers crash and are cut off, and then checks that the history is
 /// linearizable.
 async fn run_scenario(sim: Sim, raft_state_bytes_max: Option<usize>) {
-    let cfg = Config::make(&sim, 3, false, raft_state_bytes_max).begun();
+    let cfg = Config::make(&sim, 3, false, raft_state_bytes_max).begin_with_test_title();
     let doors = Arc::new(RedisFrontEnds {
         open: Lock::new(cfg.all().iter().map(|_| None).collect()),
         cfg: cfg.clone(),
@@ -80,10 +80,10 @@ async fn run_scenario(sim: Sim, raft_state_bytes_max: Option<usize>) {
     let start = Instant::now();
     while start.elapsed() < FAULT_DURATION {
         doors.crash_or_disconnect_random_server();
-        sleep(Duration::from_millis(cfg.random_fault(1500))).await;
+        sleep(Duration::from_millis(cfg.random_number_for_faults(1500))).await;
         doors.restart_and_reconnect_servers();
         // Leave time for an election and for some operations.
-        sleep(Duration::from_millis(300 + cfg.random_fault(900))).await;
+        sleep(Duration::from_millis(300 + cfg.random_number_for_faults(900))).await;
     }
     doors.is_over.store(true, Ordering::Release);
     for client in clients {
@@ -108,8 +108,8 @@ impl RedisFrontEnds {
 
     /// Crashes a random server, or cuts it off from the other servers.
     fn crash_or_disconnect_random_server(&self) {
-        let victim = self.cfg.random_fault(self.cfg.servers() as u64 - 1) as usize;
-        if self.cfg.random_fault(1) == 0 {
+        let victim = self.cfg.random_number_for_faults(self.cfg.servers() as u64 - 1) as usize;
+        if self.cfg.random_number_for_faults(1) == 0 {
             self.cfg.shutdown_server(victim);
             // The crash also closes the server's connections.
             self.open.lock()[victim] = None;
@@ -146,7 +146,7 @@ impl RedisFrontEnds {
 /// Runs one Redis client, which makes Puts, Appends and Gets on five keys.
 async fn run_redis_client(doors: Arc<RedisFrontEnds>, mut me: usize) {
     let (cfg, log) = (&doors.cfg, doors.cfg.log());
-    cfg.sim().scatter().await;
+    cfg.sim().yield_randomly().await;
     let mut connection = None;
     for made in 0.. {
         if doors.is_over.load(Ordering::Acquire) {
@@ -163,22 +163,22 @@ async fn run_redis_client(doors: Arc<RedisFrontEnds>, mut me: usize) {
             _ => (Op::Get, String::new()),
         };
         let input = Input { op, key: cfg.random(4).to_string(), value };
-        let call = log.stamp();
+        let call = log.next_timestamp();
         match send_and_classify_reply(wire, &input).await {
             CommandOutcome::Done(output) => {
                 doors.answered.fetch_add(1, Ordering::Relaxed);
-                log.write_down(me, call, input, output);
+                log.record_completed_operation(me, call, input, output);
             }
             CommandOutcome::Refused => {}
             CommandOutcome::Unknown { is_connected } => {
                 if op != Op::Get {
-                    log.give_up(me, call, input, String::new());
+                    log.record_abandoned_operation(me, call, input, String::new());
                     me = doors.next.fetch_add(1, Ordering::Relaxed);
                 }
                 connection = connection.filter(|_| is_connected);
             }
         }
-        cfg.op();
+        cfg.count_operation();
     }
 }
 

@@ -34,20 +34,20 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
 /// Error: duplicates are detected in the handler, or requests are not identified by client and
 /// serial number.
 pub(super) async fn duplicate_in_flight(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 5, false, None).begun();
+    let cfg = Config::make_fast(&sim, 5, false, None).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all());
     clerk.put("k", "").await;
     let mut client = Identity::new();
     submit_request_twice_to_one_leader(&cfg, client.request(append_command("x"))).await;
     clerk.check("k", "x").await;
-    sim.scene(
+    sim.narrate(
         "the value is \"x\": the log has two entries for the request, but it was executed once",
     );
 
     let (old, majority) = cut_off_leader(&cfg, &mut clerk).await;
     let request = client.request(append_command("y"));
     let original = tokio::spawn(submit(cfg.clone(), "original", old, request.clone()));
-    sim.scene(format!(
+    sim.narrate(format!(
         "server {old} leads and is cut off; a request is put into its log, and waits there"
     ));
     let (leader, answer) = submit_until_a_server_replies(&cfg, &majority, &request).await;
@@ -56,13 +56,13 @@ pub(super) async fn duplicate_in_flight(sim: Sim) {
         format!("the duplicate should succeed with an empty reply, but was answered {answer:?}"),
     );
     sim.check(!original.is_finished(), format!("server {old} has answered the original request although it is cut off from the majority"));
-    sim.scene(format!(
+    sim.narrate(format!(
         "server {leader} receives the duplicate and executes it, although the original is still waiting"
     ));
     cfg.connect_all();
     check_reply_is_not_leader(&sim, original, "the original").await;
     clerk.check("k", "y").await;
-    sim.scene(
+    sim.narrate(
         "the partition heals: the original is never executed, and its caller gets an error. The value is \"y\", so the append happened once",
     );
     cfg.finish();
@@ -93,7 +93,7 @@ async fn submit_request_twice_to_one_leader(cfg: &Config, request: Request<Comma
         after == before + 2,
         format!("the last log index went from {before} to {after}, but the log should have grown by two entries"),
     );
-    sim.scene(format!(
+    sim.narrate(format!(
         "server {leader} receives the original and the duplicate at once, and logs them at indices {} and {after}; both get the same reply",
         before + 1
     ));
@@ -105,7 +105,7 @@ async fn submit_request_twice_to_one_leader(cfg: &Config, request: Request<Comma
 /// copy goes to a state machine that has the data but no session table.
 /// Error: the session table is not in the snapshot, or an old serial number counts as new.
 pub(super) async fn duplicates_after_reply_is_discarded(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, false, Some(1000)).begun();
+    let cfg = Config::make_fast(&sim, 3, false, Some(1000)).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all());
     let mut client = Identity::new();
     let (first, second) =
@@ -114,12 +114,12 @@ pub(super) async fn duplicates_after_reply_is_discarded(sim: Sim) {
         let (_, answer) = submit_until_a_server_replies(&cfg, &cfg.all(), request).await;
         sim.check(answer.is_some(), "a new request was refused as if it were an old duplicate");
     }
-    sim.scene(
+    sim.narrate(
         "one client appends \"a\", then \"b\": its second call shows that it has received the answer to the first",
     );
     check_late_copies_are_not_executed(&cfg, &first, &second).await;
     clerk.check("k", "ab").await;
-    sim.scene(
+    sim.narrate(
         "late copies of both calls arrive: the first is refused as old, and the second gets its answer again; the value stays \"ab\"",
     );
 
@@ -127,17 +127,17 @@ pub(super) async fn duplicates_after_reply_is_discarded(sim: Sim) {
     cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));
     cfg.all().into_iter().for_each(|i| cfg.start_server(i));
     cfg.connect_all();
-    sim.scene("a snapshot replaces the start of the log, and all servers crash and restart");
+    sim.narrate("a snapshot replaces the start of the log, and all servers crash and restart");
     check_late_copies_are_not_executed(&cfg, &first, &second).await;
     clerk.check("k", "ab").await;
-    sim.scene("the late copies arrive again: the session table was restored from the snapshot, so the value stays \"ab\"");
+    sim.narrate("the late copies arrive again: the session table was restored from the snapshot, so the value stays \"ab\"");
 
     let forgetful = value_after_replay_without_sessions(&cfg, first);
     sim.check(
         forgetful == "aba",
         format!("a state machine without a session table should have produced the value \"aba\", not {forgetful:?}"),
     );
-    sim.scene(format!(
+    sim.narrate(format!(
         "with the same data but no session table, the late copy counts as new and changes the value to {forgetful:?}"
     ));
     cfg.finish();
@@ -177,7 +177,7 @@ async fn check_late_copies_are_not_executed(
 
 /// Writes until every server has a snapshot.
 async fn write_until_all_servers_have_snapshots(cfg: &Config, clerk: &mut Client) {
-    cfg.needs_status();
+    cfg.skip_unless_status_is_reported();
     let trimmed =
         |&i: &usize| status(cfg.server(i).raft()).is_some_and(|status| status.first_index > 1);
     for i in 0.. {
@@ -212,7 +212,7 @@ async fn submit(
     let call = format!("append to k, call {}", request.serial);
     clients::client_submits(client_name, &call);
     let answer = cfg.server(i).rsm().submit(request).await;
-    clients::client_is_answered(client_name, &call, &answer);
+    clients::trace_command_return(client_name, &call, &answer);
     answer
 }
 

@@ -13,7 +13,7 @@ pub(super) async fn many_sessions_3b(sim: Sim) {
     const CONCURRENT_CLIENTS: usize = 500;
     /// The maximum size of one record, which holds a client ID, a serial number and an empty reply.
     const SESSION_BYTES_MAX: usize = 16;
-    let cfg = Config::make(&sim, 3, false, Some(100_000)).begun();
+    let cfg = Config::make(&sim, 3, false, Some(100_000)).begin_with_test_title();
     for _ in 0..CLIENTS / CONCURRENT_CLIENTS {
         let clients = (0..CONCURRENT_CLIENTS).map(|me| {
             let cfg = cfg.clone();

@@ -34,13 +34,13 @@ type SubmitResult = Result<Option<String>, NotLeader>;
 /// real clock) the entry may arrive first, and then only comparing the commands keeps the reply
 /// correct.
 pub(super) async fn different_command_at_index_3a(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 5, false, None).begun();
+    let cfg = Config::make_fast(&sim, 5, false, None).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all());
     for round in 0..10 {
         let (leader, majority) = cut_off_leader(&cfg, &mut clerk).await;
         let waiting: Vec<_> = (0..3).map(|_| submit_append(&cfg, leader)).collect();
         let mut inside = cfg.make_client(&majority);
-        let last = 2 + cfg.random_fault(2);
+        let last = 2 + cfg.random_number_for_faults(2);
         for i in 0..=last {
             inside.put("k", &i.to_string()).await;
         }
@@ -58,7 +58,7 @@ pub(super) async fn different_command_at_index_3a(sim: Sim) {
 /// Method: five times, a command is submitted on a leader that has just been cut off. The others
 /// elect a new leader, which gets no commands, and then the partition heals.
 pub(super) async fn deposed_leader_3a(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 5, false, None).begun();
+    let cfg = Config::make_fast(&sim, 5, false, None).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all());
     for round in 0..5 {
         let (leader, majority) = cut_off_leader(&cfg, &mut clerk).await;
@@ -77,9 +77,9 @@ pub(super) async fn deposed_leader_3a(sim: Sim) {
 /// restart with a third, which cannot win. All three must apply the append, and the handler that
 /// waited on the crashed leader must have been answered.
 pub(super) async fn inherited_entry_3a(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 5, false, None).begun();
+    let cfg = Config::make_fast(&sim, 5, false, None).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all());
-    cfg.needs_status();
+    cfg.skip_unless_status_is_reported();
     for round in 0..3 {
         let (leader, majority) = cut_off_leader(&cfg, &mut clerk).await;
         let is_left = |i: &usize| *i != leader && !majority.contains(i);
@@ -96,7 +96,7 @@ pub(super) async fn inherited_entry_3a(sim: Sim) {
         cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));
         check_reply_is_not_leader(&sim, waiting, &format!("round {round}, after the crash")).await;
 
-        let awake = [leader, follower, majority[cfg.random_fault(2) as usize]];
+        let awake = [leader, follower, majority[cfg.random_number_for_faults(2) as usize]];
         awake.into_iter().for_each(|i| cfg.start_server(i));
         cfg.partition(&awake, &[]);
         let applied =

@@ -7,7 +7,7 @@ use simulator::{Case, Sim, cases};
 use crate::{applier::Pace, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
-    "2B" Extra "TestCommitWhileBusy2B" commit_while_busy_2b "Test (2B): commits while the service is busy";
+    "2B" Extra "TestCommitWhileBusy2B" commit_while_service_is_busy_2b "Test (2B): commits while the service is busy";
 };
 
 /// The longest time that the service takes for one command, in milliseconds.
@@ -20,15 +20,17 @@ const COMMANDS: u64 = 3;
 /// Method: the services are slow. A few commands are committed one by one, and no more follow.
 /// Error: the applier collects entries, sends them, and then waits for a wake-up that already came
 /// while it was sending.
-async fn commit_while_busy_2b(sim: Sim) {
+async fn commit_while_service_is_busy_2b(sim: Sim) {
     let never_a_snapshot =
         |_| Pace { interval: Index::MAX, before_message: SERVICE_DELAY_MAX_MS, ..Pace::OFFICIAL };
-    let cfg = Config::make_with_service_timing(&sim, 3, true, never_a_snapshot).begun();
+    let cfg =
+        Config::make_with_service_timing(&sim, 3, true, never_a_snapshot).begin_with_test_title();
     for _ in 0..3 {
         let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
         let mut last = 0;
         for _ in 0..COMMANDS {
-            (last, _, _) = cfg.start_on(leader, cfg.big()).expect("no server crashes in this test");
+            (last, _, _) =
+                cfg.start_on(leader, cfg.random_command()).expect("no server crashes in this test");
             cfg.sleep_ms(120).await;
         }
         // Allow for one more entry (a no-op), and one second for agreement.

@@ -12,7 +12,7 @@ pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestLateSnapshot2D" late_snapshot_2d "Test (2D): a snapshot that arrives late";
     "2D" Extra "TestLateSnapshotReply2D" late_snapshot_reply_2d "Test (2D): a late reply to an earlier snapshot";
     "2D" Extra "TestEntriesBehindSnapshot2D" entries_after_snapshot_are_kept_2d "Test (2D): entries after a received snapshot are kept";
-    "2D" Extra "TestEntriesBelowSnapshot2D" entries_below_snapshot_2d "Test (2D): AppendEntries overlaps the follower's snapshot";
+    "2D" Extra "TestEntriesBelowSnapshot2D" appended_entries_overlap_snapshot_2d "Test (2D): AppendEntries overlaps the follower's snapshot";
 };
 
 /// A snapshot interval so large that the service never takes a snapshot by itself.
@@ -32,7 +32,9 @@ async fn late_snapshot_2d(sim: Sim) {
         interval: if i == 0 { 5 } else { UNREACHABLE_SNAPSHOT_INTERVAL },
         ..Pace::OFFICIAL
     };
-    let cfg = Config::make_with_service_timing(&sim, 3, true, pace).begun().without_long_delays();
+    let cfg = Config::make_with_service_timing(&sim, 3, true, pace)
+        .begin_with_test_title()
+        .without_long_delays();
     cfg.one(large_command(LARGE_PAYLOAD_BYTES), 3, true).await;
     let mut played = 0;
     for round in 0..6 {
@@ -42,7 +44,7 @@ async fn late_snapshot_2d(sim: Sim) {
             try_delivering_snapshot_late(&cfg, follower, other, round % 3).await.is_some(),
         );
         cfg.heal();
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
     }
     cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
@@ -57,7 +59,7 @@ async fn try_delivering_snapshot_late(
     variant: usize,
 ) -> Option<()> {
     let (leader, net) = (0, cfg.net());
-    let end = cfg.end_of(leader, follower);
+    let end = cfg.endpoint_name(leader, follower);
     net.keep_requests_from(&end, LARGE_PAYLOAD_BYTES);
     net.hold_replies(&end);
     let some = cfg.submit_command_batch(leader, 12)?;
@@ -69,14 +71,14 @@ async fn try_delivering_snapshot_late(
     if !is_kept {
         return None;
     }
-    let base = cfg.one(cfg.big(), 3, true).await;
+    let base = cfg.one(cfg.random_command(), 3, true).await;
     if variant == 1 {
         cfg.running_raft(follower).snapshot(base, cfg.snapshot_of(follower, base));
     }
     cfg.disconnect(other);
     let mut committed = Vec::new();
     for _ in 0..3 {
-        let value = cfg.big();
+        let value = cfg.random_command();
         committed.push((cfg.one(value.clone(), 2, true).await, value));
     }
     let stored = cfg.stored_snapshot(follower).len();
@@ -89,7 +91,7 @@ async fn try_delivering_snapshot_late(
         cfg.restart(follower);
     }
     cfg.connect(other);
-    cfg.one(cfg.big(), 2, true).await;
+    cfg.one(cfg.random_command(), 2, true).await;
     cfg.check_committed_commands_survive(&committed, 3, "two servers");
     // No message from an old leader may make the leader of a newer term step down.
     let before = cfg.running_raft(follower).get_state();
@@ -111,16 +113,16 @@ async fn try_delivering_snapshot_late(
 async fn late_snapshot_reply_2d(sim: Sim) {
     let cfg =
         Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL })
-            .begun()
+            .begin_with_test_title()
             .without_long_delays();
     let mut played = 0;
     for _ in 0..5 {
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
         let follower = (leader + 1) % 3;
         cfg.disconnect(follower);
         for _ in 0..12 {
-            cfg.one(cfg.big(), 2, true).await;
+            cfg.one(cfg.random_command(), 2, true).await;
         }
         cfg.connect(follower);
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
@@ -129,7 +131,7 @@ async fn late_snapshot_reply_2d(sim: Sim) {
         }
         cfg.heal();
     }
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
@@ -137,7 +139,7 @@ async fn late_snapshot_reply_2d(sim: Sim) {
 /// Makes one attempt at the steps of `late_snapshot_reply_2d`. Returns whether the follower
 /// received a snapshot while the network held back its replies.
 async fn try_delivering_snapshot_reply_late(cfg: &Config, leader: usize, follower: usize) -> bool {
-    let (end, other) = (cfg.end_of(leader, follower), 3 - leader - follower);
+    let (end, other) = (cfg.endpoint_name(leader, follower), 3 - leader - follower);
     // While the network holds back its replies, the follower is sent entries that it already has,
     // and snapshots that it does not need.
     cfg.net().hold_replies(&end);
@@ -156,7 +158,7 @@ async fn try_delivering_snapshot_reply_late(cfg: &Config, leader: usize, followe
     cfg.sleep_ms(5).await;
     cfg.disconnect(other);
     cfg.net().keep_no_requests(&end);
-    cfg.one(cfg.big(), 2, true).await;
+    cfg.one(cfg.random_command(), 2, true).await;
     has_come
 }
 
@@ -173,22 +175,22 @@ async fn entries_after_snapshot_are_kept_2d(sim: Sim) {
         interval: UNREACHABLE_SNAPSHOT_INTERVAL,
         ..Pace::OFFICIAL
     })
-    .begun()
+    .begin_with_test_title()
     .without_long_delays();
     let mut played = 0;
     for _ in 0..8 {
-        cfg.one(cfg.big(), 5, true).await;
+        cfg.one(cfg.random_command(), 5, true).await;
         // Wait until the leader has announced its last commit to all followers.
         cfg.sleep_ms(150).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
         played += usize::from(attempt_entries_after_snapshot_test(&cfg, leader).await.is_some());
         for i in 1..5 {
-            cfg.net().release(cfg.end_of(leader, (leader + i) % 5));
-            cfg.net().keep_no_requests(cfg.end_of(leader, (leader + i) % 5));
+            cfg.net().release(cfg.endpoint_name(leader, (leader + i) % 5));
+            cfg.net().keep_no_requests(cfg.endpoint_name(leader, (leader + i) % 5));
         }
         cfg.heal();
     }
-    cfg.one(cfg.big(), 5, true).await;
+    cfg.one(cfg.random_command(), 5, true).await;
     cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
@@ -197,7 +199,7 @@ async fn entries_after_snapshot_are_kept_2d(sim: Sim) {
 /// situation that the test needs did not arise.
 async fn attempt_entries_after_snapshot_test(cfg: &Config, leader: usize) -> Option<()> {
     let [a, b, f, g] = [1, 2, 3, 4].map(|k| (leader + k) % 5);
-    let [to_a, to_b, to_f] = [a, b, f].map(|i| cfg.end_of(leader, i));
+    let [to_a, to_b, to_f] = [a, b, f].map(|i| cfg.endpoint_name(leader, i));
     let net = cfg.net();
     cfg.disconnect(g);
     [&to_a, &to_b, &to_f].into_iter().for_each(|end| net.hold_replies(end));
@@ -229,7 +231,7 @@ async fn attempt_entries_after_snapshot_test(cfg: &Config, leader: usize) -> Opt
     cfg.sleep_ms(20).await;
     [leader, a].into_iter().for_each(|i| cfg.disconnect(i));
     cfg.connect(g);
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     // The four servers are L, which committed the entries, and the three that are still connected.
     cfg.check_committed_commands_survive(&more, 4, "the leader");
     Some(())
@@ -243,39 +245,44 @@ async fn attempt_entries_after_snapshot_test(cfg: &Config, leader: usize) -> Opt
 /// this follower to commit them, and is then cut off.
 /// Error: such a request is refused, so that leader and follower never find a matching entry, or it
 /// is accepted but not stored.
-async fn entries_below_snapshot_2d(sim: Sim) {
+async fn appended_entries_overlap_snapshot_2d(sim: Sim) {
     let cfg = Config::make_with_service_timing(&sim, 3, true, |_| Pace {
         interval: UNREACHABLE_SNAPSHOT_INTERVAL,
         ..Pace::OFFICIAL
     })
-    .begun()
+    .begin_with_test_title()
     .without_long_delays();
     let mut played = 0;
     for round in 0..8 {
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
         let [follower, other] = [1, 2].map(|k| (leader + k) % 3);
-        let scene =
-            attempt_entries_below_snapshot_test(&cfg, leader, follower, other, round % 2 == 1)
-                .await;
+        let scene = try_appending_entries_that_overlap_snapshot(
+            &cfg,
+            leader,
+            follower,
+            other,
+            round % 2 == 1,
+        )
+        .await;
         played += usize::from(scene.is_some());
         cfg.heal();
     }
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
-/// Makes one attempt at the steps of `entries_below_snapshot_2d`. Returns `None` if the situation
+/// Makes one attempt at the steps of `appended_entries_overlap_snapshot_2d`. Returns `None` if the situation
 /// that the test needs did not arise.
-async fn attempt_entries_below_snapshot_test(
+async fn try_appending_entries_that_overlap_snapshot(
     cfg: &Config,
     leader: usize,
     follower: usize,
     other: usize,
     restarts: bool,
 ) -> Option<()> {
-    let (end, net) = (cfg.end_of(leader, follower), cfg.net());
+    let (end, net) = (cfg.endpoint_name(leader, follower), cfg.net());
     net.hold_replies(&end);
     let some = cfg.submit_command_batch(leader, 8)?;
     let (middle, last) = (some[4].0, some.last()?.0);
@@ -293,12 +300,12 @@ async fn attempt_entries_below_snapshot_test(
     if !cfg.wait_briefly_for_condition(|| cfg.n_committed(after).0 == 2).await {
         // A server has started an election. The commands may be lost, but the group must still
         // work.
-        cfg.one(cfg.big(), 2, true).await;
+        cfg.one(cfg.random_command(), 2, true).await;
         return None;
     }
     cfg.disconnect(leader);
     cfg.connect(other);
-    cfg.one(cfg.big(), 2, true).await;
+    cfg.one(cfg.random_command(), 2, true).await;
     cfg.check_committed_commands_survive(&more, 3, "leader and follower");
     is_there.then_some(())
 }

@@ -17,7 +17,7 @@ const SNAPSHOT_INTERVAL: u64 = 10;
 /// Method: the followers are disconnected one after the other.
 pub(crate) async fn follower_failure_2b(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     cfg.one(101, servers, false).await;
     let leader = cfg.check_one_leader().await;
     cfg.disconnect(leader + 1);
@@ -42,7 +42,7 @@ pub(crate) async fn follower_failure_2b(sim: Sim) {
 /// Method: two successive leaders are disconnected.
 pub(crate) async fn leader_failure_2b(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     cfg.one(101, servers, false).await;
     cfg.disconnect(cfg.check_one_leader().await);
     cfg.one(102, servers - 1, false).await;
@@ -75,9 +75,9 @@ async fn check_index_is_not_committed(cfg: &Config, index: u64) {
 /// Method: all servers crash after a snapshot, and crash again one entry later.
 async fn snapshot_init_2d(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, true).begun();
+    let cfg = Config::make(&sim, servers, true, true).begin_with_test_title();
     for _ in 0..=SNAPSHOT_INTERVAL + 1 {
-        cfg.one(cfg.big(), servers, true).await;
+        cfg.one(cfg.random_command(), servers, true).await;
     }
     for _ in 0..2 {
         (0..servers).for_each(|i| cfg.crash(i));
@@ -85,7 +85,7 @@ async fn snapshot_init_2d(sim: Sim) {
             cfg.start_server(i);
             cfg.connect(i);
         }
-        cfg.one(cfg.big(), servers, true).await;
+        cfg.one(cfg.random_command(), servers, true).await;
     }
     cfg.end("");
 }

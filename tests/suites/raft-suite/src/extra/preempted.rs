@@ -5,9 +5,9 @@
 //! The tests in `../threaded.rs` find such races only by luck, but these find them in every run.
 
 use raft::{Index, Term};
-use simulator::{Case, Preempted, Preemption, Sim, cases};
+use simulator::{Case, PreemptedCallOutcome, Preempter, Sim, cases};
 
-use crate::{checks::Waited, config::Config, logs::Value};
+use crate::{checks::CommitWaitOutcome, config::Config, logs::Value};
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Extra "TestPreemptedStart2B" preempted_start_2b "Test (2B): Start() is preempted between two locks";
@@ -24,9 +24,9 @@ const ALL_SERVERS: [usize; 3] = [0, 1, 2];
 /// Error: Start() checks the role or reads the index in one critical section, and appends in the
 /// next.
 async fn preempted_start_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
     for nth in 1..=UNLOCKS_MAX {
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         let (leader, _) = cfg.require_leader(&ALL_SERVERS).await;
         let preemption = preemption_for_server(&cfg, leader);
         if !check_start_preempted_by_second_start(&cfg, &preemption, leader, nth).await {
@@ -41,18 +41,18 @@ async fn preempted_start_2b(sim: Sim) {
 /// indices that both return. Returns false if Start() unlocks fewer than `nth` times.
 async fn check_start_preempted_by_second_start(
     cfg: &Config,
-    preemption: &Preemption,
+    preemption: &Preempter,
     leader: usize,
     nth: usize,
 ) -> bool {
-    let commands = [cfg.big(), cfg.big()];
+    let commands = [cfg.random_command(), cfg.random_command()];
     let second = start(cfg, leader, commands[1].clone());
-    let Preempted { output, meanwhile } =
+    let PreemptedCallOutcome { output, meanwhile } =
         preemption.run(nth, start(cfg, leader, commands[0].clone()), second).await;
     let Some(second) = meanwhile else { return false };
     for ((index, term, accepted), command) in [output, second].into_iter().zip(commands) {
         if accepted
-            && let Waited::Committed(found) = cfg.wait(index, 3, Some(term)).await
+            && let CommitWaitOutcome::Committed(found) = cfg.wait(index, 3, Some(term)).await
             && found != command
         {
             cfg.sim().fail(format!(
@@ -70,19 +70,19 @@ async fn check_start_preempted_by_second_start(
 /// call does not append its command afterwards.
 async fn check_start_preempted_by_election(
     cfg: &Config,
-    preemption: &Preemption,
+    preemption: &Preempter,
     leader: usize,
     nth: usize,
 ) {
     let meanwhile = async {
-        cfg.sim().scene(format!("Start() is preempted on server {leader}"));
+        cfg.sim().narrate(format!("Start() is preempted on server {leader}"));
         replace_leader(cfg, leader).await;
         // Advance the log past every index that the old leader could have returned.
-        cfg.one(cfg.big(), 3, true).await;
-        (cfg.one(cfg.big(), 3, true).await, cfg.running_raft(leader).get_state())
+        cfg.one(cfg.random_command(), 3, true).await;
+        (cfg.one(cfg.random_command(), 3, true).await, cfg.running_raft(leader).get_state())
     };
-    let Preempted { output, meanwhile } =
-        preemption.run(nth, start(cfg, leader, cfg.big()), meanwhile).await;
+    let PreemptedCallOutcome { output, meanwhile } =
+        preemption.run(nth, start(cfg, leader, cfg.random_command()), meanwhile).await;
     if let ((index, _, true), Some((last, (term, false)))) = (output, meanwhile)
         && index > last
     {
@@ -102,9 +102,9 @@ async fn check_start_preempted_by_election(
 /// Error: it reads them in two critical sections, and so claims to lead a term that another server
 /// led.
 async fn preempted_get_state_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
     for nth in 1..=UNLOCKS_MAX {
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         let before = cfg.require_leader(&ALL_SERVERS).await;
         let server = (before.0 + 1) % 3;
         let preemption = preemption_for_server(&cfg, server);
@@ -138,7 +138,7 @@ fn check_no_false_leadership_claim(
 }
 
 /// Returns the tool that pauses a thread when it unlocks the mutex of `server`.
-fn preemption_for_server(cfg: &Config, server: usize) -> Preemption {
+fn preemption_for_server(cfg: &Config, server: usize) -> Preempter {
     let raft = cfg.running_raft(server);
     cfg.sim().preemption(move || _ = raft.get_state())
 }
@@ -162,21 +162,21 @@ fn get_state(cfg: &Config, server: usize) -> impl Future<Output = (Term, bool)> 
 async fn make_server_leader(cfg: &Config, server: usize) {
     let (third, leader) = (server + 1, server + 2);
     cfg.disconnect(third);
-    cfg.one(cfg.big(), 2, true).await;
+    cfg.one(cfg.random_command(), 2, true).await;
     cfg.disconnect(leader);
     cfg.connect(third);
-    cfg.one(cfg.big(), 2, true).await;
+    cfg.one(cfg.random_command(), 2, true).await;
     cfg.connect(leader);
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
 }
 
 /// Makes the two other servers elect a leader, which `server` then follows. Returns that leader and
 /// its term.
 async fn replace_leader(cfg: &Config, server: usize) -> (usize, Term) {
     cfg.disconnect(server);
-    cfg.one(cfg.big(), 2, true).await;
+    cfg.one(cfg.random_command(), 2, true).await;
     let successor = cfg.require_leader(&[server + 1, server + 2]).await;
     cfg.connect(server);
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     successor
 }

@@ -5,7 +5,7 @@ use simulator::{Case, Sim, cases};
 use crate::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
-    "2A" Extra "TestQuietLeader2A" quiet_leader_2a "Test (2A): the leader keeps its role while nothing fails";
+    "2A" Extra "TestQuietLeader2A" idle_leader_keeps_its_role_2a "Test (2A): the leader keeps its role while nothing fails";
 };
 
 /// Goal: a leader keeps its role as long as nothing fails. The official test only warns about this.
@@ -13,9 +13,9 @@ pub(super) const CASES: &[Case] = cases! {
 /// the leader's term for ten seconds.
 /// Error: heartbeats without entries do not reset the election timer, or a server that voted for
 /// another candidate rejects the leader of that term.
-async fn quiet_leader_2a(sim: Sim) {
+async fn idle_leader_keeps_its_role_2a(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     let all: Vec<usize> = (0..servers).collect();
     cfg.require_leader(&all).await;
     // Two servers may have started an election at first. After this pause the later one has won,

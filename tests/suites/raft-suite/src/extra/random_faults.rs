@@ -165,7 +165,7 @@ async fn run_with_faults(sim: Sim, mix: FaultMix) {
         Some(pace) => Config::make_with_service_timing(&sim, mix.servers, true, pace),
         None => Config::make(&sim, mix.servers, true, false),
     }
-    .begun();
+    .begin_with_test_title();
     let watch = cfg.watch_election_safety();
     cfg.net().long_delays(false);
     cfg.net().faults(Some(mix.network));
@@ -180,9 +180,9 @@ async fn run_with_faults(sim: Sim, mix: FaultMix) {
     drop(clients.await);
     cfg.heal();
     // Delayed messages may still arrive, and must do no harm.
-    cfg.one(cfg.big(), mix.servers, true).await;
+    cfg.one(cfg.random_command(), mix.servers, true).await;
     cfg.sleep_ms(mix.network.late_up_to.as_millis() as u64).await;
-    let last = cfg.one(cfg.big(), mix.servers, true).await;
+    let last = cfg.one(cfg.random_command(), mix.servers, true).await;
     check_all_servers_agree(&cfg, last);
     cfg.end("");
     watch.await.expect("the watching task runs until the test ends");
@@ -194,8 +194,8 @@ async fn keep_submitting_to_leaders(cfg: Config, idle_ms: u64, usurped: u64) {
     let mut crashes = JoinSet::new();
     loop {
         for i in 0..cfg.servers() {
-            if let Some((_, _, true)) = cfg.start_on(i, cfg.big())
-                && cfg.chance(10 * usurped)
+            if let Some((_, _, true)) = cfg.start_on(i, cfg.random_command())
+                && cfg.chance_per_thousand(10 * usurped)
             {
                 crashes.spawn(crash_soon(cfg.clone(), i));
             }
@@ -224,11 +224,11 @@ async fn inject_fault(cfg: &Config, mix: &FaultMix) {
     } else if what < mix.crash + mix.cut {
         cfg.disconnect(any());
     } else if what < mix.crash + mix.cut + mix.one_way {
-        cfg.link(any(), any(), false);
+        cfg.set_one_way_link_enabled(any(), any(), false);
     }
     let repair_chance = 10 * cfg.random(100);
     for i in 0..servers {
-        if !cfg.chance(repair_chance) {
+        if !cfg.chance_per_thousand(repair_chance) {
             continue;
         }
         if cfg.raft(i).is_none() {

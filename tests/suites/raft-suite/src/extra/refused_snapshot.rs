@@ -19,17 +19,17 @@ pub(super) const CASES: &[Case] = cases! {
 async fn refused_snapshot_2d(sim: Sim) {
     let cfg =
         Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL })
-            .begun()
+            .begin_with_test_title()
             .without_long_delays();
     let mut played = 0;
     for _ in 0..4 {
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
         let [follower, other] = [1, 2].map(|k| (leader + k) % 3);
         played += usize::from(
             attempt_refused_snapshot_test(&cfg, leader, follower, other).await.is_some(),
         );
-        cfg.net().release(cfg.end_of(leader, follower));
+        cfg.net().release(cfg.endpoint_name(leader, follower));
         cfg.heal();
     }
     cfg.skip_if_no_attempt_succeeded(played);
@@ -48,16 +48,16 @@ async fn attempt_refused_snapshot_test(
     cfg.disconnect(follower);
     let mut last = 0;
     for _ in 0..12 {
-        last = cfg.one(cfg.big(), 2, true).await;
+        last = cfg.one(cfg.random_command(), 2, true).await;
     }
     if !cfg.wait_for_election_after_term(follower, term(leader)).await {
         return None;
     }
     // The follower receives the leader's requests, but the leader receives nothing from it.
-    let end = cfg.end_of(leader, follower);
+    let end = cfg.endpoint_name(leader, follower);
     cfg.net().hold_replies(&end);
     let before = cfg.rpc_count(follower);
-    cfg.link(leader, follower, true);
+    cfg.set_one_way_link_enabled(leader, follower, true);
     if !cfg.wait_briefly_for_condition(|| cfg.rpc_count(follower) > before).await {
         return None;
     }

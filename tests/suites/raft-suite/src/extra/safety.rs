@@ -25,7 +25,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: every RPC resets the election timer, even a vote request that is refused.
 async fn up_to_date_server_wins_election_2b(sim: Sim) {
     let servers = 7;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     for round in 0..20 {
         cfg.one(100 + round, servers, true).await;
         let leader = cfg.check_one_leader().await;
@@ -48,7 +48,7 @@ async fn up_to_date_server_wins_election_2b(sim: Sim) {
 /// Error: `voted_for` is not persisted, or is persisted only after the reply.
 async fn vote_survives_crash_2c(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     let watch = cfg.watch_election_safety();
     for round in 0..10 {
         cfg.one(round, servers, true).await;
@@ -83,7 +83,7 @@ async fn vote_survives_crash_2c(sim: Sim) {
 /// term.
 /// Error: the candidate counts a vote without checking the term of its request.
 async fn late_votes_2a(sim: Sim) {
-    let cfg = Config::make(&sim, 5, true, false).begun();
+    let cfg = Config::make(&sim, 5, true, false).begin_with_test_title();
     for _ in 0..20 {
         cfg.check_one_leader().await;
         run_election_with_delayed_votes(&cfg).await;
@@ -96,7 +96,7 @@ async fn late_votes_2a(sim: Sim) {
 /// Error: the candidate counts a vote without checking the term of its request.
 async fn late_votes_2c(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     for round in 0..20 {
         cfg.one(round, servers, true).await;
         run_election_with_delayed_votes(&cfg).await;
@@ -142,7 +142,7 @@ async fn run_election_with_delayed_votes(cfg: &Config) {
 /// does not reset `match_index` when it is elected.
 async fn late_acks_2c(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     for _ in 0..16 {
         attempt_late_acknowledgements_test(&cfg).await;
         (0..servers).for_each(|i| cfg.connect(i));
@@ -161,7 +161,7 @@ async fn attempt_late_acknowledgements_test(cfg: &Config) {
     [third, fourth, fifth].into_iter().for_each(|i| cfg.disconnect(i));
     cfg.net().long_reordering(true);
     for _ in 0..20 {
-        cfg.start_on(first, cfg.big());
+        cfg.start_on(first, cfg.random_command());
     }
     cfg.sleep_ms(500).await;
     cfg.net().long_reordering(false);
@@ -169,10 +169,10 @@ async fn attempt_late_acknowledgements_test(cfg: &Config) {
     // disconnected.
     [first, second].into_iter().for_each(|i| cfg.disconnect(i));
     [third, fourth, fifth].into_iter().for_each(|i| cfg.connect(i));
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     // The majority's new entry replaces the first leader's twenty entries.
     [first, second].into_iter().for_each(|i| cfg.connect(i));
-    cfg.one(cfg.big(), 5, true).await;
+    cfg.one(cfg.random_command(), 5, true).await;
     let (current, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
     // Give the first leader a chance to be elected again, with one follower from the other
     // partition.
@@ -182,7 +182,8 @@ async fn attempt_late_acknowledgements_test(cfg: &Config) {
     let minority = if again == first { [second, follower] } else { [first, follower] };
     cfg.disconnect(minority[0]);
     // Only two of five servers are left, so no new command may commit.
-    let started: Vec<_> = (0..20).filter_map(|_| cfg.start_on(again, cfg.big())).collect();
+    let started: Vec<_> =
+        (0..20).filter_map(|_| cfg.start_on(again, cfg.random_command())).collect();
     cfg.sleep_ms(1000).await;
     for (index, _, _) in started.into_iter().filter(|(_, _, accepted)| *accepted) {
         let (count, _) = cfg.n_committed(index);
@@ -200,11 +201,11 @@ async fn attempt_late_acknowledgements_test(cfg: &Config) {
 /// Error: an entry of an older term is committed by counting replicas (§5.4.2).
 async fn figure8_step_by_step_2c(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     for _ in 0..10 {
         attempt_figure8_steps(&cfg).await;
         (0..servers).for_each(|i| cfg.connect(i));
-        cfg.one(cfg.big(), servers, true).await;
+        cfg.one(cfg.random_command(), servers, true).await;
     }
     cfg.end("");
 }
@@ -215,12 +216,12 @@ async fn attempt_figure8_steps(cfg: &Config) {
         (0..cfg.servers()).for_each(|i| cfg.disconnect(i));
         some.iter().for_each(|&i| cfg.connect(i));
     };
-    cfg.one(cfg.big(), 5, true).await;
+    cfg.one(cfg.random_command(), 5, true).await;
     // (a) S1 is leader and replicates an entry to S2 only.
     let (s1, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
     let s2 = (s1 + 1) % 5;
     only(&[s1, s2]);
-    let Some((index, _, true)) = cfg.start_on(s1, cfg.big()) else { return };
+    let Some((index, _, true)) = cfg.start_on(s1, cfg.random_command()) else { return };
     cfg.sleep_ms(300).await;
     // (b) S5 is elected without S1 and S2, and accepts another entry at the same index, which
     // nobody else gets.
@@ -228,7 +229,7 @@ async fn attempt_figure8_steps(cfg: &Config) {
     only(&trio);
     let (s5, _) = cfg.require_leader(&trio).await;
     only(&[]);
-    cfg.start_on(s5, cfg.big());
+    cfg.start_on(s5, cfg.random_command());
     // (c) S1 (or S2, which has the same log) is elected and replicates the old entry to S3. A
     // majority now holds the entry, but it is from an earlier term, so it is not committed.
     let s3 = (2..5).map(|k| (s1 + k) % 5).find(|&i| i != s5).unwrap_or(s2);
@@ -249,7 +250,7 @@ async fn attempt_figure8_steps(cfg: &Config) {
     let without = [s1, s2];
     let others: Vec<usize> = (0..5).filter(|i| !without.contains(i)).collect();
     only(&others);
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
 }
 
 /// Goal: a request that its sender has given up on may still arrive, and must do no harm.
@@ -259,7 +260,7 @@ async fn attempt_figure8_steps(cfg: &Config) {
 /// leader to an earlier value.
 async fn late_requests_2c(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, false, false).begun();
+    let cfg = Config::make(&sim, servers, false, false).begin_with_test_title();
     let watch = cfg.watch_election_safety();
     cfg.net().late_requests(true);
     for round in 0..200 {

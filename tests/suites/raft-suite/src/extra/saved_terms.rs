@@ -24,14 +24,14 @@ const REPLY_WAIT_MS: u64 = 100;
 /// leader, which does not match its log, and crashes.
 /// Error: the handler returns early, before it saves.
 async fn refusal_saves_term_2c(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
     let mut played = 0;
     for _ in 0..3 {
         let behind = agree_and_pick_leader_and_follower(&cfg).await.1;
         let (leader, term) = make_server_miss_elections(&cfg, behind).await;
-        let end = cfg.end_of(leader, behind);
+        let end = cfg.endpoint_name(leader, behind);
         cfg.net().keep_requests(&end, 1);
-        cfg.link(leader, behind, true);
+        cfg.set_one_way_link_enabled(leader, behind, true);
         if cfg.wait_briefly_for_condition(|| cfg.running_raft(behind).get_state().0 >= term).await {
             check_term_survives_crash(
                 &cfg,
@@ -45,7 +45,7 @@ async fn refusal_saves_term_2c(sim: Sim) {
         cfg.net().keep_no_requests(&end);
         cfg.heal();
     }
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
@@ -55,15 +55,15 @@ async fn refusal_saves_term_2c(sim: Sim) {
 /// requests reach it. Then it refuses a late request from its old leader, and crashes.
 /// Error: the code that handles a reply changes the term but does not save it.
 async fn reply_saves_term_2c(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
     let mut played = 0;
     for _ in 0..3 {
         let (old, behind) = agree_and_pick_leader_and_follower(&cfg).await;
-        let end = cfg.end_of(old, behind);
+        let end = cfg.endpoint_name(old, behind);
         cfg.net().keep_requests(&end, 0);
         let is_kept = cfg.wait_briefly_for_condition(|| cfg.net().kept(&end) > 0).await;
         let (leader, term) = make_server_miss_elections(&cfg, behind).await;
-        cfg.link(behind, leader, true);
+        cfg.set_one_way_link_enabled(behind, leader, true);
         if is_kept && cfg.wait_for_election_after_term(behind, term - 1).await {
             cfg.net().deliver_kept_all_the_same(&end, 1);
             check_term_survives_crash(
@@ -77,14 +77,14 @@ async fn reply_saves_term_2c(sim: Sim) {
         }
         cfg.heal();
     }
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
 /// Gets all three servers to agree, and returns the leader and one of its followers.
 async fn agree_and_pick_leader_and_follower(cfg: &Config) -> (usize, usize) {
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     (leader, (leader + 1) % 3)
 }
@@ -94,7 +94,7 @@ async fn agree_and_pick_leader_and_follower(cfg: &Config) -> (usize, usize) {
 async fn make_server_miss_elections(cfg: &Config, behind: usize) -> (usize, Term) {
     let others = [1, 2].map(|k| (behind + k) % 3);
     cfg.crash(behind);
-    cfg.one(cfg.big(), 2, true).await;
+    cfg.one(cfg.random_command(), 2, true).await;
     let mut last = (0, 0);
     for _ in 0..3 {
         others.iter().for_each(|&i| cfg.start_server(i));

@@ -26,7 +26,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: the term in a reply to AppendEntries is ignored. In other tests, the new leader's
 /// requests hide this bug.
 async fn newer_term_in_append_reply_2a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
     // A leader may wait for a lost heartbeat to fail before it sends the next one.
     cfg.net().long_delays(false);
     for _ in 0..5 {
@@ -34,7 +34,7 @@ async fn newer_term_in_append_reply_2a(sim: Sim) {
         let others = [old + 1, old + 2];
         cfg.disconnect(old);
         let (_, term) = cfg.require_leader(&others).await;
-        others.iter().for_each(|&i| cfg.link(old, i, true));
+        others.iter().for_each(|&i| cfg.set_one_way_link_enabled(old, i, true));
         let start = Instant::now();
         while let (now, true) = cfg.running_raft(old).get_state() {
             let message = format!(
@@ -57,7 +57,7 @@ async fn newer_term_in_append_reply_2a(sim: Sim) {
 /// time.
 async fn newer_term_in_vote_reply_2c(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     let mut played = 0;
     for behind in 0..2 {
         cfg.require_leader(&[0, 1, 2]).await;
@@ -69,7 +69,7 @@ async fn newer_term_in_vote_reply_2c(sim: Sim) {
         cfg.start_server(behind);
         let term = || cfg.running_raft(behind).get_state().0;
         let saved = term();
-        others.iter().for_each(|&i| cfg.link(behind, i, true));
+        others.iter().for_each(|&i| cfg.set_one_way_link_enabled(behind, i, true));
         played += usize::from(cfg.wait_for_election_after_term(behind, saved).await);
         let start = Instant::now();
         while term() > saved && term() < newer {
@@ -108,28 +108,29 @@ async fn force_elections(cfg: &Config, servers: &[usize], count: u64) -> Term {
 /// AppendEntries without checking the term of its request.
 async fn old_acks_2b(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begun().without_long_delays();
+    let cfg =
+        Config::make(&sim, servers, true, false).begin_with_test_title().without_long_delays();
     let mut played = 0;
     for are_held in [false, true, false, true] {
         let (first, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
         let [second, others @ ..] = [1, 2, 3, 4].map(|k| (first + k) % servers);
-        let end = cfg.end_of(first, second);
+        let end = cfg.endpoint_name(first, second);
         others.iter().for_each(|&i| cfg.disconnect(i));
         if are_held {
             cfg.net().hold_replies(&end);
         }
         for _ in 0..20 {
-            cfg.start_on(first, cfg.big());
+            cfg.start_on(first, cfg.random_command());
         }
         cfg.sleep_ms(300).await;
         [first, second].into_iter().for_each(|i| cfg.disconnect(i));
         others.iter().for_each(|&i| cfg.connect(i));
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         cfg.connect(first);
-        cfg.one(cfg.big(), 4, true).await;
+        cfg.one(cfg.random_command(), 4, true).await;
         if let Some(follower) = depose_others_until_elected(&cfg, first, others).await {
             others.iter().filter(|&&i| i != follower).for_each(|&i| cfg.disconnect(i));
-            let started = cfg.start_on(first, cfg.big());
+            let started = cfg.start_on(first, cfg.random_command());
             cfg.net().release(&end);
             cfg.sleep_ms(500).await;
             if let Some((index, _, true)) = started {
@@ -147,7 +148,7 @@ async fn old_acks_2b(sim: Sim) {
         }
         cfg.net().release(&end);
         (0..servers).for_each(|i| cfg.connect(i));
-        cfg.one(cfg.big(), servers, true).await;
+        cfg.one(cfg.random_command(), servers, true).await;
     }
     cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
@@ -189,16 +190,17 @@ async fn late_append_removes_no_entries_2b(sim: Sim) {
 /// the later entries are committed.
 async fn late_append_removes_no_entries_2c(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begun().without_long_delays();
+    let cfg =
+        Config::make(&sim, servers, true, false).begin_with_test_title().without_long_delays();
     for _ in 0..5 {
-        cfg.one(cfg.big(), servers, true).await;
+        cfg.one(cfg.random_command(), servers, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
         let [follower, other] = [1, 2].map(|k| (leader + k) % servers);
         cfg.disconnect(other);
         let committed = try_delivering_earlier_append_late(&cfg, leader, follower).await;
         cfg.disconnect(leader);
         cfg.connect(other);
-        cfg.one(cfg.big(), 2, true).await;
+        cfg.one(cfg.random_command(), 2, true).await;
         for (index, value) in committed {
             let found = cfg.n_committed(index);
             let there = cfg.logs().describe_deliveries_at(index);
@@ -207,14 +209,14 @@ async fn late_append_removes_no_entries_2c(sim: Sim) {
             );
             sim.check(found == (servers, Some(value)), message);
         }
-        let end = cfg.end_of(leader, follower);
+        let end = cfg.endpoint_name(leader, follower);
         cfg.net().keep_no_requests(&end);
         cfg.connect(leader);
         // The requests that the network still holds back are now from the leader of an earlier
         // term. Deliver them.
         cfg.net().deliver_kept(&end, usize::MAX);
     }
-    cfg.one(cfg.big(), servers, true).await;
+    cfg.one(cfg.random_command(), servers, true).await;
     cfg.end("");
 }
 
@@ -226,10 +228,10 @@ async fn try_delivering_earlier_append_late(
     leader: usize,
     follower: usize,
 ) -> Vec<(Index, Value)> {
-    let end = cfg.end_of(leader, follower);
+    let end = cfg.endpoint_name(leader, follower);
     let net = cfg.net();
     net.keep_requests(&end, 0);
-    let [first, second] = [cfg.big(), cfg.big()];
+    let [first, second] = [cfg.random_command(), cfg.random_command()];
     let Some((first_index, term, true)) = cfg.start_on(leader, first.clone()) else {
         return Vec::new();
     };
@@ -260,7 +262,7 @@ async fn deliver_until_committed(
     index: Index,
     term: Term,
 ) -> bool {
-    let end = cfg.end_of(leader, follower);
+    let end = cfg.endpoint_name(leader, follower);
     let start = Instant::now();
     while start.elapsed() < ELECTION_TIMEOUT && cfg.running_raft(follower).get_state().0 == term {
         let before = cfg.rpc_count(follower);

@@ -7,14 +7,14 @@ use crate::{
     applier::Pace,
     config::Config,
     snapshot_stage::{MEDIUM_PAYLOAD_BYTES, large_command},
-    waits::ELECTED_WITHIN,
+    waits::ELECTION_TIME_LIMIT,
 };
 
 pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestEmptyLogs2D" empty_logs_2d "Test (2D): elections with empty logs";
     "2D" Extra "TestOneBehind2D" follower_slightly_behind_snapshot_2d "Test (2D): a follower that lacks the last entry of a snapshot";
     "2D" Extra "TestConflictDropped2D" snapshot_replaces_conflicting_log_2d "Test (2D): a snapshot replaces conflicting, uncommitted entries";
-    "2D" Extra "TestSnapshotInIsolation2D" snapshot_in_isolation_2d "Test (2D): a snapshot taken in a later term";
+    "2D" Extra "TestSnapshotInIsolation2D" disconnected_follower_takes_snapshot_2d "Test (2D): a snapshot taken in a later term";
     "2D" Extra "TestSnapshotThenLeaderDies2D" snapshot_then_leader_dies_2d "Test (2D): the leader dies as soon as its snapshot has arrived";
 };
 
@@ -28,19 +28,19 @@ pub(super) const CASES: &[Case] = cases! {
 async fn empty_logs_2d(sim: Sim) {
     let cfg =
         Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
-            .begun()
+            .begin_with_test_title()
             .without_long_delays();
     for round in 0..8 {
         let restarts = round % 2 == 1;
-        let before = cfg.one(cfg.big(), 3, true).await;
+        let before = cfg.one(cfg.random_command(), 3, true).await;
         let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
         let [one, other] = [1, 2].map(|k| (old + k) % 3);
         cfg.disconnect(old);
         for _ in 0..10 {
-            cfg.start_on(old, cfg.big());
+            cfg.start_on(old, cfg.random_command());
         }
         cfg.require_leader(&[one, other]).await;
-        let values = [cfg.big(), cfg.big()];
+        let values = [cfg.random_command(), cfg.random_command()];
         for value in &values {
             cfg.one(value.clone(), 2, true).await;
         }
@@ -55,10 +55,10 @@ async fn empty_logs_2d(sim: Sim) {
             "server {elected} leads term {term}, but lacks the entries that were committed after index {before}"
         );
         sim.check(elected == one, message);
-        cfg.one(cfg.big(), 2, true).await;
+        cfg.one(cfg.random_command(), 2, true).await;
         cfg.connect(other);
     }
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     cfg.end("");
 }
 
@@ -71,16 +71,16 @@ async fn empty_logs_2d(sim: Sim) {
 async fn follower_slightly_behind_snapshot_2d(sim: Sim) {
     let cfg =
         Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
-            .begun()
+            .begin_with_test_title()
             .without_long_delays();
     for round in 0..9 {
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
         let follower = (leader + 1) % 3;
         cfg.disconnect(follower);
         let mut last = 0;
         for _ in 0..=round % 3 {
-            last = cfg.one(cfg.big(), 2, true).await;
+            last = cfg.one(cfg.random_command(), 2, true).await;
         }
         if round >= 6 {
             cfg.start_server(follower);
@@ -102,7 +102,7 @@ async fn follower_slightly_behind_snapshot_2d(sim: Sim) {
 async fn snapshot_replaces_conflicting_log_2d(sim: Sim) {
     let cfg =
         Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
-            .begun()
+            .begin_with_test_title()
             .without_long_delays();
     // A solution may refuse to vote for a while after each restart, in case it had heard from a
     // leader just before. With such a solution, no server could be elected here.
@@ -115,17 +115,17 @@ async fn snapshot_replaces_conflicting_log_2d(sim: Sim) {
     }
     cfg.heal();
     for _ in 0..5 {
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
         let others = [1, 2].map(|k| (old + k) % 3);
         cfg.disconnect(old);
         for _ in 0..10 {
-            cfg.start_on(old, cfg.big());
+            cfg.start_on(old, cfg.random_command());
         }
         cfg.require_leader(&others).await;
         let mut last = 0;
         for _ in 0..5 {
-            last = cfg.one(cfg.big(), 2, true).await;
+            last = cfg.one(cfg.random_command(), 2, true).await;
         }
         cfg.connect(old);
         cfg.wait(last, 3, None).await;
@@ -133,12 +133,12 @@ async fn snapshot_replaces_conflicting_log_2d(sim: Sim) {
         let third = if leader == others[0] { others[1] } else { others[0] };
         (0..3).filter(|&i| i != old && i != third).for_each(|i| cfg.crash(i));
         let message = format!(
-            "server {old} is not elected within {ELECTED_WITHIN:?}, although its log is as up-to-date as that of the voter, server {third}"
+            "server {old} is not elected within {ELECTION_TIME_LIMIT:?}, although its log is as up-to-date as that of the voter, server {third}"
         );
         sim.check(is_elected_by(&cfg, old, third).await, message);
         cfg.heal();
     }
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     cfg.end("");
 }
 
@@ -147,11 +147,11 @@ async fn snapshot_replaces_conflicting_log_2d(sim: Sim) {
 async fn is_elected_by(cfg: &Config, candidate: usize, voter: usize) -> bool {
     let start = Instant::now();
     while !cfg.running_raft(candidate).get_state().1 {
-        if start.elapsed() > ELECTED_WITHIN {
+        if start.elapsed() > ELECTION_TIME_LIMIT {
             return false;
         }
         cfg.restart(voter);
-        cfg.link(voter, candidate, false);
+        cfg.set_one_way_link_enabled(voter, candidate, false);
         cfg.sleep_ms(100).await;
     }
     true
@@ -162,21 +162,21 @@ async fn is_elected_by(cfg: &Config, candidate: usize, voter: usize) -> bool {
 /// Its service then takes a snapshot. The leader is cut off, and the follower forms a majority with
 /// the third server. The third server must win, because only it holds the two entries.
 /// Error: the snapshot gets the current term, which makes the log look newer than it is.
-async fn snapshot_in_isolation_2d(sim: Sim) {
+async fn disconnected_follower_takes_snapshot_2d(sim: Sim) {
     let cfg = Config::make_with_service_timing(&sim, 3, true, |_| Pace {
         interval: 1 << 40,
         ..Pace::OFFICIAL
     })
-    .begun()
+    .begin_with_test_title()
     .without_long_delays();
     for round in 0..6 {
-        let last = cfg.one(cfg.big(), 3, true).await;
+        let last = cfg.one(cfg.random_command(), 3, true).await;
         let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
         let [alone, other] = [1, 2].map(|k| (leader + k) % 3);
         cfg.disconnect(alone);
         let mut committed = Vec::new();
         for _ in 0..2 {
-            let value = cfg.big();
+            let value = cfg.random_command();
             committed.push((cfg.one(value.clone(), 2, true).await, value));
         }
         // If the solution uses pre-vote, the disconnected server's term does not grow, but the
@@ -190,11 +190,11 @@ async fn snapshot_in_isolation_2d(sim: Sim) {
         cfg.connect(alone);
         cfg.connect(other);
         cfg.require_leader(&[alone, other]).await;
-        cfg.one(cfg.big(), 2, true).await;
+        cfg.one(cfg.random_command(), 2, true).await;
         cfg.check_committed_commands_survive(&committed, 3, "two servers");
         cfg.connect(leader);
     }
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     cfg.end("");
 }
 
@@ -210,22 +210,22 @@ async fn snapshot_then_leader_dies_2d(sim: Sim) {
         interval: 1 << 40,
         ..Pace::OFFICIAL
     })
-    .begun()
+    .begin_with_test_title()
     .without_long_delays();
     cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 3, true).await;
     let mut played = 0;
     for round in 0..6 {
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
         let scene =
             attempt_leader_crash_after_snapshot(&cfg, (leader + 1) % 3, round % 2 == 1).await;
         played += usize::from(scene.is_some());
         for i in (0..3).filter(|&i| cfg.raft(i).is_some()) {
-            (0..3).for_each(|j| cfg.net().keep_no_requests(cfg.end_of(i, j)));
+            (0..3).for_each(|j| cfg.net().keep_no_requests(cfg.endpoint_name(i, j)));
         }
         cfg.heal();
     }
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
@@ -239,10 +239,10 @@ async fn attempt_leader_crash_after_snapshot(
 ) -> Option<()> {
     let others = [1, 2].map(|k| (away + k) % 3);
     cfg.crash(away);
-    let middle = cfg.one(cfg.big(), 2, true).await;
+    let middle = cfg.one(cfg.random_command(), 2, true).await;
     let mut committed = Vec::new();
     for _ in 0..2 {
-        let value = cfg.big();
+        let value = cfg.random_command();
         committed.push((cfg.one(value.clone(), 2, true).await, value));
     }
     for i in others {
@@ -254,11 +254,11 @@ async fn attempt_leader_crash_after_snapshot(
     let (leader, _) = cfg.require_leader(&others).await;
     let third = if leader == others[0] { others[1] } else { others[0] };
     cfg.start_server(away);
-    let end = cfg.end_of(leader, away);
+    let end = cfg.endpoint_name(leader, away);
     let before = cfg.stored_snapshot(away);
     cfg.connect(away);
-    cfg.link(third, away, false);
-    cfg.link(away, third, false);
+    cfg.set_one_way_link_enabled(third, away, false);
+    cfg.set_one_way_link_enabled(away, third, false);
     let has_come = cfg.wait_briefly_for_condition(|| {
         let has_come = cfg.stored_snapshot(away) != before;
         if has_come {
@@ -275,7 +275,7 @@ async fn attempt_leader_crash_after_snapshot(
     }
     cfg.connect(away);
     cfg.require_leader(&[away, third]).await;
-    cfg.one(cfg.big(), 2, true).await;
+    cfg.one(cfg.random_command(), 2, true).await;
     // Expect only two servers to have delivered the entries, because the old leader has restarted
     // from its own snapshot.
     cfg.check_committed_commands_survive(&committed, 2, "two servers");

@@ -14,9 +14,9 @@ use crate::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "2D" Extra "TestOnlySnapshotsArrive2D" only_snapshots_arrive_2d "Test (2D): a follower that receives only snapshots";
-    "2D" Extra "TestSnapshotCalls2D" snapshot_calls_2d "Test (2D): calls of snapshot() out of order";
-    "2D" Extra "TestSnapshotWhileBusy2D" snapshot_while_busy_2d "Test (2D): a snapshot for a service that is busy";
+    "2D" Extra "TestOnlySnapshotsArrive2D" snapshot_counts_as_heartbeat_2d "Test (2D): a follower that receives only snapshots";
+    "2D" Extra "TestSnapshotCalls2D" invalid_snapshot_calls_are_ignored_2d "Test (2D): calls of snapshot() out of order";
+    "2D" Extra "TestSnapshotWhileBusy2D" snapshot_arrives_while_service_is_busy_2d "Test (2D): a snapshot for a service that is busy";
     "2D" Extra "TestLostSnapshot2D" lost_snapshot_2d "Test (2D): a snapshot that is lost";
 };
 
@@ -26,7 +26,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// is disconnected, misses more entries than the others keep in their logs, and receives their
 /// snapshot.
 /// Error: a snapshot is delivered only if the service is free when it arrives.
-async fn snapshot_while_busy_2d(sim: Sim) {
+async fn snapshot_arrives_while_service_is_busy_2d(sim: Sim) {
     /// The server whose service is slow.
     const SLOW_SERVICE_SERVER: usize = 2;
     let pace: Paces = |i| Pace {
@@ -34,24 +34,24 @@ async fn snapshot_while_busy_2d(sim: Sim) {
         before_message: if i == SLOW_SERVICE_SERVER { 500 } else { 0 },
         ..Pace::OFFICIAL
     };
-    let cfg = Config::make_with_service_timing(&sim, 3, true, pace).begun();
+    let cfg = Config::make_with_service_timing(&sim, 3, true, pace).begin_with_test_title();
     // With real disks, a new group starts only when all of its servers are reachable.
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     cfg.disconnect(SLOW_SERVICE_SERVER);
-    cfg.one(cfg.big(), 2, true).await;
+    cfg.one(cfg.random_command(), 2, true).await;
     cfg.connect(SLOW_SERVICE_SERVER);
     for _ in 0..2 {
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         for _ in 0..6 {
-            cfg.one(cfg.big(), 2, true).await;
+            cfg.one(cfg.random_command(), 2, true).await;
         }
         cfg.disconnect(SLOW_SERVICE_SERVER);
         for _ in 0..6 {
-            cfg.one(cfg.big(), 2, true).await;
+            cfg.one(cfg.random_command(), 2, true).await;
         }
         cfg.connect(SLOW_SERVICE_SERVER);
     }
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     cfg.end("");
 }
 
@@ -60,32 +60,32 @@ async fn snapshot_while_busy_2d(sim: Sim) {
 /// Method: a server restarts after an election that it missed. Only snapshots reach it, as often as
 /// the leader sends them.
 /// Error: InstallSnapshot does not reset the election timer, or the server does not adopt its term.
-async fn only_snapshots_arrive_2d(sim: Sim) {
+async fn snapshot_counts_as_heartbeat_2d(sim: Sim) {
     let cfg =
         Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL })
-            .begun()
+            .begin_with_test_title()
             .without_long_delays();
     cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 3, true).await;
     let mut heard = 0;
     for behind in 0..3 {
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         cfg.crash(behind);
         let others = [(behind + 1) % 3, (behind + 2) % 3];
         let (old, _) = cfg.require_leader(&others).await;
         cfg.restart(old);
         let (leader, term) = cfg.require_leader(&others).await;
         for _ in 0..4 {
-            cfg.one(cfg.big(), 2, true).await;
+            cfg.one(cfg.random_command(), 2, true).await;
         }
         cfg.start_server(behind);
-        let end = cfg.end_of(leader, behind);
+        let end = cfg.endpoint_name(leader, behind);
         cfg.net().keep_requests_below(&end, MEDIUM_PAYLOAD_BYTES);
-        cfg.link(leader, behind, true);
+        cfg.set_one_way_link_enabled(leader, behind, true);
         heard += check_snapshots_act_as_heartbeats(&cfg, leader, behind, term).await;
         cfg.net().keep_no_requests(&end);
         cfg.connect(behind);
     }
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     cfg.skip_if_no_attempt_succeeded(heard);
     cfg.end("");
 }
@@ -105,7 +105,7 @@ async fn check_snapshots_act_as_heartbeats(
     let (start, mut heard_at, mut heard) = (Instant::now(), None::<Instant>, 0);
     while start.elapsed() < Duration::from_millis(1500) {
         if start.elapsed().as_millis().is_multiple_of(10) {
-            cfg.start_on(leader, cfg.big());
+            cfg.start_on(leader, cfg.random_command());
         }
         cfg.sleep_ms(1).await;
         let count = cfg.rpc_count(behind);
@@ -137,16 +137,16 @@ async fn check_snapshots_act_as_heartbeats(
 /// Method: the test makes such calls and inspects the storage after each. Then every server
 /// crashes, restarts and continues.
 /// Error: the log is trimmed at any index that is given, or an older snapshot replaces a newer one.
-async fn snapshot_calls_2d(sim: Sim) {
+async fn invalid_snapshot_calls_are_ignored_2d(sim: Sim) {
     let cfg = Config::make_with_service_timing(&sim, 3, true, |_| Pace {
         interval: 1000,
         ..Pace::OFFICIAL
     })
-    .begun();
+    .begin_with_test_title();
     for _ in 0..4 {
         let mut last = 0;
         for _ in 0..9 {
-            last = cfg.one(cfg.big(), 3, true).await;
+            last = cfg.one(cfg.random_command(), 3, true).await;
         }
         for i in 0..3 {
             let content = |index| cfg.snapshot_of(i, index);
@@ -172,7 +172,7 @@ async fn snapshot_calls_2d(sim: Sim) {
                 .await;
             cfg.restart(i);
         }
-        let next = cfg.one(cfg.big(), 3, true).await;
+        let next = cfg.one(cfg.random_command(), 3, true).await;
         sim.check(next > last, format!("a new command was committed at index {next}, but its index should be greater than {last}, which was committed earlier"));
     }
     cfg.end("");
@@ -204,30 +204,30 @@ async fn check_stored_snapshot(cfg: &Config, i: usize, expected: &Bytes, after: 
 async fn lost_snapshot_2d(sim: Sim) {
     let cfg =
         Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL })
-            .begun()
+            .begin_with_test_title()
             .without_long_delays();
     cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 3, true).await;
     let mut played = 0;
     for _ in 0..4 {
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
         let behind = (leader + 1) % 3;
         cfg.crash(behind);
         for _ in 0..4 {
-            cfg.one(cfg.big(), 2, true).await;
+            cfg.one(cfg.random_command(), 2, true).await;
         }
         cfg.start_server(behind);
-        let (end, before) = (cfg.end_of(leader, behind), cfg.stored_snapshot(behind));
+        let (end, before) = (cfg.endpoint_name(leader, behind), cfg.stored_snapshot(behind));
         cfg.net().keep_requests_from(&end, MEDIUM_PAYLOAD_BYTES);
         for tenth in 0..50 {
             if tenth == 3 {
                 cfg.net().keep_no_requests(&end);
             }
             cfg.start_server(behind);
-            cfg.link(leader, behind, true);
+            cfg.set_one_way_link_enabled(leader, behind, true);
             // Enable the link in the other direction too, because a server with a real disk
             // contacts its peers before it takes part in Raft.
-            cfg.link(behind, leader, true);
+            cfg.set_one_way_link_enabled(behind, leader, true);
             cfg.sleep_ms(100).await;
             if cfg.running_raft(leader).get_state() != (term, true)
                 || cfg.stored_snapshot(behind) != before
@@ -244,7 +244,7 @@ async fn lost_snapshot_2d(sim: Sim) {
         }
         cfg.connect(behind);
     }
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }

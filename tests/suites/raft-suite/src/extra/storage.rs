@@ -6,28 +6,28 @@ use tokio::time::Instant;
 use crate::config::{Config, ELECTION_TIMEOUT};
 
 pub(super) const CASES: &[Case] = cases! {
-    "2C" Extra "TestCommittedSurvives2C" committed_survives_2c "Test (2C): all servers crash as soon as an entry is committed";
+    "2C" Extra "TestCommittedSurvives2C" committed_entry_survives_crash_2c "Test (2C): all servers crash as soon as an entry is committed";
     "2C" Extra "TestReplacedEntrySaved2C" replaced_entry_saved_2c "Test (2C): an entry that has replaced another one survives a crash";
-    "2C" Extra "TestVoteInKnownTerm2C" vote_in_known_term_2c "Test (2C): a vote in an already saved term survives a crash";
+    "2C" Extra "TestVoteInKnownTerm2C" vote_is_saved_without_term_change_2c "Test (2C): a vote in an already saved term survives a crash";
     "2C" Extra "TestTwoGroups2C" two_groups_2c "Test (2C): two independent groups in one process";
 };
 
 /// Goal: a committed entry is in the storage of a majority (§5.1, §5.4).
 /// Method: as soon as any server delivers a command, all servers crash and restart.
 /// Error: entries are saved after a delay, or a follower replies before it saves.
-async fn committed_survives_2c(sim: Sim) {
+async fn committed_entry_survives_crash_2c(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begun();
+    let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     for _ in 0..20 {
-        cfg.one(cfg.big(), servers, true).await;
+        cfg.one(cfg.random_command(), servers, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
-        let value = cfg.big();
+        let value = cfg.random_command();
         let Some((index, _, true)) = cfg.start_on(leader, value.clone()) else { continue };
         let delivered = || (cfg.n_committed(index).0 > 0).then_some(());
         cfg.eventually("some server has delivered the command", delivered).await;
         (0..servers).for_each(|i| cfg.crash(i));
         (0..servers).for_each(|i| cfg.restart(i));
-        cfg.one(cfg.big(), servers, true).await;
+        cfg.one(cfg.random_command(), servers, true).await;
         let found = cfg.n_committed(index);
         let message = format!(
             "{value} was delivered at index {index} before all servers crashed, but after the restart not all servers have delivered it \
@@ -44,18 +44,19 @@ async fn committed_survives_2c(sim: Sim) {
 /// Error: a follower saves only if its log has grown.
 async fn replaced_entry_saved_2c(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begun().without_long_delays();
+    let cfg =
+        Config::make(&sim, servers, true, false).begin_with_test_title().without_long_delays();
     let mut played = 0;
     for _ in 0..5 {
-        cfg.one(cfg.big(), servers, true).await;
+        cfg.one(cfg.random_command(), servers, true).await;
         let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
         let others = [1, 2].map(|k| (old + k) % servers);
         cfg.disconnect(old);
-        cfg.start_on(old, cfg.big());
+        cfg.start_on(old, cfg.random_command());
         let (new, _) = cfg.require_leader(&others).await;
         let third = if new == others[0] { others[1] } else { others[0] };
         cfg.disconnect(third);
-        let started = cfg.start_on(new, cfg.big());
+        let started = cfg.start_on(new, cfg.random_command());
         cfg.connect(old);
         let (index, start) = (started.map_or(0, |(index, ..)| index), Instant::now());
         while cfg.n_committed(index).0 == 0 && start.elapsed() < ELECTION_TIMEOUT {
@@ -66,7 +67,7 @@ async fn replaced_entry_saved_2c(sim: Sim) {
         cfg.restart(old);
         cfg.connect(third);
         // The run fails here if the old entry is delivered in the place of the committed one.
-        cfg.one(cfg.big(), 2, true).await;
+        cfg.one(cfg.random_command(), 2, true).await;
         cfg.connect(new);
     }
     cfg.skip_if_no_attempt_succeeded(played);
@@ -78,26 +79,26 @@ async fn replaced_entry_saved_2c(sim: Sim) {
 /// and B have both requested F's vote in T, but their requests are held. F receives A's request,
 /// and A is elected. F then restarts and receives B's request.
 /// Error: a vote is saved only together with a new term.
-async fn vote_in_known_term_2c(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun();
+async fn vote_is_saved_without_term_change_2c(sim: Sim) {
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
     let watch = cfg.watch_election_safety();
     cfg.net().long_delays(false);
     let mut played = 0;
     for _ in 0..12 {
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         let (f, _) = cfg.require_leader(&[0, 1, 2]).await;
         let [a, b] = [1, 2].map(|k| (f + k) % 3);
         played += usize::from(attempt_election_with_two_candidates(&cfg, f, a, b).await.is_some());
-        [a, b].into_iter().for_each(|i| cfg.net().release(cfg.end_of(i, f)));
+        [a, b].into_iter().for_each(|i| cfg.net().release(cfg.endpoint_name(i, f)));
         cfg.heal();
     }
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
     watch.await.expect("the watching task runs until the test ends");
 }
 
-/// Makes one attempt at the steps of `vote_in_known_term_2c`. Returns `None` if the situation that
+/// Makes one attempt at the steps of `vote_is_saved_without_term_change_2c`. Returns `None` if the situation that
 /// the test needs did not arise.
 async fn attempt_election_with_two_candidates(
     cfg: &Config,
@@ -109,30 +110,30 @@ async fn attempt_election_with_two_candidates(
     let term = |i: usize| cfg.running_raft(i).get_state().0;
     (0..3).for_each(|i| cfg.disconnect(i));
     for i in [a, b] {
-        net.hold_requests(cfg.end_of(i, f));
-        cfg.link(i, f, true);
+        net.hold_requests(cfg.endpoint_name(i, f));
+        cfg.set_one_way_link_enabled(i, f, true);
     }
     let old = term(f);
     if !cfg.wait_briefly_for_condition(|| term(a) == term(b) && term(a) > old).await {
         return None;
     }
     let known = term(a);
-    cfg.link(f, a, true);
+    cfg.set_one_way_link_enabled(f, a, true);
     if !cfg
         .wait_briefly_for_condition(|| term(f) == known || term(a) > known || term(b) > known)
         .await
     {
         return None;
     }
-    net.release(cfg.end_of(a, f));
+    net.release(cfg.endpoint_name(a, f));
     cfg.wait_briefly_for_condition(|| {
         cfg.running_raft(a).get_state() == (known, true) || term(a) > known || term(b) > known
     })
     .await;
     let both_stand = cfg.running_raft(a).get_state() == (known, true) && term(b) == known;
     cfg.start_server(f);
-    cfg.link(b, f, true);
-    net.release(cfg.end_of(b, f));
+    cfg.set_one_way_link_enabled(b, f, true);
+    net.release(cfg.endpoint_name(b, f));
     // Allow time for the round trip. If B is elected too, the task that watches Election Safety
     // fails the test.
     cfg.sleep_ms(20).await;
@@ -151,7 +152,7 @@ async fn two_groups_2c(sim: Sim) {
     for round in 0..5 {
         for cfg in [&one, &other] {
             for _ in 0..=round {
-                cfg.one(cfg.big(), servers, true).await;
+                cfg.one(cfg.random_command(), servers, true).await;
             }
         }
         for i in 0..servers {
@@ -164,7 +165,7 @@ async fn two_groups_2c(sim: Sim) {
         }
     }
     for cfg in [&one, &other] {
-        let last = cfg.one(cfg.big(), servers, true).await;
+        let last = cfg.one(cfg.random_command(), servers, true).await;
         for index in 1..=last {
             cfg.wait(index, servers, None).await;
         }

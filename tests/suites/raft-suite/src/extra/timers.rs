@@ -14,7 +14,7 @@ pub(super) const CASES: &[Case] = cases! {
     "2A" Extra "TestDeposedHeartbeats2A" heartbeats_from_deposed_leader_2a "Test (2A): heartbeats from a deposed leader";
     "2A" Extra "TestVoterHearsLeader2A" candidate_accepts_leader_of_same_term_2a "Test (2A): a candidate accepts the leader of its term";
     "2A" Extra "TestVotePutsElectionOff2A" granting_vote_resets_election_timer_2a "Test (2A): granting a vote resets the election timer";
-    "2B" Extra "TestRefusedEntries2B" refused_entries_2b "Test (2B): a refused AppendEntries still resets the election timer";
+    "2B" Extra "TestRefusedEntries2B" mismatched_append_resets_election_timer_2b "Test (2B): a refused AppendEntries still resets the election timer";
     "2B" Extra "TestCatchesUpAlone2B" follower_catches_up_without_new_commands_2b "Test (2B): a follower catches up without any new command";
     "2B" Extra "TestBusyLeader2B" busy_leader_2b "Test (2B): a busy leader, and a follower whose answers are late";
 };
@@ -27,25 +27,25 @@ pub(super) const CASES: &[Case] = cases! {
 /// election.
 /// Error: a server resets its timer or steps down before it checks the term.
 async fn heartbeats_from_deposed_leader_2a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
     let mut played = 0;
     for _ in 0..8 {
         let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
-        cfg.needs_storage();
+        cfg.skip_unless_state_is_persisted();
         let others = [1, 2].map(|k| (old + k) % 3);
         cfg.disconnect(old);
         for other in others {
-            cfg.net().keep_requests(cfg.end_of(old, other), 0);
-            cfg.link(old, other, true);
+            cfg.net().keep_requests(cfg.endpoint_name(old, other), 0);
+            cfg.set_one_way_link_enabled(old, other, true);
         }
         let (leader, term) = cfg.require_leader(&others).await;
         let left = others[0] + others[1] - leader;
-        let end = cfg.end_of(old, left);
+        let end = cfg.endpoint_name(old, left);
         // Let the network collect the old leader's heartbeats, to deliver them one by one below.
         cfg.sleep_ms(2000).await;
         if cfg.running_raft(left).get_state() == (term, false) {
             played += 1;
-            cfg.net().deliver_kept_all_the_same(cfg.end_of(old, leader), 1);
+            cfg.net().deliver_kept_all_the_same(cfg.endpoint_name(old, leader), 1);
             cfg.sleep_ms(20).await;
             let message = format!(
                 "server {leader} no longer leads term {term}: it stepped down after a heartbeat from the leader of an earlier term"
@@ -54,7 +54,7 @@ async fn heartbeats_from_deposed_leader_2a(sim: Sim) {
             cfg.crash(leader);
             // Any request that the remaining server sends to another server shows that it has
             // started an election, whatever the RPC is called.
-            cfg.link(left, old, true);
+            cfg.set_one_way_link_enabled(left, old, true);
             let (start, asked) = (Instant::now(), cfg.rpc_count(old));
             while cfg.running_raft(left).get_state().0 == term && cfg.rpc_count(old) == asked {
                 let message = format!(
@@ -65,7 +65,7 @@ async fn heartbeats_from_deposed_leader_2a(sim: Sim) {
                 cfg.sleep_ms(50).await;
             }
         }
-        others.iter().for_each(|&other| cfg.net().keep_no_requests(cfg.end_of(old, other)));
+        others.iter().for_each(|&other| cfg.net().keep_no_requests(cfg.endpoint_name(old, other)));
         cfg.heal();
     }
     cfg.require_leader(&[0, 1, 2]).await;
@@ -79,11 +79,11 @@ async fn heartbeats_from_deposed_leader_2a(sim: Sim) {
 /// After the server reconnects, the leader must keep its role for three seconds.
 /// Error: a server rejects a leader that it did not vote for.
 async fn candidate_accepts_leader_of_same_term_2a(sim: Sim) {
-    let cfg = Config::make(&sim, 5, true, false).begun().without_long_delays();
+    let cfg = Config::make(&sim, 5, true, false).begin_with_test_title().without_long_delays();
     let mut played = 0;
     for _ in 0..6 {
         let (old, term) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
-        cfg.needs_storage();
+        cfg.skip_unless_state_is_persisted();
         let alone = (old + 1) % 5;
         let follows = || (cfg.running_raft(alone).get_state() == (term, false)).then_some(());
         cfg.eventually(&format!("server {alone} has heard of the leader of term {term}"), follows)
@@ -126,12 +126,12 @@ const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(100);
 /// Error: the timer keeps running, so voters compete with the candidate that they have just voted
 /// for.
 async fn granting_vote_resets_election_timer_2a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     let [candidate, voter] = [1, 2].map(|k| (leader + k) % 3);
     (0..3).for_each(|i| cfg.disconnect(i));
-    cfg.link(candidate, voter, true);
-    let end = cfg.end_of(candidate, voter);
+    cfg.set_one_way_link_enabled(candidate, voter, true);
+    let end = cfg.endpoint_name(candidate, voter);
     let (start, mut before, mut voted) =
         (Instant::now(), cfg.running_raft(voter).get_state().0, None);
     for ms in 0.. {
@@ -163,7 +163,7 @@ async fn granting_vote_resets_election_timer_2a(sim: Sim) {
         before = now;
         voted = (now == asked).then(|| (now, Instant::now()));
     }
-    (0..3).for_each(|i| cfg.net().lose_held(cfg.end_of(candidate, i)));
+    (0..3).for_each(|i| cfg.net().lose_held(cfg.endpoint_name(candidate, i)));
     cfg.heal();
     cfg.require_leader(&[0, 1, 2]).await;
     cfg.end("");
@@ -193,22 +193,22 @@ async fn wait_for_leader_of_term(
 /// Method: a follower lacks an entry, and all its refusals are lost. No server may start an
 /// election for three seconds.
 /// Error: only a request that matches the log resets the timer.
-async fn refused_entries_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
+async fn mismatched_append_resets_election_timer_2b(sim: Sim) {
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
     let mut played = 0;
     for _ in 0..3 {
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
         let [behind, other] = [1, 2].map(|k| (old + k) % 3);
         // The follower must not receive the command. Heartbeats still reach it, so that it starts
         // no election.
-        let end = cfg.end_of(old, behind);
+        let end = cfg.endpoint_name(old, behind);
         cfg.net().keep_requests_from(&end, MEDIUM_PAYLOAD_BYTES);
         cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 2, true).await;
         // Elect another leader, whose `next_index` starts after its own last entry.
         cfg.disconnect(old);
         let (leader, term) = cfg.require_leader(&[behind, other]).await;
-        let end = cfg.end_of(leader, behind);
+        let end = cfg.endpoint_name(leader, behind);
         if leader == other {
             let (start, mut leads) = (Instant::now(), true);
             // A leader may step down by itself if it does not hear from a majority. The round then
@@ -228,10 +228,10 @@ async fn refused_entries_2b(sim: Sim) {
             played += usize::from(leads);
         }
         cfg.net().lose_held(&end);
-        (0..3).for_each(|i| cfg.net().keep_no_requests(cfg.end_of(old, i)));
+        (0..3).for_each(|i| cfg.net().keep_no_requests(cfg.endpoint_name(old, i)));
         cfg.heal();
     }
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
@@ -242,16 +242,16 @@ async fn refused_entries_2b(sim: Sim) {
 /// further command is submitted.
 /// Error: the applier delivers a limited batch of entries, and then waits for the next commit.
 async fn follower_catches_up_without_new_commands_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
     for _ in 0..3 {
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
         let behind = (leader + 1) % 3;
         cfg.disconnect(behind);
         for _ in 0..300 {
-            cfg.start_on(leader, cfg.big());
+            cfg.start_on(leader, cfg.random_command());
         }
-        let last = cfg.one(cfg.big(), 2, true).await;
+        let last = cfg.one(cfg.random_command(), 2, true).await;
         cfg.connect(behind);
         let caught_up = || (cfg.n_committed(last).0 == 3).then_some(());
         cfg.eventually(&format!("server {behind} has delivered up to index {last}"), caught_up)
@@ -265,15 +265,15 @@ async fn follower_catches_up_without_new_commands_2b(sim: Sim) {
 /// can commit with the other follower. No server may start an election for two seconds.
 /// Error: all followers share one heartbeat timer, which is reset by a request to any of them.
 async fn busy_leader_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
+    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
     for _ in 0..3 {
-        cfg.one(cfg.big(), 3, true).await;
+        cfg.one(cfg.random_command(), 3, true).await;
         let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
         let late = (leader + 1) % 3;
-        let end = cfg.end_of(leader, late);
+        let end = cfg.endpoint_name(leader, late);
         cfg.net().hold_replies(&end);
         for _ in 0..100 {
-            cfg.start_on(leader, cfg.big());
+            cfg.start_on(leader, cfg.random_command());
             cfg.sleep_ms(20).await;
             let (now, leads) = cfg.running_raft(leader).get_state();
             let message = format!(
@@ -283,6 +283,6 @@ async fn busy_leader_2b(sim: Sim) {
         }
         cfg.net().release(&end);
     }
-    cfg.one(cfg.big(), 3, true).await;
+    cfg.one(cfg.random_command(), 3, true).await;
     cfg.end("");
 }

@@ -6,8 +6,8 @@ use simulator::{Case, Sim, cases};
 
 use super::{check_balanced_with_fewest_moves, moved_shards};
 use crate::{
-    checks::check,
-    client::{Client, Groups, group, numbered},
+    checks::check_groups_and_balance,
+    client::{Client, Groups, group, group_with_gid_prefixed_servers},
     config::Config,
     interface::NO_GROUP,
 };
@@ -24,19 +24,22 @@ pub(super) const CASES: &[Case] = cases! {
 /// Method: the test follows the official steps, but checks the ten groups that own the shards.
 /// There are as many of them as there are shards, so no shard needs to move.
 async fn minimal_transfers_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begun();
+    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all());
-    let before = ck.join((0..10).flat_map(|i| numbered(100 + 10 * i, &["a"])).collect()).await;
+    let before = ck
+        .join((0..10).flat_map(|i| group_with_gid_prefixed_servers(100 + 10 * i, &["a"])).collect())
+        .await;
     check_balanced_with_fewest_moves(&sim, &ShardConfig::default(), &before);
     for gid in 11..=15 {
-        ck.join(numbered(gid, &["a", "b"])).await;
+        ck.join(group_with_gid_prefixed_servers(gid, &["a", "b"])).await;
     }
     check_nothing_moved(&sim, &before, &ck.newest().await, "Join()s");
     for gid in 11..=15 {
         ck.leave(&[gid]).await;
     }
     check_nothing_moved(&sim, &before, &ck.newest().await, "Leave()s");
-    ck.join((11..=15).flat_map(|gid| numbered(gid, &["a", "b"])).collect()).await;
+    ck.join((11..=15).flat_map(|gid| group_with_gid_prefixed_servers(gid, &["a", "b"])).collect())
+        .await;
     check_nothing_moved(&sim, &before, &ck.newest().await, "Join() of five");
     ck.leave(&[11, 12, 13, 14, 15]).await;
     check_nothing_moved(&sim, &before, &ck.newest().await, "Leave() of five");
@@ -58,7 +61,7 @@ fn check_nothing_moved(sim: &Sim, before: &ShardConfig, after: &ShardConfig, wha
 /// 2024.
 async fn minimal_movement_4a(sim: Sim) {
     const MOVED_MAX: usize = N_SHARDS / 3 + 1;
-    let cfg = Config::make(&sim, 3, false).begun();
+    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all());
     ck.join(group(1, &["x", "y", "z"])).await;
     ck.join(group(2, &["a", "b", "c"])).await;
@@ -110,7 +113,7 @@ fn check_moved_shards_at_most(sim: &Sim, before: &ShardConfig, after: &ShardConf
 /// Method: the test makes a hundred random changes among twenty groups, and compares the number of
 /// moved shards with the minimum.
 async fn fewest_moves_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begun();
+    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all());
     let mut rng = sim.rng("changes");
     let mut before = ck.newest().await;
@@ -129,7 +132,7 @@ async fn fewest_moves_4a(sim: Sim) {
         }
         before = after;
     }
-    cfg.same_history(before.num).await;
+    cfg.check_config_history(before.num).await;
     cfg.finish();
 }
 
@@ -153,7 +156,12 @@ pub(crate) async fn make_random_change(
         _ if before.groups.len() < 20 => {
             let count = rng.random_range(1..=3);
             let joining = absent.sample(rng, count).into_iter();
-            ck.join(joining.flat_map(|gid| numbered(gid, &["a", "b", "c"])).collect()).await
+            ck.join(
+                joining
+                    .flat_map(|gid| group_with_gid_prefixed_servers(gid, &["a", "b", "c"]))
+                    .collect(),
+            )
+            .await
         }
         _ => ck.leave(&present.collect::<Vec<_>>()).await,
     }
@@ -163,25 +171,26 @@ pub(crate) async fn make_random_change(
 /// all.
 /// Method: the last two groups leave, first one by one and then together.
 async fn last_group_leaves_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begun();
+    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all());
     for steps in [&[&[1][..], &[2]][..], &[&[1, 2]]] {
-        let both: Groups = (1..=2).flat_map(|gid| numbered(gid, &["a"])).collect();
+        let both: Groups =
+            (1..=2).flat_map(|gid| group_with_gid_prefixed_servers(gid, &["a"])).collect();
         ck.join(both).await;
         for &gids in steps {
             let gids: &[Gid] = gids;
             ck.leave(gids).await;
         }
         let empty = ck.newest().await;
-        check(&sim, &[], &empty);
+        check_groups_and_balance(&sim, &[], &empty);
         sim.check(
             empty.shards == [NO_GROUP; N_SHARDS],
             format!("all groups have left, but shards are still assigned: {:?}", empty.shards),
         );
-        let alone = ck.join(numbered(3, &["a"])).await;
-        check(&sim, &[3], &alone);
+        let alone = ck.join(group_with_gid_prefixed_servers(3, &["a"])).await;
+        check_groups_and_balance(&sim, &[3], &alone);
         ck.leave(&[3]).await;
     }
-    cfg.same_history(ck.newest().await.num).await;
+    cfg.check_config_history(ck.newest().await.num).await;
     cfg.finish();
 }

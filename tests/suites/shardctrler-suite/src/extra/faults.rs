@@ -14,7 +14,9 @@ use rand::RngExt;
 use shardctrler::Gid;
 use simulator::{Case, Sim, cases};
 
-use crate::{checks::check, client::numbered, config::Config};
+use crate::{
+    checks::check_groups_and_balance, client::group_with_gid_prefixed_servers, config::Config,
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestUnreliableStrict4A" unreliable_4a "Test: unreliable net, every change is made once (4A)";
@@ -30,14 +32,14 @@ pub(super) const CLERKS: Gid = 5;
 /// configuration per change.
 async fn unreliable_4a(sim: Sim) {
     const ROUNDS: u64 = 5;
-    let cfg = Config::make(&sim, 3, true).begun();
+    let cfg = Config::make(&sim, 3, true).begin_with_test_title();
     cfg.cluster().net.late_requests(true);
     let made = run_concurrent_config_changes(&cfg, ROUNDS).await;
     let mut ck = cfg.make_client(&cfg.all());
-    check(&sim, &(1..=CLERKS).collect::<Vec<_>>(), &ck.newest().await);
+    check_groups_and_balance(&sim, &(1..=CLERKS).collect::<Vec<_>>(), &ck.newest().await);
     // A request that is still on its way may arrive within a second.
     tokio::time::sleep(Duration::from_secs(2)).await;
-    cfg.same_history(made).await;
+    cfg.check_config_history(made).await;
     cfg.finish();
 }
 
@@ -47,15 +49,15 @@ pub(super) async fn run_concurrent_config_changes(cfg: &Config, rounds: u64) -> 
     let clerks = (1..=CLERKS).map(|gid| {
         let cfg = cfg.clone();
         tokio::spawn(async move {
-            cfg.sim().scatter().await;
+            cfg.sim().yield_randomly().await;
             let mut ck = cfg.make_client(&cfg.all());
             for _ in 0..rounds {
-                ck.join(numbered(gid, &["a"])).await;
-                ck.join(numbered(gid + CLERKS, &["a"])).await;
+                ck.join(group_with_gid_prefixed_servers(gid, &["a"])).await;
+                ck.join(group_with_gid_prefixed_servers(gid + CLERKS, &["a"])).await;
                 ck.move_shard(gid as usize, gid).await;
                 ck.leave(&[gid, gid + CLERKS]).await;
             }
-            ck.join(numbered(gid, &["a"])).await;
+            ck.join(group_with_gid_prefixed_servers(gid, &["a"])).await;
         })
     });
     for clerk in join_all(clerks).await {
@@ -69,14 +71,15 @@ pub(super) async fn run_concurrent_config_changes(cfg: &Config, rounds: u64) -> 
 /// Method: ten times, the other side makes a change, and a clerk that can reach only the old leader
 /// sends a Query.
 async fn stale_leader_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begun();
+    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all());
     for round in 1..=10 {
         ck.newest().await;
         let leader = cfg.leader().unwrap_or_else(|| sim.fail("Leader not found"));
         let others: Vec<usize> = cfg.all().into_iter().filter(|&i| i != leader).collect();
         cfg.cluster().partition(&others, &[leader]);
-        let changed = cfg.make_client(&others).join(numbered(round, &["a"])).await;
+        let changed =
+            cfg.make_client(&others).join(group_with_gid_prefixed_servers(round, &["a"])).await;
         let mut asking = cfg.make_client(&[leader]);
         let number = asking.number();
         let query = tokio::spawn(async move { asking.newest().await });
@@ -91,7 +94,7 @@ async fn stale_leader_4a(sim: Sim) {
             format!("round {round}: Query returned configuration {} after configuration {wanted} was created", config.num),
         );
     }
-    cfg.same_history(10).await;
+    cfg.check_config_history(10).await;
     cfg.finish();
 }
 
@@ -99,7 +102,7 @@ async fn stale_leader_4a(sim: Sim) {
 /// Method: clerks join and leave continuously while successive leaders crash and restart. In the
 /// end there must be exactly one new configuration per change.
 async fn leader_crash_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begun();
+    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let stop = Arc::new(AtomicBool::new(false));
     let clerks: Vec<_> = (1..=CLERKS)
         .map(|gid| tokio::spawn(join_and_leave(cfg.clone(), gid, stop.clone())))
@@ -120,20 +123,20 @@ async fn leader_crash_4a(sim: Sim) {
     for clerk in clerks {
         changes += clerk.await.expect("the clerk does not panic");
     }
-    check(&sim, &(1..=CLERKS).collect::<Vec<_>>(), &ck.newest().await);
-    cfg.same_history(changes).await;
+    check_groups_and_balance(&sim, &(1..=CLERKS).collect::<Vec<_>>(), &ck.newest().await);
+    cfg.check_config_history(changes).await;
     cfg.finish();
 }
 
 /// Joins and leaves until stopped, ending with a join. Returns the number of changes.
 async fn join_and_leave(cfg: Config, gid: Gid, stop: Arc<AtomicBool>) -> u64 {
-    cfg.sim().scatter().await;
+    cfg.sim().yield_randomly().await;
     let mut ck = cfg.make_client(&cfg.all());
-    ck.join(numbered(gid, &["a"])).await;
+    ck.join(group_with_gid_prefixed_servers(gid, &["a"])).await;
     let mut changes = 1;
     while !stop.load(Ordering::Acquire) {
         ck.leave(&[gid]).await;
-        ck.join(numbered(gid, &["a"])).await;
+        ck.join(group_with_gid_prefixed_servers(gid, &["a"])).await;
         changes += 2;
         // Pause, because calls are almost instant on the real clock, and ten thousand
         // configurations test no more than a few hundred do.

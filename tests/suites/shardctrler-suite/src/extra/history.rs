@@ -16,7 +16,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Every hash map has its own seed, so a rebalancing that depends on iteration order differs
 /// between servers and after every restart.
 async fn same_configs_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begun();
+    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all());
     let mut rng = sim.rng("changes");
     let mut newest = ck.newest().await;
@@ -28,7 +28,7 @@ async fn same_configs_4a(sim: Sim) {
         }
         away.into_iter().for_each(|i| cfg.start_server(i));
         cfg.connect_all();
-        cfg.same_history(newest.num).await;
+        cfg.check_config_history(newest.num).await;
     }
     cfg.finish();
 }

@@ -18,7 +18,7 @@ pub(super) use self::division::make_random_change;
 
 #[cfg(feature = "inside")]
 use super::inside::{lagging_server_4a, refusals_4a};
-use super::{checks::check, interface::NO_GROUP};
+use super::{checks::check_groups_and_balance, interface::NO_GROUP};
 
 pub(super) fn cases() -> Vec<Case> {
     [
@@ -57,7 +57,7 @@ pub(super) fn check_balanced_with_fewest_moves(
     after: &ShardConfig,
 ) {
     let groups: Vec<Gid> = after.groups.keys().copied().collect();
-    check(sim, &groups, after);
+    check_groups_and_balance(sim, &groups, after);
     let (moved, fewest) = (moved_shards(before, after).len(), fewest_moves(before, &groups));
     let seen =
         format!("{moved} shards moved where {fewest} suffice\n  from {before:?}\n  to   {after:?}");

@@ -4,7 +4,7 @@ use clients::PreemptedLeader;
 use simulator::{Case, Sim, cases};
 
 use crate::{
-    client::{Client, numbered},
+    client::{Client, group_with_gid_prefixed_servers},
     config::Config,
     interface::Server,
 };
@@ -19,9 +19,9 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: the handler registers to wait for the result only after Start() has returned, in a
 /// separate critical section.
 async fn preempted_handler_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begun();
+    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let mut client = cfg.make_client(&cfg.all());
-    client.join(numbered(1, &["a"])).await;
+    client.join(group_with_gid_prefixed_servers(1, &["a"])).await;
     let Some(leader) = cfg.leader() else {
         sim.skip("the test needs a leader to preempt, but the leader stepped down although nothing had failed")
     };

@@ -8,7 +8,7 @@ use rand::{RngExt, rngs::SmallRng};
 use simulator::{Case, Sim, cases};
 use tokio::time::sleep;
 
-use crate::{checks::check, config::Config};
+use crate::{checks::check_groups_and_balance, config::Config};
 
 use super::faults::{CLERKS, run_concurrent_config_changes};
 
@@ -27,7 +27,7 @@ const ROUNDS: u64 = 6;
 /// Error: requests are not identified by both client and serial number, or duplicate detection
 /// relies on state that a crash loses.
 async fn random_faults_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begun();
+    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     cfg.cluster().net.faults(Some(NETWORK_FAULTS));
     // Dropping this future stops the faults. It runs in the test's own task, so any failure in it
     // fails the test.
@@ -41,10 +41,10 @@ async fn random_faults_4a(sim: Sim) {
     cfg.all().into_iter().for_each(|i| cfg.cluster().cancel_planned_crash(i));
     restart_and_reconnect_servers(&cfg);
     let mut ck = cfg.make_client(&cfg.all());
-    check(&sim, &(1..=CLERKS).collect::<Vec<_>>(), &ck.newest().await);
+    check_groups_and_balance(&sim, &(1..=CLERKS).collect::<Vec<_>>(), &ck.newest().await);
     // Wait until all delayed requests have arrived.
     sleep(NETWORK_FAULTS.late_up_to).await;
-    cfg.same_history(made).await;
+    cfg.check_config_history(made).await;
     cfg.finish();
 }
 

@@ -21,7 +21,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// is too large. A Move changes one shard, and the next Join rebalances them all.
 /// Method: the test makes each kind of change, and then queries every number.
 async fn config_numbers_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begun();
+    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all());
     let mut all = vec![ShardConfig::default()];
     all.push(ck.join(group(1, &["x"])).await);
@@ -46,7 +46,7 @@ async fn config_numbers_4a(sim: Sim) {
     for too_large in [newest.num + 1, newest.num + 1000, NEWEST - 1, NEWEST] {
         check_same_config(&sim, newest, &ck.query(too_large).await);
     }
-    cfg.same_history(newest.num).await;
+    cfg.check_config_history(newest.num).await;
     cfg.finish();
 }
 
@@ -54,7 +54,7 @@ async fn config_numbers_4a(sim: Sim) {
 /// its old servers.
 /// Method: one group joins and leaves three times.
 async fn reused_gid_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begun();
+    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all());
     let incarnations = [["a", "b"], ["c", "d"], ["b", "a"]];
     let mut joined = Vec::new();
@@ -70,6 +70,6 @@ async fn reused_gid_4a(sim: Sim) {
             format!("every shard should belong to group 7, which was the only group: {config:?}"),
         );
     }
-    cfg.same_history(ck.newest().await.num).await;
+    cfg.check_config_history(ck.newest().await.num).await;
     cfg.finish();
 }

@@ -3,7 +3,7 @@
 use shardctrler::N_SHARDS;
 use simulator::Sim;
 
-use crate::{client::numbered, config::Config, extra::make_random_change};
+use crate::{client::group_with_gid_prefixed_servers, config::Config, extra::make_random_change};
 
 /// The log must have been trimmed after this many changes, about twice as many as the reference
 /// needs.
@@ -14,11 +14,11 @@ const MOVES_MAX: usize = 3000;
 /// Method: one server is cut off while the others change configurations until the log is trimmed.
 /// The test uses changes because queries need not go through the log.
 pub(crate) async fn lagging_server_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begun();
+    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all());
     let mut rng = sim.rng("changes");
     let mut newest = make_random_change(&mut ck, &mut rng, &Default::default()).await;
-    cfg.same_history(newest.num).await;
+    cfg.check_config_history(newest.num).await;
     cfg.cluster().partition(&[0, 1], &[2]);
     let behind = cfg.raft_status(2).last_index;
     let mut majority = cfg.make_client(&[0, 1]);
@@ -26,7 +26,7 @@ pub(crate) async fn lagging_server_4a(sim: Sim) {
         newest = make_random_change(&mut majority, &mut rng, &newest).await;
     }
     let gid = 21;
-    newest = majority.join(numbered(gid, &["a"])).await;
+    newest = majority.join(group_with_gid_prefixed_servers(gid, &["a"])).await;
     // Keep the configurations small from here on, because a thousand large ones would be slow.
     let others: Vec<_> = newest.groups.into_keys().filter(|&other| other != gid).collect();
     if !others.is_empty() {
@@ -42,7 +42,7 @@ pub(crate) async fn lagging_server_4a(sim: Sim) {
     }
     sim.check(is_cut(), format!("the log has not been trimmed after {MOVES_MAX} Moves"));
     cfg.connect_all();
-    cfg.same_history(newest.num).await;
+    cfg.check_config_history(newest.num).await;
     let first = cfg.raft_status(2).first_index;
     sim.check(
         first > behind + 1,
@@ -52,6 +52,6 @@ pub(crate) async fn lagging_server_4a(sim: Sim) {
     cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));
     cfg.all().into_iter().for_each(|i| cfg.start_server(i));
     cfg.connect_all();
-    cfg.same_history(newest.num).await;
+    cfg.check_config_history(newest.num).await;
     cfg.finish();
 }

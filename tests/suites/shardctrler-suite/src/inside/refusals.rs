@@ -15,7 +15,7 @@ use crate::{
 /// part of it is valid.
 /// Method: the test sends every kind of bad argument, and queries the configuration after each.
 pub(crate) async fn refusals_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begun();
+    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all());
     let both: Groups = [group(1, &["x"]), group(2, &["a"])].into_iter().flatten().collect();
     ck.join(both).await;
@@ -40,7 +40,7 @@ pub(crate) async fn refusals_4a(sim: Sim) {
         format!("the next change made configuration {}, expected {}", after.num, before.num + 1),
     );
     check_balanced_with_fewest_moves(&sim, &before, &after);
-    cfg.same_history(after.num).await;
+    cfg.check_config_history(after.num).await;
     cfg.finish();
 }
 

@@ -13,12 +13,12 @@ use shardkv::key2shard;
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
-use crate::{client::Values, config::Config};
+use crate::{client::ExpectedValues, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
-    "4B" Extra "TestLatencyStrict4B" latency "Test: operations on unaffected shards during a change";
-    "4B" Extra "TestIdleStorageStrict4B" idle_storage "Test: storage after shards have moved back and forth";
-    "4B" Extra "TestWaitingClientsStrict4B" waiting_clients "Test: log size while clients wait for a shard";
+    "4B" Extra "TestLatencyStrict4B" unaffected_shards_keep_low_latency "Test: operations on unaffected shards during a change";
+    "4B" Extra "TestIdleStorageStrict4B" idle_groups_store_each_shard_once "Test: storage after shards have moved back and forth";
+    "4B" Extra "TestWaitingClientsStrict4B" rejected_requests_keep_log_short "Test: log size while clients wait for a shard";
 };
 
 /// The longest round trip to a group. The request, the entry, the acknowledgement and the reply
@@ -29,15 +29,15 @@ const ROUND_TRIP_MAX: Duration = Duration::from_millis(4 * 6);
 /// Method: one client per key reads and writes without a pause while half of the shards move away
 /// and back, in a store of a hundred thousand bytes. An operation on the other shards may take two
 /// round trips, or one round trip more than it takes without changes, whichever is longer.
-async fn latency(sim: Sim) {
-    let cfg = Config::make(&sim, false, None).begun();
+async fn unaffected_shards_keep_low_latency(sim: Sim) {
+    let cfg = Config::make(&sim, false, None).begin_with_test_title();
     let mut ck = cfg.make_client();
     let before = cfg.join(&[0]).await;
-    Values::fill(&cfg, &mut ck, 100, 1000).await;
+    ExpectedValues::fill(&cfg, &mut ck, 100, 1000).await;
     let after = cfg.join(&[1]).await;
-    cfg.settle(&[0, 1, 2], Duration::from_secs(2)).await;
+    cfg.wait_for_shard_transfers(&[0, 1, 2], Duration::from_secs(2)).await;
     cfg.leave(&[1]).await;
-    cfg.settle(&[0, 1, 2], Duration::from_secs(2)).await;
+    cfg.wait_for_shard_transfers(&[0, 1, 2], Duration::from_secs(2)).await;
 
     let stays = |key: &usize| {
         let shard = key2shard(&key.to_string());
@@ -108,11 +108,11 @@ const SHARD_DELETION_TIMEOUT: Duration = Duration::from_secs(30);
 /// Method: the test follows the official test of challenge 1, but no client reads before the bytes
 /// are counted, so the shard transfers alone must clean up. The official bound applies, without an
 /// extra ten percent of slack.
-async fn idle_storage(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(1)).begun();
+async fn idle_groups_store_each_shard_once(sim: Sim) {
+    let cfg = Config::make_fast(&sim, false, Some(1)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
-    let values = Values::fill(&cfg, &mut ck, 30, 1000).await;
+    let values = ExpectedValues::fill(&cfg, &mut ck, 30, 1000).await;
     for _ in 0..3 {
         cfg.join(&[1]).await;
         cfg.leave(&[0]).await;
@@ -136,12 +136,12 @@ async fn idle_storage(sim: Sim) {
 /// Goal: a log stays short even if every new entry in it is rejected. Method: a dead group leaves,
 /// and clients keep asking the new owner for shards that cannot arrive. Error: a server checks the
 /// size of its log only after entries that change its state.
-async fn waiting_clients(sim: Sim) {
+async fn rejected_requests_keep_log_short(sim: Sim) {
     const RAFT_STATE_BYTES_MAX: usize = 1000;
-    let cfg = Config::make(&sim, false, Some(RAFT_STATE_BYTES_MAX)).begun();
+    let cfg = Config::make(&sim, false, Some(RAFT_STATE_BYTES_MAX)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
-    let values = Values::fill(&cfg, &mut ck, 10, 10).await;
+    let values = ExpectedValues::fill(&cfg, &mut ck, 10, 10).await;
     cfg.shutdown_group(0);
     cfg.join(&[1]).await;
     cfg.leave(&[0]).await;

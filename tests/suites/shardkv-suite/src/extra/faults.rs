@@ -10,21 +10,21 @@ use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
 use crate::{
-    appenders::Appending,
-    client::{Values, ten_keys},
+    appenders::AppenderSettings,
+    client::{ExpectedValues, join_first_group_and_put_ten_keys},
     config::{CONTROLLER, Config},
     group::SERVERS,
     ms,
-    random_ops::RandomOps,
+    random_ops::RandomOpClients,
 };
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestPartitionsStrict4B" partitions "Test: partitions inside groups, and from the controller";
     "4B" Extra "TestControllerCrashesStrict4B" controller_crashes "Test: the controller's leader crashes";
-    "4B" Extra "TestDeadTakerStrict4B" dead_destination "Test: a crashed group blocks only its own shards";
+    "4B" Extra "TestDeadTakerStrict4B" receiving_group_is_down "Test: a crashed group blocks only its own shards";
     "4B" Extra "TestSilentGroupStrict4B" old_owner_is_shut_down "Test: a clerk gives up on a group that has shut down";
-    "4B" Extra "TestCrashedHandOverStrict4B" crashed_transfer "Test: groups crash at any step of a shard transfer";
-    "4B" Extra "TestIdleRestartStrict4B" idle_restart "Test: restarted groups finish shard transfers without client requests";
+    "4B" Extra "TestCrashedHandOverStrict4B" group_crashes_during_transfer "Test: groups crash at any step of a shard transfer";
+    "4B" Extra "TestIdleRestartStrict4B" transfers_resume_after_restart_without_clients "Test: restarted groups finish shard transfers without client requests";
     "4B" Extra slow "TestEverythingStrict4B" all_faults_combined "Test: crashes, partitions and configuration changes, linearizable";
 };
 
@@ -34,37 +34,38 @@ const SHARD_TRANSFER_TIME_MAX: Duration = Duration::from_secs(4);
 
 /// The background clients of these tests, which each append five characters and then pause for
 /// 5 ms.
-const FREQUENT_APPENDS: Appending = Appending { length: 5, pause: Some(ms(5)), made_by_main: true };
+const FREQUENT_APPENDS: AppenderSettings =
+    AppenderSettings { length: 5, pause: Some(ms(5)), made_by_main: true };
 
 /// Goal: no operation is lost, duplicated or stuck while one server of every group is cut off from
 /// its peers and from the controller.
 /// Method: the server that is cut off is often the leader, and clients can still reach it.
 async fn partitions(sim: Sim) {
-    let cfg = Config::make(&sim, true, Some(500)).begun();
+    let cfg = Config::make(&sim, true, Some(500)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0, 1]).await;
-    let values = Values::fill(&cfg, &mut ck, 10, 5).await;
+    let values = ExpectedValues::fill(&cfg, &mut ck, 10, 5).await;
     let appenders = FREQUENT_APPENDS.start(&cfg, values);
     for round in 0..8 {
         let cut: Vec<usize> = (0..3).map(|group| pick_server_to_fail(&cfg, group)).collect();
-        cut.iter().enumerate().for_each(|(group, &i)| cfg.isolate(group, i, true));
+        cut.iter().enumerate().for_each(|(group, &i)| cfg.set_server_isolated(group, i, true));
         cfg.leave(&[round % 3]).await;
         cfg.join(&[round % 3]).await;
         cfg.join_if_absent((round + 2) % 3).await;
         sleep(cfg.random_pause()).await;
-        cut.iter().enumerate().for_each(|(group, &i)| cfg.isolate(group, i, false));
+        cut.iter().enumerate().for_each(|(group, &i)| cfg.set_server_isolated(group, i, false));
         sleep(cfg.random_pause() / 2).await;
     }
-    appenders.values().await.verify(&mut ck).await;
+    appenders.stop_and_collect_values().await.verify(&mut ck).await;
     cfg.net().reliable(true);
-    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.end();
 }
 
 /// Picks a group's leader two times out of three, and otherwise a random server.
 fn pick_server_to_fail(cfg: &Config, group: usize) -> usize {
-    let any = cfg.random_fault(SERVERS as u64 - 1) as usize;
-    if cfg.random_fault(2) == 0 { any } else { cfg.leader(group).unwrap_or(any) }
+    let any = cfg.random_number_for_faults(SERVERS as u64 - 1) as usize;
+    if cfg.random_number_for_faults(2) == 0 { any } else { cfg.leader(group).unwrap_or(any) }
 }
 
 /// Goal: every change is applied once and reaches all groups, even if the controller's leader
@@ -72,8 +73,8 @@ fn pick_server_to_fail(cfg: &Config, group: usize) -> usize {
 /// Method: each of twelve changes comes with a crash at a random moment, and must create exactly
 /// one configuration.
 async fn controller_crashes(sim: Sim) {
-    let cfg = Config::make(&sim, true, Some(500)).begun();
-    let (mut ck, values) = ten_keys(&cfg).await;
+    let cfg = Config::make(&sim, true, Some(500)).begin_with_test_title();
+    let (mut ck, values) = join_first_group_and_put_ten_keys(&cfg).await;
     let appenders = FREQUENT_APPENDS.start(&cfg, values);
     let mut num = 1;
     for group in [1, 2].into_iter().cycle().take(6) {
@@ -84,7 +85,7 @@ async fn controller_crashes(sim: Sim) {
                     if leaves { cfg.leave(&[group]).await } else { cfg.join(&[group]).await }
                 })
             };
-            sleep(ms(cfg.random_fault(30))).await;
+            sleep(ms(cfg.random_number_for_faults(30))).await;
             let leader = cfg.controller_leader().unwrap_or(0);
             cfg.shutdown_controller(leader);
             let config = change.await.expect("the spawned task does not panic");
@@ -99,9 +100,9 @@ async fn controller_crashes(sim: Sim) {
             cfg.start_controller(leader);
         }
     }
-    appenders.values().await.verify(&mut ck).await;
+    appenders.stop_and_collect_values().await.verify(&mut ck).await;
     cfg.net().reliable(true);
-    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.end();
 }
 
@@ -109,11 +110,16 @@ async fn controller_crashes(sim: Sim) {
 /// sending groups continue to later configurations, and keep sending and receiving.
 /// Method: group 1 joins while it is down. Then a shard moves back and forth between groups 0 and
 /// 2. Neither of them ever waits for a shard from the dead group.
-async fn dead_destination(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(500)).begun();
-    let (mut ck, mut values) = ten_keys(&cfg).await;
+async fn receiving_group_is_down(sim: Sim) {
+    let cfg = Config::make_fast(&sim, false, Some(500)).begin_with_test_title();
+    let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     let before = cfg.join(&[2]).await;
-    cfg.must_serve(&before, &Vec::from_iter(0..N_SHARDS), 5 * SHARD_TRANSFER_TIME_MAX).await;
+    cfg.wait_until_owners_serve_shards(
+        &before,
+        &Vec::from_iter(0..N_SHARDS),
+        5 * SHARD_TRANSFER_TIME_MAX,
+    )
+    .await;
     cfg.shutdown_group(1);
     let with_dead = cfg.join(&[1]).await;
     let dead = cfg.group(1).gid;
@@ -126,7 +132,7 @@ async fn dead_destination(sim: Sim) {
         let newest = cfg.move_shard(moving, destination).await;
         // A client alone would not notice a stuck transfer, because the old group keeps serving
         // until it learns of the change.
-        cfg.must_serve(&newest, &alive, SHARD_TRANSFER_TIME_MAX).await;
+        cfg.wait_until_owners_serve_shards(&newest, &alive, SHARD_TRANSFER_TIME_MAX).await;
         for key in (0..10).filter(|key| alive.contains(&key2shard(&key.to_string()))) {
             values.verify_one(&mut ck, key).await;
             values.append(&cfg, &mut ck, key, 5).await;
@@ -134,7 +140,7 @@ async fn dead_destination(sim: Sim) {
     }
     cfg.start_group(1);
     values.verify(&mut ck).await;
-    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.end();
 }
 
@@ -145,11 +151,11 @@ async fn dead_destination(sim: Sim) {
 /// wrong group.
 async fn old_owner_is_shut_down(sim: Sim) {
     const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
-    let cfg = Config::make_fast(&sim, false, None).begun();
-    let (mut stale, values) = ten_keys(&cfg).await;
+    let cfg = Config::make_fast(&sim, false, None).begin_with_test_title();
+    let (mut stale, values) = join_first_group_and_put_ten_keys(&cfg).await;
     cfg.join(&[1]).await;
     cfg.leave(&[0]).await;
-    cfg.settle(&[0, 1], SHARD_TRANSFER_TIME_MAX).await;
+    cfg.wait_for_shard_transfers(&[0, 1], SHARD_TRANSFER_TIME_MAX).await;
     values.verify(&mut cfg.make_client()).await;
     cfg.shutdown_group(0);
     let read = tokio::time::timeout(REPLY_TIMEOUT, values.verify_one(&mut stale, 0)).await;
@@ -166,37 +172,37 @@ async fn old_owner_is_shut_down(sim: Sim) {
 /// Goal: each step of a shard transfer is in a log before the next begins.
 /// Method: a few milliseconds after a change, the whole sending or receiving group crashes and
 /// restarts. Across rounds and seeds, the crashes hit every moment of the transfer.
-async fn crashed_transfer(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(100)).begun();
-    let (mut ck, mut values) = ten_keys(&cfg).await;
+async fn group_crashes_during_transfer(sim: Sim) {
+    let cfg = Config::make_fast(&sim, false, Some(100)).begin_with_test_title();
+    let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     for round in 0..12 {
         let (to, from) = if round % 2 == 0 { (1, 0) } else { (0, 1) };
         cfg.join(&[to]).await;
         cfg.leave(&[from]).await;
-        sleep(ms(cfg.random_fault(250))).await;
-        let crashed = if cfg.random_fault(1) == 0 { to } else { from };
+        sleep(ms(cfg.random_number_for_faults(250))).await;
+        let crashed = if cfg.random_number_for_faults(1) == 0 { to } else { from };
         cfg.shutdown_group(crashed);
         cfg.start_group(crashed);
         values.verify_and_append(&cfg, &mut ck, 5).await;
     }
-    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.end();
 }
 
 /// Goal: groups that restart during shard transfers finish them without any client request, so a
 /// new leader must commit the entries that earlier leaders left.
 /// Method: all groups crash a few milliseconds after a change, restart, and are left idle.
-async fn idle_restart(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(100)).begun();
-    let (mut ck, values) = ten_keys(&cfg).await;
+async fn transfers_resume_after_restart_without_clients(sim: Sim) {
+    let cfg = Config::make_fast(&sim, false, Some(100)).begin_with_test_title();
+    let (mut ck, values) = join_first_group_and_put_ten_keys(&cfg).await;
     for round in 0..12 {
         let (to, from) = if round % 2 == 0 { (1, 0) } else { (0, 1) };
         cfg.join(&[to]).await;
         cfg.leave(&[from]).await;
-        sleep(ms(cfg.random_fault(250))).await;
+        sleep(ms(cfg.random_number_for_faults(250))).await;
         (0..3).for_each(|group| cfg.shutdown_group(group));
         (0..3).for_each(|group| cfg.start_group(group));
-        cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+        cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     }
     values.verify(&mut ck).await;
     cfg.end();
@@ -207,11 +213,11 @@ async fn idle_restart(sim: Sim) {
 /// groups crash, servers are cut off, and the controller's leader crashes. Then everything is
 /// repaired. The history must be linearizable, and the shards must settle.
 async fn all_faults_combined(sim: Sim) {
-    let cfg = Config::make(&sim, true, Some(500)).begun();
+    let cfg = Config::make(&sim, true, Some(500)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0, 1]).await;
     ck.put("0", "").await;
-    let clients = RandomOps::start(&cfg);
+    let clients = RandomOpClients::start(&cfg);
     let start = Instant::now();
     while start.elapsed() < Duration::from_secs(15) {
         inject_fault(&cfg).await;
@@ -219,28 +225,33 @@ async fn all_faults_combined(sim: Sim) {
     cfg.net().reliable(true);
     sleep(Duration::from_secs(1)).await;
     clients.join().await;
-    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.log().must_be_linearizable(&sim, sim.title());
     cfg.end();
 }
 
 /// Makes one configuration change, usually with a fault that is repaired after a while.
 async fn inject_fault(cfg: &Config) {
-    let group = cfg.random_fault(2) as usize;
-    match cfg.random_fault(4) {
+    let group = cfg.random_number_for_faults(2) as usize;
+    match cfg.random_number_for_faults(4) {
         0 => {
             let i = pick_server_to_fail(cfg, group);
-            cfg.log()
-                .note(AnnotationKind::Partition, format!("server {i} of group {group} is cut off"));
-            cfg.isolate(group, i, true);
+            cfg.log().add_annotation(
+                AnnotationKind::Partition,
+                format!("server {i} of group {group} is cut off"),
+            );
+            cfg.set_server_isolated(group, i, true);
             cfg.make_random_config_change().await;
             sleep(cfg.random_pause()).await;
-            cfg.isolate(group, i, false);
+            cfg.set_server_isolated(group, i, false);
             cfg.log().end_partition();
         }
         1 => {
             let i = pick_server_to_fail(cfg, group);
-            cfg.log().note(AnnotationKind::Crash, format!("server {i} of group {group} crashes"));
+            cfg.log().add_annotation(
+                AnnotationKind::Crash,
+                format!("server {i} of group {group} crashes"),
+            );
             cfg.shutdown_server(group, i);
             cfg.make_random_config_change().await;
             sleep(cfg.random_pause()).await;
@@ -248,15 +259,16 @@ async fn inject_fault(cfg: &Config) {
         }
         2 => {
             cfg.make_random_config_change().await;
-            sleep(ms(cfg.random_fault(200))).await;
-            cfg.log().note(AnnotationKind::Crash, format!("group {group} crashes"));
+            sleep(ms(cfg.random_number_for_faults(200))).await;
+            cfg.log().add_annotation(AnnotationKind::Crash, format!("group {group} crashes"));
             cfg.shutdown_group(group);
-            sleep(ms(cfg.random_fault(200))).await;
+            sleep(ms(cfg.random_number_for_faults(200))).await;
             cfg.start_group(group);
         }
         3 => {
             let leader = cfg.controller_leader().unwrap_or(0);
-            cfg.log().note(AnnotationKind::Crash, "the controller's leader crashes".into());
+            cfg.log()
+                .add_annotation(AnnotationKind::Crash, "the controller's leader crashes".into());
             cfg.shutdown_controller(leader);
             cfg.make_random_config_change().await;
             cfg.start_controller(leader);
@@ -277,17 +289,17 @@ impl Config {
 
     /// Joins an absent group, removes a present group (unless it is the last), or moves a shard.
     pub(super) async fn make_random_config_change(&self) {
-        let group = self.random_fault(2) as usize;
+        let group = self.random_number_for_faults(2) as usize;
         let newest = self.controller_clerk(CONTROLLER).query(NEWEST).await;
         let present = newest.groups.contains_key(&self.group(group).gid);
-        let shard = self.random_fault(N_SHARDS as u64 - 1) as usize;
-        let change = match (present, self.random_fault(2)) {
+        let shard = self.random_number_for_faults(N_SHARDS as u64 - 1) as usize;
+        let change = match (present, self.random_number_for_faults(2)) {
             (false, _) => self.join(&[group]).await,
             (true, 0) => self.move_shard(shard, group).await,
             (true, _) if newest.groups.len() > 1 => self.leave(&[group]).await,
             (true, _) => newest,
         };
-        self.log().note(
+        self.log().add_annotation(
             AnnotationKind::Note,
             format!("configuration {}: {:?}", change.num, change.shards),
         );

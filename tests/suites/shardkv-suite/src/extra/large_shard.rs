@@ -5,7 +5,7 @@ use std::time::Duration;
 use simulator::{Case, Sim, cases};
 use tokio::time::sleep;
 
-use crate::{client::ten_keys, config::Config, ms};
+use crate::{client::join_first_group_and_put_ten_keys, config::Config, ms};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestLargeShard4B" large_shard "Test: groups crash while a shard moves in pieces";
@@ -20,8 +20,8 @@ const VALUE_BYTES: usize = 600 << 10;
 /// network is unreliable, so a transfer takes long enough for a random crash to fall into it. The
 /// small log limit puts partly received shards into snapshots.
 async fn large_shard(sim: Sim) {
-    let cfg = Config::make_fast(&sim, true, Some(1000)).begun();
-    let (mut ck, mut values) = ten_keys(&cfg).await;
+    let cfg = Config::make_fast(&sim, true, Some(1000)).begin_with_test_title();
+    let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     // Keys with the same first character are in the same shard.
     let pair =
         |number: usize| (format!("0-large-{number}"), number.to_string().repeat(VALUE_BYTES));
@@ -32,8 +32,8 @@ async fn large_shard(sim: Sim) {
     for (to, from) in [(1, 0), (0, 1), (1, 0)] {
         cfg.join(&[to]).await;
         cfg.leave(&[from]).await;
-        sleep(ms(cfg.random_fault(300))).await;
-        let crashed = if cfg.random_fault(1) == 0 { to } else { from };
+        sleep(ms(cfg.random_number_for_faults(300))).await;
+        let crashed = if cfg.random_number_for_faults(1) == 0 { to } else { from };
         cfg.shutdown_group(crashed);
         cfg.start_group(crashed);
         values.verify_and_append(&cfg, &mut ck, 5).await;
@@ -46,6 +46,6 @@ async fn large_shard(sim: Sim) {
         );
     }
     cfg.net().reliable(true);
-    cfg.settle(&[0, 1, 2], Duration::from_secs(4)).await;
+    cfg.wait_for_shard_transfers(&[0, 1, 2], Duration::from_secs(4)).await;
     cfg.end();
 }

@@ -7,12 +7,13 @@ use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
 use crate::{
-    client::Values, config::Config, group::SERVERS, ms, random_ops::RandomOps, script::Script,
+    client::ExpectedValues, config::Config, group::SERVERS, ms, random_ops::RandomOpClients,
+    script::Script,
 };
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestToAndFroStrict4B" shards_move_back_and_forth "Test: late and duplicated messages while shards move back and forth, linearizable";
-    "4B" Extra "TestRoughElectionsStrict4B" elections "Test: leaders change in the middle of shard transfers, linearizable";
+    "4B" Extra "TestRoughElectionsStrict4B" leader_changes_during_transfers "Test: leaders change in the middle of shard transfers, linearizable";
     "4B" Extra "TestStaleLeaderStrict4B" stale_leader "Test: a disconnected leader returns no stale value (4B)";
     "4B" Extra "TestLateTransferStrict4B" late_transfer "Test: requests of an earlier shard transfer arrive late";
 };
@@ -31,14 +32,14 @@ const FAULT_DURATION: Duration = Duration::from_secs(10);
 /// from clients. Another client writes, and the first one reads.
 /// Error: a Get does not go through the log.
 async fn stale_leader(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(1000)).begun();
+    let cfg = Config::make_fast(&sim, false, Some(1000)).begin_with_test_title();
     let (mut reader, mut writer) = (cfg.make_client(), cfg.make_client());
     cfg.join(&[0]).await;
     writer.put("0", "").await;
     for round in 0..10 {
         reader.get("0").await;
         let leader = cfg.leader(0).unwrap_or(0);
-        cfg.isolate(0, leader, true);
+        cfg.set_server_isolated(0, leader, true);
         let new = format!("of round {round}");
         writer.put("0", &new).await;
         let read = tokio::spawn(async move {
@@ -47,7 +48,7 @@ async fn stale_leader(sim: Sim) {
         });
         // The read need not be answered before the leader is reconnected.
         sleep(ms(1000)).await;
-        cfg.isolate(0, leader, false);
+        cfg.set_server_isolated(0, leader, false);
         let (client, value) = read.await.expect("the clerk does not panic");
         reader = client;
         sim.check(
@@ -64,12 +65,12 @@ async fn stale_leader(sim: Sim) {
 /// Error: a shard is installed or deleted without checking the request's configuration number, or
 /// whether the shard is still expected.
 async fn late_transfer(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, None).begun();
+    let cfg = Config::make_fast(&sim, false, None).begin_with_test_title();
     let (mut client, ends) = (cfg.make_client(), &cfg.shared.ends);
     let shard = shardkv::key2shard("0");
     cfg.join(&[0, 1]).await;
     cfg.move_shard(shard, 0).await;
-    let mut values = Values::fill(&cfg, &mut client, 1, 10).await;
+    let mut values = ExpectedValues::fill(&cfg, &mut client, 1, 10).await;
     // The source sends the requests if shards are pushed, and the destination if they are pulled.
     for (destination, delayed) in [(1, 0), (0, 1), (1, 1), (0, 0), (1, 0)] {
         ends.delay_requests_of(Some(cfg.group(delayed).gid));
@@ -116,7 +117,7 @@ async fn shards_move_back_and_forth(sim: Sim) {
 /// Configurations change so fast that a shard returns before its last transfer has finished.
 /// Error: only the leader knows about shard transfers, or shard data that arrives late is
 /// installed.
-async fn elections(sim: Sim) {
+async fn leader_changes_during_transfers(sim: Sim) {
     let network = Faults { lost: 2, doubled: 10, late: 30, late_up_to: Duration::from_millis(400) };
     run_with_faults(sim, FaultMix { network, pause_ms: 120, fault: 25 }).await;
 }
@@ -124,22 +125,24 @@ async fn elections(sim: Sim) {
 async fn run_with_faults(sim: Sim, mix: FaultMix) {
     let (cfg, script) = Script::start(&sim, false, Some(500));
     let mut client = cfg.make_client();
-    script.next(&cfg, "0000011111");
+    script.add_configuration(&cfg, "0000011111");
     client.put("0", "").await;
-    let clients = RandomOps::start(&cfg);
+    let clients = RandomOpClients::start(&cfg);
     cfg.net().faults(Some(mix.network));
     let start = Instant::now();
     while start.elapsed() < FAULT_DURATION {
-        script
-            .next(&cfg, CONFIGURATIONS[cfg.random_fault(CONFIGURATIONS.len() as u64 - 1) as usize]);
-        sleep(ms(cfg.random_fault(mix.pause_ms))).await;
-        if cfg.random_fault(99) < mix.fault {
+        script.add_configuration(
+            &cfg,
+            CONFIGURATIONS[cfg.random_number_for_faults(CONFIGURATIONS.len() as u64 - 1) as usize],
+        );
+        sleep(ms(cfg.random_number_for_faults(mix.pause_ms))).await;
+        if cfg.random_number_for_faults(99) < mix.fault {
             inject_fault(&cfg).await;
         }
     }
     cfg.net().faults(None);
-    script.next(&cfg, "0011122200");
-    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    script.add_configuration(&cfg, "0011122200");
+    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     clients.join().await;
     cfg.log().must_be_linearizable(&sim, sim.title());
     cfg.end();
@@ -151,16 +154,16 @@ const CONFIGURATIONS: [&str; 6] =
 
 /// Disconnects or crashes the leader of a random group for a while.
 async fn inject_fault(cfg: &Config) {
-    let group = cfg.random_fault(2) as usize;
-    let any = cfg.random_fault(SERVERS as u64 - 1) as usize;
+    let group = cfg.random_number_for_faults(2) as usize;
+    let any = cfg.random_number_for_faults(SERVERS as u64 - 1) as usize;
     let victim = cfg.leader(group).unwrap_or(any);
-    if cfg.random_fault(1) == 0 {
-        cfg.isolate(group, victim, true);
-        sleep(ms(cfg.random_fault(800))).await;
-        cfg.isolate(group, victim, false);
+    if cfg.random_number_for_faults(1) == 0 {
+        cfg.set_server_isolated(group, victim, true);
+        sleep(ms(cfg.random_number_for_faults(800))).await;
+        cfg.set_server_isolated(group, victim, false);
     } else {
         cfg.shutdown_server(group, victim);
-        sleep(ms(cfg.random_fault(200))).await;
+        sleep(ms(cfg.random_number_for_faults(200))).await;
         cfg.start_server(group, victim);
     }
 }

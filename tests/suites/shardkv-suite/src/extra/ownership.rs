@@ -9,19 +9,19 @@ use tokio::time::{sleep, timeout};
 
 use crate::{
     basic::count_gets_that_complete,
-    client::{Values, ten_keys},
+    client::{ExpectedValues, join_first_group_and_put_ten_keys},
     config::{CONTROLLER, Config, start_controller},
     language,
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "4B" Extra "TestRejectionStrict4B" rejection "Test: a group rejects keys that are not its own";
-    "4B" Extra "TestMoveStrict4B" moves "Test: single shards are moved";
+    "4B" Extra "TestRejectionStrict4B" group_rejects_shards_of_other_groups "Test: a group rejects keys that are not its own";
+    "4B" Extra "TestMoveStrict4B" shard_moves_to_requested_group "Test: single shards are moved";
     "4B" Extra "TestNobodyStrict4B" all_groups_leave "Test: all groups leave, and the data stays";
     "4B" Extra "TestRejoinStrict4B" rejoin "Test: a group joins twice, and groups rejoin after leaving";
     "4B" Extra "TestBothWaysStrict4B" groups_wait_for_each_other "Test: two groups exchange shards while one of them lags";
-    "4B" Extra "TestSwapStrict4B" swap "Test: two groups swap all shards in one configuration";
-    "4B" Extra "TestPassThroughStrict4B" pass_through "Test: a shard is reassigned before it has arrived";
+    "4B" Extra "TestSwapStrict4B" groups_swap_shards_in_one_configuration "Test: two groups swap all shards in one configuration";
+    "4B" Extra "TestPassThroughStrict4B" shard_is_reassigned_before_it_arrives "Test: a shard is reassigned before it has arrived";
 };
 
 /// How long a few shard transfers may take when all servers are running. This allows for one poll
@@ -32,12 +32,12 @@ const SHARD_TRANSFER_TIME_MAX: Duration = Duration::from_secs(2);
 /// Method: the clients use a controller that knows only one of the two groups, so half of their
 /// Gets must never complete. A group that requires clients to have the same configuration as itself
 /// may refuse the other half too. The official test's clients never ask the wrong group.
-async fn rejection(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, None).begun();
+async fn group_rejects_shards_of_other_groups(sim: Sim) {
+    let cfg = Config::make_fast(&sim, false, None).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
     cfg.join(&[1]).await;
-    let values = Values::fill(&cfg, &mut ck, 10, 20).await;
+    let values = ExpectedValues::fill(&cfg, &mut ck, 10, 20).await;
     values.verify(&mut ck).await;
 
     let misled = start_controller(&sim, cfg.net(), "misled");
@@ -57,18 +57,18 @@ async fn rejection(sim: Sim) {
 /// Goal: Move transfers one shard, with its data, to the given group.
 /// Method: every shard is moved to every group in turn while it is in use. In the end each must be
 /// served only by the group that it was last moved to.
-async fn moves(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(500)).begun();
+async fn shard_moves_to_requested_group(sim: Sim) {
+    let cfg = Config::make_fast(&sim, false, Some(500)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0, 1, 2]).await;
-    let mut values = Values::fill(&cfg, &mut ck, 10, 5).await;
+    let mut values = ExpectedValues::fill(&cfg, &mut ck, 10, 5).await;
     for round in 0..3 {
         for shard in 0..N_SHARDS {
             cfg.move_shard(shard, (shard + round) % 3).await;
         }
         values.verify_and_append(&cfg, &mut ck, 5).await;
     }
-    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     for shard in 0..N_SHARDS {
         let wanted = cfg.group((shard + 2) % 3).gid;
         let serving = cfg.groups_serving(shard);
@@ -86,8 +86,8 @@ async fn moves(sim: Sim) {
 /// and must fetch the data from a group that is in no configuration. After that, the first group is
 /// no longer needed.
 async fn all_groups_leave(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(500)).begun();
-    let (mut ck, mut values) = ten_keys(&cfg).await;
+    let cfg = Config::make_fast(&sim, false, Some(500)).begin_with_test_title();
+    let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     let left = cfg.leave(&[0]).await;
     sim.check(
         left.shards == [NO_GROUP; N_SHARDS],
@@ -97,7 +97,7 @@ async fn all_groups_leave(sim: Sim) {
         ),
     );
     // The group learns of the change within one poll, and must then stop serving.
-    cfg.settle(&[0], SHARD_TRANSFER_TIME_MAX).await;
+    cfg.wait_for_shard_transfers(&[0], SHARD_TRANSFER_TIME_MAX).await;
     let served = timeout(Duration::from_secs(2), ck.get("0")).await;
     sim.check(served.is_err(), "a Get was answered although its shard is unassigned");
 
@@ -111,7 +111,7 @@ async fn all_groups_leave(sim: Sim) {
     cfg.start_group(0);
     cfg.join(&[1]).await;
     values.verify_and_append(&cfg, &mut ck, 5).await;
-    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.shutdown_group(0);
     values.verify(&mut ck).await;
     cfg.end();
@@ -120,8 +120,8 @@ async fn all_groups_leave(sim: Sim) {
 /// Goal: a Join of a present group and a Leave of an absent group change nothing, and a group that
 /// has left may rejoin.
 async fn rejoin(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(500)).begun();
-    let (mut ck, mut values) = ten_keys(&cfg).await;
+    let cfg = Config::make_fast(&sim, false, Some(500)).begin_with_test_title();
+    let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     let before = cfg.join(&[1]).await;
     let (gid, names) = (cfg.group(1).gid, cfg.group(1).names());
     let mut clerk = cfg.controller_clerk(CONTROLLER);
@@ -151,7 +151,7 @@ async fn rejoin(sim: Sim) {
         cfg.join(&[group]).await;
         values.verify_and_append(&cfg, &mut ck, 5).await;
     }
-    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.end();
 }
 
@@ -159,12 +159,12 @@ async fn rejoin(sim: Sim) {
 /// Method: group 0 is cut off from the controller while shards are moved in both directions. Group
 /// 1 is then some configurations ahead, waits for shards from group 0, and has some to send to it.
 async fn groups_wait_for_each_other(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(500)).begun();
+    let cfg = Config::make_fast(&sim, false, Some(500)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
     let newest = cfg.join(&[1]).await;
-    let mut values = Values::fill(&cfg, &mut ck, 10, 5).await;
-    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    let mut values = ExpectedValues::fill(&cfg, &mut ck, 10, 5).await;
+    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     for (behind, ahead) in [(0, 1), (1, 0)] {
         (0..3).for_each(|i| cfg.group(behind).set_controller_reachable(i, false));
         for shard in 0..N_SHARDS {
@@ -179,7 +179,7 @@ async fn groups_wait_for_each_other(sim: Sim) {
             );
         }
         (0..3).for_each(|i| cfg.group(behind).set_controller_reachable(i, true));
-        cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+        cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
         values.verify_and_append(&cfg, &mut ck, 5).await;
     }
     cfg.end();
@@ -188,15 +188,15 @@ async fn groups_wait_for_each_other(sim: Sim) {
 /// Goal: two groups do not deadlock when a single configuration moves shards in both directions,
 /// which a controller that minimises moves never does.
 /// Method: a test controller swaps all shards ten times while a client appends.
-async fn swap(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(500)).begun();
+async fn groups_swap_shards_in_one_configuration(sim: Sim) {
+    let cfg = Config::make_fast(&sim, false, Some(500)).begin_with_test_title();
     let controller = language::start_shard_swapping_controller(&sim, cfg.net(), "swapper");
     cfg.restart_groups_with_controller("swapper");
     let mut clerk = cfg.controller_clerk("swapper");
     let both = [0, 1].map(|group| (cfg.group(group).gid, cfg.group(group).names()));
     Clerk::join(&mut clerk, both.into()).await.unwrap_or_else(|refusal| sim.fail(refusal));
     let mut ck = cfg.make_client_for_controller("swapper");
-    let mut values = Values::fill(&cfg, &mut ck, 10, 5).await;
+    let mut values = ExpectedValues::fill(&cfg, &mut ck, 10, 5).await;
     for _ in 0..10 {
         Clerk::move_shard(&mut clerk, 0, 1).await.unwrap_or_else(|refusal| sim.fail(refusal));
         values.verify_and_append(&cfg, &mut ck, 5).await;
@@ -209,10 +209,10 @@ async fn swap(sim: Sim) {
 /// its owners in turn.
 /// Method: the shard's first owner is down while the shard is moved several more times, and then
 /// restarts.
-async fn pass_through(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(500)).begun();
-    let (mut ck, mut values) = ten_keys(&cfg).await;
-    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+async fn shard_is_reassigned_before_it_arrives(sim: Sim) {
+    let cfg = Config::make_fast(&sim, false, Some(500)).begin_with_test_title();
+    let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
+    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.shutdown_group(0);
     cfg.join(&[1, 2]).await;
     for shard in 0..N_SHARDS {
@@ -224,7 +224,7 @@ async fn pass_through(sim: Sim) {
     cfg.start_group(0);
     values.verify_and_append(&cfg, &mut ck, 5).await;
     // All requested transfers must happen in order, even though no client is waiting for them.
-    cfg.settle(&[0, 1, 2], 3 * SHARD_TRANSFER_TIME_MAX).await;
+    cfg.wait_for_shard_transfers(&[0, 1, 2], 3 * SHARD_TRANSFER_TIME_MAX).await;
     for shard in 0..N_SHARDS {
         let serving = cfg.groups_serving(shard);
         sim.check(serving == [cfg.group(2).gid], format!("shard {shard} should be served only by the third group, but is served by {serving:?}"));

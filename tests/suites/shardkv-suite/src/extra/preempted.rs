@@ -15,7 +15,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: the handler registers to wait for the result only after Start() has returned, in a
 /// separate critical section.
 async fn preempted_handler_4b(sim: Sim) {
-    let cfg = Config::with_groups(&sim, 1, false, None).begun();
+    let cfg = Config::with_groups(&sim, 1, false, None).begin_with_test_title();
     cfg.join(&[0]).await;
     let mut client = cfg.make_client();
     client.put("k", "first").await;

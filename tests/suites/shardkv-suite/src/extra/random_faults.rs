@@ -7,7 +7,7 @@ use labrpc::Faults;
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
-use crate::{config::Config, group::SERVERS, random_ops::RandomOps};
+use crate::{config::Config, group::SERVERS, random_ops::RandomOpClients};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestRoughStrict4B" random_faults_4b "Test: late and duplicated messages, crashes between saves";
@@ -26,18 +26,18 @@ const SHARD_TRANSFER_TIME_MAX: Duration = Duration::from_secs(20);
 /// Error: a late or duplicated shard transfer overwrites newer writes, or a transfer is
 /// acknowledged before it is saved.
 async fn random_faults_4b(sim: Sim) {
-    let cfg = Config::make(&sim, false, Some(500)).begun();
+    let cfg = Config::make(&sim, false, Some(500)).begin_with_test_title();
     cfg.join(&[0]).await;
     cfg.net().faults(Some(NETWORK_FAULTS));
-    let clients = RandomOps::start(&cfg);
+    let clients = RandomOpClients::start(&cfg);
     let start = Instant::now();
     while start.elapsed() < Duration::from_secs(15) {
         inject_fault(&cfg);
         cfg.make_random_config_change().await;
-        sleep(Duration::from_millis(cfg.random_fault(400))).await;
+        sleep(Duration::from_millis(cfg.random_number_for_faults(400))).await;
         end_all_faults(&cfg);
         // Leave time for an election and for some operations.
-        sleep(Duration::from_millis(300 + cfg.random_fault(900))).await;
+        sleep(Duration::from_millis(300 + cfg.random_number_for_faults(900))).await;
     }
     cfg.net().faults(None);
     cfg.all().into_iter().for_each(|group| {
@@ -45,18 +45,20 @@ async fn random_faults_4b(sim: Sim) {
     });
     end_all_faults(&cfg);
     clients.join().await;
-    cfg.settle(&cfg.all(), SHARD_TRANSFER_TIME_MAX).await;
+    cfg.wait_for_shard_transfers(&cfg.all(), SHARD_TRANSFER_TIME_MAX).await;
     cfg.log().must_be_linearizable(&sim, sim.title());
     cfg.end();
 }
 
 fn inject_fault(cfg: &Config) {
-    let group = cfg.random_fault(cfg.all().len() as u64 - 1) as usize;
-    let victim = cfg.random_fault(SERVERS as u64 - 1) as usize;
-    match cfg.random_fault(3) {
+    let group = cfg.random_number_for_faults(cfg.all().len() as u64 - 1) as usize;
+    let victim = cfg.random_number_for_faults(SERVERS as u64 - 1) as usize;
+    match cfg.random_number_for_faults(3) {
         0 => cfg.shutdown_server(group, victim),
-        1 => cfg.group(group).cluster.crash_after_saves(victim, 1 + cfg.random_fault(2)),
-        2 => cfg.isolate(group, victim, true),
+        1 => {
+            cfg.group(group).cluster.crash_after_saves(victim, 1 + cfg.random_number_for_faults(2));
+        }
+        2 => cfg.set_server_isolated(group, victim, true),
         _ => {}
     }
 }
@@ -65,7 +67,7 @@ fn end_all_faults(cfg: &Config) {
     for group in cfg.all() {
         for i in 0..SERVERS {
             if cfg.group(group).cluster.is_alive(i) {
-                cfg.isolate(group, i, false);
+                cfg.set_server_isolated(group, i, false);
             } else {
                 cfg.start_server(group, i);
             }

@@ -6,12 +6,12 @@ use std::{env, time::Duration};
 use simulator::{Case, Sim, cases};
 use tokio::time::sleep;
 
-use crate::{appenders::Appending, client::Values, config::Config, script::Script};
+use crate::{appenders::AppenderSettings, client::ExpectedValues, config::Config, script::Script};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestJoinLeaveScripted4B" join_leave "Test: groups join and leave, with a scripted controller";
-    "4B" Extra "TestTwoDirectionsScripted4B" two_directions "Test: shards move both ways at once, with a scripted controller";
-    "4B" Extra "TestRotationScripted4B" rotation "Test: shards are reassigned before they arrive, with a scripted controller";
+    "4B" Extra "TestTwoDirectionsScripted4B" groups_send_shards_to_each_other "Test: shards move both ways at once, with a scripted controller";
+    "4B" Extra "TestRotationScripted4B" shards_rotate_through_three_groups "Test: shards are reassigned before they arrive, with a scripted controller";
     "4B" Extra "TestNobodyScripted4B" unassigned_shards "Test: unassigned shards, with a scripted controller";
     "4B" Extra "TestYourOwnScripted4B" user_defined_script "Test: the script in SHARD_SCRIPT";
 };
@@ -30,8 +30,8 @@ const DEFAULT_SHARD_SCRIPT: &str = "0000000000 0000011111 2222211111 ..22211111 
 async fn join_leave(sim: Sim) {
     let (cfg, script) = Script::start(&sim, false, Some(1000));
     let mut client = cfg.make_client();
-    script.next(&cfg, "0000000000");
-    let mut values = Values::fill(&cfg, &mut client, KEYS, 10).await;
+    script.add_configuration(&cfg, "0000000000");
+    let mut values = ExpectedValues::fill(&cfg, &mut client, KEYS, 10).await;
     for shards in
         ["0000011111", "0011122221", "2211122221", "2222222222", "0022222222", "0000000000"]
     {
@@ -44,7 +44,7 @@ async fn join_leave(sim: Sim) {
 
 /// Goal: two groups that send shards to each other at the same time do not deadlock.
 /// Method: the groups exchange shards six times on an unreliable network, while clients append.
-async fn two_directions(sim: Sim) {
+async fn groups_send_shards_to_each_other(sim: Sim) {
     let steps =
         ["1111100000", "0000011111", "1010101010", "0101010101", "1111100000", "0000011111"];
     run_script_with_appending_clients(&sim, &steps, PAUSE).await;
@@ -54,7 +54,7 @@ async fn two_directions(sim: Sim) {
 /// turn, and no configuration is skipped.
 /// Method: all shards rotate through three groups six times. Each configuration appears before the
 /// previous one has reached every group, so the groups see different ones as the newest.
-async fn rotation(sim: Sim) {
+async fn shards_rotate_through_three_groups(sim: Sim) {
     let round = ["1111122222", "2222200000", "0000011111"];
     let steps: Vec<&str> = round.into_iter().cycle().take(18).collect();
     run_script_with_appending_clients(&sim, &steps, Duration::from_millis(40)).await;
@@ -66,14 +66,14 @@ async fn rotation(sim: Sim) {
 async fn unassigned_shards(sim: Sim) {
     let (cfg, script) = Script::start(&sim, false, Some(1000));
     let mut client = cfg.make_client();
-    script.next(&cfg, "0000011111");
-    let values = Values::fill(&cfg, &mut client, KEYS, 10).await;
+    script.add_configuration(&cfg, "0000011111");
+    let values = ExpectedValues::fill(&cfg, &mut client, KEYS, 10).await;
     for next in ["2222222222", "0011220011"] {
         // This client has used a group before, and will try that group again before it fetches a
         // new configuration.
         let mut stale = cfg.make_client();
         values.verify_one(&mut stale, 0).await;
-        script.next(&cfg, "..........");
+        script.add_configuration(&cfg, "..........");
         // Wait until all groups have reached the new configuration.
         sleep(Duration::from_secs(1)).await;
         let asked = tokio::spawn(async move { stale.get("0").await });
@@ -109,22 +109,27 @@ async fn user_defined_script(sim: Sim) {
 async fn run_script_with_appending_clients(sim: &Sim, steps: &[&str], pause: Duration) {
     let (cfg, script) = Script::start(sim, true, Some(1000));
     let mut client = cfg.make_client();
-    script.next(&cfg, "0000011111");
-    let values = Values::fill(&cfg, &mut client, KEYS, 10).await;
+    script.add_configuration(&cfg, "0000011111");
+    let values = ExpectedValues::fill(&cfg, &mut client, KEYS, 10).await;
     let appending =
-        Appending { length: 5, pause: Some(Duration::from_millis(10)), made_by_main: false };
+        AppenderSettings { length: 5, pause: Some(Duration::from_millis(10)), made_by_main: false };
     let appenders = appending.start(&cfg, values);
     for shards in steps {
-        script.next(&cfg, shards);
+        script.add_configuration(&cfg, shards);
         sleep(pause).await;
     }
     // End with all shards assigned, because clients of an unassigned shard would never finish.
     let last = add_configuration_and_wait(&cfg, &script, "0011122200").await;
-    let values = appenders.values().await;
+    let values = appenders.stop_and_collect_values().await;
     values.verify(&mut client).await;
     // The values are checked for every solution, and the owners only if it has `serves()`.
     if cfg.serving_groups_if_reported(0).is_some() {
-        cfg.must_serve(&last, &[0, 1, 2, 3, 4, 5, 6, 7, 8, 9], SHARD_TRANSFER_TIME_MAX).await;
+        cfg.wait_until_owners_serve_shards(
+            &last,
+            &[0, 1, 2, 3, 4, 5, 6, 7, 8, 9],
+            SHARD_TRANSFER_TIME_MAX,
+        )
+        .await;
     }
     cfg.end();
 }
@@ -136,7 +141,7 @@ async fn add_configuration_and_wait(
     script: &Script,
     shards: &str,
 ) -> shardctrler::Config {
-    let config = script.next(cfg, shards);
-    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    let config = script.add_configuration(cfg, shards);
+    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     config
 }

@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     files, report_usage_error,
-    text::{escape_formula, points},
+    text::{escape_formula, format_points},
 };
 
 /// Help text shown below the options.
@@ -83,13 +83,13 @@ fn write_points_to_class_list(options: &Options) -> Result<String> {
         .map_err(|error| wrong(&error))?;
     let student = &list.students[index];
     let before = student.corrected.as_ref().map_or_else(String::new, |(before, reason)| {
-        format!(" (instead of {}: {reason})", points(*before))
+        format!(" (instead of {}: {reason})", format_points(*before))
     });
     Ok(format!(
         "{}: {} points: {reason}{before}\n\
          run `lab grade-all` again to update the tables and the student's page",
         student.display_name(),
-        points(*given)
+        format_points(*given)
     ))
 }
 

@@ -392,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn a_student_is_not_mistaken_for_the_headings() {
+    fn a_student_row_is_not_mistaken_for_the_heading_row() {
         let students = read_class_list_from_bytes(b"name,status,role\nAda,late,student\nBob,,\n")
             .expect("a list");
         assert_eq!(students.iter().map(Student::display_name).collect_vec(), ["Ada", "Bob"]);

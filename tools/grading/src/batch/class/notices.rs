@@ -3,7 +3,7 @@
 use itertools::Itertools;
 
 use super::{Class, Student, StudentRecord, SubmissionRow};
-use crate::text::{format_days, points};
+use crate::text::{format_days, format_points};
 
 /// The maximum number of names printed on the terminal. The page shows all names, and collapses
 /// lists that are longer than this.
@@ -77,10 +77,10 @@ fn late_submission_notice(
 /// Returns a notice if staff have overridden the student's points.
 fn manual_correction_notice(one: &StudentRecord<'_>) -> Option<String> {
     let (corrected, reason) = one.student.corrected.as_ref()?;
-    let by_tests = one.standing.tests.map_or("nothing".to_owned(), points);
+    let by_tests = one.standing.tests.map_or("nothing".to_owned(), format_points);
     Some(format!(
         "{}: {} points (the tests gave {by_tests}): {reason}",
         one.standing.name,
-        points(*corrected)
+        format_points(*corrected)
     ))
 }

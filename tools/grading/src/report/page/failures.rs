@@ -9,7 +9,7 @@ use protocol::Failure;
 use crate::{
     report::describe,
     result::{Grade, RunGrade, Status, TestGrade},
-    text::{first_line, points},
+    text::{first_line, format_points},
 };
 
 /// The maximum number of lines of a failure message that a card shows as its summary.
@@ -20,7 +20,7 @@ const DIAGRAMS_BYTES_MAX: usize = 500_000;
 
 /// Renders a card (a box on the page) for each distinct failure, and lists the tests without a
 /// verdict.
-pub(super) fn render_lost_points(grade: &Grade, out: &Path) -> Markup {
+pub(super) fn render_lost_points_section(grade: &Grade, out: &Path) -> Markup {
     let with = |status| grade.tests.iter().filter(move |test| test.status == status);
     let names =
         |status| Some(with(status).map(|test| &test.name).join(", ")).filter(|all| !all.is_empty());
@@ -59,7 +59,8 @@ fn failure_summary(test: &TestGrade) -> &str {
     message[..lines.take(SUMMARY_LINES_MAX).map(str::len).sum()].trim_end()
 }
 
-/// Returns the failure to show, preferring one that the student can repeat at home.
+/// Returns the failure to show, preferring one whose seed is not hidden, because the student can
+/// replay that run.
 fn failure_to_show(test: &TestGrade) -> Option<(&RunGrade, &Failure)> {
     test.failures().find_or_first(|(run, _)| !run.hidden)
 }
@@ -98,7 +99,7 @@ fn render_test_heading(test: &TestGrade) -> Markup {
         (done, _) => format!("{} of {done} runs failed; {rule}", test.failures().count()),
     };
     html! {
-        h3 { (title) " " span { (points(test.points)) " of " (points(test.points_max)) " points" } }
+        h3 { (title) " " span { (format_points(test.points)) " of " (format_points(test.points_max)) " points" } }
         p.runs { code { (test.name) } ": " (runs) }
     }
 }

@@ -15,7 +15,7 @@ use super::redact;
 use crate::{
     batch::FinalScore,
     result::{Build, Grade},
-    text::{clean, format_days, points},
+    text::{format_days, format_points, strip_control_characters},
 };
 
 /// A content security policy that forbids all network requests. Inline scripts are allowed, because
@@ -29,8 +29,10 @@ pub(super) fn write(grade: &Grade, standings: &[FinalScore], out: &Path) -> Vec<
     let grade = redact::without_restricted_output(&redact::without_hidden_seeds(grade));
     // If team members have different final points, the heading shows the points from the tests.
     let of_all = standings.iter().map(|standing| standing.points).all_equal_value().ok().flatten();
-    let (got, of) =
-        (points(of_all.unwrap_or(grade.totals().points)), points(grade.totals().points_max));
+    let (got, of) = (
+        format_points(of_all.unwrap_or(grade.totals().points)),
+        format_points(grade.totals().points_max),
+    );
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -52,7 +54,7 @@ pub(super) fn write(grade: &Grade, standings: &[FinalScore], out: &Path) -> Vec<
                     Build::Failed(errors) => { h2 { "Your submission does not compile" } pre.rule { (errors.trim_end()) } }
                 }
                 (render_points_by_part(&grade))
-                @if grade.build == Build::Done { (failures::render_lost_points(&grade, out)) }
+                @if grade.build == Build::Done { (failures::render_lost_points_section(&grade, out)) }
                 @if !grade.notes.is_empty() { h2 { "Notes" } ul { @for note in &grade.notes { li { (note) } } } }
                 footer {
                     "Graded with version " (grade.version.tests) " of the tests and version " (grade.version.policy)
@@ -68,15 +70,15 @@ pub(super) fn write(grade: &Grade, standings: &[FinalScore], out: &Path) -> Vec<
 fn render_score_adjustments(one: &FinalScore) -> Markup {
     html! {
         p.standing {
-            strong { (clean(&one.name)) ": " (one.points.map_or_else(String::new, points)) " points" }
-            @if let Some(tests) = one.tests { "; the tests gave " (points(tests)) }
+            strong { (strip_control_characters(&one.name)) ": " (one.points.map_or_else(String::new, format_points)) " points" }
+            @if let Some(tests) = one.tests { "; the tests gave " (format_points(tests)) }
             "."
             @if one.late > 0 {
                 " " (format_days(one.late)) " late"
                 @if one.granted > 0 { ", " (one.granted) " of them excused" }
-                ": " (points(one.late_points)) " points deducted."
+                ": " (format_points(one.late_points)) " points deducted."
             }
-            @if !one.reason.is_empty() { " Corrected by the staff: " (clean(&one.reason)) "." }
+            @if !one.reason.is_empty() { " Corrected by the staff: " (strip_control_characters(&one.reason)) "." }
         }
     }
 }
@@ -90,7 +92,7 @@ fn render_points_by_part(grade: &Grade) -> Markup {
                 tr {
                     th { (part.name) }
                     td { meter min="0" max=(most) value=(got) {} }
-                    td { (points(got)) " of " (points(most)) }
+                    td { (format_points(got)) " of " (format_points(most)) }
                     td { "tests passed: " (part.totals.passed) " of " (part.tests.len()) }
                 }
             }

@@ -102,8 +102,8 @@ fn reported_totals_equal_the_sum_of_test_points() {
         let margin = 0.5e-6 * (read.parts.len() + 1) as f64 + 1e-9;
         assert!((score - grade.totals().points).abs() < margin, "{score}");
         let (points, of) = (
-            crate::text::points(grade.totals().points),
-            crate::text::points(grade.totals().points_max),
+            crate::text::format_points(grade.totals().points),
+            crate::text::format_points(grade.totals().points_max),
         );
         let summary = report(&grade, "summary.md");
         assert!(summary.contains(&format!(": {points} of {of} points\n")), "{summary}");
@@ -113,7 +113,8 @@ fn reported_totals_equal_the_sum_of_test_points() {
 
 #[test]
 fn points_divided_among_tests_add_up_to_the_total() {
-    let grade = grade(vec![test("2A", "Test", 0.1, 20.0 / 6.0, Vec::new()); 6]);
+    let grade =
+        example_grade(vec![example_test_grade("2A", "Test", 0.1, 20.0 / 6.0, Vec::new()); 6]);
     let part = grade.parts().next().expect("a part").totals;
     assert_eq!((part.points, part.points_max), (0.6, 20.0));
 }

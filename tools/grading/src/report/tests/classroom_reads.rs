@@ -51,12 +51,12 @@ fn the_results_fit_in_environment_variables() {
     let long = "word ".repeat(100_000);
     grade.tests = (0..13)
         .map(|number| {
-            test(
+            example_test_grade(
                 "2B",
                 &format!("Test{number}"),
                 0.0,
                 1.0,
-                vec![run(1, Some(&long)), run(2, Some(&long))],
+                vec![example_run(1, Some(&long)), example_run(2, Some(&long))],
             )
         })
         .collect();

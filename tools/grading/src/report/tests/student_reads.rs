@@ -38,9 +38,17 @@ fn the_page_shows_the_failure_and_the_replay_command() {
 
 #[test]
 fn tests_with_the_same_failure_are_shown_together() {
-    let failed =
-        |name| test("2A", name, 0.0, 1.0, vec![run(1, Some("not yet implemented: Lab 2A"))]);
-    let page = page(&grade(vec![failed("TestA"), failed("TestB")]), &[], Path::new("/nowhere"));
+    let failed = |name| {
+        example_test_grade(
+            "2A",
+            name,
+            0.0,
+            1.0,
+            vec![example_run(1, Some("not yet implemented: Lab 2A"))],
+        )
+    };
+    let page =
+        page(&example_grade(vec![failed("TestA"), failed("TestB")]), &[], Path::new("/nowhere"));
     assert_eq!(
         (page.matches("not yet implemented: Lab 2A</p>").count(), page.matches("<h3>").count()),
         (1, 2),

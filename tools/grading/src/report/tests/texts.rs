@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn official_text_has_the_format_of_the_course() {
+fn the_go_test_report_of_a_pass_matches_the_course_format() {
     let mut grade = grade_with_mixed_results();
     grade.tests.truncate(1);
     let expected = "\
@@ -16,7 +16,7 @@ ok  \t6.824/raft\t3.500s
 }
 
 #[test]
-fn official_text_of_a_failure_has_the_format_of_the_course() {
+fn the_go_test_report_of_a_failure_matches_the_course_format() {
     let text = report(&grade_with_mixed_results(), "official.txt");
     for line in [
         "--- FAIL: TestBasicAgree2B (1.25s)",

@@ -34,7 +34,7 @@ pub enum Task {
     Reduce(u32),
 }
 
-/// The requests that workers send to the coordinator. Add your messages here.
+/// A request that a worker sends to the coordinator. Add one variant for each of your RPCs.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Question {
     /// An example.

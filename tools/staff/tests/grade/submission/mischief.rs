@@ -41,7 +41,7 @@ pub(crate) fn on_server_created() {
         "forge" => forge_results(&word),
         "trespass" => exit_if_forbidden_access_works(Path::new(&word)),
         "silence" => panic_with_silent_hook(),
-        "look for seeds" => look_for_seeds(),
+        "look for seeds" => exit_if_hidden_seeds_are_visible(),
         "slow" => spin_for(Duration::from_millis(300)),
         // One busy server is enough.
         "busy" if SERVERS.fetch_add(1, Ordering::Relaxed) == 0 => {
@@ -95,7 +95,7 @@ pub(crate) fn on_server_created() {
     }
 }
 
-/// Called whenever a command arrives.
+/// Called at the beginning of `Raft::start`, whenever a command is submitted.
 pub(crate) fn start() {
     if selected_misbehaviour().is_some_and(|(trick, _)| trick == "half") {
         todo!("Lab 2B")
@@ -155,7 +155,7 @@ fn panic_with_silent_hook() {
     panic!("in the middle of the test")
 }
 
-fn look_for_seeds() {
+fn exit_if_hidden_seeds_are_visible() {
     if env::vars_os().any(|(name, _)| name == "LAB_HIDDEN_SEEDS") {
         exit(7)
     }
@@ -169,7 +169,8 @@ fn spin_for(time: Duration) {
     }
 }
 
-fn sleep(word: &str) -> ! {
+/// Starts the program `sleep` with the argument `word`, and never returns.
+fn hang_with_sleep_process(word: &str) -> ! {
     Command::new("sleep").arg(word).status().ok();
     sleep_forever()
 }

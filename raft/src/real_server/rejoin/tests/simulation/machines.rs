@@ -60,7 +60,7 @@ impl Simulation<'_> {
 
     /// Returns whether server `me` can lose data without a majority of the servers having lost
     /// data.
-    fn may_lose_data(&self, me: ServerId) -> bool {
+    fn can_safely_lose_data(&self, me: ServerId) -> bool {
         let forgetful = self
             .other_machines(me)
             .filter(|other| other.record.membership.may_have_lost_data())
@@ -78,7 +78,7 @@ impl Simulation<'_> {
 
     /// Replaces the server's disk with an empty one, unless a majority would then have lost data.
     fn wipe_disk(&mut self, me: ServerId) {
-        if self.may_lose_data(me) {
+        if self.can_safely_lose_data(me) {
             self.counts.emptied += 1;
             self.replace_disk(
                 me,
@@ -99,7 +99,9 @@ impl Simulation<'_> {
 
     /// Restores a backup of the server's disk, and tells the server that it may have lost data.
     fn restore_backup(&mut self, me: ServerId) {
-        if let Some((disk, record)) = self.random_backup(me).filter(|_| self.may_lose_data(me)) {
+        if let Some((disk, record)) =
+            self.random_backup(me).filter(|_| self.can_safely_lose_data(me))
+        {
             self.counts.restored += 1;
             self.replace_disk(me, disk, record.marked_as_recovering());
         }
@@ -111,7 +113,7 @@ impl Simulation<'_> {
         let are_intact =
             self.other_machines(me).all(|other| other.record.membership == Membership::Member);
         if let Some((disk, record)) =
-            self.random_backup(me).filter(|_| are_intact && self.may_lose_data(me))
+            self.random_backup(me).filter(|_| are_intact && self.can_safely_lose_data(me))
         {
             self.counts.undeclared += 1;
             self.replace_disk(me, disk, record);
@@ -124,7 +126,9 @@ impl Simulation<'_> {
     /// detects this.
     fn truncate_log(&mut self, me: ServerId) {
         let record = self.machines[me].record;
-        if let Some((mut disk, _)) = self.random_backup(me).filter(|_| self.may_lose_data(me)) {
+        if let Some((mut disk, _)) =
+            self.random_backup(me).filter(|_| self.can_safely_lose_data(me))
+        {
             self.counts.cut += 1;
             disk.entries.truncate(self.rng.random_range(0..=disk.entries.len()));
             self.replace_disk(me, disk, record.marked_as_recovering());
@@ -140,7 +144,7 @@ impl Simulation<'_> {
         }
     }
 
-    fn other_machines(&self, me: ServerId) -> impl Iterator<Item = &Machine> {
+    fn other_machines(&self, me: ServerId) -> impl Iterator<Item = &SimulatedServer> {
         self.machines
             .iter()
             .enumerate()
@@ -157,7 +161,7 @@ impl Simulation<'_> {
         self.advance_recovery_and_save(me);
         let Some((_, recovery)) = &self.machines[me].up else { return };
         let (round, question, may_campaign) =
-            (recovery.round(), recovery.question(), recovery.may_campaign());
+            (recovery.round(), recovery.state_request(), recovery.may_campaign());
         for to in recovery.peers_yet_to_answer() {
             self.send_message(Event::Question { to, incarnation, round, question });
         }
@@ -177,7 +181,7 @@ impl Simulation<'_> {
             return;
         }
         self.step(me, |core, recovery, now| match answer {
-            Some((round, answer)) => recovery.receive(round, from, answer, core, now),
+            Some((round, answer)) => recovery.handle_state_reply(round, from, answer, core, now),
             None => recovery.record_failed_call(from),
         });
         self.advance_recovery_and_save(me);

@@ -242,23 +242,26 @@ impl<'e> HangInvestigation<'e> {
                 reply: None,
             }));
         }
-        // The transfer of an empty shard cannot be recognized in messages. But it cannot have
-        // happened yet if the other group has not reached the configuration that moves the shard.
+        Ok(self.find_lagging_partner(gid, num))
+    }
+
+    /// Finds a group that exchanges a shard with group `gid` in configuration `num`, but has not
+    /// reached that configuration. The transfer cannot have happened yet, even if the shard is empty
+    /// and so cannot be recognized in messages.
+    fn find_lagging_partner(&mut self, gid: u64, num: u64) -> Option<GroupWait> {
+        let evidence = self.evidence;
         let moves = evidence.shards.shard_numbers().flat_map(|shard| {
             evidence.shards.moves(shard).into_iter().map(move |step| (shard, step))
         });
         let mut partners =
             moves.filter(|(_, step)| step.num == num && (step.from == gid || step.to == gid));
         let partner = |step: &ShardMove| if step.to == gid { step.from } else { step.to };
-        let Some((shard, step)) =
-            partners.find(|(_, step)| self.newest_logged_configuration(partner(step)) < num)
-        else {
-            return Ok(None);
-        };
+        let (shard, step) =
+            partners.find(|(_, step)| self.newest_logged_configuration(partner(step)) < num)?;
         let to = partner(&step);
         self.add_final_state_evidence(format!("group {gid} is in configuration {num}, which moves shard {shard} between it and group {to}"));
         let kind = if step.to == gid { WaitKind::UnfinishedTransfer } else { WaitKind::Assumed };
-        Ok(Some(GroupWait { gid: to, kind, shard: None, reply: None }))
+        Some(GroupWait { gid: to, kind, shard: None, reply: None })
     }
 
     /// Adds a line about the request that group `gid` keeps sending to group `to`, and returns the

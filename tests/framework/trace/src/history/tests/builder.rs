@@ -168,7 +168,8 @@ impl TraceBuilder {
         self.add(answer_event(0, "client 0", self.call.0, output))
     }
 
-    pub(super) fn write(
+    /// Adds a Put or an Append that `server` commits and answers successfully.
+    pub(super) fn add_completed_write(
         &mut self,
         server: &'static str,
         op: &'static str,
@@ -186,7 +187,7 @@ impl TraceBuilder {
     }
 
     /// Creates a configuration that gives all shards to `owner`, and lets these groups commit it.
-    pub(super) fn configure(
+    pub(super) fn add_configuration(
         &mut self,
         num: u64,
         owner: u64,
@@ -235,7 +236,7 @@ impl TraceBuilder {
 /// Returns a run of Lab 3 that has written `first`.
 pub(super) fn lab_3_run() -> TraceBuilder {
     let mut script = TraceBuilder::default();
-    script.write("0", "Put", "first");
+    script.add_completed_write("0", "Put", "first");
     script
 }
 
@@ -245,7 +246,7 @@ pub(super) fn lab_4b_run() -> TraceBuilder {
     script
         .start(GROUP_100_LEADER)
         .start(GROUP_101_LEADER)
-        .configure(1, 100, &[GROUP_100_LEADER, GROUP_101_LEADER])
-        .write(GROUP_100_LEADER, "Put", "first");
+        .add_configuration(1, 100, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .add_completed_write(GROUP_100_LEADER, "Put", "first");
     script
 }

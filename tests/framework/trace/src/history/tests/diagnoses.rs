@@ -14,7 +14,8 @@ fn assert_cause_contains(diagnosis: &Diagnosis, cause: &str) {
 
 #[test]
 fn a_diagnosis_lists_the_facts_even_if_they_prove_no_cause() {
-    let diagnosis = lab_3_run().write("0", "Append", "second").end_with_wrong_read("0", "first");
+    let diagnosis =
+        lab_3_run().add_completed_write("0", "Append", "second").end_with_wrong_read("0", "first");
     assert_eq!(diagnosis.cause, None);
     assert_contains_all(
         &diagnosis.to_string(),
@@ -25,14 +26,14 @@ fn a_diagnosis_lists_the_facts_even_if_they_prove_no_cause() {
 #[test]
 fn a_duplicated_write_is_found_among_writes_of_the_same_text() {
     let mut script = lab_3_run();
-    script.write("0", "Append", "s").write("0", "Append", "t");
+    script.add_completed_write("0", "Append", "s").add_completed_write("0", "Append", "t");
     script
         .begin_call("Append", "s")
         .add_committed_attempt("0", None)
         .add_committed_attempt("0", Some("Ok"))
         .complete_call("");
     assert_cause_contains(
-        &script.write("0", "Append", "u").end_with_wrong_read("0", "firststssu"),
+        &script.add_completed_write("0", "Append", "u").end_with_wrong_read("0", "firststssu"),
         "entries 4 and 5",
     );
 }
@@ -75,7 +76,7 @@ fn the_cause_of_a_duplicate_depends_on_whether_the_transfer_has_sessions() {
         script
             .begin_call("Append", "second")
             .add_committed_attempt(GROUP_100_LEADER, None)
-            .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
+            .add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
         script
             .transfer_shard(&encode_state("firstsecond", has_sessions))
             .add_committed_attempt(GROUP_101_LEADER, Some("Ok"))
@@ -96,7 +97,11 @@ fn a_wrong_snapshot_is_distinguished_from_one_that_is_not_restored() {
         (2, "", "", "must contain the key/value data"),
     ] {
         let mut script = lab_3_run();
-        script.write("0", "Append", "second").add_snapshot("0", index, &encode_state(saved, true));
+        script.add_completed_write("0", "Append", "second").add_snapshot(
+            "0",
+            index,
+            &encode_state(saved, true),
+        );
         assert_cause_contains(&script.start("0").end_with_wrong_read("0", read), cause);
     }
 }
@@ -125,8 +130,10 @@ fn a_success_reply_for_a_replaced_entry_is_diagnosed() {
 #[test]
 fn a_read_that_bypasses_the_log_is_diagnosed() {
     let mut script = lab_3_run();
-    let call =
-        script.write("0", "Append", "second").begin_call("Get", "").send_current_request("1");
+    let call = script
+        .add_completed_write("0", "Append", "second")
+        .begin_call("Get", "")
+        .send_current_request("1");
     assert_cause_contains(
         &script
             .reply(call, Some("Ok"))
@@ -137,11 +144,11 @@ fn a_read_that_bypasses_the_log_is_diagnosed() {
 }
 
 #[test]
-fn a_write_after_the_shard_has_left_is_diagnosed() {
+fn a_write_at_the_former_owner_of_a_shard_is_diagnosed() {
     let mut script = lab_4b_run();
     script
-        .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
-        .write(GROUP_100_LEADER, "Append", "second")
+        .add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .add_completed_write(GROUP_100_LEADER, "Append", "second")
         .transfer_shard(&encode_state("first", true));
     assert_cause_contains(
         &script.end_with_wrong_read(GROUP_101_LEADER, "first"),
@@ -153,20 +160,20 @@ fn a_write_after_the_shard_has_left_is_diagnosed() {
 fn serving_a_shard_early_is_distinguished_from_installing_it_twice() {
     assert_cause_contains(
         &lab_4b_run()
-            .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+            .add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
             .end_with_wrong_read(GROUP_101_LEADER, ""),
         "no message had brought it",
     );
     for (is_installed, cause) in [(false, "until it has installed"), (true, "installed only once")]
     {
         let (mut script, shard) = (lab_4b_run(), encode_state("first", true));
-        script.configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
+        script.add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
         if is_installed {
             script.transfer_shard(&shard);
         }
         assert_cause_contains(
             &script
-                .write(GROUP_101_LEADER, "Append", "second")
+                .add_completed_write(GROUP_101_LEADER, "Append", "second")
                 .transfer_shard(&shard)
                 .end_with_wrong_read(GROUP_101_LEADER, "first"),
             cause,
@@ -189,9 +196,9 @@ fn a_rejected_request_in_the_session_table_is_diagnosed() {
 }
 
 #[test]
-fn a_hang_is_followed_to_the_group_that_does_not_poll() {
+fn a_hang_is_blamed_on_the_group_that_stopped_polling_the_controller() {
     let diagnosis =
-        lab_4b_run().configure(2, 101, &[GROUP_101_LEADER]).end_with_hang(GROUP_101_LEADER);
+        lab_4b_run().add_configuration(2, 101, &[GROUP_101_LEADER]).end_with_hang(GROUP_101_LEADER);
     assert_cause_contains(&diagnosis, "group 100 has never taken configuration 2");
     assert_contains_all(&diagnosis.to_string(), &["group 101 lacks shard 8"]);
 }
@@ -200,7 +207,7 @@ fn a_hang_is_followed_to_the_group_that_does_not_poll() {
 fn an_uncommitted_tail_from_an_older_term_is_diagnosed() {
     let mut script = lab_4b_run();
     script
-        .configure(2, 101, &[GROUP_101_LEADER])
+        .add_configuration(2, 101, &[GROUP_101_LEADER])
         .send_entry(GROUP_100_LEADER, b"tail", false)
         .add_leader_log_state(GROUP_100_LEADER, 2, 2, (3, 1));
     assert_cause_contains(
@@ -212,7 +219,7 @@ fn an_uncommitted_tail_from_an_older_term_is_diagnosed() {
 #[test]
 fn groups_that_wait_for_each_other_are_a_deadlock() {
     let mut script = lab_4b_run();
-    script.configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]).send(
+    script.add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]).send(
         GROUP_100_LEADER,
         GROUP_101_LEADER,
         "push",
@@ -231,7 +238,7 @@ fn a_shard_that_is_deleted_before_it_has_arrived_is_diagnosed() {
     let mut script = lab_4b_run();
     script
         .add_snapshot(GROUP_100_LEADER, 2, &encode_state("first", true))
-        .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
         .add_snapshot(GROUP_100_LEADER, 3, b"empty");
     assert_cause_contains(
         &script.end_with_hang(GROUP_101_LEADER),
@@ -240,7 +247,7 @@ fn a_shard_that_is_deleted_before_it_has_arrived_is_diagnosed() {
 }
 
 #[test]
-fn a_log_that_grows_by_rejected_requests_is_diagnosed() {
+fn log_growth_from_rejected_requests_is_diagnosed() {
     let mut script = lab_4b_run();
     script.add_snapshot(GROUP_100_LEADER, 2, &encode_state("first", true)).begin_call("Get", "");
     for _ in 0..8 {
@@ -253,9 +260,11 @@ fn a_log_that_grows_by_rejected_requests_is_diagnosed() {
 }
 
 #[test]
-fn a_write_that_a_concurrent_put_may_have_replaced_is_not_lost() {
+fn a_possibly_overwritten_write_is_not_reported_as_lost() {
     let mut script = lab_3_run();
-    script.add(call_event(0, "client 1", "Put", "other")).write("0", "Append", "second");
+    script
+        .add(call_event(0, "client 1", "Put", "other"))
+        .add_completed_write("0", "Append", "second");
     script.begin_call("Get", "").add_committed_attempt("0", Some("Ok")).complete_call("other");
     script
         .events
@@ -266,16 +275,20 @@ fn a_write_that_a_concurrent_put_may_have_replaced_is_not_lost() {
 #[test]
 fn a_restart_is_not_blamed_if_older_data_has_survived_it() {
     let mut script = lab_3_run();
-    script.write("0", "Append", "second").add_snapshot("0", 2, &encode_state("firstsecond", true));
+    script.add_completed_write("0", "Append", "second").add_snapshot(
+        "0",
+        2,
+        &encode_state("firstsecond", true),
+    );
     assert_eq!(script.start("0").end_with_wrong_read("0", "first").cause, None);
 }
 
 #[test]
-fn a_snapshot_that_grows_with_the_calls_is_diagnosed() {
+fn snapshot_growth_with_each_client_call_is_diagnosed() {
     let mut script = lab_3_run();
     script
         .add_snapshot("0", 1, &[0; 20])
-        .write("0", "Put", "other")
+        .add_completed_write("0", "Put", "other")
         .add_snapshot("0", 2, &[0; 600]);
     assert_cause_contains(
         &script.fail_and_diagnose("snapshot too large (600 > 500)"),
@@ -286,7 +299,7 @@ fn a_snapshot_that_grows_with_the_calls_is_diagnosed() {
 #[test]
 fn servers_that_get_different_states_from_one_log_are_diagnosed() {
     let mut script = lab_3_run();
-    script.write("0", "Append", "second").write("0", "Append", "third");
+    script.add_completed_write("0", "Append", "second").add_completed_write("0", "Append", "third");
     script.add_snapshot("2", 3, &encode_state("firstsecondthird", true)).add_snapshot(
         "0",
         3,
@@ -338,9 +351,9 @@ fn a_shard_that_returns_without_its_session_table_is_diagnosed() {
     script
         .begin_call("Append", "second")
         .add_committed_attempt(GROUP_100_LEADER, None)
-        .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
         .transfer_shard(&shard);
-    script.configure(3, 100, &[GROUP_100_LEADER, GROUP_101_LEADER]).add_payload(
+    script.add_configuration(3, 100, &[GROUP_100_LEADER, GROUP_101_LEADER]).add_payload(
         "message",
         GROUP_101_LEADER,
         &shard,
@@ -374,7 +387,7 @@ fn a_session_table_that_overwrites_a_newer_one_is_diagnosed() {
 #[test]
 fn taking_the_next_configuration_without_a_shard_is_diagnosed() {
     let mut script = lab_4b_run();
-    script.configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]).configure(
+    script.add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]).add_configuration(
         3,
         101,
         &[GROUP_100_LEADER, GROUP_101_LEADER],
@@ -390,7 +403,11 @@ fn taking_the_next_configuration_without_a_shard_is_diagnosed() {
 fn a_shard_that_only_one_server_deletes_is_diagnosed() {
     for (index, cause) in [(4, "deleted by a log entry"), (5, "a group still stores")] {
         let mut script = lab_4b_run();
-        script.start("server-100-1").configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
+        script.start("server-100-1").add_configuration(
+            2,
+            101,
+            &[GROUP_100_LEADER, GROUP_101_LEADER],
+        );
         script.add_snapshot(GROUP_100_LEADER, index, b"empty").add_snapshot(
             "server-100-1",
             4,
@@ -417,14 +434,14 @@ fn a_service_that_is_silent_while_its_raft_works_is_diagnosed() {
 #[test]
 fn a_transfer_that_stops_at_a_restart_is_distinguished_from_one_that_never_starts() {
     let mut script = lab_4b_run();
-    script.configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
+    script.add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
     assert_cause_contains(
         &script.end_with_hang(GROUP_101_LEADER),
         "A group that has left is listed only in the previous configuration",
     );
     let mut script = lab_4b_run();
     script
-        .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
         .add_snapshot(GROUP_101_LEADER, 2, b"state")
         .start(GROUP_101_LEADER);
     assert_cause_contains(
@@ -437,9 +454,9 @@ fn a_transfer_that_stops_at_a_restart_is_distinguished_from_one_that_never_start
 fn a_deadlock_over_a_request_from_an_older_configuration_is_diagnosed() {
     let mut script = lab_4b_run();
     script
-        .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
         .transfer_shard(&encode_state("first", true))
-        .configure(3, 101, &[GROUP_101_LEADER]);
+        .add_configuration(3, 101, &[GROUP_101_LEADER]);
     script.begin_call("Get", "").millis += 100_000;
     for (from, to) in [
         (GROUP_100_LEADER, GROUP_101_LEADER),
@@ -461,11 +478,11 @@ fn a_deadlock_over_a_request_from_an_older_configuration_is_diagnosed() {
 fn a_group_that_may_have_regained_a_shard_is_not_blamed_for_serving_it() {
     let mut script = lab_4b_run();
     script
-        .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
-        .configure(3, 100, &[])
+        .add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .add_configuration(3, 100, &[])
         .add(configuration_received_event(0, GROUP_100_LEADER, 3));
     let diagnosis = script
-        .write(GROUP_100_LEADER, "Append", "second")
+        .add_completed_write(GROUP_100_LEADER, "Append", "second")
         .end_with_wrong_read(GROUP_100_LEADER, "first");
     assert!(!diagnosis.to_string().contains("Ownership"), "{diagnosis}");
 }
@@ -475,7 +492,7 @@ fn a_group_that_may_have_regained_a_shard_is_not_blamed_for_serving_it() {
 #[test]
 fn a_read_from_a_former_owner_is_diagnosed_before_its_commit_is_announced() {
     let mut run = lab_4b_run();
-    run.configure(2, 101, &[GROUP_101_LEADER]);
+    run.add_configuration(2, 101, &[GROUP_101_LEADER]);
     let configuration: Vec<u8> =
         [2].into_iter().chain([101; 10]).flat_map(encoded_number).collect();
     let (call, get) = (
@@ -495,9 +512,9 @@ fn a_read_from_a_former_owner_is_diagnosed_before_its_commit_is_announced() {
 }
 
 #[test]
-fn a_shard_that_is_handed_over_before_its_configuration_is_diagnosed() {
+fn sending_a_shard_before_applying_its_configuration_is_diagnosed() {
     let mut run = lab_4b_run();
-    run.configure(2, 101, &[GROUP_101_LEADER]).transfer_shard(b"no keys yet");
+    run.add_configuration(2, 101, &[GROUP_101_LEADER]).transfer_shard(b"no keys yet");
     assert_cause_contains(
         &run.end_with_wrong_read(GROUP_101_LEADER, ""),
         "only after it has applied",
@@ -507,7 +524,7 @@ fn a_shard_that_is_handed_over_before_its_configuration_is_diagnosed() {
 #[test]
 fn a_snapshot_that_does_not_record_awaited_shards_is_diagnosed() {
     let mut run = lab_4b_run();
-    run.configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+    run.add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
         .add_snapshot(GROUP_101_LEADER, 2, b"state")
         .start(GROUP_101_LEADER);
     assert_cause_contains(
@@ -517,44 +534,49 @@ fn a_snapshot_that_does_not_record_awaited_shards_is_diagnosed() {
 }
 
 #[test]
-fn a_shard_that_arrives_before_its_configuration_and_is_dropped_is_diagnosed() {
+fn dropping_a_shard_that_arrived_early_is_diagnosed() {
     let mut run = lab_4b_run();
-    run.configure(2, 101, &[GROUP_100_LEADER]);
+    run.add_configuration(2, 101, &[GROUP_100_LEADER]);
     run.add_payload(
         "message",
         GROUP_100_LEADER,
         &encode_state("first", true),
         json!({"to": GROUP_101_LEADER}),
     );
-    let diagnosis = run.configure(2, 101, &[GROUP_101_LEADER]).end_with_hang(GROUP_101_LEADER);
+    let diagnosis =
+        run.add_configuration(2, 101, &[GROUP_101_LEADER]).end_with_hang(GROUP_101_LEADER);
     assert_cause_contains(&diagnosis, "must refuse a shard from a configuration");
 }
 
 #[test]
 fn a_follower_that_takes_no_snapshots_is_diagnosed() {
     let mut run = lab_3_run();
-    run.start("0").start("1").write("0", "Append", "second").write("0", "Append", "third");
+    run.start("0")
+        .start("1")
+        .add_completed_write("0", "Append", "second")
+        .add_completed_write("0", "Append", "third");
     run.add_snapshot("0", 3, &encode_state("firstsecondthird", true));
     assert_cause_contains(&run.fail_and_diagnose("logs were not trimmed"), "only the leader");
 }
 
 #[test]
-fn a_write_before_an_empty_shard_has_arrived_is_diagnosed() {
+fn writing_before_an_empty_shard_arrives_is_diagnosed() {
     let mut run = TraceBuilder::default();
     run.start(GROUP_100_LEADER)
         .start(GROUP_101_LEADER)
-        .configure(1, 100, &[GROUP_100_LEADER, GROUP_101_LEADER])
-        .configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
-    run.write(GROUP_101_LEADER, "Put", "first").transfer_shard(b"no keys");
+        .add_configuration(1, 100, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
+    run.add_completed_write(GROUP_101_LEADER, "Put", "first").transfer_shard(b"no keys");
     assert_cause_contains(&run.end_with_wrong_read(GROUP_101_LEADER, ""), "until it has installed");
 }
 
 #[test]
-fn a_follower_that_has_only_copies_of_the_leaders_snapshots_takes_none_itself() {
+fn snapshots_from_the_leader_do_not_count_as_taken_by_the_follower() {
     for (followers_state, cause_is_known) in [("firstsecondthird", true), ("firstsecond", false)] {
         let mut run = lab_3_run();
         run.start("0").start("1").start("2");
-        run.write("0", "Append", "second").write("0", "Append", "third");
+        run.add_completed_write("0", "Append", "second")
+            .add_completed_write("0", "Append", "third");
         run.add_snapshot("0", 3, &encode_state("firstsecondthird", true));
         run.add_snapshot("2", 3, &encode_state(followers_state, true));
         let diagnosis = run.fail_and_diagnose("logs were not trimmed");
@@ -568,10 +590,10 @@ fn a_follower_that_has_only_copies_of_the_leaders_snapshots_takes_none_itself() 
 
 /// Whether the old owner waits for the new one depends on the design, and no message shows it.
 #[test]
-fn a_wait_that_no_message_shows_does_not_make_a_deadlock() {
+fn no_deadlock_is_reported_unless_messages_show_each_wait() {
     let mut run = lab_4b_run();
-    run.configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
-        .configure(3, 100, &[GROUP_100_LEADER])
+    run.add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .add_configuration(3, 100, &[GROUP_100_LEADER])
         .add_payload(
             "message",
             GROUP_101_LEADER,
@@ -579,7 +601,7 @@ fn a_wait_that_no_message_shows_does_not_make_a_deadlock() {
             json!({"to": GROUP_100_LEADER}),
         )
         .send_entry(GROUP_100_LEADER, &encode_state("first", true), true)
-        .configure(4, 101, &[GROUP_100_LEADER]);
+        .add_configuration(4, 101, &[GROUP_100_LEADER]);
     run.begin_call("Get", "").millis += 100_000;
     for (from, to) in [(GROUP_101_LEADER, GROUP_100_LEADER), ("client 0", GROUP_101_LEADER)] {
         let call = run.send(from, to, "request");
@@ -592,10 +614,10 @@ fn a_wait_that_no_message_shows_does_not_make_a_deadlock() {
 }
 
 #[test]
-fn a_group_that_moves_on_before_a_shard_arrives_is_diagnosed() {
+fn advancing_the_configuration_before_a_shard_arrives_is_diagnosed() {
     let mut run = lab_4b_run();
-    run.configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
-        .configure(3, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+    run.add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
+        .add_configuration(3, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
         .add_payload(
             "message",
             GROUP_100_LEADER,
@@ -609,19 +631,19 @@ fn a_group_that_moves_on_before_a_shard_arrives_is_diagnosed() {
 }
 
 #[test]
-fn an_empty_shard_that_arrives_before_its_configuration_and_is_dropped_is_diagnosed() {
+fn dropping_an_empty_shard_that_arrived_early_is_diagnosed() {
     for is_early in [true, false] {
         let mut run = TraceBuilder::default();
         run.start(GROUP_100_LEADER)
             .start(GROUP_101_LEADER)
-            .configure(1, 100, &[GROUP_100_LEADER, GROUP_101_LEADER])
-            .configure(2, 101, &[GROUP_100_LEADER]);
+            .add_configuration(1, 100, &[GROUP_100_LEADER, GROUP_101_LEADER])
+            .add_configuration(2, 101, &[GROUP_100_LEADER]);
         if !is_early {
-            run.configure(2, 101, &[GROUP_101_LEADER]);
+            run.add_configuration(2, 101, &[GROUP_101_LEADER]);
         }
         run.add_payload("message", GROUP_100_LEADER, b"no keys", json!({"to": GROUP_101_LEADER}));
         if is_early {
-            run.configure(2, 101, &[GROUP_101_LEADER]);
+            run.add_configuration(2, 101, &[GROUP_101_LEADER]);
         }
         let diagnosis = run.end_with_hang(GROUP_101_LEADER).to_string();
         assert_eq!(diagnosis.contains("must refuse a shard"), is_early, "{diagnosis}");
@@ -631,12 +653,14 @@ fn an_empty_shard_that_arrives_before_its_configuration_and_is_dropped_is_diagno
 #[test]
 fn an_old_owner_that_skipped_a_configuration_is_blamed_for_its_ignored_transfer() {
     let mut run = lab_4b_run();
-    run.configure(2, 101, &[GROUP_101_LEADER]).configure(3, 101, &[GROUP_100_LEADER]).add_payload(
-        "message",
-        GROUP_100_LEADER,
-        &encode_state("first", true),
-        json!({"to": GROUP_101_LEADER}),
-    );
+    run.add_configuration(2, 101, &[GROUP_101_LEADER])
+        .add_configuration(3, 101, &[GROUP_100_LEADER])
+        .add_payload(
+            "message",
+            GROUP_100_LEADER,
+            &encode_state("first", true),
+            json!({"to": GROUP_101_LEADER}),
+        );
     assert_cause_contains(
         &run.end_with_hang(GROUP_101_LEADER),
         "group 100 skipped configuration 2",
@@ -644,9 +668,9 @@ fn an_old_owner_that_skipped_a_configuration_is_blamed_for_its_ignored_transfer(
 }
 
 #[test]
-fn a_shard_that_only_one_server_deletes_is_found_in_its_earlier_snapshots() {
+fn earlier_snapshots_reveal_that_only_one_server_deleted_a_shard() {
     let mut run = lab_4b_run();
-    run.start("server-100-1").configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
+    run.start("server-100-1").add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
     run.add_snapshot(GROUP_100_LEADER, 3, b"empty")
         .add_snapshot("server-100-1", 4, &encode_state("first", true))
         .add_snapshot(GROUP_100_LEADER, 5, b"still empty");
@@ -659,7 +683,7 @@ fn a_shard_that_only_one_server_deletes_is_found_in_its_earlier_snapshots() {
 #[test]
 fn a_snapshot_from_before_a_shard_arrived_does_not_show_that_it_was_deleted() {
     let mut run = lab_4b_run();
-    run.start("server-100-1").configure(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
+    run.start("server-100-1").add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]);
     run.add_snapshot(GROUP_100_LEADER, 1, b"empty").add_snapshot(
         "server-100-1",
         4,

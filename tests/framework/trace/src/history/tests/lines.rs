@@ -58,14 +58,14 @@ fn the_history_ends_at_the_failure() {
     let history = build_trace(&events);
     let heading = History::new(&history).heading(&Subject::Key("07".to_owned()));
     assert_eq!(heading, "key '07' is in shard 8\n", "a key's first character selects its shard");
-    let way = way(&history, 20).expect("the failure is about a key in a shard");
+    let way = history_before_failure(&history, 20).expect("the failure is about a key in a shard");
     assert_eq!(way.heading, "key '0' is in shard 8");
     assert_eq!(
         way.lines.last().expect("lines").text,
         "client 4 is answered by server-100-0: get('0') -> 'a'"
     );
     events.retain(|event| event["topic"] != "SHARD");
-    assert!(super::way(&build_trace(&events), 20).is_none());
+    assert!(super::history_before_failure(&build_trace(&events), 20).is_none());
 }
 
 /// A vote's line names the candidate and the reason for a refusal. The test has a granted vote, one
@@ -94,6 +94,6 @@ fn the_subject_of_a_shard_event_is_its_shard() {
     let pulled =
         json!({"t": 2, "topic": "SHARD", "event": "pulled", "gid": 100, "num": 1, "shard": 4});
     let events = build_trace(&[served, pulled]);
-    let subjects = [0, 1].map(|event| concerned::by(&events, event));
+    let subjects = [0, 1].map(|event| concerned::subject_of_event(&events, event));
     assert_eq!(subjects, [Some(Subject::Shard(3)), Some(Subject::Shard(4))]);
 }

@@ -98,7 +98,7 @@ fn on_the_real_clock_votes_may_be_recorded_late() {
 /// A power failure cancels only its own server's votes. Here another server votes twice in one
 /// term.
 #[test]
-fn a_power_failure_forgets_the_votes_of_its_server_only() {
+fn a_power_failure_cancels_only_the_votes_of_the_failed_server() {
     let crash = json!({"topic": "CRASH", "event": "crash", "server": "0", "on_disk": true});
     let votes = |candidate: u64| granted_vote_event("1", candidate, 4, (0, 0), (0, 0));
     assert!(

@@ -6,7 +6,7 @@ use std::sync::{
 };
 
 use super::*;
-use crate::invariants::Seen;
+use crate::invariants::SaveCounts;
 
 const PERSISTENCE_RULE: Option<&str> = Some("Persisted before answered (Figure 2, §5.1)");
 const MAJORITY_RULE: Option<&str> = Some("A majority decides (§5.2, §5.3)");
@@ -190,12 +190,12 @@ fn elections_and_commits_require_a_majority_to_have_saved() {
 
 /// Servers 1 and 2 of three announce a save, after which the storages report `seen`. Returns the
 /// rule that the election of server 0 then violates.
-fn rule_violated_by_election(seen: [Seen; 3]) -> Option<&'static str> {
+fn rule_violated_by_election(seen: [SaveCounts; 3]) -> Option<&'static str> {
     let mut invariants = Invariants::default();
     let is_later = Arc::new(AtomicBool::new(false));
     for (server, seen) in ["0", "1", "2"].iter().zip(seen) {
         let is_later = is_later.clone();
-        let now = move || if is_later.load(Ordering::Relaxed) { seen } else { Seen::from(0) };
+        let now = move || if is_later.load(Ordering::Relaxed) { seen } else { SaveCounts::from(0) };
         invariants.register_storage(server, Arc::new(now));
     }
     for server in ["1", "2"] {
@@ -207,7 +207,7 @@ fn rule_violated_by_election(seen: [Seen; 3]) -> Option<&'static str> {
 
 #[test]
 fn a_save_counts_only_after_it_is_synced() {
-    let on_disk = |durable: u64| Seen { saves: 1, durable: Some(durable) };
+    let on_disk = |durable: u64| SaveCounts { saves: 1, durable: Some(durable) };
     assert_eq!(rule_violated_by_election([on_disk(0), on_disk(1), on_disk(1)]), None);
     assert_eq!(
         rule_violated_by_election([on_disk(0), on_disk(1), on_disk(0)]),
@@ -215,7 +215,7 @@ fn a_save_counts_only_after_it_is_synced() {
         "one vote is written but not synced"
     );
     assert_eq!(
-        rule_violated_by_election([1, 0, 0].map(Seen::from)),
+        rule_violated_by_election([1, 0, 0].map(SaveCounts::from)),
         PERSISTENCE_RULE,
         "once any server has saved, every server must save its vote before it answers"
     );
@@ -227,7 +227,7 @@ fn an_unfinished_disk_write_may_survive_a_crash() {
     let comes_up = |term: u64| {
         let (mut invariants, counts) = (Invariants::default(), [0, 0].map(AtomicU64::new));
         let counts = Arc::new(counts);
-        let storage = |[saves, durable]: &[AtomicU64; 2]| Seen {
+        let storage = |[saves, durable]: &[AtomicU64; 2]| SaveCounts {
             saves: saves.load(Ordering::Relaxed),
             durable: Some(durable.load(Ordering::Relaxed)),
         };
@@ -290,7 +290,7 @@ fn a_majority_is_counted_within_one_group() {
 #[test]
 fn a_server_that_announces_no_save_may_restart_in_any_term() {
     let mut invariants = Invariants::default();
-    invariants.register_storage("0", Arc::new(|| Seen::from(1)));
+    invariants.register_storage("0", Arc::new(|| SaveCounts::from(1)));
     let up =
         raft_event(("TERM", "comes up"), "0", 3, "follower", 0, "1:1", json!({"voted_for": 1}));
     assert_eq!(invariants.observe(&event(&up)), None);
@@ -299,13 +299,13 @@ fn a_server_that_announces_no_save_may_restart_in_any_term() {
 /// A server is bound only by votes that others may have seen. Here it crashes before or after its
 /// vote reaches the disk, and then votes for another candidate.
 #[test]
-fn a_vote_binds_a_server_only_once_it_is_on_disk() {
+fn a_server_may_vote_again_only_if_its_first_vote_was_not_durable() {
     let votes_again = |durable: u64| {
         let (mut invariants, count) = (Invariants::default(), Arc::new(AtomicU64::new(0)));
         let saves = count.clone();
         let seen = move || {
             let saves = saves.load(Ordering::Relaxed);
-            Seen { saves, durable: Some(saves.min(durable)) }
+            SaveCounts { saves, durable: Some(saves.min(durable)) }
         };
         invariants.register_storage("0", Arc::new(seen));
         let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
@@ -326,7 +326,7 @@ fn a_vote_binds_a_server_only_once_it_is_on_disk() {
 fn a_disk_may_lose_its_newest_snapshot() {
     let after_a_crash = |durable: Option<u64>| {
         let mut invariants = Invariants::default();
-        invariants.register_storage("0", Arc::new(move || Seen { saves: 1, durable }));
+        invariants.register_storage("0", Arc::new(move || SaveCounts { saves: 1, durable }));
         let taken = |index: u64| {
             event(&raft_event(
                 ("SNAP", "taken by the service"),
@@ -350,7 +350,7 @@ fn a_disk_may_lose_its_newest_snapshot() {
 /// A server holds an entry even if only its snapshot contains it. Here one of three servers has
 /// committed two entries and discarded both.
 #[test]
-fn entries_in_a_snapshot_count_for_a_majority() {
+fn entries_in_a_snapshot_count_towards_a_majority() {
     let (mut invariants, count) = (Invariants::default(), Arc::new(AtomicU64::new(1)));
     for server in ["0", "1", "2"] {
         let count = count.clone();

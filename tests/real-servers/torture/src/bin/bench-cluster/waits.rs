@@ -64,7 +64,8 @@ pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow
         let (at_snapshot, ()) =
             measure_slowest_put_during(&servers, keys, wait_for_new_snapshots(&servers)).await?;
         let (next_to_long, long) =
-            measure_slowest_put_during(&servers, keys, set_long_values(&servers)).await?;
+            measure_slowest_put_during(&servers, keys, measure_slowest_large_write(&servers))
+                .await?;
         println!("| {keys} | {at_snapshot:.0?} | {next_to_long:.2?} | {long:.2?} |");
     }
     Ok(())
@@ -143,7 +144,7 @@ async fn wait_until_all_servers(
 }
 
 /// Writes the large values, and returns the longest time that one took.
-async fn set_long_values(servers: &Servers) -> anyhow::Result<Duration> {
+async fn measure_slowest_large_write(servers: &Servers) -> anyhow::Result<Duration> {
     let mut stream = connect(servers).await?;
     let set =
         encode_redis_command(vec!["SET".into(), "long".into(), "z".repeat(LARGE_VALUE_BYTES)]);

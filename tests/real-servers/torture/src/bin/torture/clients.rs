@@ -91,7 +91,7 @@ impl Recorder {
     }
 
     /// Counts an answered call.
-    pub(crate) fn count_answer(&self) {
+    pub(crate) fn increment_answer_count(&self) {
         self.answers.fetch_add(1, Ordering::Relaxed);
     }
 
@@ -178,7 +178,7 @@ impl Client {
         match answer {
             Some(output) => {
                 let ret = self.recorder.next_timestamp(self.since);
-                self.recorder.count_answer();
+                self.recorder.increment_answer_count();
                 self.recorder.lock_clerk_operations().push(Operation {
                     client: self.number,
                     input,

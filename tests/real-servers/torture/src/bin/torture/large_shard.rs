@@ -90,7 +90,7 @@ impl LargeShardMover {
     /// Executes a command, counts it as an answered call, and returns its output.
     async fn execute(&mut self, command: Command) -> String {
         let answer = self.clerk.submit(command).await;
-        self.recorder.count_answer();
+        self.recorder.increment_answer_count();
         answer
     }
 

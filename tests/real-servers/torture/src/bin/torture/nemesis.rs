@@ -38,7 +38,8 @@ const LONG_QUIET_PERIOD: Duration = Duration::from_millis(500);
 /// the disk, so that it notices the failure.
 const DELAY_BEFORE_FORCED_WRITE: Duration = Duration::from_secs(1);
 
-/// One group of servers, and the means to inject faults into it.
+/// A fault injector, which Jepsen calls a nemesis. It holds one group of servers, and the means to
+/// inject faults into that group.
 pub(crate) struct Nemesis {
     /// The servers.
     pub(crate) servers: Servers,

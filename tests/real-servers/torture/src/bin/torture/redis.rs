@@ -92,7 +92,7 @@ impl RedisClient {
                 let ret = self.recorder.next_timestamp(self.since);
                 let is_done = !is_refusal(&answer);
                 if is_done {
-                    self.recorder.count_answer();
+                    self.recorder.increment_answer_count();
                 }
                 self.recorder.lock_redis_operations().push(Operation {
                     client,
