@@ -76,9 +76,10 @@ impl<'e> HangInvestigation<'e> {
         if waits.iter().all(|wait| wait.kind == WaitKind::UnansweredRequest) {
             return "A server must not hold a lock, or stop applying entries, while it waits for an RPC.".into();
         }
-        // A group can never catch up with one that is ahead of it and keeps refusing its request.
+        // A group can never catch up with one that is ahead of it and keeps refusing its request, or
+        // does not send a shard.
         let refused = cycle.iter().zip(waits).find(|(waiter, wait)| {
-            wait.reply.is_some()
+            (wait.reply.is_some() || wait.shard.is_some())
                 && self.newest_logged_configuration(**waiter)
                     < self.newest_logged_configuration(wait.gid)
         });

@@ -98,7 +98,13 @@ impl HangInvestigation<'_> {
                 )));
             }
         }
+        let current = self.newest_logged_configuration(waiter);
         InvestigationResult(Some(match &wait.reply {
+            Some(reply) if current > moved => format!(
+                "group {waiter} took configuration {current} while it still lacked shard {shard} from configuration \
+                 {moved}, and group {gid} now replies {reply}. A group must finish a configuration's transfers before \
+                 it takes the next one, or else both groups must still complete them afterwards."
+            ),
             Some(reply) => format!(
                 "group {waiter} still lacks shard {shard} and keeps asking, but group {gid} replies {reply}. The old \
                  owner must keep a shard and hand it over, even when it is in a later configuration."

@@ -694,3 +694,33 @@ fn a_snapshot_from_before_a_shard_arrived_does_not_show_that_it_was_deleted() {
         "a group still stores",
     );
 }
+
+#[test]
+fn an_old_owner_that_waits_for_a_shard_that_it_never_sent_is_diagnosed() {
+    let mut run = lab_4b_run();
+    run.add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER]).add_configuration(
+        3,
+        100,
+        &[GROUP_100_LEADER],
+    );
+    assert_cause_contains(&run.end_with_hang(GROUP_100_LEADER), "but does not hand over shard 8");
+}
+
+#[test]
+fn a_new_owner_that_asks_for_a_shard_of_an_earlier_configuration_is_diagnosed() {
+    let mut run = lab_4b_run();
+    let leaders = [GROUP_100_LEADER, GROUP_101_LEADER];
+    run.add_configuration(2, 101, &leaders)
+        .add_configuration(3, 101, &leaders)
+        .begin_call("Get", "")
+        .millis += 100_000;
+    for (from, to) in [(GROUP_101_LEADER, GROUP_100_LEADER), ("client 0", GROUP_101_LEADER)] {
+        let call = run.send(from, to, "request");
+        run.reply(call, Some("NotReady"));
+    }
+    run.add_heartbeat(GROUP_100_LEADER).add_heartbeat(GROUP_101_LEADER);
+    assert_cause_contains(
+        &run.fail_and_diagnose("test took longer than 120 seconds"),
+        "group 101 took configuration 3 while it still lacked shard 8",
+    );
+}
