@@ -55,7 +55,8 @@ impl UnlocatedDecodeError {
     /// types, so the reader must know in advance what to expect.
     pub(crate) fn not_self_describing() -> Self {
         Self::invalid(
-            "the type needs a self-describing format, for example for `untagged` or `flatten`"
+            "the type needs a self-describing format, which labgob does not provide; serde's \
+             `untagged` and `flatten` attributes are common causes"
                 .to_owned(),
         )
     }

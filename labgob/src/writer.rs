@@ -54,7 +54,8 @@ fn convert_bincode_error(error: BincodeError, type_name: &'static str) -> Encode
             return EncodeError::TooLarge { type_name, bytes_max: ENCODED_BYTES_MAX };
         }
         BincodeError::Serde(_) => {
-            "the length of a sequence or map is unknown, perhaps because of `flatten`".to_owned()
+            "the length of a sequence or map is unknown, perhaps because of `#[serde(flatten)]`"
+                .to_owned()
         }
         BincodeError::OtherString(reason) => reason,
         other => other.to_string(),

@@ -260,7 +260,8 @@ fn decoding_fails_if_a_type_needs_a_self_describing_format() {
     assert_eq!(
         decode_error_message::<Untagged>(&bytes),
         "decoding errors::decoding_fails_if_a_type_needs_a_self_describing_format::Untagged at byte 4: \
-         the type needs a self-describing format, for example for `untagged` or `flatten`"
+         the type needs a self-describing format, which labgob does not provide; serde's \
+         `untagged` and `flatten` attributes are common causes"
     );
 }
 
@@ -319,7 +320,7 @@ fn serialization_errors_are_reported() {
     }
     assert_eq!(
         encode(&Unsized).unwrap_err().to_string(),
-        "encoding errors::serialization_errors_are_reported::Unsized: the length of a sequence or map is unknown, perhaps because of `flatten`"
+        "encoding errors::serialization_errors_are_reported::Unsized: the length of a sequence or map is unknown, perhaps because of `#[serde(flatten)]`"
     );
     assert_eq!(
         encode(&FailsToSerialize).unwrap_err().to_string(),

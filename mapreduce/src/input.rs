@@ -111,8 +111,8 @@ impl Input {
             .and_then(|file| file.read_at(&mut [0; 2], self.bytes.saturating_sub(1)));
         ensure!(
             at_end.with_context(|| format!("cannot read {name}"))? as u64 == self.bytes.min(1),
-            "{name} does not have the size that it reports, so it is being written or is generated on each \
-             read; pass a copy of it"
+            "{name} does not have the size that the file system reports, so the file is still \
+             being written or is generated on each read; pass a copy of it"
         );
         Ok(())
     }

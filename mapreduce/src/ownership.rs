@@ -104,8 +104,9 @@ fn rename_user_file(path: &Path) -> Result<()> {
     fs::rename(path, &free).with_context(|| format!("cannot rename {}", path.display()))?;
     let (path, free) = (path.display(), free.display());
     eprintln!(
-        "note: {path} was renamed to {free}, because this job needs that name. The file was kept \
-         because no earlier job in this directory wrote it, or because it has changed since then"
+        "note: {path} was renamed to {free}, because this job needs that name. The file was not \
+         deleted, because either no earlier job in this directory wrote it, or it was changed \
+         after a job wrote it"
     );
     Ok(())
 }

@@ -150,7 +150,7 @@ fn a_file_without_fixed_contents_is_refused() {
     if cfg!(target_os = "linux") {
         directory
             .start(COORDINATOR, &["/proc/version"])
-            .expect_failure("does not have the size that it reports");
+            .expect_failure("does not have the size that the file system reports");
     }
 }
 

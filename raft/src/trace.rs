@@ -180,8 +180,11 @@ fn vote_refusal_reason(core: &Core, args: &RequestVoteArgs) -> String {
     match core.voted_for.filter(|&voted_for| voted_for != args.candidate_id) {
         Some(other) => format!("has already voted for {other} in term {}", core.current_term),
         None if (their_term, theirs) < (our_term, ours) => {
-            format!("its log is behind: it {end}, mine ends with entry {ours} of term {our_term}")
+            format!(
+                "the candidate's log is behind: it {end}, but the voter's log ends with entry \
+                     {ours} of term {our_term}"
+            )
         }
-        None => "nothing in Figure 2 denies it".to_owned(),
+        None => "no rule in Figure 2 forbids this vote".to_owned(),
     }
 }

@@ -142,7 +142,10 @@ fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, NotTex
     if rest.is_empty() {
         return Ok(text);
     }
-    Err(NotText { line: line(&text), why: "the file ends within a character of UTF-16".to_owned() })
+    Err(NotText {
+        line: line(&text),
+        why: "the file ends in the middle of a UTF-16 character".to_owned(),
+    })
 }
 
 /// Reads a text file of at most `bytes_max` bytes. If all lines end with CR alone, the endings are
@@ -263,7 +266,7 @@ mod tests {
         for (bytes, line, part) in [
             (&b"a\ncaf\xe9"[..], 2, "0xE9 is not UTF-8"),
             (unmarked, 1, "UTF-16 without a byte order mark"),
-            (&cut[..], 2, "ends within a character"),
+            (&cut[..], 2, "ends in the middle of a UTF-16 character"),
             (&[0xFF, 0xFE, 0x00, 0xD8][..], 1, "0xD800 is half a character"),
             (b"\x1f\x8b\x08\x00", 1, "the file is compressed; unpack it first, with gunzip"),
             (b"PK\x03\x04", 1, "an office document"),

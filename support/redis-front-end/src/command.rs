@@ -200,7 +200,7 @@ fn parse_set(
             (b"EX" | b"PX" | b"EXAT" | b"PXAT", _) => {
                 return Err(ErrorReply(format!("ERR {NO_EXPIRY_HINT}; {SEE_DOCS_HINT}")));
             }
-            _ => return Err("ERR syntax error: SET accepts only GET and one of NX and XX".into()),
+            _ => return Err("ERR syntax error: SET accepts only the option GET and at most one of the options NX and XX".into()),
         }
     }
     Ok((step_for_set_command(vec![(key, value)], only, give_old), ReplyFormat::Unchanged))

@@ -20,7 +20,8 @@ pub(crate) enum Format {
 
 /// The end of every message about an unsupported format.
 const SUPPORTED_FORMATS_HINT: &str = "`lab check` reads Jepsen and Maelstrom histories in EDN or JSON, and \
-    one JSON object per operation and line; `lab check --help` describes these formats";
+    its own format, in which each line is a JSON object for one operation; \
+    `lab check --help` describes these formats";
 
 /// Returns the format of `text`, or a message that names the unsupported format.
 pub(crate) fn detect(text: &str) -> Result<Format> {
@@ -42,7 +43,8 @@ pub(crate) fn detect(text: &str) -> Result<Format> {
         // of the error.
         (_, None) => Ok(Format::Operations),
         (Some(false), Some(_)) => Err(anyhow!(
-            "this is a JSON array, but not of Jepsen events; `jq -c '.[]'` prints one element per line. \
+            "this is a JSON array, but its elements are not Jepsen events; if they are operations, \
+             use `jq -c '.[]'` to put each one on its own line. \
              {SUPPORTED_FORMATS_HINT}"
         )),
     }

@@ -67,7 +67,8 @@ pub(super) fn format_time_estimates(workspace: &Path, policy: &Policy) -> String
     if known.is_empty() {
         let labs = wanted.map_or_else(String::new, |labs| format!(" of Lab {labs}"));
         return format!(
-            "there is no time estimate yet, because no submission{labs} was graded on this machine after the first build\n"
+            "there is no time estimate yet, because no submission{labs} was graded on this \
+             machine, apart from any grading that included the first build of the tests\n"
         );
     }
     let rows = known.into_iter().map(|labs| {

@@ -87,7 +87,7 @@ pub(crate) fn render_task_page(scope: &HandoutScope, stubs: &[(&Path, &Stub)]) -
         page += &format!("make {command:<16} # {comment}\n");
     };
     command("doctor", "checks that this machine has everything you need");
-    command("test-labgob", "tests the provided codec; this passes already");
+    command("test-labgob", "tests the provided serialization library; this passes already");
     for part in scope.parts() {
         command(&format!("test-{part}"), "fails until you have written this part");
     }

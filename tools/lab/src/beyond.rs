@@ -160,7 +160,7 @@ impl ExtraTestResults {
         // List failures that name a rule first, because they explain the others.
         self.failed.sort_by_key(|found| (!found.is_rule, found.case.part, found.case.name));
         let points = if is_green {
-            " (the official result is not affected, but a rule is broken)"
+            " (the official result is not affected, but your solution breaks a rule)"
         } else {
             ""
         };

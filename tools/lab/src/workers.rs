@@ -61,7 +61,7 @@ fn machine_limitation_warning(plan: &Plan) -> Option<&'static str> {
             Some("only one CPU, which may conceal locking bugs")
         }
         Clock::Virtual if !plan.seed_controls_all_randomness() => Some(
-            "hash maps and rand::rng() do not follow the seed on this system; use --check-determinism to see whether your runs are affected",
+            "on this system, the seed does not control hash map order or rand::rng(); use --check-determinism to see whether your runs are affected",
         ),
         _ => None,
     }

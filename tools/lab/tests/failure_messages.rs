@@ -32,7 +32,7 @@ fn an_uncommitted_command_is_reported_with_its_servers_and_index() {
     assert_contains_all(
         &output_of_failing_test("TestFixtureAgreement2B"),
         &[
-            "one(7) failed to reach agreement\n        accepted once, most recently by server ",
+            "one(7) failed to reach agreement\n        the command was accepted once, most recently by server ",
             "as the leader of term 1, for index 1\n        3 servers must deliver 7 there; no server has delivered index 1",
         ],
     );

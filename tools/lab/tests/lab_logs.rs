@@ -268,7 +268,8 @@ fn a_refused_vote_is_shown_with_its_reason() {
     let whys = [
         "refuses 2 (T4): its term 4 is older than 5",
         "refuses 4 (T2): has already voted for 3 in term 2",
-        "refuses 0 (T7): its log is behind: it ends with entry 52 of term 1, mine ends with entry 51 of term 3",
+        "refuses 0 (T7): the candidate's log is behind: it ends with entry 52 of term 1, \
+         but the voter's log ends with entry 51 of term 3",
     ];
     for why in whys {
         assert!(refused.iter().any(|line| line.ends_with(why)), "{why}: {votes}");

@@ -47,7 +47,10 @@ fn a_message_storm_is_reported_with_its_sender_and_request_type() {
 fn a_busy_loop_is_distinguished_from_a_blocking_call() {
     for (fixture, why) in [
         ("TestFixtureSpin", "virtual time has stopped at 0.000 s: a loop that never waits"),
-        ("TestFixtureYield", "virtual time has stopped at 0.000 s: a loop whose awaits never wait"),
+        (
+            "TestFixtureYield",
+            "virtual time has stopped at 0.000 s: the cause is a loop in which no `.await`",
+        ),
         (
             "TestFixtureDeadlock",
             "virtual time has stopped at 0.000 s: a blocking call that never returns",

@@ -78,7 +78,7 @@ fn test_module_source(
 ) -> String {
     let (suite, name) = (suites::crate_for_part(case.part).replace('-', "_"), case.name);
     format!(
-        r#"//! Saved from `lab play`: {name} with the schedule next to this file and SEED={seed}.
+        r#"//! Saved from `lab play`: runs {name} with SEED={seed} and the schedule next to this file.
 
 use simulator::Case;
 

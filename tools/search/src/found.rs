@@ -170,7 +170,7 @@ impl FailureReport {
         text += &indented(&self.message, 4);
         if !self.decisions.is_empty() {
             let own = if self.without_test_faults {
-                ", except where the test restarts a server"
+                " apart from the test's own server restarts"
             } else {
                 ""
             };

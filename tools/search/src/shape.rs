@@ -43,7 +43,7 @@ mod tests {
             failure_signature(&failure(one)) == failure_signature(&failure(other))
         };
         assert!(same(
-            "one(17) failed to reach agreement\naccepted once",
+            "one(17) failed to reach agreement\nthe command was accepted once",
             "one(4) failed to reach agreement"
         ));
         assert!(same(

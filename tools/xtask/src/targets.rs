@@ -109,7 +109,10 @@ const RUN_VARIABLES: Variables = &[
     ),
     ("DISK=1", "save to simulated disks (Raft, and Labs 3 and 4 of 2022; not in handouts)"),
     ("RAFT=folder", "test this crate instead of raft/; every other lab has such a variable too"),
-    ("RAFT=NAME", "use tests/solutions/NAME-raft; `stand-in` runs Lab 3 or 4A on an in-memory log"),
+    (
+        "RAFT=NAME",
+        "use tests/solutions/NAME-raft; RAFT=stand-in gives Lab 3 or 4A an in-memory log",
+    ),
 ];
 
 /// The targets that `make help` lists under "Do a lab".
@@ -159,7 +162,7 @@ const STUDENT_TARGETS: &[Target] = &[
             ("ARGS=--only-archive", "skip the tests"),
         ]),
     Target::new("reuse", "Copy compiled third-party crates from another workspace, to shorten the first build")
-        .with_variables(&[("FROM=folder", "a workspace that has run a test (required)")]),
+        .with_variables(&[("FROM=folder", "a workspace in which you have run a test (required)")]),
 ];
 
 /// The targets that `make help` lists under "When a test fails".

@@ -129,8 +129,8 @@ async fn leave(
     for gid in silent {
         eprintln!(
             "group {gid} does not answer, so the shards that it has not handed over are \
-                 unavailable until it does (see `kvctl status`). If the group is gone for good, run: \
-                 kvctl leave --abandon {gid}"
+             unavailable until it answers again (see `kvctl status`). If the group is gone for \
+             good, run: kvctl leave --abandon {gid}"
         );
     }
     Ok(config)

@@ -132,7 +132,8 @@ pub(crate) fn check_applied_entry(
         server.incarnation > 0 && matches!(server.last_timer_reset, Some((TimerReset::Started, _)));
     let when = if is_restarted { " right after its restart" } else { "" };
     let why = format!(
-        "server {name} applies entry {entry}{when}, but leaders have confirmed to it only that entries up to {last} are committed"
+        "server {name} applies entry {entry}{when}, but no leader has told it that any entry \
+         after {last} is committed"
     );
     Some(stale::mention_stale_request(group, number, Violation::new(Rule::FollowerCommit, why)))
 }

@@ -133,7 +133,9 @@ fn record_backtracking_step(group: &mut Group, call: &Call, prev: LogPosition, a
         let (leader, follower) = (group.name(call.from).to_owned(), group.name(call.to).to_owned());
         let why = || {
             format!(
-                "server {leader} has gone back {steps} entries to find where the log of server {follower} matches its own, by only one entry per refused request. That is allowed, but too slow for long logs"
+                "server {leader} has gone back {steps} entries to find where the log of server \
+                 {follower} matches its own. It goes back only one entry per refused request. That \
+                 is allowed, but too slow for long logs"
             )
         };
         group.suspicions.note(call.from, at, Rule::BackUp, why);

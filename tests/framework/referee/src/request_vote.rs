@@ -336,7 +336,8 @@ fn check_candidate_up_to_date(
         None => (
             Rule::UpToDate,
             Rule::KeepEntries,
-            " in its own log. Either the voter compares logs wrongly, or a request with fewer entries has removed that entry from its log",
+            " in its own log. Either the voter compares logs wrongly, or an AppendEntries request \
+             with fewer entries has removed that entry from its log",
         ),
     };
     let why = format!(

@@ -38,7 +38,8 @@ impl StaleRequest {
 pub(crate) fn mention_stale_request(group: &Group, server: usize, broken: Violation) -> Violation {
     let Some(request) = group.servers[server].stale else { return broken };
     let why = format!(
-        "{}; at {:.3} s this server had received {}, and had to ignore that request because its term was outdated",
+        "{}; at {:.3} s this server had received {}, and was required to ignore that request \
+         because the request's term was outdated",
         broken.why,
         request.at.as_secs_f64(),
         request.describe(group)

@@ -77,7 +77,7 @@ pub(crate) fn check_election_timing(
             let later = (at - began).as_secs_f64();
             let why = || {
                 format!(
-                    "server {name} asks server {asked} for its vote in term {term} as late as \
+                    "server {name} does not ask server {asked} for its vote in term {term} until \
                      {later:.3} s after its first vote request of that term, instead of asking all \
                      servers in parallel"
                 )

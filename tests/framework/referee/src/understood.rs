@@ -23,8 +23,9 @@ const ONE_WAY_REPLIES_ADVICE: &str = "Send each reply as the return value of its
 /// Returns the note for a solution whose log has entries without a command.
 pub(crate) fn note_on_entries_without_commands() -> String {
     format!(
-        "the rules {RULES_NOT_CHECKED_PHRASE} where they concern applied entries, because a leader has sent an entry without a command. \
-         In this lab a leader appends no entry of its own, such as a no-op"
+        "the rules {RULES_NOT_CHECKED_PHRASE} where they concern applied entries, because a \
+         leader has sent an entry without a command. In this lab, a leader must not append entries \
+         of its own, such as a no-op"
     )
 }
 

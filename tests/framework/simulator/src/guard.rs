@@ -158,7 +158,8 @@ fn describe_stall(
             "a blocking call that never returns is the cause, such as locking a mutex that the same thread already holds",
         ),
         Stall::Loops if are_tasks_yielding(sim, runtime) => still(
-            "a loop whose awaits never wait is the cause; other tasks still run, but virtual time passes only when all tasks wait",
+            "the cause is a loop in which no `.await` ever has to wait; other tasks still run, \
+             but virtual time passes only when all tasks wait",
         ),
         Stall::Loops => still("a loop that never waits is the cause"),
         Stall::TooSlow => {

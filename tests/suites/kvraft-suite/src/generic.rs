@@ -268,8 +268,8 @@ fn check_cpu_time_per_operation(sim: &Sim, work: Duration, operations: usize) {
     }
     if operations == SPEED_TEST_OPERATIONS && each > limit {
         println!(
-            "info: {each:.1?} of CPU time per operation, which the virtual clock does not count: with \
-             CLOCK=real this may be too slow"
+            "info: the test used {each:.1?} of CPU time per operation, which the virtual clock \
+             does not count: with CLOCK=real this may be too slow"
         );
     }
 }

@@ -82,8 +82,9 @@ async fn late_map_report(sim: Sim) {
         // Summaries show only the first line of a failure, so that line must state the problem.
         let summary = match control {
             Ok(()) => format!(
-                "after a map task was reported late, in the reduce phase, {problem}; without that report the \
-                 job succeeds. Is the late report counted as a finished reduce task?"
+                "after a slow worker reported its map task as finished during the reduce phase, \
+                 {problem}; without that report the job succeeds. Is the late report counted as a \
+                 finished reduce task?"
             ),
             Err(problem) => format!("after a worker was killed in a reduce task, {problem}"),
         };

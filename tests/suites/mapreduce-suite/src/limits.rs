@@ -46,7 +46,7 @@ async fn few_descriptors(sim: Sim) {
         if worker.output().contains("Too many open files") {
             rig.check(
                 rig.merged_output_lines().is_empty(),
-                "--- a job that has failed left results",
+                "--- the job failed, but left result files behind",
             );
             rig.sim.skip(
                 "this solution opens all files of a task at once, which is allowed, and it \
@@ -245,7 +245,8 @@ async fn signals(sim: Sim) {
         }
     }
     {
-        let _step = rig.begin_round("a signal after some results were written");
+        let _step =
+            rig.begin_round("the coordinator gets a signal after some results were written");
         let mut coordinator = rig.coordinator(&[]);
         let worker = rig.start_worker_with_connect_retry("early_exit", &["--threads=1"]);
         let has_result = || rig.file_names().iter().any(|name| name.starts_with("mr-out-"));

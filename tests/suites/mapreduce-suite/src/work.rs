@@ -119,7 +119,8 @@ impl<'a> JobProgress<'a> {
                 let what =
                     if *event == Event::Left { "died" } else { "gave it back with an error" };
                 format!(
-                    "{text}, which {what} at {:.1} s; it has not been reassigned for {:.1} s",
+                    "{text}, which {what} at {:.1} s; the task has not been reassigned for {:.1} \
+                     s",
                     seconds(*at),
                     now - seconds(*at)
                 )
@@ -183,7 +184,7 @@ mod tests {
                 .describe_progress(|at| at - 99.0, 120.0)
         };
         let dead = described(Some((103.5, 7, Event::Left)));
-        let expected = "map task 1 was given to worker 7 at 4.2 s, which died at 4.5 s; it has not been reassigned for 115.5 s";
+        let expected = "map task 1 was given to worker 7 at 4.2 s, which died at 4.5 s; the task has not been reassigned for 115.5 s";
         assert_eq!(dead, ["tasks done: 0 of 2 maps, 0 of 1 reduces", expected]);
         assert!(described(Some((103.5, 8, Event::Left)))[1].ends_with("which still has it"));
         assert_eq!(described(Some((103.5, 7, Event::Reported(map)))).len(), 1);

@@ -4,7 +4,7 @@ use shardctrler_suite::{Config, check_groups_and_balance, group_with_gid_prefixe
 use simulator::{Case, Sim, cases};
 
 pub(crate) const CASES: &[Case] = cases! {
-    "4A" Extra "TestMine4A" mine_4a "Test: every change survives the crash of its leader";
+    "4A" Extra "TestMine4A" mine_4a "Test: every configuration change survives a crash of the leader";
 };
 
 /// Goal: an acknowledged change survives the crash of its leader, and the shards stay balanced.

@@ -324,7 +324,8 @@ async fn try_counting_rpcs(cfg: &Config) -> Option<u64> {
                 let expected = Value::Int(command);
                 let index = start_index + i;
                 let details = format!(
-                    "server {leader}, leader of term {term}, returned this index for {expected}"
+                    "Start() on server {leader}, leader of term {term}, returned this index for \
+                     the command {expected}"
                 );
                 cfg.sim().check(
                     got == expected,

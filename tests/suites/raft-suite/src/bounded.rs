@@ -215,7 +215,7 @@ impl Config {
                 return;
             }
             if self.sim().now() > until {
-                let message = "the faults have ended, but the servers do not agree on one leader and term; each server's term and whether it is the leader";
+                let message = "the faults have ended, but the servers do not agree on one leader and term; this list shows each server's term and whether that server is the leader";
                 self.sim().fail(format!("{message}: {states:?}"));
             }
             self.sleep_ms(20).await;

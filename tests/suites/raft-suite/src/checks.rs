@@ -233,7 +233,8 @@ fn describe_attempts(
         if accepted.len() == 1 { "once".to_owned() } else { format!("{} times", accepted.len()) };
     let whereabouts = config.logs().describe_deliveries_at(*index);
     format!(
-        "accepted {times}, most recently by server {by} as the leader of term {term}, for index {index}\n\
+        "the command was accepted {times}, most recently by server {by} as the leader of term \
+         {term}, for index {index}\n\
          {expected} servers must deliver {command} there; {whereabouts}"
     )
 }

@@ -167,14 +167,16 @@ impl Logs {
         if known != bytes {
             let (one, other) = (known.len(), bytes.len());
             return Err(format!(
-                "server {server}: its snapshot up to index {index} ({other} bytes) differs from an earlier one ({one} bytes)"
+                "server {server}: its snapshot up to index {index} ({other} bytes) differs from an \
+                 earlier snapshot up to the same index ({one} bytes)"
             ));
         }
         if let (Some(one), Some(other)) = (*known_term, term)
             && one != other
         {
             return Err(format!(
-                "server {server}: the snapshot up to index {index} has term {other}, but an earlier one had term {one}"
+                "server {server}: the snapshot up to index {index} has term {other}, but an earlier \
+                 snapshot up to the same index had term {one}"
             ));
         }
         *known_term = known_term.or(term);

@@ -236,7 +236,7 @@ async fn run_churn_test(sim: Sim, reliable: bool) {
         let there = cfg.logs().describe_deliveries_of(&value);
         sim.fail(format!(
             "didn't find a value: {value}\na client saw it committed, but it is not among entries 1 to {last}, \
-             which all servers have delivered since; it was delivered {there}"
+             which all servers have now delivered; the value was delivered {there}"
         ));
     }
     cfg.end("");

@@ -51,7 +51,7 @@ async fn crash_after_commit(sim: Sim) {
     let [a, b, c, d] = [1, 2, 3, 4].map(|k| (leader + k) % 5);
     [c, d].into_iter().for_each(|i| cfg.disconnect(i));
     sim.narrate(format!(
-        "server {leader} leads term {term}; {c} and {d} are cut off: they will lack the entry"
+        "server {leader} leads term {term}; servers {c} and {d} are cut off, so they will miss the next entry"
     ));
     let (index, _) = submit_to_leader(&cfg, leader, 200);
     let commits = |i| status(&cfg, i).is_some_and(|status| status.commit_index >= index);
@@ -59,12 +59,13 @@ async fn crash_after_commit(sim: Sim) {
     let knowing: Vec<usize> = [a, b].into_iter().filter(|&i| commits(i)).collect();
     cfg.crash(leader);
     sim.narrate(format!(
-        "the leader commits index {index}, which {a} and {b} have stored, and crashes; other servers that know of the commit: {knowing:?}"
+        "servers {a} and {b} have stored index {index}; the leader commits it and then crashes; \
+         other servers that know of the commit: {knowing:?}"
     ));
 
     cfg.disconnect(b);
     [c, d].into_iter().for_each(|i| cfg.connect(i));
-    sim.narrate(format!("{a}, {c} and {d} can reach each other; only {a} has the entry"));
+    sim.narrate(format!("servers {a}, {c} and {d} can reach each other; only {a} has the entry"));
     let (next, next_term) = cfg.require_leader(&[a, c, d]).await;
     sim.check(
         next == a,
@@ -73,7 +74,8 @@ async fn crash_after_commit(sim: Sim) {
         ),
     );
     sim.narrate(format!(
-        "{a} is elected in term {next_term}: {c} and {d} cannot win, and {a} needs their votes"
+        "server {a} is elected in term {next_term} with the votes of {c} and {d}, which cannot win \
+         because they lack the entry"
     ));
     let latest = cfg.one(300, 3, true).await;
     check_commands_committed(&cfg, index..=index, &[200], 3);
@@ -126,7 +128,7 @@ async fn commit_prefix(sim: Sim) {
     cfg.eventually("the third server stores the leader's entries from the older term", stored)
         .await;
     sim.narrate(format!(
-        "{leader} leads term {term}; {third} has stored indices {first} to {last} too, so three of five servers have them"
+        "server {leader} leads term {term}; server {third} has stored indices {first} to {last} too, so three of five servers have them"
     ));
     cfg.sleep_ms(300).await;
     for index in inherited.clone() {
@@ -138,12 +140,15 @@ async fn commit_prefix(sim: Sim) {
     }
     let commit_index = status(&cfg, leader).map_or(0, |status| status.commit_index);
     sim.narrate(format!(
-        "0.3 s later none of these entries is committed, because they are of an older term (commit index {commit_index})"
+        "0.3 s later none of these entries is committed, because they are of an older term; \
+         the leader's commit index is {commit_index}"
     ));
 
     let (own, _) = submit_to_leader(&cfg, leader, 500);
     sim.check(own == last + 1, format!("the new command is at index {own}, not {}", last + 1));
-    sim.narrate(format!("{leader} gets one command: index {own} of its own term {term}"));
+    sim.narrate(format!(
+        "server {leader} appends one new command at index {own}, in its own term {term}"
+    ));
     cfg.wait(own, 3, None).await;
     check_commands_committed(&cfg, first..=own, &[201, 202, 203, 500], 3);
     sim.narrate(format!("index {own} is committed, and with it indices {first} to {last}"));

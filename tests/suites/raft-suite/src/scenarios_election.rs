@@ -233,7 +233,8 @@ async fn try_election_with_vote_in_flight(cfg: &Config) -> bool {
     check_commands_committed(cfg, index..=index, &[300], 2);
     check_leads_no_later_term(cfg, candidate, term, Duration::from_millis(500)).await;
     cfg.sim().narrate(format!(
-        "{other} is elected in term {later} and commits index {index}: the isolated {candidate} did no harm"
+        "server {other} is elected in term {later} and commits index {index}: the isolated server \
+         {candidate} did no harm"
     ));
     true
 }

@@ -116,7 +116,7 @@ impl Config {
         let shard = shardkv::key2shard(key);
         let serving = self.serving_groups_if_reported(shard);
         let serving =
-            serving.map_or_else(String::new, |gids| format!(", which groups {gids:?} serve now"));
+            serving.map_or_else(String::new, |gids| format!(", now served by groups {gids:?}"));
         format!("asked by {client}; the key is in shard {shard}{serving}")
     }
 

@@ -197,7 +197,9 @@ async fn outdated_proposal_5c(sim: Sim) {
     let found = winner.query().await.to_json();
     sim.check(
         found == expected,
-        format_args!("an outdated proposal has changed the configuration {expected} to {found}"),
+        format_args!(
+            "an outdated proposal has changed the configuration from {expected} to {found}"
+        ),
     );
     data.check().await;
     harness.tester.end();

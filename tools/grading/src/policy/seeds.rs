@@ -50,8 +50,10 @@ impl Seeds {
         let Some((at, listed)) = &self.listed else {
             return Ok((0..count).map(|index| self.first.wrapping_add(index)).collect());
         };
-        let message =
-            format!("{} public seeds are listed, but a test has {count} runs", listed.len());
+        let message = format!(
+            "a test needs {count} public seeds, one per run, but only {} are listed",
+            listed.len()
+        );
         listed
             .get(..count as usize)
             .map(<[u64]>::to_vec)

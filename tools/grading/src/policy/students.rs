@@ -41,7 +41,8 @@ impl Policy {
     /// `left_out`.
     fn policy_text(&self, lab: Lab, shown: &[PlannedTest], left_out: &[String]) -> String {
         let mut text = format!(
-            "# The rules of your course, as `make hand-in` reads them. Additional public seeds replace the course's hidden seeds.\n\
+            "# The rules of your course, as `make hand-in` reads them.\n\
+             # If the course also grades with hidden seeds, this file lists other seeds in their place.\n\
              labs = [\"{}\"]\n\n[seeds]\npublic = {:?}\n\n{HANDOUT_LIMITS_TOML}\n[late]\npercent = {}\n\n# The settings for all other tests.\n[defaults]\nruns = 1\n",
             lab.name(),
             public_seeds_for_handout(shown),

@@ -46,7 +46,8 @@ impl ReservedUids {
         }
         if taken.len() < count {
             return Err(io::Error::other(format!(
-                "{count} parallel runs need a UID each, but other graders leave only {} of {UID_COUNT} free; use --jobs {}",
+                "{count} parallel runs need a UID each, but only {} of the {UID_COUNT} UIDs are \
+                 free, because other graders are using the rest; use --jobs {}",
                 taken.len(),
                 taken.len().max(1)
             )));
@@ -90,7 +91,7 @@ mod tests {
         }));
         assert_eq!(first.uid_for_slot(3), None);
         let refusal = take(98).expect_err("97 are left").to_string();
-        assert!(refusal.contains("leave only 97 of 500 free; use --jobs 97"), "{refusal}");
+        assert!(refusal.contains("only 97 of the 500 UIDs are free, because other graders are using the rest; use --jobs 97"), "{refusal}");
         drop(first);
         assert!(take(98).is_ok(), "UIDs must be free again after they are released");
     }

@@ -79,7 +79,10 @@ fn check_tokio_dependency(name: &str, manifest: &str) -> Option<CheckResult> {
     let is_plain = |line: &str| {
         line.starts_with("tokio =") && !line.contains("workspace") && !line.contains("known-tokio")
     };
-    let note = format!("{name} uses tokio directly, so the report of a hang cannot list its tasks");
+    let note = format!(
+        "{name} uses tokio without the workspace's wrapper, so the report of a hang cannot list \
+        this crate's tasks"
+    );
     let fix = format!("write `tokio.workspace = true` in {name}/Cargo.toml");
     manifest.lines().any(is_plain).then(|| CheckResult::optional("tokio", note, fix))
 }

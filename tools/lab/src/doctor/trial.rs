@@ -42,8 +42,7 @@ fn check_provided_code_passes() -> CheckResult {
 /// same seed.
 fn check_runs_are_deterministic() -> CheckResult {
     if suites::all().iter().any(|suite| !suite.listing.seedable) {
-        let note =
-            "hash maps and rand::rng() do not follow the seed on this system; replays may differ";
+        let note = "on this system, the seed does not control hash map order or rand::rng(); replays may differ";
         return CheckResult::optional("determinism", note, "make test-sim CHECK=1");
     }
     match run_lab_test(&["TestCarelessCode", "--check-determinism", "--seed", "1"]) {

@@ -28,8 +28,8 @@ pub(super) fn explain_why_not_committed(
         );
     }
     if !replay.referee.can_infer_commits() {
-        let why = "the way this Raft implementation numbers log entries in its messages does not \
-            reveal which entries are committed";
+        let why = "commits cannot be inferred from this Raft implementation's messages, because of \
+            how they number log entries";
         return join_lines_with_warning(
             replay,
             vec![format!(

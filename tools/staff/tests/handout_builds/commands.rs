@@ -68,7 +68,7 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, failed: &Value) {
         match scope.lab() {
             // The in-memory log cannot serve several groups, and the report says so.
             Lab::SHARDKV => {
-                assert_contains_all(&report, &["the in-memory log serves one group per process"]);
+                assert_contains_all(&report, &["supports only one group per process"]);
             }
             _ => results::assert_report_is_concise(scope, &test, &report),
         }

@@ -147,7 +147,7 @@ fn a_passing_run_reports_an_unrecognised_rpc_field() {
 fn a_hidden_empty_log_entry_is_not_reported_as_a_bug() {
     let raft = Solution::patched(&["hidden-empty-entry"]);
     let output = raft.assert_make_passes("test-2C TEST=TestFigure8Scripted2C SEED=1");
-    assert_contains_all(&output, &["Skipped", "a leader appends no entry of its own"]);
+    assert_contains_all(&output, &["Skipped", "a leader must not append entries of its own"]);
     raft.assert_make_passes("test-2B SEED=1 RUNS=5 ARGS=--strict");
 }
 

@@ -26,8 +26,11 @@ const ARTIFACT_FOLDERS: [&str; 3] = ["deps", "build", ".fingerprint"];
 
 pub(crate) fn run(request: &MakeInvocation) -> Result {
     let other = request.require("FROM", "make reuse FROM=folder")?;
-    let invalid =
-        || Failure::usage("FROM=folder must be another copy of this workspace that has run a test");
+    let invalid = || {
+        Failure::usage(
+            "FROM=folder must be another copy of this workspace, in which you have already run a test",
+        )
+    };
     // Remove the environment variables that set cargo's output folders. They apply to this
     // workspace, but the other workspace was built with its own settings.
     let mut cargo = cargo::command();

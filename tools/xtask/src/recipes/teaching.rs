@@ -112,7 +112,7 @@ pub(crate) fn check_grade(request: &MakeInvocation) -> Result {
     const MODULES_GRADING_OTHER_RAFTS: [&str; 3] = ["class::", "isolated::", "reasons::"];
     let build = Build::without_replacements(request)?;
     print_to_stderr(
-        "Grading submissions of every kind. This takes a minute, and several more the first time.",
+        "Grading submissions of every kind. This takes a minute, or several minutes the first time.",
     );
     slow_test_command(&build, "grade")
         .args(MODULES_GRADING_OTHER_RAFTS.map(|name| format!("--skip={name}")))

@@ -66,7 +66,9 @@ fn find_or_generate_corpus(request: &MakeInvocation, build: &Build) -> Result<Pa
     if Path::new(COURSE_BOOKS).is_dir() {
         return Ok(COURSE_BOOKS.into());
     }
-    print_to_stderr("Counting generated sample texts. CORPUS=folder counts your own *.txt files.");
+    print_to_stderr(
+        "Counting the words in generated sample texts. To use your own *.txt files, pass CORPUS=folder.",
+    );
     let folder = build.target_dir.join("corpus");
     build
         .cargo("run")

@@ -187,7 +187,8 @@ impl Evidence<'_> {
             let every_server = if first.term == last.term && server == last.server {
                 ""
             } else {
-                " Every server must record each request as it applies it, also as a follower and after a restart."
+                " Every server must record each request in its session table when it applies the \
+                 request, even as a follower or after a restart."
             };
             return (!is_inherited).then(|| format!(
                 "the same request was committed as entries {} and {}, and was applied more than once. Duplicates \
@@ -216,8 +217,9 @@ impl Evidence<'_> {
                 ),
             );
             return format!(
-                "{name} applied the duplicate after it had restored a snapshot taken after the first entry. The \
-                 session table must be saved in the snapshot, restored from it, and checked when an entry is applied."
+                "{name} applied the duplicate after it had restored a snapshot that was taken \
+                 after the write's first log entry. The session table must be saved in the \
+                 snapshot, restored from it, and checked when an entry is applied."
             );
         };
         if id.is_in(&restore.snapshot.bytes) {
@@ -305,8 +307,9 @@ impl Evidence<'_> {
         let Some(id) = self.client_id_of(write) else {
             findings.add(transfer.at, moved);
             return Some(format!(
-                "{destination} applied the retry after it had got the shard with the write from {source}. \
-                 The session table must move with the shard, and be checked when an entry is applied."
+                "{destination} applied the retry although the shard that it had received from \
+                 {source} already contained the write. The session table must move with the shard, \
+                 and be checked when an entry is applied."
             ));
         };
         let mut messages = self.contents.transfers.iter().filter(|other| {

@@ -233,9 +233,9 @@ impl Evidence<'_> {
         }
         let cause = match differing {
             Some((deleter, keeper)) => format!(
-                "{deleter} has deleted a shard that its group gave away, but {keeper} has not, although it \
-                 has applied at least the same entries. A shard must be deleted by a log entry, so that every \
-                 server deletes it."
+                "{deleter} has deleted a shard that its group gave away, but {keeper} has not, \
+                 although {keeper} has applied at least as many entries. A shard must be deleted \
+                 by a log entry, so that every server deletes it."
             ),
             None => "a group still stores values of shards that it has given away. It must delete a shard once the \
                      new owner has it, keep no copies in saved replies, and then take a snapshot.".to_owned(),

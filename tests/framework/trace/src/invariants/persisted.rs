@@ -199,8 +199,9 @@ impl PersistenceCheck {
             |vote: Option<u64>| vote.map_or("nobody".to_owned(), |server| server.to_string());
         let (voted_for, saved_vote) = (vote(voted_for), vote(saved.voted_for));
         violation!(
-            "server {server} comes up in term {term}, voted for {voted_for}, with a log up to index {last}, but before its crash it had saved term {}, a vote for \
-             {saved_vote} and a log up to index {}",
+            "server {server} comes up in term {term} with a vote for {voted_for} and a log up to \
+             index {last}, but before its crash it had saved term {}, a vote for {saved_vote} and \
+             a log up to index {}",
             saved.term,
             saved.last_index
         )

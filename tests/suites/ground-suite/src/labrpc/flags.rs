@@ -213,7 +213,7 @@ async fn a_disconnection_between_checks_is_harmless(sim: &Sim) {
 /// If the endpoint is disabled at one of the checks that the network makes every 100 ms, the call
 /// fails, even if the endpoint is enabled again before the handler returns.
 async fn a_disconnection_is_noticed_at_the_next_check(sim: &Sim) {
-    let _step = sim.begin_step("a disconnection is noticed at the next check");
+    let _step = sim.begin_step("a disconnection is noticed at the network's next periodic check");
     let (setup, call, start) = start_call_and_wait_140_ms(sim, 350).await;
     setup.net.enable("end", false);
     sleep_until(start + ms(260)).await;

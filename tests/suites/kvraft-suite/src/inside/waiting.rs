@@ -107,8 +107,9 @@ pub(super) async fn inherited_entry_3a(sim: Sim) {
         sim.check(
             applied.is_ok(),
             format!(
-                "round {round}: entry {index}, inherited from leader {leader}, is not applied by servers {awake:?} within \
-                 {ELECTION_AND_COMMIT_TIME_MAX:?} without a new command"
+                "round {round}: servers {awake:?} have not applied entry {index} of the previous \
+                 leader, server {leader}, within {ELECTION_AND_COMMIT_TIME_MAX:?}; they must apply \
+                 it even if no new command arrives"
             ),
         );
 

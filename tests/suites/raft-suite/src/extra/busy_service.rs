@@ -39,7 +39,8 @@ async fn commit_while_service_is_busy_2b(sim: Sim) {
         if has_lasted && cfg.n_committed(last).0 < 3 {
             let whereabouts = cfg.logs().describe_deliveries_at(last);
             sim.fail(format!(
-                "the command at index {last} was submitted while the service was busy, and is not delivered although the service is free again\n\
+                "the command at index {last} was submitted while the service was busy, and has \
+                 not been delivered to all servers although the service is free again\n\
                  {whereabouts}\n\
                  the applier task may have missed a wake-up while it was sending to the service; \
                  the applier must compare commit_index with last_applied again before it waits"

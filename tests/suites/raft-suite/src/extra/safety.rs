@@ -188,7 +188,8 @@ async fn attempt_late_acknowledgements_test(cfg: &Config) {
     for (index, _, _) in started.into_iter().filter(|(_, _, accepted)| *accepted) {
         let (count, _) = cfg.n_committed(index);
         let wrong = format!(
-            "index {index} is committed, but only two servers of five have it: has a reply of an earlier term been counted, or was match_index not reset after that term?"
+            "index {index} is committed, but only two servers of five have it: did the leader \
+             count a reply from an earlier term, or keep match_index values from an earlier term?"
         );
         cfg.sim().check(count == 0, wrong);
     }

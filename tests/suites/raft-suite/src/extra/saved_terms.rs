@@ -37,7 +37,7 @@ async fn refusal_saves_term_2c(sim: Sim) {
                 &cfg,
                 behind,
                 term,
-                &format!("a request from leader {leader} that did not match its log"),
+                &format!("leader {leader}'s request, which failed the log consistency check"),
             )
             .await;
             played += 1;

@@ -190,7 +190,8 @@ async fn check_stored_snapshot(cfg: &Config, i: usize, expected: &Bytes, after: 
     let stored = cfg.stored_snapshot(i);
     let (bytes, wanted) = (stored.len(), expected.len());
     let message = format!(
-        "after snapshot() was called with {after}, server {i} has stored {bytes} bytes instead of the {wanted} bytes of the last valid call"
+        "after snapshot() was called with {after}, server {i} has the wrong stored snapshot \
+         ({bytes} bytes); it should have kept the snapshot from the last valid call ({wanted} bytes)"
     );
     cfg.sim().check(stored == *expected, message);
 }

@@ -29,9 +29,10 @@ async fn committed_entry_survives_crash_2c(sim: Sim) {
         (0..servers).for_each(|i| cfg.restart(i));
         cfg.one(cfg.random_command(), servers, true).await;
         let found = cfg.n_committed(index);
+        let (count, command) = &found;
         let message = format!(
             "{value} was delivered at index {index} before all servers crashed, but after the restart not all servers have delivered it \
-             there; at this index, (number of servers that delivered it, command) is {found:?}"
+             there; {count} servers have delivered {command:?} at this index"
         );
         sim.check(found == (servers, Some(value)), message);
     }

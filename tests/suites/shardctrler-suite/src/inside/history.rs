@@ -47,7 +47,8 @@ impl Config {
             }
             let in_time = self.sim().now() - since < CATCH_UP_TIMEOUT;
             let message = format!(
-                "not every running server has configuration {newest} within {CATCH_UP_TIMEOUT:?}: their newest configurations are {newest_of:?}"
+                "some running servers did not reach configuration {newest} within {CATCH_UP_TIMEOUT:?}; \
+                 the newest configuration of each running server is: {newest_of:?}"
             );
             self.sim().check(in_time, message);
             tokio::time::sleep(Duration::from_millis(10)).await;

@@ -47,7 +47,10 @@ async fn group_rejects_shards_of_other_groups(sim: Sim) {
     let completed = count_gets_that_complete(&cfg, &values, "misled").await;
     sim.check(
         completed <= 5,
-        format!("at most 5 Gets can complete when the clients know only one group, but {completed} completed"),
+        format!(
+            "the clients send all 10 Gets to one group, which owns only 5 of the keys, so at most \
+            5 Gets should complete, but {completed} completed"
+        ),
     );
     values.verify(&mut ck).await;
     misled.cleanup();

@@ -114,7 +114,7 @@ fn find_unique_student(text: &str, list: &ClassList, called: &str) -> Result<usi
                 format!("{known} (line {})", list.rows[index + 1].line_number(text))
             };
             let all = several.iter().map(named).join(" or ");
-            Err(anyhow!("{called} could be {all}; give the number or the e-mail address"))
+            Err(anyhow!("{called} could be {all}; give the student number or the e-mail address"))
         }
     }
 }
@@ -245,7 +245,7 @@ mod tests {
             (
                 "jan novak",
                 "ill",
-                "jan novak could be Jan Novak, 100, jn1@x.edu (line 2) or Jan Novak, 200 (line 3); give the number",
+                "jan novak could be Jan Novak, 100, jn1@x.edu (line 2) or Jan Novak, 200 (line 3); give the student number",
             ),
             ("Ada", "ill", "no student is called Ada; did you mean Ada Byron?"),
             ("Mallory", "ill", "no student is called Mallory"),

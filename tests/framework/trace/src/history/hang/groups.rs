@@ -85,9 +85,10 @@ impl<'e> HangInvestigation<'e> {
         });
         match refused {
             Some((waiter, GroupWait { gid, shard: Some((shard, _)), .. })) => format!(
-                "Group {gid} is in a later configuration than group {waiter}, but does not hand over shard {shard}. \
-                 The old owner must keep a shard, also in its snapshots, until the new owner has committed it, and \
-                 must answer requests from older configurations."
+                "Group {gid} is in a later configuration than group {waiter}, but does not hand \
+                 over shard {shard}. The old owner must keep a shard, both in memory and in its \
+                 snapshots, until the new owner has committed it, and must answer requests from \
+                 older configurations."
             ),
             Some((waiter, GroupWait { gid, .. })) => format!(
                 "Group {gid} is in a later configuration than group {waiter}, and keeps refusing its request. A \
@@ -260,7 +261,7 @@ impl<'e> HangInvestigation<'e> {
         let (shard, step) =
             partners.find(|(_, step)| self.newest_logged_configuration(partner(step)) < num)?;
         let to = partner(&step);
-        self.add_final_state_evidence(format!("group {gid} is in configuration {num}, which moves shard {shard} between it and group {to}"));
+        self.add_final_state_evidence(format!("group {gid} is in configuration {num}, which moves shard {shard} between groups {gid} and {to}"));
         let kind = if step.to == gid { WaitKind::UnfinishedTransfer } else { WaitKind::Assumed };
         Some(GroupWait { gid: to, kind, shard: None, reply: None })
     }
@@ -290,8 +291,8 @@ impl<'e> HangInvestigation<'e> {
         let is_only = calls.len() > 3 && calls.iter().all(|other| other.to == server);
         match leader.filter(|leader| is_only && server != *leader) {
             Some(leader) => Err(InvestigationResult(Some(format!(
-                "group {gid} calls only {server}, but the leader of that group is {leader}. It must try every \
-                 server of the other group."
+                "group {gid} calls only {server}, but the leader of that server's group is \
+                 {leader}. Group {gid} must try every server of the other group."
             )))),
             None => Ok(self.format_reply(message)),
         }

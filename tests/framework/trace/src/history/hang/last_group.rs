@@ -38,9 +38,10 @@ impl HangInvestigation<'_> {
         }
         let Some((shard, moved)) = wait.shard else {
             return InvestigationResult(wait.reply.as_ref().filter(|_| num > needed).map(|reply| format!(
-                "group {waiter} repeats a request of configuration {needed} for ever, and group {gid}, which is \
-                 already in configuration {num}, replies {reply}. A request from an older configuration must \
-                 get a reply that lets the sender finish."
+                "group {waiter} keeps repeating a request that belongs to configuration {needed}, \
+                 and group {gid}, which is already in configuration {num}, replies {reply}. A \
+                 request from an older configuration must get a reply that lets the sender \
+                 finish."
             )));
         };
         self.diagnose_old_owner(waiter, wait, shard, moved)
@@ -76,8 +77,9 @@ impl HangInvestigation<'_> {
                 self.findings.add(restore.at, restore.describe());
             }
             return InvestigationResult(Some(format!(
-                "group {gid} no longer stores shard {shard}, which group {waiter} has never received. A group must \
-                 keep a shard, also in its snapshots, until the new owner has committed it."
+                "group {gid} no longer stores shard {shard}, which group {waiter} has never \
+                 received. A group must keep a shard, both in memory and in its snapshots, until \
+                 the new owner has committed it."
             )));
         }
         if wait.reply.is_none() {
@@ -92,27 +94,31 @@ impl HangInvestigation<'_> {
                 .all(|shard| evidence.shards.owner(moved, shard) != gid)
             {
                 return InvestigationResult(Some(format!(
-                    "configuration {moved} takes all shards from group {gid}, but neither group tries to move \
-                     shard {shard} to group {waiter}. A group that has left is listed only in the previous \
-                     configuration, and must still hand over its shards."
+                    "configuration {moved} takes all shards from group {gid}, but neither group \
+                     {gid} nor group {waiter} tries to move shard {shard} to its new owner, group \
+                     {waiter}. A group that has left is listed only in the previous configuration, \
+                     and must still hand over its shards."
                 )));
             }
         }
         let current = self.newest_logged_configuration(waiter);
         InvestigationResult(Some(match &wait.reply {
             Some(reply) if current > moved => format!(
-                "group {waiter} took configuration {current} while it still lacked shard {shard} from configuration \
-                 {moved}, and group {gid} now replies {reply}. A group must finish a configuration's transfers before \
-                 it takes the next one, or else both groups must still complete them afterwards."
+                "group {waiter} took configuration {current} while it still lacked shard {shard} \
+                 from configuration {moved}, and group {gid} now replies {reply}. A group must \
+                 finish a configuration's transfers before it takes the next configuration. If it \
+                 takes the next configuration earlier, both groups must still complete those \
+                 transfers afterwards."
             ),
             Some(reply) => format!(
                 "group {waiter} still lacks shard {shard} and keeps asking, but group {gid} replies {reply}. The old \
                  owner must keep a shard and hand it over, even when it is in a later configuration."
             ),
             None => format!(
-                "both groups have taken configuration {moved}, but neither tries to move shard {shard} from group \
-                 {gid} to group {waiter}. The old owner must keep the shard, and the transfer must be retried until \
-                 it is done, also after a restart or by a new leader."
+                "groups {gid} and {waiter} have both reached configuration {moved}, but neither \
+                 tries to move shard {shard} from group {gid} to group {waiter}. The old owner \
+                 must keep the shard, and the transfer must be retried until it is done, even \
+                 after a restart or a change of leader."
             ),
         }))
     }
@@ -209,8 +215,9 @@ impl HangInvestigation<'_> {
         let (evidence, next) = (self.evidence, num + 1);
         let Some(last) = last else {
             return InvestigationResult(Some(format!(
-                "group {gid} has never taken configuration {next}: none of its requests has reached the \
-                 controller. The polling task must keep running on every server, because any may become the leader."
+                "group {gid} has never taken configuration {next}: none of its requests has \
+                 reached the controller. The task that polls the controller must keep running on \
+                 every server, because any server may become the leader."
             )));
         };
         let at = evidence.moment_of_event(last.sent);
@@ -245,7 +252,8 @@ impl HangInvestigation<'_> {
                 "It must notice when the transfers of configuration {num} are done, and then poll again."
             )
         } else {
-            "The polling task must keep running on every server, because any may become the leader."
+            "The task that polls the controller must keep running on every server, because any \
+             server may become the leader."
                 .to_owned()
         };
         InvestigationResult(Some(format!(

@@ -383,8 +383,9 @@ impl<'e> HangInvestigation<'e> {
             return self.follow_waiting_groups(gid);
         }
         InvestigationResult(Some(format!(
-            "entry {} is committed, but the handler on {server} never replies. It must be woken when its index is \
-             applied or covered by a snapshot, and the task that applies entries must never block.",
+            "entry {} is committed, but the handler on {server} never replies. The handler must \
+             be woken when its entry is applied or covered by a snapshot, and the task that \
+             applies entries must never block.",
             entry.index
         )))
     }

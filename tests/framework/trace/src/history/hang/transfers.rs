@@ -164,10 +164,10 @@ impl<'e> HangInvestigation<'e> {
             )
         } else {
             format!(
-                "the data of shard {shard} reached group {gid} but was never committed there, and it is not sent \
-                 again. The new owner may confirm a shard only after it has committed it. Until then the old \
-                 owner must keep the shard, also in its snapshots, and keep offering it, even after a restart or a \
-                 change of leader."
+                "the data of shard {shard} reached group {gid} but was never committed there, and \
+                 it is not sent again. The new owner may confirm a shard only after it has \
+                 committed it. Until then the old owner must keep the shard, both in memory and in \
+                 its snapshots, and keep offering it, even after a restart or a change of leader."
             )
         };
         Some(InvestigationResult(Some(cause)))

@@ -156,9 +156,11 @@ impl<'e> LostWrite<'e> {
         let restore = restores.iter().rfind(|restore| restore.at < lacking.at);
         findings.lines.extend(restore.map(|restore| Line::at(restore.at, restore.describe())));
         let rule = if restore.is_some() {
-            "All state that decides an entry's effect must be saved in snapshots, and changed only by entries."
+            "Any state that affects the result of applying an entry must be saved in snapshots, \
+             and must change only when an entry is applied."
         } else {
-            "All state that decides an entry's effect must be changed only by applying entries."
+            "Any state that affects the result of applying an entry must change only when an \
+             entry is applied."
         };
         Some(format!("{name} and {peer} got different states from the same log. {rule}"))
     }

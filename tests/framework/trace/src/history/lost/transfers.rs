@@ -392,8 +392,9 @@ impl<'e> LostWrite<'e> {
         }
         findings.add(logged.at, evidence.describe_entry(logged, &format!("configuration {num}")));
         Some(format!(
-            "{group} answered a Get after it had logged configuration {num}, in which it does not own shard \
-             {shard}. Ownership must be checked when the entry is applied, also for a Get."
+            "{group} answered a Get after it had logged configuration {num}, in which it does not \
+             own shard {shard}. Ownership must be checked when the entry is applied, even for a \
+             Get."
         ))
     }
 
@@ -476,8 +477,9 @@ impl<'e> LostWrite<'e> {
         let first = first.filter(|first| (entry.at..until).contains(&first.at))?;
         findings.add(first.at, format!("{} gets the first message from group {from}", first.to));
         Some(format!(
-            "configuration {num} moves shard {shard} from group {from} to group {to}, which logged the write before \
-             it had heard from group {from}. A group must reject requests for a shard until it has installed the data."
+            "configuration {num} moves shard {shard} from group {from} to group {to}, but group \
+             {to} logged the write before it had heard from group {from}. A group must reject \
+             requests for a shard until it has installed the data."
         ))
     }
 }

@@ -508,7 +508,7 @@ fn a_read_from_a_former_owner_is_diagnosed_before_its_commit_is_announced() {
         );
     }
     run.add_heartbeat(GROUP_100_LEADER).reply(call, Some("Ok")).complete_call("");
-    assert_cause_contains(&run.fail_and_diagnose("Get(0): expected:"), "also for a Get");
+    assert_cause_contains(&run.fail_and_diagnose("Get(0): expected:"), "even for a Get");
 }
 
 #[test]
