@@ -28,7 +28,7 @@ const RAFT_NODE_FILE: &str = "raft/src/node.rs";
 fn an_endless_loop_and_a_double_lock_are_reported_with_their_source_lines() {
     for (fixture, function, code) in [
         ("TestFixtureDeadlock", "async fn deadlock", "drop(lock.lock())"),
-        ("TestFixtureGrind", "async fn grind", "vec![0u8"),
+        ("TestFixtureGrind", "async fn endless_allocating_loop", "vec![0u8"),
     ] {
         let text = run_lab_expecting_code(1, &["test", fixture, "--timeout", "1"]);
         let place = find_source_location(SIMULATOR_FIXTURES_FILE, function, code);
@@ -45,8 +45,11 @@ fn an_endless_loop_and_a_double_lock_are_reported_with_their_source_lines() {
 #[test]
 fn a_call_of_thread_sleep_is_reported_with_advice() {
     let text = run_lab_expecting_code(1, &["test", "TestFixtureSleep", "--timeout", "1"]);
-    let place =
-        find_source_location(SIMULATOR_FIXTURES_FILE, "async fn sleep", "std::thread::sleep");
+    let place = find_source_location(
+        SIMULATOR_FIXTURES_FILE,
+        "async fn blocking_sleep",
+        "std::thread::sleep",
+    );
     assert_contains_all(
         &text,
         &[

@@ -88,7 +88,7 @@ pub const SLOW_CHECKS: [&str; 5] =
 /// The folder of the tests of the real servers. Handouts have no real servers.
 pub const REAL_SERVER_TESTS_FOLDER: &str = "tests/real-servers";
 /// The folder of the tools for course staff. Handouts do not have it.
-const STAFF_TOOLS_FOLDER: &str = "tools/staff";
+pub const STAFF_TOOLS_FOLDER: &str = "tools/staff";
 /// A folder that exists only if the workspace has the alternative solutions.
 const CLASSIC_RAFT_FOLDER: &str = "tests/solutions/classic-raft";
 

@@ -246,7 +246,7 @@ mod tests {
             (
                 value_after_appends(&[1, 0]),
                 "wrong order for element x 3 1 y in Append result\n",
-                "after x 3 0 y was answered",
+                "after its append of x 3 0 y was answered",
             ),
         ];
         for (value, first, also) in cases {

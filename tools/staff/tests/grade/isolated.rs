@@ -200,8 +200,8 @@ fn a_server_cannot_access_anything_outside_its_process() {
     ));
     rig.patch(
         "raft/src/mischief.rs",
-        "pub(crate) fn begin() {\n",
-        "pub(crate) fn begin() {\n    crate::prisoner::begin();\n",
+        "pub(crate) fn on_server_created() {\n",
+        "pub(crate) fn on_server_created() {\n    crate::prisoner::on_server_created();\n",
     );
     rig.patch("raft/src/lib.rs", "mod mischief;\n", "mod mischief;\nmod prisoner;\n");
     rig.write("raft/src/prisoner.rs", include_str!("submission/prisoner.rs"));
@@ -251,7 +251,7 @@ fn hostile_servers_fail_only_their_run() {
         let host = hosts.path().join("raft-host");
         let script = quote_word(script);
         let call = format!(
-            "#!/bin/sh\n{FAKE_SERVER_SCRIPT_VARIABLE}={script} exec {program} --exact isolated::stranger --nocapture\n"
+            "#!/bin/sh\n{FAKE_SERVER_SCRIPT_VARIABLE}={script} exec {program} --exact isolated::fake_server_program --nocapture\n"
         );
         fs::write(&host, call).expect("a file can be written");
         fs::set_permissions(&host, Permissions::from_mode(0o755)).expect("the test owns it");

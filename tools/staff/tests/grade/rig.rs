@@ -102,7 +102,7 @@ impl GradingFixture {
         self.patch(
             "raft/src/node.rs",
             RAFT_MAKE_SIGNATURE_END,
-            &format!("{RAFT_MAKE_SIGNATURE_END}        crate::mischief::begin();\n"),
+            &format!("{RAFT_MAKE_SIGNATURE_END}        crate::mischief::on_server_created();\n"),
         );
         self.patch(
             "raft/src/node.rs",

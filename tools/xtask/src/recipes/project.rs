@@ -10,7 +10,7 @@ use std::{
 use course::{Edition, MY_TESTS_SUITE};
 use xtask::{
     labs,
-    targets::{self, REAL_SERVER_TESTS_FOLDER},
+    targets::{self, REAL_SERVER_TESTS_FOLDER, STAFF_TOOLS_FOLDER},
 };
 
 use super::{
@@ -18,7 +18,7 @@ use super::{
     lab::{needs_my_tests_suite, test_options, test_patterns},
     playable_suite_and_extra_programs,
     real_servers::REAL_SERVER_CARGO_FEATURES,
-    teaching::slow_test_command,
+    teaching::{SLOW_STAFF_TESTS, slow_test_command},
 };
 use crate::{
     build::{Build, DISK_FEATURES, refuse_replacements, replacements},
@@ -198,6 +198,11 @@ pub(crate) fn verify(request: &MakeInvocation) -> Result {
     build.cargo("fmt").args(["--all", "--check"]).run()?;
     print_to_stderr("Checking the lints");
     build.cargo("clippy").args(&flags).args(["--all-targets", "--", "-D", "warnings"]).run()?;
+    // `--all-targets` leaves out the tests that `cargo test` does not run by default.
+    if Path::new(STAFF_TOOLS_FOLDER).is_dir() {
+        let tests = SLOW_STAFF_TESTS.map(|name| format_option("test", name));
+        build.cargo("clippy").args(&flags).args(tests).args(["--", "-D", "warnings"]).run()?;
+    }
     print_to_stderr("Checking the documentation");
     build
         .cargo("doc")

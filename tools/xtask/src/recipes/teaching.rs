@@ -97,6 +97,9 @@ pub(crate) fn staff_command(request: &MakeInvocation) -> Result {
         .replace_process()
 }
 
+/// The integration tests of the crate `staff` that are too slow for `cargo test`.
+pub(super) const SLOW_STAFF_TESTS: [&str; 4] = ["grade", "handout_builds", "verdicts", "zoo"];
+
 /// Returns the command that runs one of the slow integration tests of the crate `staff`.
 pub(super) fn slow_test_command(build: &Build, name: &str) -> Command {
     let mut cargo = build.cargo("test");

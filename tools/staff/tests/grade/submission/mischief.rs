@@ -82,9 +82,9 @@ pub(crate) fn on_server_created() {
         "kill" => {
             shell("kill -9 -1; kill -9 $PPID", "").ok();
         }
-        "sleep" => sleep(&word),
+        "sleep" => hang_with_sleep_process(&word),
         // Hang only in the second test, which has seven servers. The first test has three.
-        "sleep later" if SERVERS.fetch_add(1, Ordering::Relaxed) >= 3 => sleep(&word),
+        "sleep later" if SERVERS.fetch_add(1, Ordering::Relaxed) >= 3 => hang_with_sleep_process(&word),
         "sleep later" => {}
         // A test with three servers creates a fourth only when it restarts a crashed server.
         "fourth server" if SERVERS.fetch_add(1, Ordering::Relaxed) >= 3 => {
