@@ -9,15 +9,15 @@ const element = (id) => document.getElementById(id);
 const [chart, lanes, overview, tip] = ["chart", "lanes", "overview", "tip"].map(element);
 
 // Sizes in CSS pixels. The gutter holds the names of the lanes, and the axis is above them.
-const GUTTER = 92, AXIS = 26, LANE = 43, BOX = 24, OVERVIEW = 44, SCALE_MAX = 240, MARGIN = 1.5;
+const GUTTER_WIDTH = 92, AXIS = 26, LANE = 43, BOX = 24, OVERVIEW = 44, SCALE_MAX = 240, MARGIN = 1.5;
 const clients = [...new Set(data.operations.map((op) => op.client))].sort((a, b) => a - b);
 const laneOf = new Map(clients.map((client, lane) => [client, lane]));
-const tracks = assignAnnotationRows(data.annotations);
-const annotationRows = data.annotations.length ? 1 + Math.max(...tracks) : 0;
+const rowOfAnnotation = assignAnnotationRows(data.annotations);
+const annotationRows = data.annotations.length ? 1 + Math.max(...rowOfAnnotation) : 0;
 const LANES_TOP = AXIS + (annotationRows ? annotationRows * 24 + 16 : 8);
-const height = LANES_TOP + clients.length * LANE + 6;
-const end = data.stamps.length;
-const ALL = data.parts.length;
+const chartHeight = LANES_TOP + clients.length * LANE + 6;
+const axisEnd = data.stamps.length;
+const PART_COUNT = data.parts.length;
 const isTimed = data.micros.length > 0;
 // Formats an axis position as seconds on the run's clock if that is known, else as a timestamp.
 const formatTime = (position) => (isTimed ? `${(data.micros[position] / 1e6).toFixed(3)} s` : data.stamps[position]);
@@ -32,22 +32,22 @@ let placed = new Map();
 // Returns a row number for each annotation, so that overlapping annotations get separate rows. An
 // annotation without a duration is as wide as its text.
 function assignAnnotationRows(annotations) {
-  const ends = [];
+  const rowEnds = [];
   return annotations.map((mark) => {
-    const row = ends.findIndex((last) => last < mark.from);
-    const track = row < 0 ? ends.length : row;
-    ends[track] = mark.to ?? mark.from + 4;
-    return track;
+    const freeRow = rowEnds.findIndex((last) => last < mark.from);
+    const assignedRow = freeRow < 0 ? rowEnds.length : freeRow;
+    rowEnds[assignedRow] = mark.to ?? mark.from + 4;
+    return assignedRow;
   });
 }
 
 // Converts an axis position to a horizontal pixel coordinate.
-const x = (position) => GUTTER + (position - view.left) * view.scale;
+const x = (position) => GUTTER_WIDTH + (position - view.left) * view.scale;
 const laneTop = (client) => LANES_TOP + laneOf.get(client) * LANE + (LANE - BOX) / 2;
 // Returns whether the operation belongs to the selected part of the history.
-const isDrawn = (op) => view.part === ALL || op.part === view.part;
+const isDrawn = (op) => view.part === PART_COUNT || op.part === view.part;
 const drawnOrders = () =>
-  view.part === ALL ? data.parts.map((part) => part.orders[0]) : [data.parts[view.part]?.orders[view.order]].filter(Boolean);
+  view.part === PART_COUNT ? data.parts.map((part) => part.orders[0]) : [data.parts[view.part]?.orders[view.order]].filter(Boolean);
 
 function readColours() {
   const style = getComputedStyle(document.documentElement);
@@ -78,10 +78,10 @@ function redraw() {
 }
 
 function draw() {
-  const pen = resizeCanvas(lanes, view.width, height);
+  const pen = resizeCanvas(lanes, view.width, chartHeight);
   pen.save();
   pen.beginPath();
-  pen.rect(GUTTER, 0, view.width - GUTTER, height);
+  pen.rect(GUTTER_WIDTH, 0, view.width - GUTTER_WIDTH, chartHeight);
   pen.clip();
   drawStripes(pen);
   drawAxis(pen);
@@ -98,13 +98,13 @@ function draw() {
 
 function drawStripes(pen) {
   pen.fillStyle = colours.stripe;
-  for (let lane = 0; lane < clients.length; lane += 2) pen.fillRect(GUTTER, LANES_TOP + lane * LANE, view.width, LANE);
+  for (let lane = 0; lane < clients.length; lane += 2) pen.fillRect(GUTTER_WIDTH, LANES_TOP + lane * LANE, view.width, LANE);
 }
 
 // Highlights the position that a link points to, and the selected operation.
 function drawCursor(pen) {
   pen.strokeStyle = pen.fillStyle = colours.ink;
-  if (view.cursor !== null) pen.fillRect(Math.round(x(view.cursor)), AXIS - 5, 1, height);
+  if (view.cursor !== null) pen.fillRect(Math.round(x(view.cursor)), AXIS - 5, 1, chartHeight);
   const op = data.operations[view.chosen];
   if (!op) return;
   pen.lineWidth = 2;
@@ -114,16 +114,16 @@ function drawCursor(pen) {
 
 // Draws ticks at round positions, at least 90 pixels apart, each labelled with its time.
 function drawAxis(pen) {
-  const least = 90 / view.scale;
-  const power = 10 ** Math.floor(Math.log10(Math.max(least, 1)));
-  const step = Math.max(1, [1, 2, 5, 10].map((factor) => factor * power).find((size) => size >= least));
+  const stepMin = 90 / view.scale;
+  const power = 10 ** Math.floor(Math.log10(Math.max(stepMin, 1)));
+  const step = Math.max(1, [1, 2, 5, 10].map((factor) => factor * power).find((size) => size >= stepMin));
   pen.fillStyle = colours.soft;
   pen.strokeStyle = colours.line;
   pen.textAlign = "center";
-  for (let at = Math.max(0, Math.ceil(view.left / step) * step); at < end && x(at) < view.width; at += step) {
+  for (let at = Math.max(0, Math.ceil(view.left / step) * step); at < axisEnd && x(at) < view.width; at += step) {
     pen.beginPath();
     pen.moveTo(x(at), AXIS - 5);
-    pen.lineTo(x(at), height);
+    pen.lineTo(x(at), chartHeight);
     pen.stroke();
     pen.fillText(formatTime(at), x(at), AXIS / 2);
   }
@@ -132,16 +132,16 @@ function drawAxis(pen) {
 function annotationBox(mark, index) {
   const from = x(mark.from);
   const to = mark.to === null ? from + 6 : Math.max(x(mark.to), from + 6);
-  return { from, to, top: AXIS + 4 + tracks[index] * 24 };
+  return { from, to, top: AXIS + 4 + rowOfAnnotation[index] * 24 };
 }
 
 function drawAnnotations(pen) {
   data.annotations.forEach((mark, index) => {
     const { from, to, top } = annotationBox(mark, index);
-    if (to < GUTTER - 300 || from > view.width) return;
+    if (to < GUTTER_WIDTH - 300 || from > view.width) return;
     pen.globalAlpha = 0.1;
     pen.fillStyle = colours[mark.kind];
-    pen.fillRect(from, top + 20, mark.to === null ? 1.5 : to - from, height);
+    pen.fillRect(from, top + 20, mark.to === null ? 1.5 : to - from, chartHeight);
     pen.globalAlpha = 1;
     drawRoundedRect(pen, from, top, to - from, 20, colours[mark.kind], null);
     drawAnnotationText(pen, mark, index);
@@ -150,17 +150,17 @@ function drawAnnotations(pen) {
 
 // Draws the text inside its bar if it fits, else after it, up to the row's next annotation.
 function drawAnnotationText(pen, mark, index) {
-  const { from, to, top } = annotationBox(mark, index), start = Math.max(from, GUTTER) + 6;
-  const inside = mark.to !== null && to - start > pen.measureText(mark.text).width + 6;
-  const followers = data.annotations.filter((other, at) => tracks[at] === tracks[index] && other.from > mark.from);
-  const limit = inside ? to : Math.min(view.width, ...followers.map((other) => x(other.from) - 4));
+  const { from, to, top } = annotationBox(mark, index), start = Math.max(from, GUTTER_WIDTH) + 6;
+  const fitsInsideBar = mark.to !== null && to - start > pen.measureText(mark.text).width + 6;
+  const laterAnnotationsInRow = data.annotations.filter((other, at) => rowOfAnnotation[at] === rowOfAnnotation[index] && other.from > mark.from);
+  const textRightEdge = fitsInsideBar ? to : Math.min(view.width, ...laterAnnotationsInRow.map((other) => x(other.from) - 4));
   pen.save();
   pen.beginPath();
-  pen.rect(GUTTER, top, Math.max(limit - GUTTER, 0), 20);
+  pen.rect(GUTTER_WIDTH, top, Math.max(textRightEdge - GUTTER_WIDTH, 0), 20);
   pen.clip();
   pen.textAlign = "left";
-  pen.fillStyle = inside ? colours.panel : colours[mark.kind];
-  pen.fillText(mark.text, inside ? start : to + 5, top + 10.5);
+  pen.fillStyle = fitsInsideBar ? colours.panel : colours[mark.kind];
+  pen.fillText(mark.text, fitsInsideBar ? start : to + 5, top + 10.5);
   pen.restore();
 }
 
@@ -174,16 +174,16 @@ function linearizationPointOf(index) {
 function legendCategoryOf(op, index) {
   if (!isDrawn(op)) return "other";
   if (placed.has(index)) return "placed";
-  const bad = data.parts[op.part].first_bad;
-  if (bad === index) return "bad";
+  const firstBadIndex = data.parts[op.part].first_bad;
+  if (firstBadIndex === index) return "bad";
   // An operation counts as not examined if it was called after the first illegal answer, or if its
   // part of the history has no such answer.
-  return bad === null || op.from > data.operations[bad].to ? "later" : "unplaced";
+  return firstBadIndex === null || op.from > data.operations[firstBadIndex].to ? "later" : "unplaced";
 }
 
 function drawBox(pen, op, index) {
   const from = x(op.from), to = Math.max(x(op.to), from + 1.5);
-  if (to < GUTTER || from > view.width) return;
+  if (to < GUTTER_WIDTH || from > view.width) return;
   const kind = legendCategoryOf(op, index), top = laneTop(op.client), edge = colours[`${kind}-edge`];
   if (to - from < 4) {
     pen.fillStyle = edge;
@@ -193,7 +193,7 @@ function drawBox(pen, op, index) {
   pen.setLineDash(op.pending ? [4, 3] : []);
   drawRoundedRect(pen, from, top, to - from, BOX, colours[kind], edge);
   pen.setLineDash([]);
-  const start = Math.max(from, GUTTER) + 7, point = placed.has(index) ? x(linearizationPointOf(index)) + 6 : 0;
+  const start = Math.max(from, GUTTER_WIDTH) + 7, point = placed.has(index) ? x(linearizationPointOf(index)) + 6 : 0;
   drawLabel(pen, op.text, point < start + 40 ? Math.max(start, point) : start, Math.min(to, view.width) - 5, top, kind);
 }
 
@@ -222,7 +222,7 @@ function drawRoundedRect(pen, left, top, width, tall, fill, stroke) {
 }
 
 function drawOrder(pen, order) {
-  const middle = (at) => laneTop(data.operations[order.operations[at]].client) + BOX / 2;
+  const centreYOfPoint = (at) => laneTop(data.operations[order.operations[at]].client) + BOX / 2;
   pen.strokeStyle = pen.fillStyle = colours.point;
   pen.lineJoin = "round";
   pen.globalAlpha = 0.45;
@@ -230,22 +230,22 @@ function drawOrder(pen, order) {
   pen.beginPath();
   order.points.forEach((point, at) => {
     // Draw only the visible points, plus one on each side so that the line reaches the edges.
-    const near = x(order.points[at + 1] ?? point) >= GUTTER - 9 && x(order.points[at - 1] ?? point) <= view.width + 9;
-    if (near) pen[at && x(point) >= GUTTER - 9 ? "lineTo" : "moveTo"](x(point), middle(at));
+    const isNearView = x(order.points[at + 1] ?? point) >= GUTTER_WIDTH - 9 && x(order.points[at - 1] ?? point) <= view.width + 9;
+    if (isNearView) pen[at && x(point) >= GUTTER_WIDTH - 9 ? "lineTo" : "moveTo"](x(point), centreYOfPoint(at));
   });
   pen.stroke();
   pen.globalAlpha = 1;
-  const thick = view.scale > 4 ? 3 : 1;
+  const pointWidth = view.scale > 4 ? 3 : 1;
   order.points.forEach((point, at) => {
-    if (x(point) >= GUTTER && x(point) <= view.width) pen.fillRect(x(point) - thick / 2, middle(at) - BOX / 2, thick, BOX);
+    if (x(point) >= GUTTER_WIDTH && x(point) <= view.width) pen.fillRect(x(point) - pointWidth / 2, centreYOfPoint(at) - BOX / 2, pointWidth, BOX);
   });
 }
 
 function drawLaneNames(pen) {
   pen.strokeStyle = colours.line;
   pen.beginPath();
-  pen.moveTo(GUTTER, 0);
-  pen.lineTo(GUTTER, height);
+  pen.moveTo(GUTTER_WIDTH, 0);
+  pen.lineTo(GUTTER_WIDTH, chartHeight);
   pen.stroke();
   pen.textAlign = "left";
   pen.fillStyle = colours.soft;
@@ -255,23 +255,23 @@ function drawLaneNames(pen) {
   clients.forEach((client, lane) => pen.fillText(`client ${client}`, 14, LANES_TOP + (lane + 0.5) * LANE));
 }
 
-const overviewX = (position) => (position / Math.max(end, 1)) * view.width;
+const overviewX = (position) => (position / Math.max(axisEnd, 1)) * view.width;
 
 function drawOverview() {
   const pen = resizeCanvas(overview, view.width, OVERVIEW);
-  const row = (OVERVIEW - 8) / Math.max(clients.length, 1);
+  const rowHeight = (OVERVIEW - 8) / Math.max(clients.length, 1);
   data.operations.forEach((op, index) => {
-    const kind = legendCategoryOf(op, index), tall = kind === "bad" ? OVERVIEW : Math.max(row - 1, 1);
+    const kind = legendCategoryOf(op, index), tall = kind === "bad" ? OVERVIEW : Math.max(rowHeight - 1, 1);
     pen.fillStyle = colours[`${kind}-edge`];
-    const top = kind === "bad" ? 0 : 4 + laneOf.get(op.client) * row;
+    const top = kind === "bad" ? 0 : 4 + laneOf.get(op.client) * rowHeight;
     pen.fillRect(overviewX(op.from), top, kind === "bad" ? 3 : Math.max(overviewX(op.to) - overviewX(op.from), 1), tall);
   });
-  const shown = (view.width - GUTTER) / view.scale;
+  const visibleAxisLength = (view.width - GUTTER_WIDTH) / view.scale;
   pen.fillStyle = pen.strokeStyle = colours.point;
   pen.globalAlpha = 0.13;
-  pen.fillRect(overviewX(view.left), 0, overviewX(shown), OVERVIEW);
+  pen.fillRect(overviewX(view.left), 0, overviewX(visibleAxisLength), OVERVIEW);
   pen.globalAlpha = 1;
-  pen.strokeRect(overviewX(view.left) + 0.5, 0.5, overviewX(shown) - 1, OVERVIEW - 1);
+  pen.strokeRect(overviewX(view.left) + 0.5, 0.5, overviewX(visibleAxisLength) - 1, OVERVIEW - 1);
 }
 
 // Creates the marker for the first operation that cannot be linearized. It is a DOM element, so
@@ -290,8 +290,8 @@ function createFirstBadMarker() {
 function positionFirstBadMarker() {
   const marker = element("first-bad");
   if (!marker) return;
-  const op = data.operations[data.first_bad], from = Math.max(x(op.from), GUTTER - 12), to = Math.max(x(op.to), x(op.from) + 3);
-  marker.hidden = to < GUTTER || x(op.from) > view.width;
+  const op = data.operations[data.first_bad], from = Math.max(x(op.from), GUTTER_WIDTH - 12), to = Math.max(x(op.to), x(op.from) + 3);
+  marker.hidden = to < GUTTER_WIDTH || x(op.from) > view.width;
   marker.style.left = `${from - 3}px`;
   marker.style.top = `${laneTop(op.client) - 3}px`;
   marker.style.width = `${to - from + 6}px`;
@@ -299,20 +299,20 @@ function positionFirstBadMarker() {
 }
 
 // Clamps a zoom scale to the allowed range.
-const clampScale = (scale) => Math.min(Math.max(scale, (view.width - GUTTER) / (end + 2 * MARGIN)), SCALE_MAX);
+const clampScale = (scale) => Math.min(Math.max(scale, (view.width - GUTTER_WIDTH) / (axisEnd + 2 * MARGIN)), SCALE_MAX);
 
 function clampView() {
-  const space = view.width - GUTTER;
+  const plotWidth = view.width - GUTTER_WIDTH;
   view.scale = clampScale(view.scale);
-  view.left = Math.min(Math.max(view.left, -MARGIN), Math.max(end + MARGIN - space / view.scale, -MARGIN));
+  view.left = Math.min(Math.max(view.left, -MARGIN), Math.max(axisEnd + MARGIN - plotWidth / view.scale, -MARGIN));
   redraw();
 }
 
 // Zooms while keeping the position under the pointer fixed.
-function zoom(factor, at = GUTTER + (view.width - GUTTER) / 2) {
-  const position = view.left + (at - GUTTER) / view.scale;
+function zoom(factor, at = GUTTER_WIDTH + (view.width - GUTTER_WIDTH) / 2) {
+  const position = view.left + (at - GUTTER_WIDTH) / view.scale;
   view.scale = clampScale(view.scale * factor);
-  view.left = position - (at - GUTTER) / view.scale;
+  view.left = position - (at - GUTTER_WIDTH) / view.scale;
   clampView();
 }
 
@@ -336,9 +336,9 @@ function showFirstBadOperation() {
 
 // Switches to an operation's part, and centres the chart on the operation.
 function showOperation(index) {
-  const op = data.operations[index], space = view.width - GUTTER;
+  const op = data.operations[index], space = view.width - GUTTER_WIDTH;
   if (!isDrawn(op)) choosePart(op.part);
-  view.scale = Math.min(space / Math.max(3 * (op.to - op.from), Math.min(end + 2 * MARGIN, 60)), SCALE_MAX);
+  view.scale = Math.min(space / Math.max(3 * (op.to - op.from), Math.min(axisEnd + 2 * MARGIN, 60)), SCALE_MAX);
   view.left = (op.from + op.to) / 2 - space / view.scale / 2;
   clampView();
 }
@@ -351,13 +351,13 @@ const createOption = (text, value) => Object.assign(document.createElement("opti
 function fillPartSelector() {
   const describe = (part) => `${partLabel(part)}: ${part.verdict}, ${part.size} operations`;
   data.parts.forEach((part, index) => element("part").append(createOption(describe(part), index)));
-  if (ALL > 1) element("part").append(createOption(`all ${ALL} parts`, ALL));
+  if (PART_COUNT > 1) element("part").append(createOption(`all ${PART_COUNT} parts`, PART_COUNT));
 }
 
 function choosePart(part) {
   view.part = part;
   element("part").value = part;
-  const orders = part === ALL ? [] : data.parts[part]?.orders ?? [];
+  const orders = part === PART_COUNT ? [] : data.parts[part]?.orders ?? [];
   const describe = (order, at) => `${at ? `alternative ${at}` : "best"}: ${order.operations.length} placed`;
   element("order").replaceChildren(...orders.map((order, at) => createOption(describe(order, at), at)));
   element("order").disabled = orders.length < 2;

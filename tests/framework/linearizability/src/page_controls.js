@@ -1,10 +1,10 @@
 // Returns the index of the operation at these pixel coordinates, or -1 if there is none.
 function operationAt(left, top) {
   const lane = Math.floor((top - LANES_TOP) / LANE);
-  if (left < GUTTER || lane < 0 || lane >= clients.length) return -1;
-  const hit = (op) => op.client === clients[lane] && x(op.from) - 2 <= left && left <= Math.max(x(op.to), x(op.from) + 1.5) + 2;
-  const found = data.operations.findIndex((op) => isDrawn(op) && hit(op));
-  return found >= 0 ? found : data.operations.findIndex(hit);
+  if (left < GUTTER_WIDTH || lane < 0 || lane >= clients.length) return -1;
+  const isUnderPointer = (op) => op.client === clients[lane] && x(op.from) - 2 <= left && left <= Math.max(x(op.to), x(op.from) + 1.5) + 2;
+  const found = data.operations.findIndex((op) => isDrawn(op) && isUnderPointer(op));
+  return found >= 0 ? found : data.operations.findIndex(isUnderPointer);
 }
 
 function annotationAt(left, top) {
@@ -29,8 +29,8 @@ function describeOperation(index) {
 }
 
 function describeAnnotation(mark) {
-  const until = mark.to === null ? "" : ` to ${formatTime(mark.to)}`;
-  return [mark.text, `${mark.kind}, ${formatTime(mark.from)}${until}`];
+  const endTimeText = mark.to === null ? "" : ` to ${formatTime(mark.to)}`;
+  return [mark.text, `${mark.kind}, ${formatTime(mark.from)}${endTimeText}`];
 }
 
 // Returns the tooltip's lines for the annotation or operation at these pixel coordinates.
@@ -46,16 +46,16 @@ function updateTooltip(event) {
   tip.hidden = lines.length === 0;
   tip.replaceChildren(...lines.map((line, at) => Object.assign(document.createElement(at ? "div" : "b"), { textContent: line })));
   const left = Math.min(event.clientX + 16, window.innerWidth - tip.offsetWidth - 12);
-  const below = event.clientY + 18 + tip.offsetHeight < window.innerHeight;
+  const fitsBelowPointer = event.clientY + 18 + tip.offsetHeight < window.innerHeight;
   tip.style.left = `${Math.max(left, 4)}px`;
-  tip.style.top = `${below ? event.clientY + 18 : event.clientY - tip.offsetHeight - 12}px`;
+  tip.style.top = `${fitsBelowPointer ? event.clientY + 18 : event.clientY - tip.offsetHeight - 12}px`;
 }
 
 // Returns a link to this operation in the run's trace diagram, with some time before and after it.
 // Returns null if there is no diagram or the times are unknown.
 function traceDiagramUrl(op) {
   if (!data.view || !isTimed) return null;
-  const from = data.micros[op.from], to = data.micros[Math.min(op.to, end - 1)], span = Math.max(20000, 2 * (to - from));
+  const from = data.micros[op.from], to = data.micros[Math.min(op.to, axisEnd - 1)], span = Math.max(20000, 2 * (to - from));
   const address = data.view.split("/").map(encodeURIComponent).join("/");
   return `${address}#t=${((from + to) / 2e6).toFixed(6)}&span=${(span / 1e6).toFixed(6)}`;
 }
@@ -89,13 +89,13 @@ const byCall = data.operations.map((_, index) => index).sort((a, b) => data.oper
 // Selects the next (or, if `direction` is negative, the previous) operation for which `isGoal`
 // holds, wrapping around at the end. Returns false if there is no such operation.
 function selectNextMatching(direction, isGoal) {
-  const goals = byCall.filter(isGoal), at = (index) => data.operations[index].from;
-  if (!goals.length) return false;
-  const here = view.chosen === null ? null : at(view.chosen);
-  const beyond = direction > 0 ? goals.find((index) => here === null || at(index) > here) : goals.findLast((index) => here !== null && at(index) < here);
-  const goal = beyond ?? goals.at(direction > 0 ? 0 : -1);
-  showOperation(goal);
-  selectOperation(goal);
+  const matchingOperations = byCall.filter(isGoal), at = (index) => data.operations[index].from;
+  if (!matchingOperations.length) return false;
+  const selectedCallPosition = view.chosen === null ? null : at(view.chosen);
+  const nextMatch = direction > 0 ? matchingOperations.find((index) => selectedCallPosition === null || at(index) > selectedCallPosition) : matchingOperations.findLast((index) => selectedCallPosition !== null && at(index) < selectedCallPosition);
+  const operationToSelect = nextMatch ?? matchingOperations.at(direction > 0 ? 0 : -1);
+  showOperation(operationToSelect);
+  selectOperation(operationToSelect);
   return true;
 }
 // Returns whether an operation was examined but is missing from the displayed order.
@@ -103,19 +103,19 @@ const isMissingFromOrder = (index) => ["bad", "unplaced"].includes(legendCategor
 const selectNextMissingFromOrder = (direction) => selectNextMatching(direction, isMissingFromOrder);
 
 function searchOperations(direction) {
-  const wanted = element("search").value.toLowerCase();
-  if (wanted) element("search").classList.toggle("missing", !selectNextMatching(direction, (index) => data.operations[index].text.toLowerCase().includes(wanted)));
+  const searchText = element("search").value.toLowerCase();
+  if (searchText) element("search").classList.toggle("missing", !selectNextMatching(direction, (index) => data.operations[index].text.toLowerCase().includes(searchText)));
 }
 
 // Centres the chart on the time in the URL, such as #t=1.234 for 1.234 seconds. Returns false if
 // the URL has no time or the history's times are unknown.
 function goToTimeInUrl() {
-  const wish = new URLSearchParams(location.hash.slice(1)).get("t");
-  if (wish === null || !isTimed) return false;
-  const micros = Number(wish) * 1e6, next = data.micros.findIndex((at) => at >= micros);
-  view.cursor = next < 0 ? end : next;
-  view.scale = Math.max(view.scale, (view.width - GUTTER) / 60);
-  view.left = view.cursor - (view.width - GUTTER) / view.scale / 2;
+  const timeParameter = new URLSearchParams(location.hash.slice(1)).get("t");
+  if (timeParameter === null || !isTimed) return false;
+  const micros = Number(timeParameter) * 1e6, next = data.micros.findIndex((at) => at >= micros);
+  view.cursor = next < 0 ? axisEnd : next;
+  view.scale = Math.max(view.scale, (view.width - GUTTER_WIDTH) / 60);
+  view.left = view.cursor - (view.width - GUTTER_WIDTH) / view.scale / 2;
   clampView();
   return true;
 }
@@ -125,10 +125,10 @@ function registerEventHandlers() {
   chart.addEventListener("wheel", (event) => {
     const left = event.clientX - chart.getBoundingClientRect().left;
     // Over the lane names, the wheel scrolls the page, so that a tall chart does not trap it.
-    if (left < GUTTER) return;
+    if (left < GUTTER_WIDTH) return;
     event.preventDefault();
-    const sideways = event.shiftKey ? event.deltaY : event.deltaX;
-    if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) panByPixels(sideways);
+    const horizontalDelta = event.shiftKey ? event.deltaY : event.deltaX;
+    if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) panByPixels(horizontalDelta);
     else zoom(Math.exp(-event.deltaY * 0.0016), left);
   }, { passive: false });
   let moved = 0;
@@ -141,8 +141,8 @@ function registerEventHandlers() {
   chart.addEventListener("click", (event) => { if (moved < 4) selectClickedOperation(event); });
   chart.addEventListener("pointerleave", () => { tip.hidden = true; });
   overview.addEventListener("click", (event) => {
-    const position = (event.offsetX / view.width) * end;
-    view.left = position - (view.width - GUTTER) / view.scale / 2;
+    const position = (event.offsetX / view.width) * axisEnd;
+    view.left = position - (view.width - GUTTER_WIDTH) / view.scale / 2;
     clampView();
   });
   element("part").addEventListener("change", (event) => choosePart(Number(event.target.value)));
@@ -176,13 +176,13 @@ function copyReplayCommand() {
 }
 
 function registerKeyHandlers(actions) {
-  const keys = { "+": actions["zoom-in"], "=": actions["zoom-in"], "-": actions["zoom-out"], "0": zoomToFit,
+  const actionsByKey = { "+": actions["zoom-in"], "=": actions["zoom-in"], "-": actions["zoom-out"], "0": zoomToFit,
     b: () => data.first_bad !== null && showFirstBadOperation(), s: () => selectNextMissingFromOrder(1), S: () => selectNextMissingFromOrder(-1), "/": () => element("search").focus(),
     ArrowLeft: () => panByPixels(-120), ArrowRight: () => panByPixels(120) };
   window.addEventListener("keydown", (event) => {
-    if (["SELECT", "INPUT"].includes(event.target.tagName) || event.ctrlKey || event.metaKey || event.altKey || !keys[event.key]) return;
+    if (["SELECT", "INPUT"].includes(event.target.tagName) || event.ctrlKey || event.metaKey || event.altKey || !actionsByKey[event.key]) return;
     event.preventDefault();
-    keys[event.key]();
+    actionsByKey[event.key]();
   });
 }
 
@@ -195,9 +195,9 @@ function resize() {
 // and the shared suffix.
 function splitAtDifference(text, other) {
   let front = 0, back = 0;
-  const most = Math.min(text.length, other.length);
-  while (front < most && text[front] === other[front]) front += 1;
-  while (back < most - front && text[text.length - 1 - back] === other[other.length - 1 - back]) back += 1;
+  const shorterLength = Math.min(text.length, other.length);
+  while (front < shorterLength && text[front] === other[front]) front += 1;
+  while (back < shorterLength - front && text[text.length - 1 - back] === other[other.length - 1 - back]) back += 1;
   return [text.slice(0, front), text.slice(front, text.length - back), text.slice(text.length - back)];
 }
 
@@ -224,10 +224,10 @@ function fillExplanation() {
   if (bad === null || !explanation) return;
   const op = data.operations[bad], cut = explanation.operation.indexOf(" -> ");
   const answer = cut < 0 ? undefined : explanation.operation.slice(cut + 4);
-  const closest = explanation.states.at(-1);
+  const lastState = explanation.states.at(-1);
   const caller = `client ${op.client}`;
   if (answer === undefined) addEvidenceRow(caller, "", explanation.operation);
-  else addEvidenceRow(caller, explanation.operation.slice(0, cut + 4), answer, closest);
+  else addEvidenceRow(caller, explanation.operation.slice(0, cut + 4), answer, lastState);
   element("bad-in-view").hidden = traceDiagramUrl(op) === null;
   setTraceDiagramLink(element("bad-in-view").firstElementChild, op);
   explanation.states.forEach((state, at) => addEvidenceRow(at ? "then" : "state during this operation", "", state, answer));
@@ -238,13 +238,13 @@ function fillHeader() {
   element("title").textContent = data.title;
   element("verdict").textContent = { ok: "linearizable", illegal: "not linearizable", unknown: "unknown" }[data.verdict];
   element("verdict").className = data.verdict;
-  const plural = (count, noun) => `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
+  const formatCount = (count, noun) => `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
   element("run").textContent = data.run;
   element("replay").hidden = !data.replay;
   element("replay").querySelector("code").textContent = data.replay;
-  const undecided = data.parts.filter((part) => part.verdict === "unknown").length;
-  element("summary").textContent = `${plural(data.operations.length, "operation")} of ${plural(clients.length, "client")} in ${plural(ALL, "part")}, `
-    + `${plural(data.states, "state")} explored${undecided ? `, ${plural(undecided, "part")} not decided when the search ended` : ""}`;
+  const undecidedPartCount = data.parts.filter((part) => part.verdict === "unknown").length;
+  element("summary").textContent = `${formatCount(data.operations.length, "operation")} of ${formatCount(clients.length, "client")} in ${formatCount(PART_COUNT, "part")}, `
+    + `${formatCount(data.states, "state")} explored${undecidedPartCount ? `, ${formatCount(undecidedPartCount, "part")} not decided when the search ended` : ""}`;
 }
 
 function initializePage() {

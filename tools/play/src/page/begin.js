@@ -2,20 +2,20 @@
 //
 // Returns the time in the run that the page shows when it opens.
 function initialDisplayTime() {
-  if (played.moment !== undefined) return played.moment;
-  const wished = new URLSearchParams(location.hash.slice(1)).get("t");
-  if (wished) return Number(wished) * 1e6;
+  if (initialRunSettings.moment !== undefined) return initialRunSettings.moment;
+  const secondsFromUrl = new URLSearchParams(location.hash.slice(1)).get("t");
+  if (secondsFromUrl) return Number(secondsFromUrl) * 1e6;
   if (data.suspects.length) return plain[data.suspects[0].at];
   // Show the first message in flight after the schedule's first timed line, or after the first
   // election.
-  const said = order.lines.map(({ text }) => / at (\d+) ms: /.exec(text)).find(Boolean);
-  const begin = ev.t.findIndex((time, at) => (said ? time >= Number(said[1]) * 1000 : isElection(at)));
-  const m = begin < 0 ? -1 : messages.send.findIndex((at, one) => at >= begin && messages.deliver[one] >= 0);
-  return m < 0 ? 0 : (plain[messages.send[m]] + plain[messages.deliver[m]]) / 2;
+  const timedLineMatch = runRequest.lines.map(({ text }) => / at (\d+) ms: /.exec(text)).find(Boolean);
+  const startEventIndex = ev.t.findIndex((time, at) => (timedLineMatch ? time >= Number(timedLineMatch[1]) * 1000 : isElection(at)));
+  const messageIndex = startEventIndex < 0 ? -1 : messages.send.findIndex((at, one) => at >= startEventIndex && messages.deliver[one] >= 0);
+  return messageIndex < 0 ? 0 : (plain[messages.send[messageIndex]] + plain[messages.deliver[messageIndex]]) / 2;
 }
 
 const EXAMPLE_REQUESTS = { 2: "start a", 3: "put x 1", "4A": "join 1", "4B": "put x 1" };
-element("call").value = EXAMPLE_REQUESTS[played.part] ?? EXAMPLE_REQUESTS[played.part[0]] ?? "";
+element("call").value = EXAMPLE_REQUESTS[initialRunSettings.part] ?? EXAMPLE_REQUESTS[initialRunSettings.part[0]] ?? "";
 
 // Gives the diagram the height that remains below the stage (the picture of the servers).
 function fitDiagramBelowStage() {
@@ -31,8 +31,8 @@ fitDiagramBelowStage();
 // A link such as `#t=1.2&span=0.5` chooses its own zoom level.
 if (location.hash.includes("span=")) showMomentFromUrl(); else showWholeRun();
 if (answer.error) element("outcome").textContent = answer.error[1];
-else recordTriedSchedule(played.chance ? `random faults of seed ${played.seed}` : order.lines.length ? "the initial schedule" : "no faults", data, null);
-if (played.chance) element("empty").textContent = `This run repeats the ${played.chance} random decisions that the test made, such as which messages are lost. To add a fault, click a server or a message.`;
+else recordTriedSchedule(initialRunSettings.chance ? `random faults of seed ${initialRunSettings.seed}` : runRequest.lines.length ? "the initial schedule" : "no faults", data, null);
+if (initialRunSettings.chance) element("empty").textContent = `This run repeats the ${initialRunSettings.chance} random decisions that the test made, such as which messages are lost. To add a fault, click a server or a message.`;
 showTitleAndDescription();
 showSchedule();
 goToMoment(initialDisplayTime());

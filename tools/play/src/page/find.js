@@ -5,28 +5,28 @@ const FIND_BUTTON_LABEL = "find a fault from here", finder = element("find"), se
 let finding = null;
 // Offer the search only for the `TestPlay` and `TestWorld` tests. Other tests inject their own
 // faults, and may fail for a correct solution if we add more.
-element("finding").hidden = element("save-all").hidden = !/^Test(Play|World)/.test(played.test);
+element("finding").hidden = element("save-all").hidden = !/^Test(Play|World)/.test(initialRunSettings.test);
 finder.textContent = FIND_BUTTON_LABEL;
 finder.addEventListener("click", () => (finding ? finding.abort() : findFault()));
 
 /** @typedef {{ tried?: string, found?: { schedule: string, failure: string }, nothing?: string, failed?: string }} News An update from `find.rs`. */
 async function findFault() {
-  const begun = current, begin = performance.now(), from = `From ${formatSeconds(stage.now)} on`;
-  const passed = () => `${Math.round((performance.now() - begin) / 1000)} s`;
-  const tick = () => { finder.textContent = `stop (${passed()})`; };
-  const clock = setInterval(tick, 250), body = requestBodyOf(order.lines, { at_ms: nextMillisecond() });
+  const startScheduleIndex = current, begin = performance.now(), from = `From ${formatSeconds(playbackState.now)} on`;
+  const formatElapsedTime = () => `${Math.round((performance.now() - begin) / 1000)} s`;
+  const updateStopButton = () => { finder.textContent = `stop (${formatElapsedTime()})`; };
+  const buttonUpdateTimer = setInterval(updateStopButton, 250), body = requestBodyOf(runRequest.lines, { at_ms: nextMillisecond() });
   setPlaying(false);
   finding = new AbortController();
   searched.textContent = "";
-  tick();
+  updateStopButton();
   try {
     const response = await fetch("find", { method: "POST", body, signal: finding.signal });
     if (!response.ok) throw new Error(await response.text());
-    for await (const news of updatesOf(response)) await handleSearchUpdate(news, begun, from);
+    for await (const news of updatesOf(response)) await handleSearchUpdate(news, startScheduleIndex, from);
   } catch (error) {
-    searched.textContent = error.name === "AbortError" ? `Stopped after ${passed()}. ${searched.textContent}` : `The search failed: ${error.message || "lab play has exited"}`;
+    searched.textContent = error.name === "AbortError" ? `Stopped after ${formatElapsedTime()}. ${searched.textContent}` : `The search failed: ${error.message || "lab play has exited"}`;
   }
-  clearInterval(clock);
+  clearInterval(buttonUpdateTimer);
   finding = null;
   finder.textContent = FIND_BUTTON_LABEL;
   showSchedule();
@@ -55,7 +55,7 @@ async function handleSearchUpdate({ tried, found, nothing, failed }, begun, from
   await enqueue(() => {
     // The user may have switched to another schedule during the search.
     current = begun;
-    return run([...parseScheduleLines(tries[begun].text), ...faults], `found: ${faults.map(({ text }) => text).join(", and ")}`);
+    return runScheduleAndShowResult([...parseScheduleLines(triedSchedules[begun].text), ...faults], `found: ${faults.map(({ text }) => text).join(", and ")}`);
   });
   searched.textContent = answer.failure ? `Found: ${failure}` : `Found a failure that did not recur in a replay: ${failure}`;
   if (data.suspects.length) goToEvent(data.suspects[0].at);

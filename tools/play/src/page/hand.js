@@ -5,7 +5,7 @@ let actor = null;
 
 // Returns the next millisecond of the run's clock. An action takes effect at that time, so that
 // earlier events stay the same.
-const nextMillisecond = () => Math.floor(stage.now / CLOCK_TICK_MICROS) + 1;
+const nextMillisecond = () => Math.floor(playbackState.now / CLOCK_TICK_MICROS) + 1;
 const formatNextMillisecond = () => `${nextMillisecond()} ms`;
 
 function nameOfMessage(m, isReply) {
@@ -22,7 +22,7 @@ const messageActions = (m, isReply) => [
 ];
 
 function serverActions(lane) {
-  const name = data.lanes[lane].name, known = serverStateAt(lane, stage.now), at = `${name} at ${formatNextMillisecond()}`;
+  const name = data.lanes[lane].name, known = serverStateAt(lane, playbackState.now), at = `${name} at ${formatNextMillisecond()}`;
   if (known.isDown) return [["start it again", `${at}: restart`]];
   return [
     ["crash it", `${at}: crash`],
@@ -30,20 +30,20 @@ function serverActions(lane) {
     known.isCut ? ["connect it again", `${at}: reconnect`] : ["cut it off", `${at}: cut`],
     ["slow it down for a second", `${at}: slow for 1000 ms`],
     ["restart it at once", `${at}: restart`],
-    ...(played.part.startsWith("2") ? [["ask it to write a command", `client at ${formatNextMillisecond()}: calls start ${nextCommand()} on ${name}`]] : []),
+    ...(initialRunSettings.part.startsWith("2") ? [["ask it to write a command", `client at ${formatNextMillisecond()}: calls start ${nextCommand()} on ${name}`]] : []),
   ];
 }
 
 function linkActions(one, other) {
-  const way = (from, to) => {
-    const [a, b] = [data.lanes[from].name, data.lanes[to].name], isCut = isLinkCut(a, b, stage.now);
+  const actionForDirection = (from, to) => {
+    const [a, b] = [data.lanes[from].name, data.lanes[to].name], isCut = isLinkCut(a, b, playbackState.now);
     return [`${isCut ? "restore" : "cut"} ${shortServerName(from)} → ${shortServerName(to)}`, `${a} to ${b} at ${formatNextMillisecond()}: ${isCut ? "reconnect" : "cut"}`];
   };
-  return [way(one, other), way(other, one)];
+  return [actionForDirection(one, other), actionForDirection(other, one)];
 }
 
 // Returns the next unused command: a, b, c and so on.
-const nextCommand = () => String.fromCharCode(97 + (order.lines.filter(({ text }) => text.includes(": calls ")).length % 26));
+const nextCommand = () => String.fromCharCode(97 + (runRequest.lines.filter(({ text }) => text.includes(": calls ")).length % 26));
 
 async function openMenu(event, title, list, details = []) {
   // Without this call, the Enter key that opens the menu would also press its first button.
@@ -51,8 +51,8 @@ async function openMenu(event, title, list, details = []) {
   event.stopPropagation();
   setPlaying(false);
   actor = event.currentTarget;
-  const possible = await availableActions(list);
-  actionMenu.replaceChildren(createTextElement("p", title), ...details.map((text) => createTextElement("small", text)), ...possible.map(([words, text]) => {
+  const offeredActions = await availableActions(list);
+  actionMenu.replaceChildren(createTextElement("p", title), ...details.map((text) => createTextElement("small", text)), ...offeredActions.map(([words, text]) => {
     const button = createTextElement("button", words);
     button.setAttribute("role", "menuitem");
     button.title = text;
@@ -87,8 +87,8 @@ document.addEventListener("click", (event) => { if (!actionMenu.contains(event.t
 
 element("ask").addEventListener("submit", (event) => {
   event.preventDefault();
-  const asked = element("call").value.trim();
-  if (asked) addLinesAndRun(`client at ${formatNextMillisecond()}: calls ${asked}`);
+  const clientCall = element("call").value.trim();
+  if (clientCall) addLinesAndRun(`client at ${formatNextMillisecond()}: calls ${clientCall}`);
 });
 
 // --- The end of an arrow in the diagram can be dragged to a later moment ---
@@ -112,13 +112,13 @@ const draggedDelayMilliseconds = () => Math.round((timeAt(view.left + (held.x1 -
 canvas.addEventListener("pointerdown", (event) => {
   // A second finger cancels the drag and starts to zoom the diagram.
   if (held) pressedPointers.set(held.finger, held.at);
-  const end = held || pressedPointers.size ? null : arrowEndUnderPointer(event);
+  const grabbedArrow = held || pressedPointers.size ? null : arrowEndUnderPointer(event);
   held = null;
-  if (!end) return;
+  if (!grabbedArrow) return;
   // Keep the diagram from scrolling during the drag.
   event.stopImmediatePropagation();
   canvas.setPointerCapture(event.pointerId);
-  held = { ...end, finger: event.pointerId, at: pointerPositionOnCanvas(event), begin: end.x1, time: timeAt(view.left + (end.x1 - GUTTER_WIDTH) / view.scale), isReply: end.y1 === laneCentreY(messages.from[end.m]) };
+  held = { ...grabbedArrow, finger: event.pointerId, at: pointerPositionOnCanvas(event), begin: grabbedArrow.x1, time: timeAt(view.left + (grabbedArrow.x1 - GUTTER_WIDTH) / view.scale), isReply: grabbedArrow.y1 === laneCentreY(messages.from[grabbedArrow.m]) };
 }, true);
 
 canvas.addEventListener("pointermove", (event) => {
@@ -147,8 +147,8 @@ document.addEventListener("drawn", () => {
 // Adds `by` milliseconds to the delay of the message `name`. If no delay remains, the schedule line
 // with the delay is removed.
 const delayMessage = (name, by) => editScheduleAndRun(`${name} arrives ${Math.abs(by)} ms ${by < 0 ? "earlier" : "later"}`, (lines) => {
-  const before = lines.findIndex(({ text, isOn }) => isOn && text.startsWith(`${name}: waits `));
-  const waits = by + (before < 0 ? 0 : parseFloat(lines[before].text.split(": waits ")[1]));
-  if (before >= 0) lines.splice(before, 1);
-  if (waits > 0) lines.push({ text: `${name}: waits ${waits} ms`, isOn: true });
+  const delayLineIndex = lines.findIndex(({ text, isOn }) => isOn && text.startsWith(`${name}: waits `));
+  const totalDelayMilliseconds = by + (delayLineIndex < 0 ? 0 : parseFloat(lines[delayLineIndex].text.split(": waits ")[1]));
+  if (delayLineIndex >= 0) lines.splice(delayLineIndex, 1);
+  if (totalDelayMilliseconds > 0) lines.push({ text: `${name}: waits ${totalDelayMilliseconds} ms`, isOn: true });
 });

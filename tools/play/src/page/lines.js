@@ -5,11 +5,11 @@
  * @typedef {{ failure: string | null, never: string[], error: [number, string] | null, milliseconds: number }} Answer The result of a run, from `program.rs`.
  * @type {{ test: string, part: string, seed: string, schedule: string, answer: Answer, chance: number, outline: Step, isSaved: boolean, moment?: number }}
  */
-const played = JSON.parse(element("played").textContent);
+const initialRunSettings = JSON.parse(element("played").textContent);
 // The seed and the schedule of the current run.
 /** @type {{ seed: string, lines: Line[] }} */
-const order = { seed: played.seed, lines: parseScheduleLines(played.schedule) };
-let answer = played.answer;
+const runRequest = { seed: initialRunSettings.seed, lines: parseScheduleLines(initialRunSettings.schedule) };
+let answer = initialRunSettings.answer;
 
 /** @type {(text: string) => Line[]} */
 function parseScheduleLines(text) {
@@ -22,7 +22,7 @@ const formatScheduleLines = (lines) => lines.map(({ text, isOn }) => `${isOn ? "
 
 // Returns the JSON body of a request to the server. The seed is inserted as text, because it may be
 // too large for a JavaScript number.
-const requestBodyOf = (lines, more = {}) => `{"seed":${order.seed},${JSON.stringify({ schedule: formatScheduleLines(lines), ...more }).slice(1)}`;
+const requestBodyOf = (lines, more = {}) => `{"seed":${runRequest.seed},${JSON.stringify({ schedule: formatScheduleLines(lines), ...more }).slice(1)}`;
 
 // Changes are queued, so that each starts from the schedule that the previous one produced.
 let turn = Promise.resolve();
@@ -30,16 +30,16 @@ const enqueue = (work) => (turn = turn.catch(() => {}).then(work));
 
 // Runs the schedule and shows the result. `about` describes the change, and `at` returns the time
 // to show.
-async function run(lines, about, at = () => stage.now) {
-  const begin = performance.now();
+async function runScheduleAndShowResult(lines, about, at = () => playbackState.now) {
+  const startTime = performance.now();
   try {
-    const news = await runSchedule(lines);
-    order.lines = lines;
-    answer = news.answer;
-    shownRun = news.number ?? 0;
-    if (news.data) showRun(news.data, about, at);
+    const runResult = await runSchedule(lines);
+    runRequest.lines = lines;
+    answer = runResult.answer;
+    shownRun = runResult.number ?? 0;
+    if (runResult.data) showRun(runResult.data, about, at);
     showSchedule();
-    document.addEventListener("drawn", () => { document.body.dataset.latency = String(Math.round(performance.now() - begin)); }, { once: true });
+    document.addEventListener("drawn", () => { document.body.dataset.latency = String(Math.round(performance.now() - startTime)); }, { once: true });
   } catch (error) {
     element("outcome").textContent = `The run failed to start: ${error.message || "lab play has exited"}`;
     element("outcome").className = "wrong";
@@ -51,18 +51,18 @@ const currentRunData = () => ({ ev, strings, COUNT, plain, lanes: data.lanes, le
 
 // Replaces the current run with a new one.
 function showRun(page, about, at) {
-  const before = currentRunData(), looked = [view.left, view.left + (view.width - GUTTER_WIDTH) / view.scale];
+  const previousRun = currentRunData(), looked = [view.left, view.left + (view.width - GUTTER_WIDTH) / view.scale];
   const isNear = !view.fold && looked[1] - looked[0] < end.plain;
   loadRunData(page);
   indexRunEvents();
-  const parted = firstDifference(before);
-  view.parted = parted === null ? null : plain[parted] ?? end.plain;
-  recordTriedSchedule(about, page, before);
+  const firstDifferingEvent = firstDifference(previousRun);
+  view.parted = firstDifferingEvent === null ? null : plain[firstDifferingEvent] ?? end.plain;
+  recordTriedSchedule(about, page, previousRun);
   updatePageHeader();
   updateFilterCheckboxes();
   layOutLanes();
   // If the servers are the same, keep their elements, so that the keyboard focus stays where it is.
-  if (areSameLanes(before.lanes, data.lanes)) clearStage(); else buildStage();
+  if (areSameLanes(previousRun.lanes, data.lanes)) clearStage(); else buildStage();
   // Keep the zoom level if the user has zoomed in.
   if (isNear) showRange(looked[0], looked[1]); else showWholeRun();
   goToMoment(at());
@@ -72,9 +72,9 @@ const areSameLanes = (some, others) => some.length === others.length && some.eve
 
 // Returns the first event that differs from the previous run, or null if none does.
 function firstDifference(before) {
-  const same = (at) => before.ev.t[at] === ev.t[at] && before.ev.lane[at] === ev.lane[at]
+  const isSameEvent = (at) => before.ev.t[at] === ev.t[at] && before.ev.lane[at] === ev.lane[at]
     && ["name", "label", "detail"].every((column) => before.strings[before.ev[column][at]] === strings[ev[column][at]]);
-  for (let at = 0; at < Math.max(COUNT, before.COUNT); at++) if (at >= COUNT || at >= before.COUNT || !same(at)) return at;
+  for (let at = 0; at < Math.max(COUNT, before.COUNT); at++) if (at >= COUNT || at >= before.COUNT || !isSameEvent(at)) return at;
   return null;
 }
 
@@ -84,9 +84,9 @@ const describeLeaders = () => spans.filter((span) => span.kind === "leader").map
 // Applies `edit` to a copy of the schedule's lines, and runs the result. See `run` for `about` and
 // `at`.
 const editScheduleAndRun = (about, edit, at) => enqueue(() => {
-  const lines = order.lines.map((one) => ({ ...one }));
+  const lines = runRequest.lines.map((one) => ({ ...one }));
   edit(lines);
-  return run(lines, about, at);
+  return runScheduleAndShowResult(lines, about, at);
 });
 
 const prefersReducedMotion = window.matchMedia("(prefers-reduced-motion: reduce)");
@@ -96,13 +96,13 @@ async function addLinesAndRun(about, added = parseScheduleLines(about)) {
   closeMenu();
   // A saved page may apply the action at another time, and a step may start later. In both cases,
   // jump to the time at which the new run diverges from the previous one.
-  const at = () => ((isSaved || added.length > 1) && view.parted !== null ? view.parted - 1 : stage.now);
-  await editScheduleAndRun(about, (lines) => lines.push(...added), at);
+  const timeToShow = () => ((isSaved || added.length > 1) && view.parted !== null ? view.parted - 1 : playbackState.now);
+  await editScheduleAndRun(about, (lines) => lines.push(...added), timeToShow);
   if (!answer.error && !prefersReducedMotion.matches) setPlaying(true);
 }
 
 // For tests that do not fix the number of servers, a line of the schedule sets it.
-const SERVERS_MAX = 15, hasSize = played.test.startsWith("TestPlay") && played.part !== "4B";
+const SERVERS_MAX = 15, hasSize = initialRunSettings.test.startsWith("TestPlay") && initialRunSettings.part !== "4B";
 // Changes the number of servers by `by`.
 async function changeServerCount(by) {
   await editScheduleAndRun(by > 0 ? "one more server" : "one server fewer", (lines) => {
@@ -115,13 +115,13 @@ element("fewer").addEventListener("click", () => changeServerCount(-1));
 element("more").addEventListener("click", () => changeServerCount(1));
 
 function showSchedule() {
-  const size = serverLanes().length;
+  const serverCount = serverLanes().length;
   element("size").hidden = !hasSize || isSaved;
-  element("count").textContent = `${size} server${size === 1 ? "" : "s"}`;
-  element("fewer").disabled = size <= 1;
-  element("more").disabled = size >= SERVERS_MAX;
-  element("lines").replaceChildren(...order.lines.map(createScheduleLineElement));
-  element("empty").hidden = order.lines.length > 0;
+  element("count").textContent = `${serverCount} server${serverCount === 1 ? "" : "s"}`;
+  element("fewer").disabled = serverCount <= 1;
+  element("more").disabled = serverCount >= SERVERS_MAX;
+  element("lines").replaceChildren(...runRequest.lines.map(createScheduleLineElement));
+  element("empty").hidden = runRequest.lines.length > 0;
   // A search would only find the failure that the run already has.
   finder.disabled = !finding && answer.failure !== null;
   showSteps();
@@ -141,7 +141,7 @@ function createScheduleLineElement({ text, isOn }, place) {
   away.addEventListener("click", () => editScheduleAndRun(`without ${text}`, (lines) => lines.splice(place, 1)));
   // On a saved page, added lines can be removed, but no line can be edited.
   words.disabled = isSaved;
-  box.disabled = away.disabled = isSaved && parseScheduleLines(played.schedule).some((one) => one.text === text);
+  box.disabled = away.disabled = isSaved && parseScheduleLines(initialRunSettings.schedule).some((one) => one.text === text);
   item.append(box, words, away);
   const isNever = isOn && answer.never.includes(text), isWrong = answer.error?.[0] === place + 1;
   item.className = [!isOn && "off", isNever && "never", isWrong && "wrong"].filter(Boolean).join(" ");
@@ -151,8 +151,8 @@ function createScheduleLineElement({ text, isOn }, place) {
 }
 
 function moveScheduleLineOnKeyPress(event, place) {
-  const other = place + { ArrowUp: -1, ArrowDown: 1 }[event.key];
-  if (!event.altKey || !(other in order.lines)) return;
+  const targetIndex = place + { ArrowUp: -1, ArrowDown: 1 }[event.key];
+  if (!event.altKey || !(targetIndex in runRequest.lines)) return;
   event.preventDefault();
-  editScheduleAndRun("lines reordered", (lines) => { [lines[place], lines[other]] = [lines[other], lines[place]]; });
+  editScheduleAndRun("lines reordered", (lines) => { [lines[place], lines[targetIndex]] = [lines[targetIndex], lines[place]]; });
 }

@@ -4,10 +4,10 @@
 const embeddedLines = new Promise((done) => document.addEventListener("DOMContentLoaded", () => done(element("runs").textContent.trimStart().split("\n").slice(0, -1))));
 /** @type {any[]} The lines of `embeddedLines` that have been decompressed. */
 const decompressedLines = [];
-const isSaved = played.isSaved;
+const isSaved = initialRunSettings.isSaved;
 document.body.classList.toggle("saved", isSaved);
 /** @type {Outcome} */
-const firstRun = { answer: played.answer, data };
+const firstRun = { answer: initialRunSettings.answer, data };
 /** The number of the embedded run that is shown. */
 let shownRun = 0;
 
@@ -15,7 +15,7 @@ let shownRun = 0;
 const runSchedule = (lines) => (isSaved ? findRunInSavedPage(lines) : fetchRunFromServer(lines));
 
 // Tells the reader of a saved page how to try faults that it does not contain.
-const OTHER_FAULTS_ADVICE = `To try any other fault: make play${played.test.startsWith("TestPlay") ? `-${played.part}` : ` TEST=${played.test}`} SEED=${played.seed}`;
+const OTHER_FAULTS_ADVICE = `To try any other fault: make play${initialRunSettings.test.startsWith("TestPlay") ? `-${initialRunSettings.part}` : ` TEST=${initialRunSettings.test}`} SEED=${initialRunSettings.seed}`;
 
 async function fetchRunFromServer(lines) {
   const response = await fetch("run", { method: "POST", body: requestBodyOf(lines) });
@@ -25,11 +25,11 @@ async function fetchRunFromServer(lines) {
 
 // Looks up the run with this schedule among the runs that are embedded in a saved page.
 async function findRunInSavedPage(lines) {
-  const texts = (some) => some.filter(({ isOn }) => isOn).map(({ text }) => text), [wanted, first] = [texts(lines), texts(parseScheduleLines(played.schedule))];
+  const enabledLineTexts = (some) => some.filter(({ isOn }) => isOn).map(({ text }) => text), [wanted, first] = [enabledLineTexts(lines), enabledLineTexts(parseScheduleLines(initialRunSettings.schedule))];
   const found = first.every((text) => wanted.includes(text)) && await findRunWithAddedLines(0, firstRun, wanted.filter((text) => !first.includes(text)));
   if (!found) throw new Error(`this saved page does not contain a run with that schedule. ${OTHER_FAULTS_ADVICE}`);
-  const said = found.number ? await decompressEmbeddedLine((await embeddedLines).length - 1) : {};
-  return { answer: found.news.answer, data: { ...found.news.data, ...said }, number: found.number };
+  const sharedStrings = found.number ? await decompressEmbeddedLine((await embeddedLines).length - 1) : {};
+  return { answer: found.news.answer, data: { ...found.news.data, ...sharedStrings }, number: found.number };
 }
 
 // Finds the embedded run that adds all of the `wanted` lines, in any order, to the run with this
@@ -53,8 +53,8 @@ const childRunsOf = async (number) => (number < (await embeddedLines).length - 1
 
 // Decompresses and parses one line of the embedded data, and caches the result.
 async function decompressEmbeddedLine(place) {
-  const read = async () => (await fetch(`data:;base64,${(await embeddedLines)[place]}`)).body.pipeThrough(new DecompressionStream("deflate-raw"));
-  return decompressedLines[place] ??= await new Response(await read()).json();
+  const openDecompressedStream = async () => (await fetch(`data:;base64,${(await embeddedLines)[place]}`)).body.pipeThrough(new DecompressionStream("deflate-raw"));
+  return decompressedLines[place] ??= await new Response(await openDecompressedStream()).json();
 }
 // Decompress the children of the first run now, so that the first click is fast.
 childRunsOf(0);
@@ -74,8 +74,8 @@ async function availableActions(acts) {
   if (!isSaved) return acts;
   const { lines } = await childRunsOf(shownRun);
   return acts.flatMap(([words, text]) => {
-    const wish = splitNumberFromLine(text), alike = lines.filter((line) => splitNumberFromLine(line).rest === wish.rest);
-    const found = alike.find((line) => splitNumberFromLine(line).number >= wish.number) ?? alike.at(-1);
+    const requestedAction = splitNumberFromLine(text), alike = lines.filter((line) => splitNumberFromLine(line).rest === requestedAction.rest);
+    const found = alike.find((line) => splitNumberFromLine(line).number >= requestedAction.number) ?? alike.at(-1);
     return found ? [[words, found]] : [];
   });
 }

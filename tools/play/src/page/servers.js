@@ -7,8 +7,8 @@ let cutLinks;
 
 // Indexes the run's events. Called once for each run.
 function indexRunEvents() {
-  const none = () => data.lanes.map(() => []);
-  [heard, applied, logsAt, cutLinks] = [none(), none(), none(), new Map()];
+  const emptyListPerLane = () => data.lanes.map(() => []);
+  [heard, applied, logsAt, cutLinks] = [emptyListPerLane(), emptyListPerLane(), emptyListPerLane(), new Map()];
   messages.deliver.forEach((at, m) => {
     if (at >= 0 && messages.to[m] >= 0 && /append|heartbeat|install/i.test(strings[messages.method[m]])) heard[messages.to[m]].push(plain[at]);
   });
@@ -34,8 +34,8 @@ function indexEvent(at) {
 }
 
 const fieldsOf = (at) => Object.fromEntries(strings[ev.detail[at]].split("\n").filter(Boolean).map((text) => {
-  const cut = text.indexOf(": ");
-  return [text.slice(0, cut), text.slice(cut + 2)];
+  const separatorIndex = text.indexOf(": ");
+  return [text.slice(0, separatorIndex), text.slice(separatorIndex + 2)];
 }));
 
 const lastItem = (list) => list[list.length - 1];
@@ -51,15 +51,15 @@ function recordLogTail(lane, at) {
 
 // Records that the server's log has a new snapshot as of the event `at`.
 function recordSnapshot(lane, at) {
-  const before = lastItem(logsAt[lane]) ?? { tail: "", first: 1, terms: [], length: 0 }, index = Number(fieldsOf(at).index);
-  logsAt[lane].push({ ...before, at, length: Math.max(before.length, index), snapshot: index });
+  const previousLog = lastItem(logsAt[lane]) ?? { tail: "", first: 1, terms: [], length: 0 }, index = Number(fieldsOf(at).index);
+  logsAt[lane].push({ ...previousLog, at, length: Math.max(previousLog.length, index), snapshot: index });
 }
 
 // Returns an entry's term according to the latest event up to `moment`, or null if no event shows
 // it.
 function termAt(lane, moment, index) {
-  const list = logsAt[lane];
-  for (let place = lastIndexUpTo(list, moment); place >= 0; place--) if (index >= list[place].first) return list[place].terms[index - list[place].first] ?? null;
+  const logHistory = logsAt[lane];
+  for (let place = lastIndexUpTo(logHistory, moment); place >= 0; place--) if (index >= logHistory[place].first) return logHistory[place].terms[index - logHistory[place].first] ?? null;
   return null;
 }
 
@@ -68,21 +68,21 @@ const lastIndexUpTo = (list, moment) => firstIndexWhereFalse(list.length, (one) 
 
 // Returns the state of the server in this lane at the time `moment`.
 function serverStateAt(lane, moment) {
-  const list = stated[lane], state = data.states[ev.state[list[firstIndexWhereFalse(list.length, (one) => plain[list[one]] <= moment) - 1]]];
+  const stateEvents = stated[lane], state = data.states[ev.state[stateEvents[firstIndexWhereFalse(stateEvents.length, (one) => plain[stateEvents[one]] <= moment) - 1]]];
   const isLasting = (kind) => spans.some((span) => span.kind === kind && span.lane === lane && plain[span.from] <= moment
     && (span.to === null || plain[span.to] > moment));
-  const known = logsAt[lane][lastIndexUpTo(logsAt[lane], moment)], isDown = isLasting("down");
-  const since = heard[lane][firstIndexWhereFalse(heard[lane].length, (one) => heard[lane][one] <= moment) - 1] ?? 0;
+  const latestLog = logsAt[lane][lastIndexUpTo(logsAt[lane], moment)], isDown = isLasting("down");
+  const lastHeardTime = heard[lane][firstIndexWhereFalse(heard[lane].length, (one) => heard[lane][one] <= moment) - 1] ?? 0;
   const role = isDown ? "down" : state ? strings[state[1]] : "?";
   return { role, isDown, isCut: isLasting("cut"), term: state?.[0] ?? null, vote: state?.[2] ?? null, commit: state?.[3] ?? 0,
-    isLogKnown: known !== undefined, length: known?.length ?? 0, termOf: (index) => termAt(lane, moment, index), snapshot: known?.snapshot ?? 0,
-    applied: applied[lane][lastIndexUpTo(applied[lane], moment)]?.index ?? 0, silence: moment - since };
+    isLogKnown: latestLog !== undefined, length: latestLog?.length ?? 0, termOf: (index) => termAt(lane, moment, index), snapshot: latestLog?.snapshot ?? 0,
+    applied: applied[lane][lastIndexUpTo(applied[lane], moment)]?.index ?? 0, silence: moment - lastHeardTime };
 }
 
 // Records that the event `at` cuts or restores the link from one server to another.
 function recordLinkState(at, from, to, isCut) {
-  const known = cutLinks.get(`${from} ${to}`) ?? [];
-  if ((lastItem(known)?.isCut ?? false) !== isCut) cutLinks.set(`${from} ${to}`, [...known, { at, isCut }]);
+  const linkHistory = cutLinks.get(`${from} ${to}`) ?? [];
+  if ((lastItem(linkHistory)?.isCut ?? false) !== isCut) cutLinks.set(`${from} ${to}`, [...linkHistory, { at, isCut }]);
 }
 const recordLinkStateInBothDirections = (at, one, other, isCut) => { recordLinkState(at, one, other, isCut); recordLinkState(at, other, one, isCut); };
 
@@ -96,6 +96,6 @@ function recordPartition(at) {
 }
 
 const isLinkCut = (from, to, moment) => {
-  const known = cutLinks.get(`${from} ${to}`) ?? [];
-  return known[lastIndexUpTo(known, moment)]?.isCut ?? false;
+  const linkHistory = cutLinks.get(`${from} ${to}`) ?? [];
+  return linkHistory[lastIndexUpTo(linkHistory, moment)]?.isCut ?? false;
 };

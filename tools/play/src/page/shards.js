@@ -9,8 +9,8 @@ function indexShards() {
     if (topicOf(at) !== "SHARD" && !isAnswer) continue;
     const fields = fieldsOf(at);
     // The controller's replies to clients also list the owner of each of the ten shards.
-    const list = name === "configuration" ? fields.shards : isAnswer ? fields.output : null;
-    if (list && /^\[\d+(, \d+){9}\]$/.test(list)) configurations.push({ at, num: Number(fields.num ?? 0), owners: list.match(/\d+/g) });
+    const ownersText = name === "configuration" ? fields.shards : isAnswer ? fields.output : null;
+    if (ownersText && /^\[\d+(, \d+){9}\]$/.test(ownersText)) configurations.push({ at, num: Number(fields.num ?? 0), owners: ownersText.match(/\d+/g) });
     else if (fields.shard !== undefined) steps.push({ at, name, gid: fields.gid, shard: Number(fields.shard), num: Number(fields.num) });
   }
 }
@@ -20,9 +20,9 @@ function showShards(now) {
   table.hidden = !past.length;
   if (!past.length) return;
   const newest = past.reduce((best, one) => (one.num >= best.num ? one : best)), before = past.findLast(({ num }) => num === newest.num - 1);
-  const body = document.createElement("tr"), head = document.createElement("tr");
+  const ownersRow = document.createElement("tr"), head = document.createElement("tr");
   head.append(createTextElement("th", "shard"), ...newest.owners.map((_, shard) => createTextElement("th", shard)));
-  body.append(createTextElement("td", "group"), ...newest.owners.map((gid, shard) => {
+  ownersRow.append(createTextElement("td", "group"), ...newest.owners.map((gid, shard) => {
     const cellOfShard = document.createElement("td"), mark = createTextElement("span", gid === "0" ? "–" : gid), source = before?.owners[shard] ?? "0";
     const hasArrived = source === gid || source === "0" || steps.some((step) => step.at < now && step.shard === shard && step.gid === gid
       && step.num === newest.num && /installed|served|settled/.test(step.name));
@@ -32,5 +32,5 @@ function showShards(now) {
     cellOfShard.append(mark);
     return cellOfShard;
   }));
-  table.replaceChildren(head, body);
+  table.replaceChildren(head, ownersRow);
 }

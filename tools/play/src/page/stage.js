@@ -1,10 +1,10 @@
 // Draws the stage, which is the animated picture of the cluster. Servers are drawn in a ring, and
 // messages as dots that move between them.
-const scene = element("scene");
+const stageSvg = element("scene");
 const STAGE_WIDTH = 500, STAGE_HEIGHT = 400;
 let spots = [], nodes = [], dots = new Map(), drawn = "";
 
-function svg(name, attributes = {}, ...children) {
+function createSvgElement(name, attributes = {}, ...children) {
   const result = document.createElementNS("http://www.w3.org/2000/svg", name);
   for (const [key, value] of Object.entries(attributes)) result.setAttribute(key, value);
   result.append(...children);
@@ -28,7 +28,7 @@ function layOutStage() {
   groups.forEach((members, index) => {
     const count = members.length, half = Math.min(w, h) / 2, gap = 2 * Math.sin(Math.PI / Math.max(2, count));
     // Use the largest circles that leave room for a message between neighbours.
-    const room = count > 6 ? 26 : 40, radius = Math.min(60, (gap * (half - 8) - room) / (gap + 2)), ring = half - radius - 8;
+    const messageSpacePixels = count > 6 ? 26 : 40, radius = Math.min(60, (gap * (half - 8) - messageSpacePixels) / (gap + 2)), ring = half - radius - 8;
     // A ring of three has unused space at the bottom, so move it down.
     const [cx, cy] = [(index % columns) * w + w / 2, Math.floor(index / columns) * h + h / 2 + (count === 3 ? ring / 4 : 0)];
     members.forEach((lane, place) => {
@@ -36,19 +36,19 @@ function layOutStage() {
       spots[lane] = { x: cx + ring * Math.cos(angle) * wide, y: cy + ring * Math.sin(angle), radius };
     });
   });
-  const clients = data.lanes.findIndex((lane) => lane.kind === "clients");
-  if (clients >= 0) spots[clients] = { x: 44, y: 26, radius: 24 };
+  const clientsLane = data.lanes.findIndex((lane) => lane.kind === "clients");
+  if (clientsLane >= 0) spots[clientsLane] = { x: 44, y: 26, radius: 24 };
 }
 
 function buildStage() {
   layOutStage();
-  scene.setAttribute("viewBox", `0 0 ${STAGE_WIDTH} ${STAGE_HEIGHT}`);
-  scene.replaceChildren();
-  scene.classList.toggle("crowd", serverLanes().length > 6);
+  stageSvg.setAttribute("viewBox", `0 0 ${STAGE_WIDTH} ${STAGE_HEIGHT}`);
+  stageSvg.replaceChildren();
+  stageSvg.classList.toggle("crowd", serverLanes().length > 6);
   clearStage();
   const lanes = serverLanes();
   for (const one of lanes) for (const other of lanes) {
-    if (one < other && data.lanes[one].group === data.lanes[other].group) scene.append(...buildLink(one, other));
+    if (one < other && data.lanes[one].group === data.lanes[other].group) stageSvg.append(...buildLink(one, other));
   }
   nodes = data.lanes.map((lane, at) => (spots[at] ? (lane.kind === "server" ? buildServer(at) : buildClients(at)) : null));
 }
@@ -63,41 +63,41 @@ function clearStage() {
 
 function buildLink(one, other) {
   const ends = { x1: spots[one].x, y1: spots[one].y, x2: spots[other].x, y2: spots[other].y };
-  const hit = svg("line", { ...ends, class: "link-hit" });
-  hit.addEventListener("click", (event) => openMenu(event, `between ${shortServerName(one)} and ${shortServerName(other)}`, linkActions(one, other)));
-  return [svg("line", { ...ends, class: "link", "data-link": `${one}-${other}` }), hit];
+  const clickTarget = createSvgElement("line", { ...ends, class: "link-hit" });
+  clickTarget.addEventListener("click", (event) => openMenu(event, `between ${shortServerName(one)} and ${shortServerName(other)}`, linkActions(one, other)));
+  return [createSvgElement("line", { ...ends, class: "link", "data-link": `${one}-${other}` }), clickTarget];
 }
 
 function buildClients(lane) {
   const { x, y, radius } = spots[lane];
-  const node = svg("g", { transform: `translate(${x} ${y})` }, svg("rect", { x: -radius - 8, y: -16, width: 2 * radius + 16, height: 32, rx: 8, class: "link", fill: "var(--panel)" }));
-  const text = svg("text", { y: 4, "font-size": 12 });
+  const node = createSvgElement("g", { transform: `translate(${x} ${y})` }, createSvgElement("rect", { x: -radius - 8, y: -16, width: 2 * radius + 16, height: 32, rx: 8, class: "link", fill: "var(--panel)" }));
+  const text = createSvgElement("text", { y: 4, "font-size": 12 });
   text.textContent = "clients";
   node.append(text);
-  scene.append(node);
+  stageSvg.append(node);
   return { node };
 }
 
 function buildServer(lane) {
   const { x, y, radius } = spots[lane], size = Math.max(9.5, radius / 4.4);
-  const node = svg("g", { transform: `translate(${x} ${y})`, tabindex: 0, role: "button", class: "server", "data-server": data.lanes[lane].name });
+  const node = createSvgElement("g", { transform: `translate(${x} ${y})`, tabindex: 0, role: "button", class: "server", "data-server": data.lanes[lane].name });
   const texts = ["name", "role", "soft"].map((name, row) =>
-    svg("text", { class: name, y: (row - 0.9) * size * 1.3 + size * 0.3, "font-size": row ? size : size * 1.15 }));
-  const waiting = svg("path", { class: "waiting" });
-  node.append(svg("circle", { r: radius, class: "body" }), waiting, ...texts);
-  const open = (event) => openMenu(event, `server ${shortServerName(lane)}`, serverActions(lane));
-  node.addEventListener("click", open);
-  node.addEventListener("keydown", (event) => { if (event.key === "Enter") open(event); });
-  scene.append(node);
-  return { node, texts, waiting };
+    createSvgElement("text", { class: name, y: (row - 0.9) * size * 1.3 + size * 0.3, "font-size": row ? size : size * 1.15 }));
+  const leaderSilenceArc = createSvgElement("path", { class: "waiting" });
+  node.append(createSvgElement("circle", { r: radius, class: "body" }), leaderSilenceArc, ...texts);
+  const openServerMenu = (event) => openMenu(event, `server ${shortServerName(lane)}`, serverActions(lane));
+  node.addEventListener("click", openServerMenu);
+  node.addEventListener("keydown", (event) => { if (event.key === "Enter") openServerMenu(event); });
+  stageSvg.append(node);
+  return { node, texts, waiting: leaderSilenceArc };
 }
 
-const ROLES = { leader: "★ leads", candidate: "candidate", follower: "follows", down: "✕ crashed" };
+const ROLE_LABELS = { leader: "★ leads", candidate: "candidate", follower: "follows", down: "✕ crashed" };
 
 function showServer(lane, known) {
   const { node, texts, waiting } = nodes[lane], { radius } = spots[lane];
   const name = /^\d+$/.test(shortServerName(lane)) && radius > 30 ? `server ${shortServerName(lane)}` : shortServerName(lane);
-  const role = known.isCut && !known.isDown ? `${known.role === "leader" ? "★" : "✂"} cut off` : ROLES[known.role] ?? "";
+  const role = known.isCut && !known.isDown ? `${known.role === "leader" ? "★" : "✂"} cut off` : ROLE_LABELS[known.role] ?? "";
   const term = known.term === null ? "" : `term ${known.term}`;
   [name, role, term].forEach((text, row) => { if (texts[row].textContent !== text) texts[row].textContent = text; });
   node.setAttribute("class", `server ${known.role}${known.isCut && !known.isDown ? " cut" : ""}`);
@@ -135,10 +135,10 @@ function messageDisappearanceTime(m) {
 // Returns how far a request or its reply has travelled, or null while the request is being handled.
 function messageProgressAt(m, moment) {
   const [sent, delivered, replied, , lost] = messageEventTimes(m), until = seenUntil[m];
-  const way = (from, to, isReply) => ({ share: Math.min(1, (moment - from) / (to - from || 1)), isReply, isLost: lost !== null });
-  if (delivered === null) return way(sent, until, false);
-  if (moment < delivered) return { ...way(sent, delivered, false), isLost: false };
-  return replied === null || moment < replied ? null : way(replied, until, true);
+  const progressBetween = (from, to, isReply) => ({ share: Math.min(1, (moment - from) / (to - from || 1)), isReply, isLost: lost !== null });
+  if (delivered === null) return progressBetween(sent, until, false);
+  if (moment < delivered) return { ...progressBetween(sent, delivered, false), isLost: false };
+  return replied === null || moment < replied ? null : progressBetween(replied, until, true);
 }
 
 // Returns the letter that labels the dot of a message with this RPC method.
@@ -154,35 +154,35 @@ function captionOf(m, isReply) {
 }
 
 function showMessages(moment) {
-  const seen = new Set();
+  const visibleDotKeys = new Set();
   for (let m = 0; m < messages.send.length && plain[messages.send[m]] <= moment; m++) {
     // This loop visits every earlier message in each frame, so skip finished ones cheaply.
     if (seenUntil[m] <= moment || !spots[messages.to[m]] || !spots[messages.from[m]]) continue;
-    const place = messageProgressAt(m, moment);
-    if (!place) continue;
-    const key = `${m}${place.isReply}`;
-    seen.add(key);
-    if (!dots.has(key)) dots.set(key, buildMessageDot(m, place.isReply));
-    moveDot(dots.get(key), m, place);
+    const progress = messageProgressAt(m, moment);
+    if (!progress) continue;
+    const key = `${m}${progress.isReply}`;
+    visibleDotKeys.add(key);
+    if (!dots.has(key)) dots.set(key, buildMessageDot(m, progress.isReply));
+    moveDot(dots.get(key), m, progress);
   }
-  for (const [key, dot] of dots) if (!seen.has(key)) { dot.remove(); dots.delete(key); }
+  for (const [key, dot] of dots) if (!visibleDotKeys.has(key)) { dot.remove(); dots.delete(key); }
 }
 
 function buildMessageDot(m, isReply) {
   const colour = isReply ? replyColour(m) : messageColour(m), method = strings[messages.method[m]];
-  const dot = svg("g", { class: "message", tabindex: 0, role: "button", "aria-label": nameOfMessage(m, isReply), "data-message": nameOfMessage(m, isReply) });
-  const text = svg("text", { y: 3.6 });
+  const dot = createSvgElement("g", { class: "message", tabindex: 0, role: "button", "aria-label": nameOfMessage(m, isReply), "data-message": nameOfMessage(m, isReply) });
+  const text = createSvgElement("text", { y: 3.6 });
   text.textContent = letterForMethod(method);
   text.style.fill = isReply ? colours.ink : colours.panel;
-  const circle = svg("circle", { r: 8.5 });
+  const circle = createSvgElement("circle", { r: 8.5 });
   Object.assign(circle.style, { fill: isReply ? colours.panel : colour, stroke: colour });
-  const open = (event) => openMenu(event, nameOfMessage(m, isReply), messageActions(m, isReply), messageLines(m).slice(1));
-  const words = svg("text", { y: 20, class: "words" });
-  words.textContent = captionOf(m, isReply);
-  dot.append(svg("circle", { r: 17, class: "hit" }), circle, text, words, svg("path", { class: "cross" }));
-  dot.addEventListener("click", open);
-  dot.addEventListener("keydown", (event) => { if (event.key === "Enter") open(event); });
-  scene.append(dot);
+  const openMessageMenu = (event) => openMenu(event, nameOfMessage(m, isReply), messageActions(m, isReply), messageLines(m).slice(1));
+  const captionElement = createSvgElement("text", { y: 20, class: "words" });
+  captionElement.textContent = captionOf(m, isReply);
+  dot.append(createSvgElement("circle", { r: 17, class: "hit" }), circle, text, captionElement, createSvgElement("path", { class: "cross" }));
+  dot.addEventListener("click", openMessageMenu);
+  dot.addEventListener("keydown", (event) => { if (event.key === "Enter") openMessageMenu(event); });
+  stageSvg.append(dot);
   return dot;
 }
 
@@ -191,38 +191,38 @@ function buildMessageDot(m, isReply) {
 function moveDot(dot, m, { share, isReply, isLost }) {
   const [a, b] = isReply ? [spots[messages.to[m]], spots[messages.from[m]]] : [spots[messages.from[m]], spots[messages.to[m]]];
   const [dx, dy] = [b.x - a.x, b.y - a.y], far = Math.hypot(dx, dy) || 1, [ux, uy] = [dx / far, dy / far];
-  const way = a.radius + 8 + (isLost ? Math.min(share, 0.5) : share) * (far - a.radius - b.radius - 16);
-  const [left, top] = moveDotOffServers(a.x + ux * way - uy * 9, a.y + uy * way + ux * 9, [a, b]);
+  const distanceFromSender = a.radius + 8 + (isLost ? Math.min(share, 0.5) : share) * (far - a.radius - b.radius - 16);
+  const [left, top] = moveDotOffServers(a.x + ux * distanceFromSender - uy * 9, a.y + uy * distanceFromSender + ux * 9, [a, b]);
   dot.setAttribute("transform", `translate(${left.toFixed(1)} ${top.toFixed(1)})`);
   dot.lastChild.setAttribute("d", isLost && share >= 0.5 ? "M -10 -10 L 10 10 M 10 -10 L -10 10" : "");
 }
 
 // Moves a dot aside if it would cover a server that it passes.
 function moveDotOffServers(left, top, ends) {
-  const over = spots.find((spot) => spot && !ends.includes(spot) && Math.hypot(left - spot.x, top - spot.y) < spot.radius + 9);
-  if (!over) return [left, top];
-  const [dx, dy] = [left - over.x, top - over.y], stretch = (over.radius + 9) / (Math.hypot(dx, dy) || 1);
-  return [over.x + dx * stretch, over.y + dy * stretch];
+  const coveredSpot = spots.find((spot) => spot && !ends.includes(spot) && Math.hypot(left - spot.x, top - spot.y) < spot.radius + 9);
+  if (!coveredSpot) return [left, top];
+  const [dx, dy] = [left - coveredSpot.x, top - coveredSpot.y], stretch = (coveredSpot.radius + 9) / (Math.hypot(dx, dy) || 1);
+  return [coveredSpot.x + dx * stretch, coveredSpot.y + dy * stretch];
 }
 
 // --- Drawing the servers, messages and tables for the current time ---
 
 // Draws the servers, messages and tables as they are at the current playback time.
 function showStage() {
-  const moment = stage.now, now = firstEventAfter(moment);
+  const moment = playbackState.now, now = firstEventAfter(moment);
   element("now").textContent = formatSeconds(moment);
   showMessages(moment);
-  const known = data.lanes.map((lane, at) => (lane.kind === "server" ? serverStateAt(at, moment) : null));
-  known.forEach((server, lane) => { if (server) showServer(lane, server); });
+  const serverStates = data.lanes.map((lane, at) => (lane.kind === "server" ? serverStateAt(at, moment) : null));
+  serverStates.forEach((server, lane) => { if (server) showServer(lane, server); });
   // The tables change only when another event has passed.
   const key = `${now} ${COUNT}`;
   if (key === drawn) return;
   drawn = key;
-  for (const link of scene.querySelectorAll("[data-link]")) {
+  for (const link of stageSvg.querySelectorAll("[data-link]")) {
     const [one, other] = link.dataset.link.split("-").map((lane) => data.lanes[lane].name);
     link.classList.toggle("cut", isLinkCut(one, other, moment) || isLinkCut(other, one, moment));
   }
-  showLogs(known);
+  showLogs(serverStates);
   showShards(now);
   showClients(now);
   showRecentEvents(now);
@@ -277,7 +277,7 @@ function logTableRowsOfGroup(lanes, known, isFirst) {
 }
 
 function logRow(server, lane, indices) {
-  const row = document.createElement("tr"), role = ROLES[server.role] ?? "?";
+  const row = document.createElement("tr"), role = ROLE_LABELS[server.role] ?? "?";
   row.className = `${server.isDown ? "down" : ""} ${server.role}`;
   row.append(...[shortServerName(lane), server.isCut && !server.isDown ? `${role} ✂` : role, server.term ?? "?", server.vote === -1 ? "–" : server.vote ?? "?"].map((text) => createTextElement("td", text)));
   row.append(createTextElement("td", !server.isLogKnown ? "?" : server.length || indices.length ? "" : "empty"));
@@ -300,9 +300,9 @@ function logEntryElement(server, index) {
 }
 
 function showClients(now) {
-  const last = new Map();
-  operations.forEach((operation, at) => { if (operation.from < now) last.set(strings[operation.client], at); });
-  element("clients").replaceChildren(...[...last].sort().map(([client, at]) => {
+  const lastOperationByClient = new Map();
+  operations.forEach((operation, at) => { if (operation.from < now) lastOperationByClient.set(strings[operation.client], at); });
+  element("clients").replaceChildren(...[...lastOperationByClient].sort().map(([client, at]) => {
     const operation = operations[at], isOver = operation.to !== null && operation.to < now, item = document.createElement("li");
     // A trace keeps only the end of a long answer, so mark a list that lacks its start with an
     // ellipsis.

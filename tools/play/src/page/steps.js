@@ -6,16 +6,16 @@ const splitIntoSentences = (text) => text.split(/(?<=[.?!]) (?=\S)/);
 
 // Returns the last step whose lines are all in the schedule.
 /** @type {(step?: Step) => Step} */
-function currentStep(step = played.outline) {
-  const isDone = (next) => parseScheduleLines(next.schedule).every(({ text }) => order.lines.some((one) => one.isOn && one.text === text));
+function currentStep(step = initialRunSettings.outline) {
+  const isDone = (next) => parseScheduleLines(next.schedule).every(({ text }) => runRequest.lines.some((one) => one.isOn && one.text === text));
   const next = step.next.find(isDone);
   return next ? currentStep(next) : step;
 }
 
 function showSteps() {
   const step = currentStep(), [title, ...text] = splitIntoSentences(step.text);
-  element("steps").hidden = !played.outline.next.length;
-  element("step").replaceChildren(createTextElement("b", step === played.outline ? "" : title), ` ${step === played.outline ? "" : text.join(" ")}`);
+  element("steps").hidden = !initialRunSettings.outline.next.length;
+  element("step").replaceChildren(createTextElement("b", step === initialRunSettings.outline ? "" : title), ` ${step === initialRunSettings.outline ? "" : text.join(" ")}`);
   element("choices").replaceChildren(...step.next.map((next) => {
     const button = createTextElement("button", splitIntoSentences(next.text)[0]);
     button.addEventListener("click", () => addLinesAndRun(button.textContent, parseScheduleLines(next.schedule)));
@@ -26,7 +26,7 @@ function showSteps() {
 // Uses the description's first sentence as the title. Without a description, the title stays the
 // test's name.
 function showTitleAndDescription() {
-  const [title, ...text] = splitIntoSentences(played.outline.text);
+  const [title, ...text] = splitIntoSentences(initialRunSettings.outline.text);
   if (title) element("title").textContent = document.title = title.replace(/\.$/, "");
   element("about").textContent = text.join(" ");
 }

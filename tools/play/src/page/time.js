@@ -1,6 +1,6 @@
 // Plays the run as an animation. `stage.now` is the time that is shown, on the same scale as the
 // event times in `plain`. It always matches the diagram's cursor.
-const stage = { now: 0, playing: false, last: 0 };
+const playbackState = { now: 0, playing: false, last: 0 };
 // Durations of the animation in milliseconds. One millisecond of the run (a message's usual delay)
 // is played in MESSAGE_HOP_MILLISECONDS, and any longer gap between events is played in
 // LONG_GAP_MILLISECONDS.
@@ -24,25 +24,25 @@ function animationMillisecondsBeforeEvent(at) {
 function timeAfterPlayback(moment, milliseconds) {
   let left = milliseconds;
   for (let at = firstEventAfter(moment); at < COUNT; at++) {
-    const before = plain[at - 1] ?? 0, gap = plain[at] - before || 1, whole = animationMillisecondsBeforeEvent(at);
-    const rest = (whole * (plain[at] - moment)) / gap;
-    if (rest > left) return moment + (left / whole) * gap;
-    left -= rest;
+    const previousEventTime = plain[at - 1] ?? 0, gap = plain[at] - previousEventTime || 1, whole = animationMillisecondsBeforeEvent(at);
+    const millisecondsToEvent = (whole * (plain[at] - moment)) / gap;
+    if (millisecondsToEvent > left) return moment + (left / whole) * gap;
+    left -= millisecondsToEvent;
     moment = plain[at];
   }
   return end.plain;
 }
 
 function goToMoment(moment) {
-  stage.now = Math.max(0, Math.min(end.plain, moment));
-  Object.assign(view, { cursor: positionOfTime(stage.now), selected: null, selectedMessage: null });
+  playbackState.now = Math.max(0, Math.min(end.plain, moment));
+  Object.assign(view, { cursor: positionOfTime(playbackState.now), selected: null, selectedMessage: null });
   const width = (view.width - GUTTER_WIDTH) / view.scale;
   if (view.cursor < view.left || view.cursor > view.left + width * 0.92) {
     view.left = view.cursor - width * 0.15;
     clampScrollPosition();
     redraw();
   }
-  element("moment").textContent = `At ${formatSeconds(stage.now)}`;
+  element("moment").textContent = `At ${formatSeconds(playbackState.now)}`;
   showCursor();
   showStage();
 }
@@ -57,32 +57,32 @@ document.addEventListener("drawn", showCursor);
 
 // Advances playback by one animation frame.
 function playAnimationFrame(time) {
-  if (!stage.playing) return;
-  const passed = Math.min(100, time - stage.last);
-  stage.last = time;
-  goToMoment(timeAfterPlayback(stage.now, passed));
-  if (stage.now >= end.plain) return setPlaying(false);
+  if (!playbackState.playing) return;
+  const elapsedMilliseconds = Math.min(100, time - playbackState.last);
+  playbackState.last = time;
+  goToMoment(timeAfterPlayback(playbackState.now, elapsedMilliseconds));
+  if (playbackState.now >= end.plain) return setPlaying(false);
   requestAnimationFrame(playAnimationFrame);
 }
 
 function setPlaying(playing) {
-  if (playing && stage.now >= end.plain) stage.now = 0;
-  stage.playing = playing;
+  if (playing && playbackState.now >= end.plain) playbackState.now = 0;
+  playbackState.playing = playing;
   element("play").textContent = playing ? "❚❚ stop" : "▶ play";
   if (!playing) return updateStatePanel();
   closeMenu();
-  stage.last = performance.now();
+  playbackState.last = performance.now();
   requestAnimationFrame(playAnimationFrame);
 }
 
 // Moving the diagram's cursor stops playback, and shows the servers at the cursor's time.
 document.addEventListener("moment", () => {
   if (view.cursor === null) return;
-  stage.playing = false;
+  playbackState.playing = false;
   element("play").textContent = "▶ play";
-  stage.now = view.selected === null ? timeAt(view.cursor) : plain[view.selected];
+  playbackState.now = view.selected === null ? timeAt(view.cursor) : plain[view.selected];
   showCursor();
   showStage();
 });
-element("play").addEventListener("click", () => setPlaying(!stage.playing));
-KEYBOARD_SHORTCUTS[" "] = () => setPlaying(!stage.playing);
+element("play").addEventListener("click", () => setPlaying(!playbackState.playing));
+KEYBOARD_SHORTCUTS[" "] = () => setPlaying(!playbackState.playing);

@@ -1,13 +1,13 @@
 // Returns the indexes of the messages that are visible in `range`. A slow message can start far
 // outside the view, so all earlier messages are checked too, which takes about a millisecond.
 function visibleMessages(range) {
-  const net = data.topics.indexOf("NET"), found = [];
-  if (!topicShown[net]) return found;
+  const netTopicIndex = data.topics.indexOf("NET"), found = [];
+  if (!topicShown[netTopicIndex]) return found;
   for (let m = 0; m < messages.send.length; m++) {
     if (positionOfEvent(messages.send[m]) > range.to) break;
     if (isFolded(messages.send[m])) continue;
-    const final = Math.max(messages.send[m], messages.deliver[m], messages.reply[m], messages.back[m], messages.lost[m]);
-    if (positionOfEvent(final) < range.from || !isVisible(messages.to[m])) continue;
+    const lastEventIndex = Math.max(messages.send[m], messages.deliver[m], messages.reply[m], messages.back[m], messages.lost[m]);
+    if (positionOfEvent(lastEventIndex) < range.from || !isVisible(messages.to[m])) continue;
     if (messages.from[m] >= 0 && !isVisible(messages.from[m])) continue;
     found.push(m);
   }
@@ -16,15 +16,15 @@ function visibleMessages(range) {
 
 function drawMessages(pen, visible, alpha) {
   arrowsDrawn = [];
-  const latest = new Map();
-  const pairs = Math.max(1, data.lanes.length * 3);
+  const lastArrowXByKind = new Map();
+  const estimatedLanePairCount = Math.max(1, data.lanes.length * 3);
   // If there are too many arrows, draw one per pair of lanes in each interval of this many pixels.
-  const bucket = visible.length > ARROWS_MAX ? Math.max(4, (view.width * pairs) / ARROWS_MAX) : 0;
+  const arrowSpacing = visible.length > ARROWS_MAX ? Math.max(4, (view.width * estimatedLanePairCount) / ARROWS_MAX) : 0;
   let drawn = 0;
   for (const m of visible) {
     const kind = (messages.from[m] + 1) * 4096 + messages.to[m] * 2 + (messages.lost[m] >= 0 ? 1 : 0), at = x(positionOfEvent(messages.send[m]));
-    if (bucket && at < (latest.get(kind) ?? -Infinity) + bucket) continue;
-    latest.set(kind, at);
+    if (arrowSpacing && at < (lastArrowXByKind.get(kind) ?? -Infinity) + arrowSpacing) continue;
+    lastArrowXByKind.set(kind, at);
     drawMessage(pen, m, alpha);
     drawn++;
   }
@@ -49,9 +49,9 @@ function drawMessage(pen, m, alpha) {
   const isUndeliverable = strings[messages.why[m]] === "undeliverable";
   pen.globalAlpha = chosen ? 1 : alpha * (isUndeliverable ? 0.4 : 1);
   const drawSegment = (style, x0, y0, x1, y1, isLost) => drawArrow(pen, { style, x0, y0, x1, y1, isLost, m, width: chosen ? 2.6 : 1.2 });
-  const sent = x(positionOfEvent(messages.send[m]));
-  if (deliver >= 0) drawSegment(colour, sent, from, x(positionOfEvent(deliver)), to, false);
-  else if (lost >= 0) drawLostRequest(drawSegment, colour, m, sent, from, to);
+  const sendX = x(positionOfEvent(messages.send[m]));
+  if (deliver >= 0) drawSegment(colour, sendX, from, x(positionOfEvent(deliver)), to, false);
+  else if (lost >= 0) drawLostRequest(drawSegment, colour, m, sendX, from, to);
   if (reply >= 0 && back >= 0) drawSegment(replyColour(m), x(positionOfEvent(reply)), to, x(positionOfEvent(back)), from, false);
   else if (lost >= 0 && deliver >= 0) {
     const left = x(positionOfEvent(reply >= 0 ? reply : lost));

@@ -4,9 +4,9 @@ const tip = element("tip");
 
 // Limits the scroll position so that the view stays within the run, apart from a small margin.
 function clampScrollPosition() {
-  const visible = (view.width - GUTTER_WIDTH) / view.scale, margin = visible * 0.06;
-  view.left = Math.max(-margin, Math.min(view.left, endPosition() + margin - visible));
-  if (visible >= endPosition() + 2 * margin) view.left = -margin;
+  const visibleDuration = (view.width - GUTTER_WIDTH) / view.scale, margin = visibleDuration * 0.06;
+  view.left = Math.max(-margin, Math.min(view.left, endPosition() + margin - visibleDuration));
+  if (visibleDuration >= endPosition() + 2 * margin) view.left = -margin;
 }
 
 function zoom(factor, at = GUTTER_WIDTH + (view.width - GUTTER_WIDTH) / 2) {
@@ -21,8 +21,8 @@ function zoom(factor, at = GUTTER_WIDTH + (view.width - GUTTER_WIDTH) / 2) {
 
 // Zoom around the selected moment if it is visible.
 function zoomAroundCursor(factor) {
-  const at = view.cursor === null ? -1 : x(view.cursor);
-  if (at > GUTTER_WIDTH && at < view.width) zoom(factor, at); else zoom(factor);
+  const cursorX = view.cursor === null ? -1 : x(view.cursor);
+  if (cursorX > GUTTER_WIDTH && cursorX < view.width) zoom(factor, cursorX); else zoom(factor);
 }
 
 function showRange(from, to) {
@@ -62,8 +62,8 @@ function setFold(fold) {
 // Returns the distance from the point (px, py) to a line segment.
 function distanceToSegment({ x0, y0, x1, y1 }, px, py) {
   const [dx, dy] = [x1 - x0, y1 - y0];
-  const share = Math.max(0, Math.min(1, ((px - x0) * dx + (py - y0) * dy) / (dx * dx + dy * dy || 1)));
-  return Math.hypot(px - x0 - share * dx, py - y0 - share * dy);
+  const fractionAlongSegment = Math.max(0, Math.min(1, ((px - x0) * dx + (py - y0) * dy) / (dx * dx + dy * dy || 1)));
+  return Math.hypot(px - x0 - fractionAlongSegment * dx, py - y0 - fractionAlongSegment * dy);
 }
 
 // Touch is less precise than a mouse, so it gets a larger hit area.
@@ -149,8 +149,8 @@ canvas.addEventListener("wheel", (event) => {
 // Centers the view on the point of the overview at which the user is pressing or dragging.
 function centerViewOnOverviewPointer(event) {
   if (!event.buttons) return;
-  const share = (event.clientX - overview.getBoundingClientRect().left - GUTTER_WIDTH) / (view.width - GUTTER_WIDTH);
-  view.left = share * endPosition() - (view.width - GUTTER_WIDTH) / view.scale / 2;
+  const fractionOfRun = (event.clientX - overview.getBoundingClientRect().left - GUTTER_WIDTH) / (view.width - GUTTER_WIDTH);
+  view.left = fractionOfRun * endPosition() - (view.width - GUTTER_WIDTH) / view.scale / 2;
   clampScrollPosition();
   redraw();
 }
@@ -196,11 +196,11 @@ let filtered = "";
 // Rebuilds the checkboxes that show or hide topics and lanes, if the run's topics or lanes have
 // changed.
 function updateFilterCheckboxes() {
-  const used = new Set(ev.topic), key = JSON.stringify([data.topics.filter((_, index) => used.has(index)), data.lanes.map(laneTitle)]);
+  const usedTopics = new Set(ev.topic), key = JSON.stringify([data.topics.filter((_, index) => usedTopics.has(index)), data.lanes.map(laneTitle)]);
   if (key === filtered) return;
   filtered = key;
   for (const name of ["topics", "servers"]) element(name).replaceChildren();
-  data.topics.forEach((topic, index) => { if (used.has(index)) addFilterCheckbox(element("topics"), topic, topicColour(topic), topicShown, index); });
+  data.topics.forEach((topic, index) => { if (usedTopics.has(index)) addFilterCheckbox(element("topics"), topic, topicColour(topic), topicShown, index); });
   data.lanes.forEach((lane, index) => {
     addFilterCheckbox(element("servers"), laneTitle(lane), "transparent", laneShown, index);
   });
@@ -215,8 +215,8 @@ function updatePageTitle() {
 
 // Shows the run's summary and its suspect events in the page's header.
 function updatePageHeader() {
-  const broken = data.broken.length ? ` · ${data.broken.length} unreadable lines of the trace are omitted, starting with line ${data.broken[0]}` : "";
-  element("summary").textContent = `seed ${data.seed} · ${data.clock} clock · ${COUNT} events · ${formatSeconds(end.plain)}${broken}`;
+  const unreadableLinesNote = data.broken.length ? ` · ${data.broken.length} unreadable lines of the trace are omitted, starting with line ${data.broken[0]}` : "";
+  element("summary").textContent = `seed ${data.seed} · ${data.clock} clock · ${COUNT} events · ${formatSeconds(end.plain)}${unreadableLinesNote}`;
   element("jump").hidden = data.failure === null;
   element("suspect").hidden = element("failure").hidden = !data.suspects.length;
   element("failure").textContent = data.suspects.map(({ at, why }) => `${why} (at ${formatSeconds(ev.t[at])})`).join("\n");
@@ -269,14 +269,14 @@ const EVENTS_SHOWN_BEFORE_WRONG_EVENT = 150;
 // Shows the first wrong event and the events just before it. The test may have failed much later.
 function showFirstWrongEvent() {
   // If most of the run only repeats itself, start with the repetitions folded.
-  const repeated = data.folds.reduce((sum, fold) => sum + plain[fold.to] - plain[fold.from], 0);
-  if (repeated > end.plain / 2) setFold(true);
-  const wrong = data.suspects.length ? data.suspects[0].at : data.failure;
-  let first = wrong;
+  const repeatedDuration = data.folds.reduce((sum, fold) => sum + plain[fold.to] - plain[fold.from], 0);
+  if (repeatedDuration > end.plain / 2) setFold(true);
+  const firstWrongEvent = data.suspects.length ? data.suspects[0].at : data.failure;
+  let first = firstWrongEvent;
   for (let words = 0; first > 0 && words < EVENTS_SHOWN_BEFORE_WRONG_EVENT; first--) if (!isFolded(first)) words++;
-  const from = positionOfEvent(first), to = positionOfEvent(wrong);
+  const from = positionOfEvent(first), to = positionOfEvent(firstWrongEvent);
   showRange(from - (to - from) * 0.03, to + (to - from) * 0.06 + CLOCK_TICK_MICROS);
-  selectEvent(wrong);
+  selectEvent(firstWrongEvent);
 }
 
 // Loads the run from the page, and sets up the initial view.

@@ -46,8 +46,8 @@ const termColour = (term, alpha = 1) => `hsla(${(term * 137.508 + 200) % 360}, 6
 function layOutLanes() {
   const count = laneShown.filter(Boolean).length || 1;
   // A page that embeds the diagram sets the height that is available for all lanes.
-  const room = Number(document.body.dataset.room ?? 580);
-  const pixelHeight = Math.max(room < 580 ? 18 : 30, Math.min(120, Math.floor(room / count)));
+  const availableHeight = Number(document.body.dataset.room ?? 580);
+  const pixelHeight = Math.max(availableHeight < 580 ? 18 : 30, Math.min(120, Math.floor(availableHeight / count)));
   let top = AXIS_HEIGHT, group = null;
   data.lanes.forEach((lane, at) => {
     if (laneShown[at] && group !== null && lane.group !== group) top += 12;
@@ -91,7 +91,7 @@ function redraw() {
 }
 
 function draw() {
-  const begin = performance.now();
+  const startTime = performance.now();
   const pen = resizeCanvasAndGetContext(canvas, view.width, view.height);
   const range = { from: view.left, to: view.left + (view.width - GUTTER_WIDTH) / view.scale };
   pen.save();
@@ -101,10 +101,10 @@ function draw() {
   terms = [];
   drawLanes(pen);
   drawAxis(pen, range);
-  const list = visibleMessages(range), isCrowded = list.length > FAINT_ARROWS_THRESHOLD;
+  const messagesInView = visibleMessages(range), isCrowded = messagesInView.length > FAINT_ARROWS_THRESHOLD;
   // When the view is crowded, leaders' bars matter more than the ends of arrows.
   if (!isCrowded) drawSpans(pen, range);
-  const arrows = drawMessages(pen, list, isCrowded ? 0.28 : 1);
+  const arrows = drawMessages(pen, messagesInView, isCrowded ? 0.28 : 1);
   if (isCrowded) drawSpans(pen, range);
   drawOperations(pen, range);
   drawFolds(pen, range);
@@ -116,7 +116,7 @@ function draw() {
   pen.restore();
   drawGutter(pen);
   drawOverview(range);
-  updateStatusLine(arrows, marks, performance.now() - begin);
+  updateStatusLine(arrows, marks, performance.now() - startTime);
   document.dispatchEvent(new Event("drawn"));
 }
 
@@ -144,9 +144,9 @@ function drawLanes(pen) {
 
 // Returns the distance between two ticks of the time axis, in microseconds.
 function tickStep() {
-  const wanted = 110 / view.scale;
-  const power = 10 ** Math.floor(Math.log10(wanted));
-  return [1, 2, 5, 10].map((factor) => factor * power).find((step) => step >= wanted);
+  const stepMin = 110 / view.scale;
+  const power = 10 ** Math.floor(Math.log10(stepMin));
+  return [1, 2, 5, 10].map((factor) => factor * power).find((step) => step >= stepMin);
 }
 
 function drawAxis(pen, range) {
@@ -203,13 +203,13 @@ function drawOperations(pen, range) {
   barsDrawn = [];
   const lane = data.lanes.findIndex((other) => other.kind === "clients");
   if (!isVisible(lane) || !topicShown[data.topics.indexOf("CLIENT")]) return;
-  const busy = new Float64Array(OPERATION_ROWS_MAX).fill(-1);
+  const rowRightEdges = new Float64Array(OPERATION_ROWS_MAX).fill(-1);
   operations.forEach((operation, at) => {
     const [from, to] = [positionOfEvent(operation.from), operation.to === null ? endPosition() : positionOfEvent(operation.to)];
-    if (to < range.from || from > range.to || x(to) < busy[rowOf[at]]) return;
+    if (to < range.from || from > range.to || x(to) < rowRightEdges[rowOf[at]]) return;
     const left = Math.max(x(from), GUTTER_WIDTH - 9), width = Math.max(1.5, Math.min(x(to), view.width + 9) - left);
     const top = laneTop[lane] + 7 + rowOf[at] * 11;
-    busy[rowOf[at]] = left + width + 0.5;
+    rowRightEdges[rowOf[at]] = left + width + 0.5;
     pen.fillStyle = colours.client;
     pen.fillRect(left, top, width - 0.7, 9);
     if (width > 60) { pen.font = FONT_TINY; drawTextInsideBar(pen, strings[operation.text], left, width, top + 4.5); }
@@ -225,11 +225,11 @@ function drawMarks(pen, range) {
   let visible = 0, drawn = 0;
   data.lanes.forEach((_, lane) => {
     if (!laneShown[lane]) return;
-    const chosen = [];
-    visible += chooseMarks(lane, range, chosen);
-    drawn += chosen.length;
-    chosen.forEach((at) => drawMark(pen, at));
-    if (chosen.length <= CAPTIONS_MAX && data.lanes[lane].kind !== "clients" && laneHeight[lane] >= 24) drawCaptions(pen, lane, chosen);
+    const markedEvents = [];
+    visible += chooseMarks(lane, range, markedEvents);
+    drawn += markedEvents.length;
+    markedEvents.forEach((at) => drawMark(pen, at));
+    if (markedEvents.length <= CAPTIONS_MAX && data.lanes[lane].kind !== "clients" && laneHeight[lane] >= 24) drawCaptions(pen, lane, markedEvents);
   });
   return { drawn, visible };
 }
@@ -240,18 +240,18 @@ const markPriority = (at) => (suspectAt.has(at) ? TOPICS_BY_PRIORITY.length : ra
 // Adds the events of a lane that get a mark to `chosen`. Returns the number of the lane's events in
 // view.
 function chooseMarks(lane, range, chosen) {
-  const list = shown[lane], column = positions();
+  const laneEvents = shown[lane], column = positions();
   let visible = 0, cell = -1;
   // When zoomed out, show only the important events.
-  const isCrowded = list.length * Math.min(1, (range.to - range.from) / endPosition()) > view.width;
-  const first = firstIndexWhereFalse(list.length, (at) => column[list[at]] < range.from);
-  for (let at = first; at < list.length && column[list[at]] <= range.to; at++) {
-    const event = list[at];
+  const isCrowded = laneEvents.length * Math.min(1, (range.to - range.from) / endPosition()) > view.width;
+  const first = firstIndexWhereFalse(laneEvents.length, (at) => column[laneEvents[at]] < range.from);
+  for (let at = first; at < laneEvents.length && column[laneEvents[at]] <= range.to; at++) {
+    const event = laneEvents[at];
     if (!topicShown[ev.topic[event]] || isFolded(event)) continue;
     visible++;
     if (isCrowded && markPriority(event) < CROWDED_VIEW_PRIORITY_MIN) continue;
-    const here = Math.floor(x(column[event]) / MARK_SIZE);
-    if (here !== cell) { chosen.push(event); cell = here; }
+    const eventCell = Math.floor(x(column[event]) / MARK_SIZE);
+    if (eventCell !== cell) { chosen.push(event); cell = eventCell; }
     else if (markPriority(event) >= markPriority(chosen[chosen.length - 1])) chosen[chosen.length - 1] = event;
   }
   return visible;
@@ -295,14 +295,14 @@ function drawEventsAcrossAllLanes(pen, range) {
   for (const at of whole) {
     const position = positionOfEvent(at);
     if (position < range.from || position > range.to || !topicShown[ev.topic[at]] || isFolded(at)) continue;
-    const failed = at === data.failure, left = x(position);
-    if (!failed && left < latest + 2) continue;
+    const isFailureEvent = at === data.failure, left = x(position);
+    if (!isFailureEvent && left < latest + 2) continue;
     latest = left;
-    pen.fillStyle = failed ? colours.lost : topicColour(topicOf(at));
-    pen.fillRect(left - (failed ? 1.5 : 0.5), 20, failed ? 3 : 1, view.height);
+    pen.fillStyle = isFailureEvent ? colours.lost : topicColour(topicOf(at));
+    pen.fillRect(left - (isFailureEvent ? 1.5 : 0.5), 20, isFailureEvent ? 3 : 1, view.height);
     marksDrawn.push({ x: left, y: 28, at });
     const text = strings[ev.label[at]], pixelWidth = pen.measureText(text).width, from = Math.min(left + 5, view.width - pixelWidth - 6);
-    if (from < free && !failed) continue;
+    if (from < free && !isFailureEvent) continue;
     pen.textAlign = "left";
     pen.fillText(text, from, 28);
     free = from + pixelWidth + 12;
@@ -358,21 +358,21 @@ function drawGutter(pen) {
 // Draws the overview of the whole run: the leaders, the events, and the visible range.
 function drawOverview(range) {
   const pen = resizeCanvasAndGetContext(overview, view.width, OVERVIEW_HEIGHT), pixelWidth = view.width - GUTTER_WIDTH, all = endPosition();
-  const at = (position) => GUTTER_WIDTH + (position / all) * pixelWidth;
+  const overviewX = (position) => GUTTER_WIDTH + (position / all) * pixelWidth;
   const servers = data.lanes.map((lane, index) => index).filter((index) => data.lanes[index].kind === "server");
   const pixelHeight = (OVERVIEW_HEIGHT - 8) / Math.max(1, servers.length);
   for (const span of spans) {
     if (span.kind === "candidate" || span.kind === "cut") continue;
     const [from, to] = [positionOfEvent(span.from), span.to === null ? all : positionOfEvent(span.to)];
     pen.fillStyle = span.kind === "leader" ? termColour(span.term) : colours.down;
-    pen.fillRect(at(from), 4 + servers.indexOf(span.lane) * pixelHeight, Math.max(1, at(to) - at(from)), Math.max(1, pixelHeight - 1));
+    pen.fillRect(overviewX(from), 4 + servers.indexOf(span.lane) * pixelHeight, Math.max(1, overviewX(to) - overviewX(from)), Math.max(1, pixelHeight - 1));
   }
   pen.fillStyle = colours.lost;
-  for (const suspect of data.suspects) pen.fillRect(at(positionOfEvent(suspect.at)) - 1.5, 0, 3, OVERVIEW_HEIGHT);
+  for (const suspect of data.suspects) pen.fillRect(overviewX(positionOfEvent(suspect.at)) - 1.5, 0, 3, OVERVIEW_HEIGHT);
   pen.strokeStyle = colours.ink;
   pen.lineWidth = 1.5;
-  const left = Math.max(GUTTER_WIDTH, at(range.from));
-  pen.strokeRect(left, 1, Math.max(3, Math.min(view.width - 1, at(range.to)) - left), OVERVIEW_HEIGHT - 2);
+  const left = Math.max(GUTTER_WIDTH, overviewX(range.from));
+  pen.strokeRect(left, 1, Math.max(3, Math.min(view.width - 1, overviewX(range.to)) - left), OVERVIEW_HEIGHT - 2);
   pen.fillStyle = colours.soft;
   pen.textAlign = "right";
   pen.fillText("whole run", GUTTER_WIDTH - 10, OVERVIEW_HEIGHT / 2, GUTTER_WIDTH - 14);

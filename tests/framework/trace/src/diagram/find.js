@@ -21,10 +21,10 @@ function selectNextEvent(direction, isGoal = isNavigationStop) {
 // Like `selectNextEvent`, but continues from the other end of the run if it finds no event.
 function stepWithWraparound(direction, isGoal) {
   if (selectNextEvent(direction, isGoal)) return true;
-  const here = { selected: view.selected, cursor: view.cursor };
+  const previousSelection = { selected: view.selected, cursor: view.cursor };
   Object.assign(view, { selected: direction > 0 ? -1 : COUNT, cursor: null });
   if (selectNextEvent(direction, isGoal)) return true;
-  Object.assign(view, here);
+  Object.assign(view, previousSelection);
   return false;
 }
 
@@ -36,8 +36,8 @@ const showFailure = () => { if (data.failure !== null) goToEvent(data.failure); 
 // all servers again.
 function restrictNavigationToNextServer(direction) {
   const lanes = data.lanes.map((_, lane) => lane).filter((lane) => laneShown[lane] && data.lanes[lane].kind === "server");
-  const places = [null, ...lanes];
-  view.lane = places[(places.indexOf(view.lane) + direction + places.length) % places.length];
+  const laneChoices = [null, ...lanes];
+  view.lane = laneChoices[(laneChoices.indexOf(view.lane) + direction + laneChoices.length) % laneChoices.length];
   updateStatePanel();
   redraw();
 }
@@ -47,10 +47,10 @@ const searchableTextsOf = (at) => [data.lanes[ev.lane[at]]?.name ?? "", topicOf(
 // Selects the next event that contains the text of the search box. `line 123` selects that line of
 // the trace.
 function search(direction) {
-  const wanted = element("search").value.trim().toLowerCase(), line = /^line (\d+)$/.exec(wanted);
-  if (!wanted) return;
+  const searchText = element("search").value.trim().toLowerCase(), line = /^line (\d+)$/.exec(searchText);
+  if (!searchText) return;
   const isFound = line ? (at) => ev.line[at] === Number(line[1])
-    : (at) => !isHop[at] && searchableTextsOf(at).some((text) => text.toLowerCase().includes(wanted));
+    : (at) => !isHop[at] && searchableTextsOf(at).some((text) => text.toLowerCase().includes(searchText));
   const found = stepWithWraparound(direction, isFound);
   element("search").classList.toggle("missing", !found);
 }

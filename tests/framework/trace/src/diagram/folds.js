@@ -30,8 +30,8 @@ function linesThatFit(pen, text, room) {
   if (room < 50) return room > 8 ? ["⋮"] : [];
   const lines = [""];
   for (const word of text.split(" ").flatMap((word) => piecesThatFit(pen, word, room))) {
-    const longer = `${lines.at(-1)} ${word}`.trim();
-    if (pen.measureText(longer).width <= room) lines[lines.length - 1] = longer; else lines.push(word);
+    const extendedLine = `${lines.at(-1)} ${word}`.trim();
+    if (pen.measureText(extendedLine).width <= room) lines[lines.length - 1] = extendedLine; else lines.push(word);
   }
   return lines;
 }
@@ -40,8 +40,8 @@ function linesThatFit(pen, text, room) {
 function piecesThatFit(pen, word, room) {
   const pieces = [""];
   for (const letter of word) {
-    const longer = pieces.at(-1) + letter;
-    if (pen.measureText(longer).width <= room) pieces[pieces.length - 1] = longer; else pieces.push(letter);
+    const extendedPiece = pieces.at(-1) + letter;
+    if (pen.measureText(extendedPiece).width <= room) pieces[pieces.length - 1] = extendedPiece; else pieces.push(letter);
   }
   return pieces;
 }

@@ -117,8 +117,8 @@ function spreadSimultaneousEvents(times) {
   const positions = Float64Array.from(times);
   for (let first = 0, next; first < times.length; first = next) {
     for (next = first + 1; next < times.length && times[next] === times[first];) next++;
-    const room = Math.min(CLOCK_TICK_MICROS, next < times.length ? times[next] - times[first] : CLOCK_TICK_MICROS);
-    for (let at = first; at < next; at++) positions[at] += ((at - first) * room) / (next - first);
+    const spreadMicros = Math.min(CLOCK_TICK_MICROS, next < times.length ? times[next] - times[first] : CLOCK_TICK_MICROS);
+    for (let at = first; at < next; at++) positions[at] += ((at - first) * spreadMicros) / (next - first);
   }
   return positions;
 }
@@ -129,8 +129,8 @@ function computeFoldedPositions(positions) {
   for (let at = 1; at < positions.length; at++) {
     const fold = data.folds[foldOf[at]], pause = positions[at] - positions[at - 1];
     // A fold spans from the event before it to its last event.
-    const share = fold && FOLDED_REPETITION_MICROS / (positions[fold.to] - positions[Math.max(0, fold.from - 1)] || 1);
-    result[at] = result[at - 1] + (fold ? pause * share : Math.min(FOLDED_PAUSE_MICROS, pause));
+    const foldScale = fold && FOLDED_REPETITION_MICROS / (positions[fold.to] - positions[Math.max(0, fold.from - 1)] || 1);
+    result[at] = result[at - 1] + (fold ? pause * foldScale : Math.min(FOLDED_PAUSE_MICROS, pause));
   }
   return result;
 }
@@ -140,8 +140,8 @@ function computeFoldedPositions(positions) {
 function firstIndexWhereFalse(count, isBefore) {
   let [low, high] = [0, count];
   while (low < high) {
-    const half = (low + high) >> 1;
-    if (isBefore(half)) low = half + 1; else high = half;
+    const middle = (low + high) >> 1;
+    if (isBefore(middle)) low = middle + 1; else high = middle;
   }
   return low;
 }
@@ -155,11 +155,11 @@ function flagMessageSteps() {
   for (const column of [messages.send, messages.deliver, messages.reply, messages.back, messages.lost]) {
     for (const at of column) if (at >= 0) result[at] = 1;
   }
-  const net = data.topics.indexOf("NET");
+  const netTopicIndex = data.topics.indexOf("NET");
   // Also flag the steps of a message whose send event is missing, because they have no lane to be
   // drawn on.
   for (let at = 0; at < COUNT; at++) {
-    if (ev.topic[at] === net && ev.lane[at] < 0 && !/^partition|^link/.test(strings[ev.name[at]])) result[at] = 1;
+    if (ev.topic[at] === netTopicIndex && ev.lane[at] < 0 && !/^partition|^link/.test(strings[ev.name[at]])) result[at] = 1;
   }
   return result;
 }
@@ -176,12 +176,12 @@ const OPERATION_ROWS_MAX = 6;
 // Returns a row number for each client operation, so that overlapping operations get separate rows
 // while rows are free.
 function assignOperationRows() {
-  const until = [];
+  const rowEnds = [];
   return operations.map((operation) => {
     const [from, to] = [plain[operation.from], operation.to === null ? Infinity : plain[operation.to]];
-    const free = until.findIndex((last) => last <= from);
-    const row = free >= 0 ? free : Math.min(until.length, OPERATION_ROWS_MAX - 1);
-    until[row] = to;
+    const freeRow = rowEnds.findIndex((last) => last <= from);
+    const row = freeRow >= 0 ? freeRow : Math.min(rowEnds.length, OPERATION_ROWS_MAX - 1);
+    rowEnds[row] = to;
     return row;
   });
 }
@@ -206,15 +206,15 @@ function timeAt(position) {
   const column = positions(), next = lowerBound(column, position);
   if (next === 0) return plain[0] ?? 0;
   if (next === COUNT) return plain[COUNT - 1] + position - column[COUNT - 1];
-  const share = (position - column[next - 1]) / (column[next] - column[next - 1] || 1);
-  return plain[next - 1] + share * (plain[next] - plain[next - 1]);
+  const fractionOfGap = (position - column[next - 1]) / (column[next] - column[next - 1] || 1);
+  return plain[next - 1] + fractionOfGap * (plain[next] - plain[next - 1]);
 }
 // Converts a time to a position on the axis.
 function positionOfTime(time) {
   const next = lowerBound(plain, time);
   if (next === 0 || next === COUNT) return next === 0 ? 0 : positionOfEvent(COUNT - 1) + time - plain[COUNT - 1];
-  const share = (time - plain[next - 1]) / (plain[next] - plain[next - 1] || 1);
-  return positionOfEvent(next - 1) + share * (positionOfEvent(next) - positionOfEvent(next - 1));
+  const fractionOfInterval = (time - plain[next - 1]) / (plain[next] - plain[next - 1] || 1);
+  return positionOfEvent(next - 1) + fractionOfInterval * (positionOfEvent(next) - positionOfEvent(next - 1));
 }
 const formatSeconds = (time, digits = 3) => `${(time / 1e6).toFixed(digits)} s`;
 const topicOf = (at) => data.topics[ev.topic[at]];

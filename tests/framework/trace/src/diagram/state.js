@@ -3,9 +3,9 @@
 // Returns the state that the server in this lane last reported at or before `position`, or null if
 // it has reported none.
 function stateAt(lane, position) {
-  const list = stated[lane], column = positions();
-  const next = firstIndexWhereFalse(list.length, (at) => column[list[at]] <= position);
-  return next ? data.states[ev.state[list[next - 1]]] : null;
+  const eventsWithState = stated[lane], column = positions();
+  const next = firstIndexWhereFalse(eventsWithState.length, (at) => column[eventsWithState[at]] <= position);
+  return next ? data.states[ev.state[eventsWithState[next - 1]]] : null;
 }
 
 // Returns whether the lane has a span of this kind, such as "down", at `position`.
@@ -58,29 +58,29 @@ function createTextElement(name, text) {
 
 // Describes each step of a message.
 function messageLines(m) {
-  const name = (lane) => (lane >= 0 ? data.lanes[lane].name : "?");
+  const laneName = (lane) => (lane >= 0 ? data.lanes[lane].name : "?");
   /** @type {[string, number[]][]} */
   const messageSteps = [["sent", messages.send], ["delivered", messages.deliver], ["answered", messages.reply], ["returned", messages.back],
     [`LOST (${strings[messages.why[m]]}); reported to the caller`, messages.lost]];
   const times = messageSteps.filter(([, column]) => column[m] >= 0).map(([word, column]) => `${word} at ${formatSeconds(ev.t[column[m]])}`);
   const answer = strings[messages.answer[m]] && `answer: ${strings[messages.answer[m]]}`;
-  return [`${name(messages.from[m])} → ${name(messages.to[m])}: ${strings[messages.method[m]]}`, strings[messages.says[m]], answer,
+  return [`${laneName(messages.from[m])} → ${laneName(messages.to[m])}: ${strings[messages.method[m]]}`, strings[messages.says[m]], answer,
     `${messages.bytes[m]} bytes`, ...times].filter(Boolean);
 }
 
 function eventLines(at) {
-  const lane = ev.lane[at] >= 0 ? `${data.lanes[ev.lane[at]].name}: ` : "";
+  const lanePrefix = ev.lane[at] >= 0 ? `${data.lanes[ev.lane[at]].name}: ` : "";
   const detail = strings[ev.detail[at]].split("\n").filter(Boolean);
   const source = `${formatSeconds(ev.t[at])} · ${topicOf(at)} · ${strings[ev.name[at]]} · line ${ev.line[at]}`;
-  const wrong = suspectAt.has(at) && at !== data.failure ? [`WRONG HERE: ${suspectAt.get(at)}`] : [];
-  return [`${lane}${strings[ev.label[at]]}`, ...wrong, source, ...detail];
+  const errorLines = suspectAt.has(at) && at !== data.failure ? [`WRONG HERE: ${suspectAt.get(at)}`] : [];
+  return [`${lanePrefix}${strings[ev.label[at]]}`, ...errorLines, source, ...detail];
 }
 
 function operationLines(index) {
   const operation = operations[index];
-  const ended = operation.to === null ? "not answered" : `answered at ${formatSeconds(ev.t[operation.to])}`;
+  const answerTimeText = operation.to === null ? "not answered" : `answered at ${formatSeconds(ev.t[operation.to])}`;
   const output = operation.to === null ? [] : strings[ev.detail[operation.to]].split("\n").filter((text) => text.startsWith("output"));
-  return [`${strings[operation.client]}: ${strings[operation.text]}`, `called at ${formatSeconds(ev.t[operation.from])}, ${ended}`,
+  return [`${strings[operation.client]}: ${strings[operation.text]}`, `called at ${formatSeconds(ev.t[operation.from])}, ${answerTimeText}`,
     ...strings[ev.detail[operation.from]].split("\n").filter((text) => text.startsWith("value")), ...output];
 }
 

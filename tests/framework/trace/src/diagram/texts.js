@@ -18,8 +18,8 @@ function drawTerms(pen) {
 function drawTextInsideBar(pen, text, left, width, y) {
   pen.fillStyle = colours.ink;
   pen.textAlign = "left";
-  const at = Math.max(left, GUTTER_WIDTH) + 5;
-  if (at + pen.measureText(text).width < left + width) pen.fillText(text, at, y + 0.5);
+  const textX = Math.max(left, GUTTER_WIDTH) + 5;
+  if (textX + pen.measureText(text).width < left + width) pen.fillText(text, textX, y + 0.5);
 }
 
 // Draws the labels of a lane's marks, the most important first. Marks whose labels do not fit get
@@ -27,9 +27,9 @@ function drawTextInsideBar(pen, text, left, width, y) {
 function drawCaptions(pen, lane, chosen) {
   pen.font = FONT_SMALL;
   pen.textAlign = "left";
-  const lines = laneHeight[lane] > 76 ? [-16, -29, 17, 30] : laneHeight[lane] > 44 ? [-14, 15] : [-11];
+  const rowOffsets = laneHeight[lane] > 76 ? [-16, -29, 17, 30] : laneHeight[lane] > 44 ? [-14, 15] : [-11];
   // Keep labels out of folded periods, which have their own text.
-  const taken = lines.map(() => foldsDrawn.map(({ left, right }) => [left, right]));
+  const occupiedSpansByRow = rowOffsets.map(() => foldsDrawn.map(({ left, right }) => [left, right]));
   const priorityMin = chosen.length > CAPTIONS_MAX / 3 ? TOPICS_BY_PRIORITY.indexOf("SHARD") : 0;
   const eventsToLabel = chosen.filter((at) => rank[ev.topic[at]] >= priorityMin);
   for (const at of eventsToLabel.sort((one, other) => rank[ev.topic[other]] - rank[ev.topic[one]])) {
@@ -38,11 +38,11 @@ function drawCaptions(pen, lane, chosen) {
     // view.
     const starts = [mark < view.width ? Math.min(mark, view.width - pixelWidth - 5) : mark, mark + 6 - pixelWidth];
     const isFree = (left, spans) => left > GUTTER_WIDTH - pixelWidth && spans.every(([from, to]) => left + pixelWidth + 5 < from || left - 5 > to);
-    const left = starts.find((start) => taken.some((spans) => isFree(start, spans)));
+    const left = starts.find((start) => occupiedSpansByRow.some((spans) => isFree(start, spans)));
     if (left === undefined) continue;
-    const row = taken.findIndex((spans) => isFree(left, spans));
-    taken[row].push([left, left + pixelWidth]);
-    drawMarkCaption(pen, text, left, left + pixelWidth, laneCentreY(lane) + lines[row], topicColour(topicOf(at)));
+    const row = occupiedSpansByRow.findIndex((spans) => isFree(left, spans));
+    occupiedSpansByRow[row].push([left, left + pixelWidth]);
+    drawMarkCaption(pen, text, left, left + pixelWidth, laneCentreY(lane) + rowOffsets[row], topicColour(topicOf(at)));
   }
   pen.font = FONT;
 }
