@@ -7,7 +7,7 @@ use super::stage::PlayPage;
 /// the page currently shows.
 fn server_property_expression(server: &str, what: &str) -> String {
     format!(
-        "serverStateAt(data.lanes.findIndex((lane) => lane.name === '{server}'), stage.now).{what}"
+        "serverStateAt(data.lanes.findIndex((lane) => lane.name === '{server}'), playbackState.now).{what}"
     )
 }
 

@@ -141,16 +141,16 @@ impl PlayPage {
     /// the schedule.
     #[track_caller]
     pub fn click_menu_item(&mut self, selector: &str, end: &str) {
-        let tries = self.visit.evaluate("tries.length");
+        let tries = self.visit.evaluate("triedSchedules.length");
         self.visit.click(selector);
         // Wait for the menu. A page that was saved as a file opens it only after looking up the
         // recorded runs that it contains.
         self.visit.wait_for("!acts.hidden");
         self.visit.click(&format!("#acts button[title$={}]", json!(end)));
-        self.visit.wait_for(&format!("tries.length > {tries}"));
+        self.visit.wait_for(&format!("triedSchedules.length > {tries}"));
         self.assert_no_errors();
         assert!(
-            !self.is_true("answer.never.includes(lastItem(order.lines).text)"),
+            !self.is_true("answer.never.includes(lastItem(runRequest.lines).text)"),
             "the fault was chosen in the menu, but the run never reached it"
         );
     }

@@ -17,7 +17,7 @@ const annotationRows = data.annotations.length ? 1 + Math.max(...rowOfAnnotation
 const LANES_TOP = AXIS + (annotationRows ? annotationRows * 24 + 16 : 8);
 const chartHeight = LANES_TOP + clients.length * LANE + 6;
 const axisEnd = data.stamps.length;
-const PART_COUNT = data.parts.length;
+const ALL_PARTS = data.parts.length;
 const isTimed = data.micros.length > 0;
 // Formats an axis position as seconds on the run's clock if that is known, else as a timestamp.
 const formatTime = (position) => (isTimed ? `${(data.micros[position] / 1e6).toFixed(3)} s` : data.stamps[position]);
@@ -45,9 +45,9 @@ function assignAnnotationRows(annotations) {
 const x = (position) => GUTTER_WIDTH + (position - view.left) * view.scale;
 const laneTop = (client) => LANES_TOP + laneOf.get(client) * LANE + (LANE - BOX) / 2;
 // Returns whether the operation belongs to the selected part of the history.
-const isDrawn = (op) => view.part === PART_COUNT || op.part === view.part;
+const isDrawn = (op) => view.part === ALL_PARTS || op.part === view.part;
 const drawnOrders = () =>
-  view.part === PART_COUNT ? data.parts.map((part) => part.orders[0]) : [data.parts[view.part]?.orders[view.order]].filter(Boolean);
+  view.part === ALL_PARTS ? data.parts.map((part) => part.orders[0]) : [data.parts[view.part]?.orders[view.order]].filter(Boolean);
 
 function readColours() {
   const style = getComputedStyle(document.documentElement);
@@ -351,13 +351,13 @@ const createOption = (text, value) => Object.assign(document.createElement("opti
 function fillPartSelector() {
   const describe = (part) => `${partLabel(part)}: ${part.verdict}, ${part.size} operations`;
   data.parts.forEach((part, index) => element("part").append(createOption(describe(part), index)));
-  if (PART_COUNT > 1) element("part").append(createOption(`all ${PART_COUNT} parts`, PART_COUNT));
+  if (ALL_PARTS > 1) element("part").append(createOption(`all ${ALL_PARTS} parts`, ALL_PARTS));
 }
 
 function choosePart(part) {
   view.part = part;
   element("part").value = part;
-  const orders = part === PART_COUNT ? [] : data.parts[part]?.orders ?? [];
+  const orders = part === ALL_PARTS ? [] : data.parts[part]?.orders ?? [];
   const describe = (order, at) => `${at ? `alternative ${at}` : "best"}: ${order.operations.length} placed`;
   element("order").replaceChildren(...orders.map((order, at) => createOption(describe(order, at), at)));
   element("order").disabled = orders.length < 2;

@@ -243,7 +243,7 @@ function fillHeader() {
   element("replay").hidden = !data.replay;
   element("replay").querySelector("code").textContent = data.replay;
   const undecidedPartCount = data.parts.filter((part) => part.verdict === "unknown").length;
-  element("summary").textContent = `${formatCount(data.operations.length, "operation")} of ${formatCount(clients.length, "client")} in ${formatCount(PART_COUNT, "part")}, `
+  element("summary").textContent = `${formatCount(data.operations.length, "operation")} of ${formatCount(clients.length, "client")} in ${formatCount(ALL_PARTS, "part")}, `
     + `${formatCount(data.states, "state")} explored${undecidedPartCount ? `, ${formatCount(undecidedPartCount, "part")} not decided when the search ended` : ""}`;
 }
 

@@ -44,10 +44,10 @@ fn a_saved_page_combines_two_faults_without_a_server() {
     stage.click_until("#next", "document.querySelector('.server.leader')");
     stage.click_server_menu_item(&leader, ": crash");
     let both = stage.visit.evaluate(ALL_EVENTS_EXPRESSION);
-    let schedule = stage.visit.evaluate("formatScheduleLines(order.lines)");
+    let schedule = stage.visit.evaluate("formatScheduleLines(runRequest.lines)");
     assert_eq!(schedule.as_str().map(|text| text.lines().count()), Some(2), "{schedule}");
     stage.visit.click("#undo");
-    stage.visit.wait_for("current === 2 && order.lines.length === 1");
+    stage.visit.wait_for("current === 2 && runRequest.lines.length === 1");
     stage.assert_no_errors();
 
     let by_hand = folder.path().join("by-hand.schedule");
@@ -75,7 +75,7 @@ fn a_saved_page_opens_from_disk() {
         stage.navigate_to(&format!("file://{}", file.display()));
         assert_eq!(stage.leader_name(), leader);
         assert!(stage.is_true(
-            "order.lines.length === 3 && !document.querySelector('#lines input:enabled')"
+            "runRequest.lines.length === 3 && !document.querySelector('#lines input:enabled')"
         ));
         stage.visit.click(".server.leader");
         stage.visit.wait_for("!acts.hidden");
@@ -115,7 +115,7 @@ fn figure_8_ends_with_the_documented_logs() {
         stage.navigate_to(&format!("file://{}", file.display()));
         for (done, choice) in choices.iter().enumerate() {
             stage.visit.click(&format!("#choices button:nth-child({choice})"));
-            stage.visit.wait_for(&format!("tries.length === {}", done + 2));
+            stage.visit.wait_for(&format!("triedSchedules.length === {}", done + 2));
         }
         assert_eq!(stage.visit.evaluate(logs), expected, "{choices:?}");
     }

@@ -13,7 +13,9 @@ fn the_page_works_with_touch_alone() {
     stage.visit.tap(".server.leader");
     stage.visit.wait_for("!acts.hidden");
     stage.visit.tap("#acts button");
-    stage.visit.wait_for("tries.length === 2 && lastItem(order.lines).text.endsWith(': crash')");
+    stage.visit.wait_for(
+        "triedSchedules.length === 2 && lastItem(runRequest.lines).text.endsWith(': crash')",
+    );
     stage.visit.tap("#undo");
     stage.visit.wait_for("current === 0");
 

@@ -98,7 +98,7 @@ fn inject_and_undo_faults(stage: &mut PlayPage, part: &str) {
     stage.step_until(&format!("document.querySelector(`[data-server='{leader}'].down`)"));
     let group = format!("data.lanes.find((lane) => lane.name === '{leader}').group");
     stage.click_until("#election", &format!(
-        "data.lanes.some((lane, at) => lane.group === {group} && lane.kind === 'server' && serverStateAt(at, stage.now).role === 'leader')"
+        "data.lanes.some((lane, at) => lane.group === {group} && lane.kind === 'server' && serverStateAt(at, playbackState.now).role === 'leader')"
     ));
     stage.visit.click("#undo");
     stage.visit.wait_for("current === 1");
@@ -111,7 +111,7 @@ fn inject_and_undo_faults(stage: &mut PlayPage, part: &str) {
     stage.visit.wait_for("current === 0");
     stage.click_server_menu_item(&leader, ": cut");
     assert_eq!(
-        stage.visit.evaluate("tries.map((one) => one.parent).join()"),
+        stage.visit.evaluate("triedSchedules.map((one) => one.parent).join()"),
         "-1,0,1,0",
         "{part}: another branch"
     );
@@ -138,7 +138,9 @@ fn a_failed_run_shows_its_cause() {
     let served = PlayServer::new(&["TestFixtureNoMajority3A", "--seed=1"]);
     let Some(mut stage) = PlayPage::open(&served) else { return };
     assert_eq!(stage.text("#outcome"), "✕ test took longer than 120 seconds");
-    assert!(stage.is_true("strings[ev.name[firstEventAfter(stage.now) - 1]] === 'failure'"));
+    assert!(
+        stage.is_true("strings[ev.name[firstEventAfter(playbackState.now) - 1]] === 'failure'")
+    );
     stage.visit.press("/");
     stage.visit.type_text("partition");
     stage.visit.press("Enter");
@@ -170,8 +172,8 @@ fn a_client_request_can_be_typed() {
     stage.visit.evaluate("element('call').select()");
     stage.visit.type_text("append x 12");
     stage.visit.press("Enter");
-    stage.visit.wait_for("tries.length === 2");
-    assert!(stage.is_true("lastItem(order.lines).text.endsWith(': calls append x 12')"));
+    stage.visit.wait_for("triedSchedules.length === 2");
+    assert!(stage.is_true("lastItem(runRequest.lines).text.endsWith(': calls append x 12')"));
     stage.visit.evaluate("goToMoment(end.plain)");
     assert!(stage.is_true("operations.length === 4 && operations.every((one) => one.to !== null)"));
 }
@@ -186,15 +188,13 @@ fn a_search_starts_at_the_shown_time() {
     stage.disable_autoplay();
     stage.visit.evaluate("goToMoment(plain[messages.back[0]])");
     stage.visit.click("#find");
-    stage.visit.wait_for("tries.length === 2 && !finding");
-    assert!(
-        stage.is_true(
-            "lastItem(order.lines).text === 'reply to add 2 from client to counter: lost'"
-        )
-    );
+    stage.visit.wait_for("triedSchedules.length === 2 && !finding");
+    assert!(stage.is_true(
+        "lastItem(runRequest.lines).text === 'reply to add 2 from client to counter: lost'"
+    ));
     assert_eq!(stage.text("#outcome"), "✕ the counter was asked to add 2 times, but it counts 3");
     assert!(
-        stage.is_true("tries[1].parent === 0 && finder.disabled"),
+        stage.is_true("triedSchedules[1].parent === 0 && finder.disabled"),
         "the search must be disabled for a run that already fails"
     );
     stage.assert_no_errors();
@@ -213,7 +213,7 @@ fn a_search_reports_how_much_it_has_tried() {
             printed.contains(" schedules ") && printed.ends_with("none breaks an invariant."),
             "{part}: {printed}"
         );
-        assert!(stage.is_true("tries.length === 1"), "{part}");
+        assert!(stage.is_true("triedSchedules.length === 1"), "{part}");
         stage.assert_no_errors();
     });
 }
@@ -255,7 +255,7 @@ fn dragging_an_arrow_delays_its_message_and_the_runs_can_be_compared() {
     stage.visit.click("#tries li:first-child button[aria-label^=Compare]");
     stage.visit.wait_for("element('compared').textContent.startsWith('The same until ')");
     assert!(
-        stage.is_true("view.parted === stage.now"),
+        stage.is_true("view.parted === playbackState.now"),
         "the page must show the time at which the two runs diverge"
     );
 }
@@ -269,7 +269,7 @@ fn drag_arrival(stage: &mut PlayPage, drag: impl Fn(&mut BrowserPage, (f64, f64)
     ));
     let [x, y] = [0, 1].map(|at| place[at].as_f64().expect("a number"));
     drag(&mut stage.visit, (x, y), (x + 60.0, y));
-    stage.visit.wait_for("/: waits [1-9]\\d* ms$/.test(order.lines[0]?.text)");
+    stage.visit.wait_for("/: waits [1-9]\\d* ms$/.test(runRequest.lines[0]?.text)");
     assert!(stage.is_true("!answer.never.length"));
 }
 
@@ -300,9 +300,9 @@ fn the_page_works_with_the_keyboard_alone() {
     for key in ["Enter", "ArrowDown", "Enter"] {
         stage.visit.press(key);
     }
-    stage.visit.wait_for("tries.length === 2");
-    assert!(stage.is_true("order.lines[0].text.endsWith(': crash for 500 ms')"));
+    stage.visit.wait_for("triedSchedules.length === 2");
+    assert!(stage.is_true("runRequest.lines[0].text.endsWith(': crash for 500 ms')"));
     assert!(stage.is_true(is_leader), "the keyboard focus must stay on the leader");
     stage.visit.press("u");
-    stage.visit.wait_for("current === 0 && order.lines.length === 0");
+    stage.visit.wait_for("current === 0 && runRequest.lines.length === 0");
 }

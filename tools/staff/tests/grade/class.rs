@@ -14,7 +14,7 @@ use std::{
 };
 
 use flate2::{Compression, write::GzEncoder};
-use staff::handout::{Handout, Lab, Scope};
+use staff::handout::{Handout, HandoutScope, Lab};
 use zip::{ZipWriter, write::SimpleFileOptions};
 
 use crate::rig::{GradingFixture, copy, stdout_and_stderr, workspace};
@@ -185,7 +185,7 @@ fn write_all_submissions(all: &Path, scratch: &Path) {
     let log =
         "std::thread::spawn(move || std::fs::write(format!(\"{me}.log\"), \"started\").ok());";
     write_modified_solution(&place("Cyd"), "lib.rs", make, &format!("{log}\n        {make}"));
-    let handout = Handout::new(&workspace(), &Scope::blank(Lab::RAFT)).expect("a handout");
+    let handout = Handout::new(&workspace(), &HandoutScope::blank(Lab::RAFT)).expect("a handout");
     handout.write(&place("Dan")).expect("it is empty");
     write(&place("Eva_17_assignsubmission_file").join("raft.zip"), &zip_folder(scratch));
     write(&all.join("Fay van der Berg.tar.gz"), &tar_folder(scratch));

@@ -15,7 +15,7 @@ use crate::rig::{GradingFixture, assert_all_passed, notes, stdout_and_stderr};
 type EnvironmentSetup = fn(&mut Command);
 
 /// Unusual environments that occur on staff's machines.
-const ENVIRONMENTS: [(&str, Environment); 5] = [
+const ENVIRONMENTS: [(&str, EnvironmentSetup); 5] = [
     ("no HOME and no user name", |lab| {
         lab.env_remove("HOME").env_remove("USER").env_remove("LOGNAME");
     }),
@@ -87,7 +87,7 @@ fn an_unreadable_file_costs_no_points() {
         let change =
             |mode| fs::set_permissions(&place, Permissions::from_mode(mode)).expect("it is ours");
         change(0);
-        let output = machine.output(&rig.command());
+        let output = machine.run_and_capture_output(&rig.command());
         change(0o755);
         let said = stdout_and_stderr(&output);
         assert_eq!(output.status.code(), Some(5), "{closed}: {said}");

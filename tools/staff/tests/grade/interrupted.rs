@@ -66,7 +66,7 @@ fn interrupt_grading(word: &str, signal: Signal) -> (Option<i32>, Value) {
     send_signal(signal, &child);
     let status = child.wait().expect("the test owns it");
     wait_until("all runs have ended", || !is_process_running(word));
-    let grade = rig.report();
+    let grade = rig.read_grade_json();
     assert_only_first_test_was_graded(&grade);
     assert_reports_are_valid(&rig.reports_folder());
     (status.code(), grade)
@@ -164,7 +164,7 @@ fn the_total_time_limit_leaves_the_remaining_tests_ungraded() {
     let output = rig.command().output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(5), "{}", stdout_and_stderr(&output));
     assert!(!is_process_running(&word), "a process has outlived its run");
-    let grade = rig.report();
+    let grade = rig.read_grade_json();
     assert_eq!((&grade["build"], &grade["finished"]), (&"done".into(), &false.into()));
     assert!(tests(&grade).iter().all(|test| test["status"] == "ungraded"), "{grade:#}");
     let expected = "the submission exceeded its limit of 30 s";

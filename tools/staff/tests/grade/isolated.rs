@@ -11,7 +11,7 @@ use std::{
     process::Command,
 };
 
-use messages::fork::{Setup, serve_forks};
+use messages::fork::{ForkedProcessResources, serve_forks};
 use protocol::shell::quote_word;
 use serde_json::Value;
 
@@ -235,7 +235,7 @@ const FAKE_SERVER_SCRIPT_VARIABLE: &str = "STRANGER";
 #[test]
 fn fake_server_program() {
     let Some(script) = env::var_os(FAKE_SERVER_SCRIPT_VARIABLE) else { return };
-    let Setup { from, to, .. } = serve_forks().expect("a run has started it");
+    let ForkedProcessResources { from, to, .. } = serve_forks().expect("a run has started it");
     let mut shell = Command::new("sh");
     panic!("{}", shell.arg("-c").arg(script).stdin(from).stdout(to).exec());
 }
@@ -255,7 +255,7 @@ fn hostile_servers_fail_only_their_run() {
         );
         fs::write(&host, call).expect("a file can be written");
         fs::set_permissions(&host, Permissions::from_mode(0o755)).expect("the test owns it");
-        let lab = test_support::Lab::new();
+        let lab = test_support::LabRunner::new();
         let mut run = lab.command(&["test", "--runs=1", "--seed=1", "--", "TestInitialElection2A"]);
         run.env("LAB_HOSTS", hosts.path())
             .env("LAB_SUITES", GradingFixture::shared_build_cache().join("tests/grade"));

@@ -39,9 +39,9 @@ fn create_public_and_private_files() -> TempDir {
 }
 
 fn grade(machine: SimulatedMachine, rig: &GradingFixture) -> Value {
-    let output = machine.output(&rig.command());
+    let output = machine.run_and_capture_output(&rig.command());
     assert_eq!(output.status.code(), Some(0), "{machine:?}: {}", stdout_and_stderr(&output));
-    rig.report()
+    rig.read_grade_json()
 }
 
 /// Grades submissions on `machine`. Asserts that a run can access exactly the resources listed in
@@ -177,7 +177,7 @@ fn a_sandbox_that_cannot_read_its_folders_costs_no_points() {
     let rig = GradingFixture::with_reference_raft();
     let output = run_with_landlock_denying_everything(rig.command());
     assert_eq!(output.status.code(), Some(0), "{}", stdout_and_stderr(&output));
-    assert_all_passed(&rig.report());
+    assert_all_passed(&rig.read_grade_json());
     assert!(
         stdout_and_stderr(&output).contains("isolation: no Landlock here"),
         "{}",
@@ -224,7 +224,8 @@ fn a_full_disk_leaves_tests_ungraded() {
     let met = (4..20).find_map(|names| {
         let output =
             with_inode_limit(names, &small, &command).output().expect("`unshare` should start");
-        let grade = rig.reports_folder().join("grade.json").exists().then(|| rig.report())?;
+        let grade =
+            rig.reports_folder().join("grade.json").exists().then(|| rig.read_grade_json())?;
         (grade["build"] == "done").then_some((output, grade))
     });
     let (output, grade) = met.expect("the build should fit on one of the disks");

@@ -4,7 +4,7 @@
 use std::fs;
 
 use serde_json::Value;
-use staff::handout::{Handout, Lab, Scope};
+use staff::handout::{Handout, HandoutScope, Lab};
 
 use crate::rig::{GradingFixture, assert_all_passed, copy, notes, tests, workspace};
 
@@ -143,7 +143,7 @@ fn spring_2026_is_recognised_and_graded() {
         "[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n[defaults]\nruns = 1\n",
     );
     let lab = Lab::named("kvsrv1").expect("the lab exists");
-    let handout = Handout::new(&workspace(), &Scope::blank(lab)).expect("a handout");
+    let handout = Handout::new(&workspace(), &HandoutScope::blank(lab)).expect("a handout");
     handout.write(&rig.submission()).expect("the folder is empty");
     let sources = format!("{}/src", lab.folder());
     copy(&workspace().join(&sources), &rig.submission().join(&sources));

@@ -64,7 +64,7 @@ fn a_build_is_stopped_at_its_time_limit() {
         stdout_and_stderr(&output)
     );
     assert!(
-        tests(&rig.report()).iter().all(|test| test["status"] == "ungraded"),
+        tests(&rig.read_grade_json()).iter().all(|test| test["status"] == "ungraded"),
         "a busy machine costs no points"
     );
 }

@@ -9,7 +9,7 @@ use std::{
 };
 
 use serde_json::Value;
-use staff::handout::{Handout, Lab, Scope, find};
+use staff::handout::{Handout, HandoutScope, Lab, find};
 use tempfile::TempDir;
 
 /// The end of the signature of `Raft::make`. A patch is inserted after it, at the start of the
@@ -85,7 +85,7 @@ impl GradingFixture {
     /// Returns a handout of Lab 2B in which only part 2A works.
     pub(crate) fn with_only_part_2a() -> Self {
         let rig = Self::empty();
-        let scope = Scope::guided(Lab::RAFT, Some("2B")).expect("there is a part 2B");
+        let scope = HandoutScope::guided(Lab::RAFT, Some("2B")).expect("there is a part 2B");
         let handout = Handout::new(&workspace(), &scope).expect("a handout");
         handout.write(&rig.submission()).expect("it can be written");
         let sources = rig.submission().join("raft/src");
@@ -220,7 +220,7 @@ impl GradingFixture {
     pub(crate) fn grade_with_command(&self, command: &mut Command) -> Value {
         let output = command.output().expect("lab can be started");
         assert_eq!(output.status.code(), Some(0), "{}", stdout_and_stderr(&output));
-        self.report()
+        self.read_grade_json()
     }
 
     #[track_caller]

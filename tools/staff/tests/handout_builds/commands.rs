@@ -15,7 +15,7 @@ use nix::{
 };
 use regex_lite::Regex;
 use serde_json::Value;
-use staff::handout::{Lab, Scope, Style};
+use staff::handout::{HandoutScope, HandoutStyle, Lab};
 use test_support::{assert_contains_all, output_to_string};
 
 use crate::{results, workspace::Workspace};
@@ -25,7 +25,7 @@ use crate::{results, workspace::Workspace};
 const WATCH_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Runs each command on one failed test, and checks that the command behaves as documented.
-pub(super) fn check(workspace: &Workspace, scope: &Scope, failed: &Value) {
+pub(super) fn check(workspace: &Workspace, scope: &HandoutScope, failed: &Value) {
     let (part, test) =
         (scope.parts()[0], failed["test"].as_str().expect("a run has a test").replace(' ', "."));
     // Include the part, as the report does, because two labs may have a test of the same name.
@@ -74,15 +74,15 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, failed: &Value) {
         }
     }
     // This is the smallest handout in which Lab 3 is solved.
-    if part == "4A" && scope.style() == Style::Guided {
+    if part == "4A" && scope.style() == HandoutStyle::Guided {
         check_stand_in_raft(workspace);
     }
 }
 
 /// Checks `make shrink` and `make explore-…`. Unwritten code fails without any injected fault.
-fn check_search(workspace: &Workspace, scope: &Scope, failed: &[&str]) {
+fn check_search(workspace: &Workspace, scope: &HandoutScope, failed: &[&str]) {
     let part = scope.parts()[0];
-    if !scope.lab().row().simulated {
+    if !scope.lab().course_table_entry().simulated {
         // Lab 1's processes use the real clock, so a run cannot be replayed.
         return assert!(make(workspace, 2, &[&["shrink"], failed].concat()).is_empty());
     }
@@ -91,7 +91,7 @@ fn check_search(workspace: &Workspace, scope: &Scope, failed: &[&str]) {
         &shrunk,
         &["--- FAIL: Test", "(no faults except", "schedule: target/lab/", "replay: make test-"],
     );
-    if !scope.lab().row().is_playable() {
+    if !scope.lab().course_table_entry().is_playable() {
         return;
     }
     let explored = make(workspace, 2, &[&format!("explore-{part}"), "FAULTS=1"]);

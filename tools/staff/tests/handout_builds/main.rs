@@ -36,7 +36,7 @@ use nix::sys::{
     resource::{UsageWho, getrusage},
     time::TimeValLike,
 };
-use staff::handout::{Handout, Lab, Scope};
+use staff::handout::{Handout, HandoutScope, Lab};
 
 use workspace::Workspace;
 
@@ -63,7 +63,12 @@ fn handouts_build_and_their_unwritten_parts_fail() {
 }
 
 /// Writes, builds and checks one handout. `tested` lists the labs whose tests have passed already.
-fn check_handout(workspace: &Workspace, name: &str, scope: &Scope, tested: &mut Vec<&'static str>) {
+fn check_handout(
+    workspace: &Workspace,
+    name: &str,
+    scope: &HandoutScope,
+    tested: &mut Vec<&'static str>,
+) {
     let start = Stopwatch::start();
     let handout = Handout::new(&workspace.reference, scope).expect("a handout");
     workspace.write(handout.files(), scope);
@@ -112,20 +117,24 @@ impl Stopwatch {
 /// A lab's guided handouts come last, because they differ least from its finished solution. Labs
 /// that share a solution are neighbours. The labs that are new in Spring 2026 follow in reverse
 /// order, so that no crate is removed and then needed again.
-fn handouts_in_build_order() -> Vec<(String, Scope)> {
+fn handouts_in_build_order() -> Vec<(String, HandoutScope)> {
     let (mut labs, newer): (Vec<Lab>, Vec<Lab>) =
-        Lab::ALL.into_iter().partition(|lab| lab.original().has_guided_style());
-    labs.sort_by_key(|lab| (lab.original(), lab.original() == *lab));
+        Lab::ALL.into_iter().partition(|lab| lab.first_lab_with_same_solution().has_guided_style());
+    labs.sort_by_key(|lab| {
+        (lab.first_lab_with_same_solution(), lab.first_lab_with_same_solution() == *lab)
+    });
     labs.extend(newer.into_iter().rev());
     let mut all = Vec::new();
     for lab in labs {
-        let blank = Scope::blank(lab);
+        let blank = HandoutScope::blank(lab);
         all.push((format!("blank-{}", lab.name()), blank));
         all.extend(
             blank.with_plain_kvraft().map(|scope| (format!("course-{}", lab.name()), scope)),
         );
         for part in lab.parts() {
-            all.extend(Scope::guided(lab, Some(part)).map(|scope| ((*part).to_owned(), scope)));
+            all.extend(
+                HandoutScope::guided(lab, Some(part)).map(|scope| ((*part).to_owned(), scope)),
+            );
         }
     }
     all

@@ -10,7 +10,7 @@ use std::{
     process::Command,
 };
 
-use staff::handout::{Files, Lab, Scope, Style, remove_real_servers};
+use staff::handout::{Files, HandoutScope, HandoutStyle, Lab, remove_real_servers};
 use test_support::output_to_string;
 use xtask::copy::{Replacement, WorkspaceCopy};
 
@@ -69,11 +69,11 @@ const PROVIDED_PATHS: [&str; 13] = [
 
 /// Type-checks the programs that grading would build for each release and style.
 pub(super) fn check(workspace: &Workspace) {
-    let mut programs = runner::build::programs(LABS.map(Lab::suite));
-    programs.extend(LABS.iter().flat_map(|lab| lab.row().server_programs));
-    let mut arguments = runner::build::arguments(&programs);
+    let mut programs = runner::build::programs_needed_by_suites(LABS.map(Lab::suite_crate_name));
+    programs.extend(LABS.iter().flat_map(|lab| lab.course_table_entry().server_programs));
+    let mut arguments = runner::build::cargo_build_arguments(&programs);
     arguments[0] = "check";
-    for style in [Style::Guided, Style::Blank] {
+    for style in [HandoutStyle::Guided, HandoutStyle::Blank] {
         for release in &RELEASES {
             let name = format!("{} {style:?}", release.commit);
             let submission = release.create_submission(&workspace.reference, style);
@@ -82,16 +82,16 @@ pub(super) fn check(workspace: &Workspace) {
             let is_about_age = |note: &String| note.contains("from an older handout");
             assert!(prepared.notes.iter().all(is_about_age), "{name}: {:#?}", prepared.notes);
             for lab in LABS.into_iter().filter(|lab| *lab != Lab::RAFT) {
-                let manifest = Path::new(lab.row().suite_folder).join("Cargo.toml");
+                let manifest = Path::new(lab.course_table_entry().suite_folder).join("Cargo.toml");
                 let is_on = output_to_string(&prepared.files[&manifest])
                     .contains(r#"default = ["inside"]"#);
-                let expected = style == Style::Guided && release.white_box.contains(&lab);
+                let expected = style == HandoutStyle::Guided && release.white_box.contains(&lab);
                 assert_eq!(is_on, expected, "{name}: the white-box tests of {lab}");
             }
             let files = prepared.files.iter().map(|(path, bytes)| (&**path, &**bytes));
-            workspace.write(files, &Scope::blank(Lab::SHARDKV));
+            workspace.write(files, &HandoutScope::blank(Lab::SHARDKV));
             assert_compiles(workspace, &name, &arguments);
-            if style == Style::Blank {
+            if style == HandoutStyle::Blank {
                 check_as_replacement(workspace, &name, &submission.path().join("raft"));
             }
         }
@@ -106,8 +106,8 @@ fn check_as_replacement(workspace: &Workspace, name: &str, raft: &Path) {
     copy.write(folder.path(), "old", &|path| fs::read(path)).expect("the copy can be written");
     let files = read(folder.path());
     let files = files.iter().map(|(path, bytes)| (&**path, &**bytes));
-    workspace.write(files, &Scope::blank(Lab::SHARDKV));
-    let arguments = ["check", "--workspace", "--bin", Lab::RAFT.suite()];
+    workspace.write(files, &HandoutScope::blank(Lab::SHARDKV));
+    let arguments = ["check", "--workspace", "--bin", Lab::RAFT.suite_crate_name()];
     assert_compiles(workspace, &format!("{name} as RAFT="), &arguments);
 }
 
@@ -125,7 +125,7 @@ fn assert_compiles(workspace: &Workspace, name: &str, arguments: &[&str]) {
 
 impl Release {
     /// Returns a folder with the files that a student of this release would submit.
-    fn create_submission(&self, repository: &Path, style: Style) -> tempfile::TempDir {
+    fn create_submission(&self, repository: &Path, style: HandoutStyle) -> tempfile::TempDir {
         let mut git = Command::new("git");
         let output = git.args(["archive", self.commit]).current_dir(repository).output();
         let output = output.expect("git can be started");
@@ -139,7 +139,7 @@ impl Release {
         for lab in LABS {
             let lab_folder = folder.path().join(lab.folder());
             let mut files = read(&lab_folder);
-            if style == Style::Blank {
+            if style == HandoutStyle::Blank {
                 let is_provided = |path: &PathBuf| {
                     PROVIDED_PATHS
                         .iter()
@@ -150,7 +150,7 @@ impl Release {
             } else if self.omits_real_servers {
                 remove_real_servers(&mut files, Path::new("src")).expect("valid Rust");
             }
-            let mut mirror = xtask::files::Mirror::new(&lab_folder);
+            let mut mirror = xtask::files::FolderSynchronizer::new(&lab_folder);
             for (path, bytes) in &files {
                 mirror.write(path, bytes).expect("a file can be written");
             }

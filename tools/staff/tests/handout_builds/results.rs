@@ -4,7 +4,7 @@ use std::fs;
 
 use regex_lite::Regex;
 use serde_json::Value;
-use staff::handout::{KvraftKind, Lab, Scope, Style};
+use staff::handout::{HandoutScope, HandoutStyle, KvraftKind, Lab};
 use test_support::output_to_string;
 
 use crate::workspace::Workspace;
@@ -14,7 +14,11 @@ const REPORT_LINES_MAX: usize = 40;
 
 /// Runs the tests of the handout's lab, and of the earlier labs that are not yet in `tested`, and
 /// checks each result. Returns a failed run of the first part, on the virtual clock if possible.
-pub(super) fn check(workspace: &Workspace, scope: &Scope, tested: &mut Vec<&'static str>) -> Value {
+pub(super) fn check(
+    workspace: &Workspace,
+    scope: &HandoutScope,
+    tested: &mut Vec<&'static str>,
+) -> Value {
     let (lab, parts) = (scope.lab(), scope.parts());
     let mut earlier: Vec<&str> = lab.prerequisites().map(Lab::name).chain(["labrpc"]).collect();
     // With `--kvraft=course` the earlier labs are other code, which must pass as well.
@@ -42,20 +46,21 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, tested: &mut Vec<&'sta
     }
     for run in &to_be_written {
         match scope.style() {
-            Style::Guided if parts[0] == "2C" && has_no_restart(run) => {
+            HandoutStyle::Guided if parts[0] == "2C" && has_no_restart(run) => {
                 assert_eq!(run["status"], "passed", "{run:#}");
             }
-            Style::Guided
+            HandoutStyle::Guided
                 if parts[0] == "2C" && restarts_by_chance(run) && run["status"] == "passed" => {}
-            Style::Guided => assert_fails_in_todo(workspace, lab, run),
-            Style::Blank if run["status"] == "passed" => {}
+            HandoutStyle::Guided => assert_fails_in_todo(workspace, lab, run),
+            HandoutStyle::Blank if run["status"] == "passed" => {}
             // The blank crates that are new in Spring 2026 leave their methods as `todo!`.
-            Style::Blank
-                if !lab.original().has_guided_style() && run["failure"]["kind"] == "panic" =>
+            HandoutStyle::Blank
+                if !lab.first_lab_with_same_solution().has_guided_style()
+                    && run["failure"]["kind"] == "panic" =>
             {
                 assert_fails_in_todo(workspace, lab, run);
             }
-            Style::Blank => assert_fails_in_test_assertion(run),
+            HandoutStyle::Blank => assert_fails_in_test_assertion(run),
         }
     }
     let of_first_part =
@@ -114,9 +119,9 @@ fn assert_fails_in_test_assertion(run: &Value) {
 
 /// Asserts that the report of a failed test is short. In a guided handout it must also name the
 /// unwritten function exactly once.
-pub(super) fn assert_report_is_concise(scope: &Scope, test: &str, report: &str) {
+pub(super) fn assert_report_is_concise(scope: &HandoutScope, test: &str, report: &str) {
     assert!(report.lines().count() <= REPORT_LINES_MAX, "{test}: a long report\n{report}");
-    if scope.style() == Style::Guided {
+    if scope.style() == HandoutStyle::Guided {
         let location = format!(
             r"(?m)^    {}/src/[\w/]+\.rs:\d+: not yet implemented: Lab ",
             scope.lab().folder()

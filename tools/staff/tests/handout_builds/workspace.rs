@@ -7,10 +7,10 @@ use std::{
 };
 
 use runner::build;
-use staff::handout::{Lab, Scope, find};
+use staff::handout::{HandoutScope, Lab, find};
 use test_support::output_to_string;
 use toml_edit::{DocumentMut, value};
-use xtask::files::Mirror;
+use xtask::files::FolderSynchronizer;
 
 use crate::omitted;
 
@@ -49,9 +49,9 @@ impl Workspace {
     pub(super) fn write<'a>(
         &self,
         files: impl Iterator<Item = (&'a Path, &'a [u8])>,
-        scope: &Scope,
+        scope: &HandoutScope,
     ) {
-        let mut mirror = Mirror::new(&self.folder);
+        let mut mirror = FolderSynchronizer::new(&self.folder);
         let mut write =
             |name: &Path, bytes: &[u8]| mirror.write(name, bytes).expect("a file can be written");
         for (path, bytes) in files {
@@ -72,8 +72,8 @@ impl Workspace {
 
     /// Removes the suites that earlier handouts built and this one omits, because `lab` would run
     /// them.
-    fn remove_omitted_suites(&self, scope: &Scope) {
-        for suite in scope.omitted_labs().map(Lab::suite) {
+    fn remove_omitted_suites(&self, scope: &HandoutScope) {
+        for suite in scope.omitted_labs().map(Lab::suite_crate_name) {
             let program = self.target.join("debug").join(suite);
             if program.exists() {
                 fs::remove_file(program).expect("the file can be removed");
@@ -83,13 +83,24 @@ impl Workspace {
 
     /// Builds the programs of `make test-…` and `make watch-…`, and type-checks all tests. Returns
     /// how many third-party crates had to be compiled again.
-    pub(super) fn compile(&self, scope: &Scope) -> usize {
+    pub(super) fn compile(&self, scope: &HandoutScope) -> usize {
         let lab = scope.lab();
-        let suites = lab.prerequisites().chain([lab]).map(Lab::suite);
-        let programs =
-            build::programs(suites.chain(["ground-suite", "lab", "lab-watch", "lab-search"]));
-        self.cargo(&["fmt", "-p", lab.solution(), "-p", lab.suite(), "--check"]);
-        let printed = self.cargo(&build::arguments(&programs));
+        let suites = lab.prerequisites().chain([lab]).map(Lab::suite_crate_name);
+        let programs = build::programs_needed_by_suites(suites.chain([
+            "ground-suite",
+            "lab",
+            "lab-watch",
+            "lab-search",
+        ]));
+        self.cargo(&[
+            "fmt",
+            "-p",
+            lab.solution_crate_name(),
+            "-p",
+            lab.suite_crate_name(),
+            "--check",
+        ]);
+        let printed = self.cargo(&build::cargo_build_arguments(&programs));
         // `make test` begins with this command.
         self.cargo(&["check", "--workspace", "--all-targets"]);
         // Cargo prints the path of a workspace's own crates in parentheses.

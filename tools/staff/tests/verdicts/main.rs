@@ -156,7 +156,7 @@ fn reports_begin_with_the_proven_violation() {
     let raft = Solution::patched(&["harmless-headline", "snapshot-of-old-leader"]);
     let output = raft.assert_make_fails("test-2D TEST=TestRefusedSnapshot2D SEED=1");
     assert_contains_all(
-        headline(&output),
+        first_line_of_failure_report(&output),
         &["installs a snapshot", "Figure 13, InstallSnapshot 1"],
     );
     // On other platforms this test is skipped, because it cannot observe locks there.
@@ -164,7 +164,7 @@ fn reports_begin_with_the_proven_violation() {
         for seed in 1..=8 {
             let output = raft
                 .assert_make_fails(&format!("test-2B TEST=TestPreemptedGetState2B SEED={seed}"));
-            assert_contains_all(headline(&output), &["GetState()"]);
+            assert_contains_all(first_line_of_failure_report(&output), &["GetState()"]);
             assert!(!output.contains("All Servers 2"), "{output}");
         }
     }
@@ -181,7 +181,7 @@ fn an_inferred_violation_is_a_warning_in_an_official_test() {
         &["PASS\n", "warning: 1 run passed", rule, &replay],
     );
     let strict = raft.assert_make_fails(&replay);
-    assert_contains_all(headline(&strict), &[rule]);
+    assert_contains_all(first_line_of_failure_report(&strict), &[rule]);
     assert_contains_all(&strict, &[&format!("replay: make {replay}")]);
     assert_contains_all(
         &raft.assert_make_fails("soak-2B TEST=TestBasicAgree2B SEED=1 RUNS=2"),
@@ -190,7 +190,7 @@ fn an_inferred_violation_is_a_warning_in_an_official_test() {
     // `TestFailNoAgree2B` detects the bug itself, so the warning only explains the failure of the
     // course's own check.
     let output = raft.assert_make_fails("test-2B TEST=TestFailNoAgree2B SEED=1");
-    assert_contains_all(headline(&output), &["agreement_2b.rs"]);
+    assert_contains_all(first_line_of_failure_report(&output), &["agreement_2b.rs"]);
     assert_contains_all(&output, &["earlier in this run: ", rule]);
 }
 
