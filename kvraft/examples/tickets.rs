@@ -7,7 +7,7 @@ use labrpc::{End, Latency, Network};
 use raft::Persister;
 use serde::{Deserialize, Serialize};
 
-const SERVERS: usize = 3;
+const SERVER_COUNT: usize = 3;
 
 /// The state of the service, which is the last ticket number that was handed out.
 #[derive(Default)]
@@ -49,12 +49,13 @@ fn connect(net: &Network, from: &str, to: usize) -> End {
 #[tokio::main]
 async fn main() {
     let net = Network::new(1, Latency::None);
-    for me in 0..SERVERS {
-        let peers = (0..SERVERS).map(|to| connect(&net, &me.to_string(), to).client()).collect();
+    for me in 0..SERVER_COUNT {
+        let peers =
+            (0..SERVER_COUNT).map(|to| connect(&net, &me.to_string(), to).client()).collect();
         let server = Server::<TicketCounter>::start(peers, me, Persister::new(), None);
         net.add_server(format!("server {me}"), server.services());
     }
-    let ends: Vec<_> = (0..SERVERS).map(|to| connect(&net, "client", to)).collect();
+    let ends: Vec<_> = (0..SERVER_COUNT).map(|to| connect(&net, "client", to)).collect();
     let mut clerk = Clerk::<TicketCounter>::new(&ends);
     for _ in 0..3 {
         println!("ticket {}", clerk.submit(Take).await);

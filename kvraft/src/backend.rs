@@ -57,7 +57,7 @@ pub(crate) trait Backend<S: StateMachine>: Any + Send + Sync {
 }
 
 /// Chooses the backend for a server with this storage.
-pub(crate) fn for_storage<S: StateMachine>(_persister: &Persister) -> Box<dyn Backend<S>> {
+pub(crate) fn backend_for_storage<S: StateMachine>(_persister: &Persister) -> Box<dyn Backend<S>> {
     #[cfg(feature = "programs")]
     if _persister.is_on_disk() {
         return Box::new(crate::real_server::durable::DurableBackend::new(_persister.clone()));

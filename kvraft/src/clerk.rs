@@ -82,8 +82,8 @@ impl Identity {
     }
 
     // lab: 3A
-    /// Creates the request for the next call. Every attempt must send this same request, so that
-    /// the servers can recognise a retry as a duplicate.
+    /// Increments the serial number, and creates the request for the next call. Every attempt must
+    /// send this same request, so that the servers can recognise a retry as a duplicate.
     pub fn request<C>(&mut self, command: C) -> Request<C> {
         self.serial += 1;
         Request { client: self.id, serial: self.serial, command }

@@ -57,8 +57,12 @@ impl Command {
 }
 
 impl StateMachine for Kv {
+    /// The serialization tag of this service's log entries. It must not change, because stored logs
+    /// contain it.
     const ENTRY: Option<Tag> =
         Some(Tag::new("kvraft::rsm::Entry<kvraft::session::Request<kvraft::kv::Command>>"));
+    /// The serialization tag of the session table. It must not change, because stored snapshots
+    /// contain it.
     const SESSIONS: Option<Tag> =
         Some(Tag::new("kvraft::session::Sessions<alloc::string::String>"));
 
@@ -103,10 +107,13 @@ impl StateMachine for Kv {
         matches!(command, Command::Get { .. })
     }
 
+    /// Returns a copy of the state, from which a snapshot can be made while the service keeps
+    /// running.
     fn copy(&self) -> Option<Self> {
         Some(self.clone())
     }
 
+    /// Returns the approximate size of a snapshot of the map, in bytes.
     fn bytes(&self) -> Option<usize> {
         Some(self.values.bytes())
     }

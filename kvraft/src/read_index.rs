@@ -32,7 +32,7 @@ impl<S: StateMachine> Rsm<S> {
         let index = self.shared.raft.read_index().await?;
         let mut applied = self.shared.backend.applied_index().subscribe();
         applied.wait_for(|applied| *applied >= index).await.ok()?;
-        Some(read(&mut self.shared.replica().machine))
+        Some(read(&mut self.shared.lock_replica().machine))
     }
 }
 

@@ -33,7 +33,7 @@ impl<S: StateMachine> Replica<S> {
             snapshot_bytes: 0,
         };
         if !snapshot.is_empty() {
-            replica.install(&snapshot);
+            replica.install_snapshot(&snapshot);
         }
         report_size(&replica.persister, &replica.machine);
         replica
@@ -53,7 +53,7 @@ impl<S: StateMachine> Replica<S> {
 
     // lab: 3B
     /// Replaces the state machine's state with a snapshot.
-    pub(crate) fn install(&mut self, snapshot: &[u8]) {
+    pub(crate) fn install_snapshot(&mut self, snapshot: &[u8]) {
         let mut decoder = Decoder::new(snapshot);
         let restored = self.machine.restore(&mut decoder).and_then(|()| decoder.finish());
         restored.unwrap_or_else(|error| panic!("this service cannot read its snapshot: {error}"));

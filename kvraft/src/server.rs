@@ -3,7 +3,7 @@
 
 use raft::{Persister, Raft, RaftEnd, ServerId};
 
-use crate::{machine::StateMachine, rsm::Rsm, service::service, session::ExactlyOnce};
+use crate::{machine::StateMachine, rsm::Rsm, service::create_rpc_service, session::ExactlyOnce};
 
 /// A server. Clones are handles to the same server.
 pub struct Server<S: StateMachine> {
@@ -55,7 +55,7 @@ impl<S: StateMachine> Server<S> {
 
     /// Returns this server's RPC services: one for clerks, and Raft's for the other servers.
     pub fn services(&self) -> labrpc::Server {
-        labrpc::Server::new().with(service(&self.rsm)).with(self.raft().service())
+        labrpc::Server::new().with(create_rpc_service(&self.rsm)).with(self.raft().service())
     }
 
     /// Stops the server.

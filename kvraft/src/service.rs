@@ -33,7 +33,7 @@ impl<C> RequestName for Request<C> {
 }
 
 /// Creates the RPC service of one server.
-pub(crate) fn service<S: StateMachine>(rsm: &Rsm<ExactlyOnce<S>>) -> Service {
+pub(crate) fn create_rpc_service<S: StateMachine>(rsm: &Rsm<ExactlyOnce<S>>) -> Service {
     let rsm = rsm.clone();
     Service::new(SERVICE_NAME, move |_context, request: Request<S::Command>| {
         let rsm = rsm.clone();

@@ -78,7 +78,8 @@ impl<T> Default for Sessions<T> {
 
 impl<T: Clone> Sessions<T> {
     // lab: 3A
-    /// Returns whether a request has already been executed (§8 of the paper).
+    /// Looks up a request in the session table, to find out whether it is new, has already been
+    /// executed, or is outdated (§8 of the paper).
     pub fn seen(&self, client: ClientId, serial: Serial) -> Seen<T> {
         match self.last.get(&client) {
             Some((last, _)) if serial < *last => Seen::Outdated,
@@ -157,6 +158,8 @@ impl<S: StateMachine> StateMachine for ExactlyOnce<S> {
         }
     }
 
+    /// The serialization tag of the log entries, which is the tag that the wrapped state machine
+    /// specifies.
     const ENTRY: Option<Tag> = S::ENTRY;
 
     // lab: 3B
@@ -178,14 +181,19 @@ impl<S: StateMachine> StateMachine for ExactlyOnce<S> {
         S::is_read(&request.command)
     }
 
+    /// Returns a copy of the session table and the wrapped state machine, or `None` if that state
+    /// machine cannot be copied cheaply.
     fn copy(&self) -> Option<Self> {
         Some(ExactlyOnce { machine: self.machine.copy()?, sessions: self.sessions.clone() })
     }
 
+    /// Returns the approximate size in bytes of the wrapped state machine's snapshot, if it is
+    /// known. The session table is not counted.
     fn bytes(&self) -> Option<usize> {
         self.machine.bytes()
     }
 
+    /// Returns the client ID and serial number of the request, which identify its retries.
     fn call(request: &Self::Command) -> Option<(ClientId, Serial)> {
         Some((request.client, request.serial))
     }
@@ -196,7 +204,7 @@ mod tests {
     use super::*;
     use crate::kv::{Command, Kv};
 
-    fn append(client: ClientId, serial: Serial, value: &str) -> Request<Command> {
+    fn append_request(client: ClientId, serial: Serial, value: &str) -> Request<Command> {
         Request {
             client,
             serial,
@@ -215,44 +223,44 @@ mod tests {
     #[test]
     fn a_duplicate_is_answered_but_not_executed() {
         let mut kv = ExactlyOnce::new(Kv::default());
-        assert_eq!(kv.apply(append(1, 1, "a")), kv.apply(append(1, 1, "a")));
+        assert_eq!(kv.apply(append_request(1, 1, "a")), kv.apply(append_request(1, 1, "a")));
         assert_eq!(read_stored_value(&mut kv), "a");
     }
 
     #[test]
     fn clients_do_not_share_serial_numbers() {
         let mut kv = ExactlyOnce::new(Kv::default());
-        kv.apply(append(1, 1, "a"));
-        kv.apply(append(2, 1, "b"));
+        kv.apply(append_request(1, 1, "a"));
+        kv.apply(append_request(2, 1, "b"));
         assert_eq!(read_stored_value(&mut kv), "ab");
     }
 
     #[test]
     fn an_outdated_request_is_not_executed() {
         let mut kv = ExactlyOnce::new(Kv::default());
-        kv.apply(append(1, 1, "a"));
-        kv.apply(append(1, 2, "b"));
-        assert_eq!(kv.apply(append(1, 1, "a")), None);
+        kv.apply(append_request(1, 1, "a"));
+        kv.apply(append_request(1, 2, "b"));
+        assert_eq!(kv.apply(append_request(1, 1, "a")), None);
         assert_eq!(read_stored_value(&mut kv), "ab");
     }
 
     #[test]
     fn a_retried_read_is_executed_again_unless_it_is_outdated() {
         let mut kv = ExactlyOnce::new(Kv::default());
-        kv.apply(append(1, 1, "a"));
+        kv.apply(append_request(1, 1, "a"));
         assert_eq!(kv.apply(get(1, 2)).as_deref(), Some("a"));
-        kv.apply(append(2, 1, "b"));
+        kv.apply(append_request(2, 1, "b"));
         assert_eq!(kv.apply(get(1, 2)).as_deref(), Some("ab"));
-        kv.apply(append(1, 3, "c"));
+        kv.apply(append_request(1, 3, "c"));
         assert_eq!(kv.apply(get(1, 2)), None);
-        assert!(kv.apply(append(1, 3, "c")).is_some());
+        assert!(kv.apply(append_request(1, 3, "c")).is_some());
         assert_eq!(read_stored_value(&mut kv), "abc");
     }
 
     #[test]
     fn the_session_table_survives_a_snapshot() {
         let mut kv = ExactlyOnce::new(Kv::default());
-        kv.apply(append(1, 1, "a"));
+        kv.apply(append_request(1, 1, "a"));
         let mut snapshot = Vec::new();
         // Take the snapshot from a copy, as a real server does.
         kv.copy().expect("the map can be copied").snapshot(&mut snapshot);
@@ -260,7 +268,7 @@ mod tests {
         let mut decoder = Decoder::new(&snapshot);
         restored.restore(&mut decoder).expect("its own snapshot");
         decoder.finish().expect("nothing is left over");
-        restored.apply(append(1, 1, "a"));
+        restored.apply(append_request(1, 1, "a"));
         assert_eq!(read_stored_value(&mut restored), "a");
     }
 

@@ -27,10 +27,12 @@ impl std::fmt::Display for NotLeader {
 
 impl std::error::Error for NotLeader {}
 
-type Answer<T> = Result<T, NotLeader>;
+/// The output of a command, or `NotLeader` if this server cannot tell what has happened to the
+/// command.
+type CommandResult<T> = Result<T, NotLeader>;
 
 /// The channel on which a caller receives the result of its command.
-pub(crate) type AnswerReceiver<T> = oneshot::Receiver<Answer<T>>;
+pub(crate) type AnswerReceiver<T> = oneshot::Receiver<CommandResult<T>>;
 
 /// The commands that were submitted to this server and have not been answered yet. From front to
 /// back, their indices strictly increase and their terms never decrease.
@@ -47,12 +49,12 @@ pub(crate) struct WaitingCaller<C, T> {
     entry: Bytes,
     /// The decoded command, kept until it is applied.
     command: Option<C>,
-    pub(crate) answer_to: oneshot::Sender<Answer<T>>,
+    pub(crate) answer_to: oneshot::Sender<CommandResult<T>>,
 }
 
 impl<C, T> WaitingCaller<C, T> {
     /// Sends the result of the command to the waiting caller.
-    fn answer(self, answer: Answer<T>) {
+    fn answer(self, answer: CommandResult<T>) {
         // The send fails if the caller has stopped waiting, which is harmless.
         drop(self.answer_to.send(answer));
     }
@@ -138,57 +140,60 @@ impl<C, T> WaitingCallers<C, T> {
 mod tests {
     use super::*;
 
-    type Receiver = oneshot::Receiver<Answer<&'static str>>;
+    type Receiver = oneshot::Receiver<CommandResult<&'static str>>;
 
-    fn entry(id: &'static str) -> Bytes {
+    fn fake_log_entry(id: &'static str) -> Bytes {
         Bytes::from_static(id.as_bytes())
     }
 
-    fn three_waiters() -> (WaitingCallers<u8, &'static str>, [Receiver; 3]) {
+    /// Returns a table in which callers wait for the indices 4, 5 and 7, and the channel of each
+    /// caller.
+    fn table_with_three_callers() -> (WaitingCallers<u8, &'static str>, [Receiver; 3]) {
         let mut waiting = WaitingCallers::new();
-        let mut wait =
-            |index, term, id| waiting.register_caller((index, term), entry(id), Some(index as u8));
+        let mut wait = |index, term, id| {
+            waiting.register_caller((index, term), fake_log_entry(id), Some(index as u8))
+        };
         let receivers = [wait(4, 2, "40"), wait(5, 2, "50"), wait(7, 3, "70")];
         (waiting, receivers)
     }
 
     /// Returns the answer that each caller has received, or `None` if it is still waiting.
-    fn received_answers(receivers: &mut [Receiver; 3]) -> [Option<Answer<&'static str>>; 3] {
+    fn received_answers(receivers: &mut [Receiver; 3]) -> [Option<CommandResult<&'static str>>; 3] {
         receivers.each_mut().map(|receiver| receiver.try_recv().ok())
     }
 
     #[test]
     fn a_caller_gets_the_output_when_its_entry_is_applied() {
-        let (mut waiting, mut receivers) = three_waiters();
-        waiting.answer_caller_at(4, &entry("40"), "four");
+        let (mut waiting, mut receivers) = table_with_three_callers();
+        waiting.answer_caller_at(4, &fake_log_entry("40"), "four");
         assert_eq!(received_answers(&mut receivers), [Some(Ok("four")), None, None]);
     }
 
     #[test]
     fn a_caller_gets_an_error_if_another_entry_is_applied_at_its_index() {
-        let (mut waiting, mut receivers) = three_waiters();
-        waiting.answer_caller_at(4, &entry("41"), "not four");
+        let (mut waiting, mut receivers) = table_with_three_callers();
+        waiting.answer_caller_at(4, &fake_log_entry("41"), "not four");
         assert_eq!(received_answers(&mut receivers), [Some(Err(NotLeader)), None, None]);
     }
 
     #[test]
     fn only_the_submitted_entry_has_a_cached_command() {
-        let (mut waiting, _receivers) = three_waiters();
-        assert_eq!(waiting.take_cached_command(4, &entry("41")), None);
-        assert_eq!(waiting.take_cached_command(5, &entry("40")), None);
-        assert_eq!(waiting.take_cached_command(4, &entry("40")), Some(4));
+        let (mut waiting, _receivers) = table_with_three_callers();
+        assert_eq!(waiting.take_cached_command(4, &fake_log_entry("41")), None);
+        assert_eq!(waiting.take_cached_command(5, &fake_log_entry("40")), None);
+        assert_eq!(waiting.take_cached_command(4, &fake_log_entry("40")), Some(4));
     }
 
     #[test]
     fn applying_an_entry_that_has_no_caller_answers_nobody() {
-        let (mut waiting, mut receivers) = three_waiters();
-        waiting.answer_caller_at(3, &entry("30"), "three");
+        let (mut waiting, mut receivers) = table_with_three_callers();
+        waiting.answer_caller_at(3, &fake_log_entry("30"), "three");
         assert_eq!(received_answers(&mut receivers), [None, None, None]);
     }
 
     #[test]
     fn a_caller_gets_an_error_if_a_snapshot_covers_its_index() {
-        let (mut waiting, mut receivers) = three_waiters();
+        let (mut waiting, mut receivers) = table_with_three_callers();
         waiting.fail_callers_up_to(5);
         assert_eq!(
             received_answers(&mut receivers),
@@ -198,7 +203,7 @@ mod tests {
 
     #[test]
     fn a_new_term_gives_an_error_only_to_callers_from_older_terms() {
-        let (mut waiting, mut receivers) = three_waiters();
+        let (mut waiting, mut receivers) = table_with_three_callers();
         waiting.fail_callers_of_lost_leadership(3, true);
         assert_eq!(
             received_answers(&mut receivers),
@@ -208,33 +213,33 @@ mod tests {
 
     #[test]
     fn stepping_down_also_gives_an_error_to_callers_from_the_current_term() {
-        let (mut waiting, mut receivers) = three_waiters();
+        let (mut waiting, mut receivers) = table_with_three_callers();
         waiting.fail_callers_of_lost_leadership(3, false);
         assert_eq!(received_answers(&mut receivers), [Some(Err(NotLeader)); 3]);
     }
 
     #[test]
     fn a_leadership_change_in_an_earlier_term_affects_no_caller() {
-        let (mut waiting, mut receivers) = three_waiters();
+        let (mut waiting, mut receivers) = table_with_three_callers();
         waiting.fail_callers_of_lost_leadership(1, false);
         assert_eq!(received_answers(&mut receivers), [None, None, None]);
     }
 
     #[test]
     fn reusing_an_index_gives_an_error_to_callers_at_that_index_or_later() {
-        let (mut waiting, mut receivers) = three_waiters();
-        let mut replaced = waiting.register_caller((5, 4), entry("51"), None);
+        let (mut waiting, mut receivers) = table_with_three_callers();
+        let mut replaced = waiting.register_caller((5, 4), fake_log_entry("51"), None);
         assert_eq!(
             received_answers(&mut receivers),
             [None, Some(Err(NotLeader)), Some(Err(NotLeader))]
         );
-        waiting.answer_caller_at(5, &entry("51"), "new five");
+        waiting.answer_caller_at(5, &fake_log_entry("51"), "new five");
         assert_eq!(replaced.try_recv(), Ok(Ok("new five")));
     }
 
     #[test]
     fn a_killed_server_answers_all_callers() {
-        let (mut waiting, mut receivers) = three_waiters();
+        let (mut waiting, mut receivers) = table_with_three_callers();
         waiting.fail_all_callers();
         assert_eq!(received_answers(&mut receivers), [Some(Err(NotLeader)); 3]);
     }

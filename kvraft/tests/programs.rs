@@ -26,8 +26,10 @@ struct Arguments {
     settings: Settings,
 }
 
+/// Runs `kvserver` with these arguments, and checks that it prints `message` and exits with status
+/// `code`, without a panic.
 #[track_caller]
-fn assert_refused(arguments: &[&str], code: i32, message: &str) {
+fn assert_kvserver_fails_with(arguments: &[&str], code: i32, message: &str) {
     let output = Command::new(env!("CARGO_BIN_EXE_kvserver"))
         .args(arguments)
         .output()
@@ -48,33 +50,49 @@ fn invalid_arguments_are_explained() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("kv.toml");
     let path = file.to_str().expect("UTF-8");
-    assert_refused(&["--id", "3", "--peers", "a:1,b:1"], 2, "there is no peer 3");
-    assert_refused(&["--id", "0"], 2, "--peers");
+    assert_kvserver_fails_with(&["--id", "3", "--peers", "a:1,b:1"], 2, "there is no peer 3");
+    assert_kvserver_fails_with(&["--id", "0"], 2, "--peers");
     let taken = listener.local_addr().expect("the socket is bound").to_string();
-    assert_refused(&["--id", "0", "--peers", &taken], 1, "in use");
-    assert_refused(&["--id", "0", "--peers", "127.0.0.1:0", "--listen", &taken], 1, "in use");
-    assert_refused(&["--id", "0", "--peers", "no.such.host.invalid:1"], 2, "no.such.host.invalid");
-    assert_refused(&["--id", "0", "--peers", "0.0.0.0:0"], 2, "--insecure");
-    assert_refused(
+    assert_kvserver_fails_with(&["--id", "0", "--peers", &taken], 1, "in use");
+    assert_kvserver_fails_with(
+        &["--id", "0", "--peers", "127.0.0.1:0", "--listen", &taken],
+        1,
+        "in use",
+    );
+    assert_kvserver_fails_with(
+        &["--id", "0", "--peers", "no.such.host.invalid:1"],
+        2,
+        "no.such.host.invalid",
+    );
+    assert_kvserver_fails_with(&["--id", "0", "--peers", "0.0.0.0:0"], 2, "--insecure");
+    assert_kvserver_fails_with(
         &["--id", "0", "--peers", "127.0.0.1:0", "--redis", "0.0.0.0:0"],
         2,
         "--insecure",
     );
-    assert_refused(
+    assert_kvserver_fails_with(
         &["--id", "0", "--peers", "127.0.0.1:0", "--cluster", "my lab"],
         2,
         "without spaces",
     );
-    assert_refused(&["--id", "0", "--peers", "127.0.0.1:0", "--tls", "nowhere"], 2, "ca.pem");
-    assert_refused(&["--config", "nowhere.toml"], 2, "nowhere.toml");
+    assert_kvserver_fails_with(
+        &["--id", "0", "--peers", "127.0.0.1:0", "--tls", "nowhere"],
+        2,
+        "ca.pem",
+    );
+    assert_kvserver_fails_with(&["--config", "nowhere.toml"], 2, "nowhere.toml");
     fs::write(&file, "id = ").expect("the file can be written");
-    assert_refused(&["--config", path], 2, "line 1");
+    assert_kvserver_fails_with(&["--config", path], 2, "line 1");
     fs::write(&file, "id = 0\npears = ['a:1']\n").expect("the file can be written");
-    assert_refused(&["--config", path], 2, "--peers");
-    assert_refused(&["--config", path], 2, &format!("{path}: unexpected argument '--pears'"));
+    assert_kvserver_fails_with(&["--config", path], 2, "--peers");
+    assert_kvserver_fails_with(
+        &["--config", path],
+        2,
+        &format!("{path}: unexpected argument '--pears'"),
+    );
     fs::write(&file, "id = 'x'\npeers = ['a:1']\n").expect("the file can be written");
-    assert_refused(&["--config", path], 2, &format!("{path}: invalid value 'x'"));
-    assert_refused(&["--config", path, "--id", "y"], 2, "error: invalid value 'y'");
+    assert_kvserver_fails_with(&["--config", path], 2, &format!("{path}: invalid value 'x'"));
+    assert_kvserver_fails_with(&["--config", path, "--id", "y"], 2, "error: invalid value 'y'");
 }
 
 /// The file has a byte order mark and Windows line endings, and is tried in UTF-8 and UTF-16. It
@@ -113,9 +131,13 @@ fn a_data_directory_is_refused_if_it_is_in_use_or_belongs_to_another_cluster() {
     let lines = BufReader::new(first.stderr.take().expect("the stream is piped")).lines();
     let listens = lines.map_while(Result::ok).find(|line| line.contains("listens at"));
     assert!(listens.is_some(), "the server exited at once");
-    assert_refused(&arguments, 1, "another process uses this folder");
+    assert_kvserver_fails_with(&arguments, 1, "another process uses this folder");
     first.kill().and_then(|()| first.wait()).expect("it runs");
-    assert_refused(&[&arguments[..], &["--cluster", "other"]].concat(), 1, "this is the data of");
+    assert_kvserver_fails_with(
+        &[&arguments[..], &["--cluster", "other"]].concat(),
+        1,
+        "this is the data of",
+    );
 }
 
 /// A group of one server, with a Redis client. The server's log must be read to its end.

@@ -138,7 +138,7 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         self,
         visitor: V,
     ) -> Result<V::Value, UnlocatedDecodeError> {
-        LengthPrefixedAccess::read(self, |elements| visitor.visit_seq(elements))
+        LengthPrefixedAccess::read_length_and_elements(self, |elements| visitor.visit_seq(elements))
     }
 
     #[inline]
@@ -146,7 +146,7 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         self,
         visitor: V,
     ) -> Result<V::Value, UnlocatedDecodeError> {
-        LengthPrefixedAccess::read(self, |elements| visitor.visit_map(elements))
+        LengthPrefixedAccess::read_length_and_elements(self, |elements| visitor.visit_map(elements))
     }
 
     #[inline]
@@ -235,7 +235,7 @@ impl<'de> LengthPrefixedAccess<'_, 'de> {
     /// Reads the length of a sequence or map, and lets `visit` decode its elements. Fails if
     /// `visit` leaves any element unread.
     #[inline]
-    fn read<T>(
+    fn read_length_and_elements<T>(
         reader: &mut Reader<'de>,
         visit: impl FnOnce(&mut LengthPrefixedAccess<'_, 'de>) -> Result<T, UnlocatedDecodeError>,
     ) -> Result<T, UnlocatedDecodeError> {
@@ -274,7 +274,7 @@ impl<'de> LengthPrefixedAccess<'_, 'de> {
     /// `before` is the number of bytes that were unread before that element.
     #[inline]
     fn count_if_zero_sized(&mut self, before: usize) -> Result<(), UnlocatedDecodeError> {
-        if self.reader.remaining() == before {
+        if self.reader.remaining_bytes() == before {
             self.reader.count_zero_sized_element()
         } else {
             Ok(())
@@ -293,7 +293,7 @@ impl<'de> SeqAccess<'de> for &mut LengthPrefixedAccess<'_, 'de> {
         if !self.try_decrement_remaining() {
             return Ok(None);
         }
-        let before = self.reader.remaining();
+        let before = self.reader.remaining_bytes();
         let element = seed.deserialize(&mut *self.reader)?;
         self.count_if_zero_sized(before)?;
         Ok(Some(element))
@@ -316,7 +316,7 @@ impl<'de> MapAccess<'de> for &mut LengthPrefixedAccess<'_, 'de> {
         if !self.try_decrement_remaining() {
             return Ok(None);
         }
-        self.entry_start = self.reader.remaining();
+        self.entry_start = self.reader.remaining_bytes();
         seed.deserialize(&mut *self.reader).map(Some)
     }
 

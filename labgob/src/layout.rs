@@ -39,7 +39,7 @@ pub fn layout<T: DeserializeOwned>() -> String {
         read.unwrap_or_else(|error| panic!("{} has no layout: {error}", type_name::<T>()));
     }
     let mut lines = String::new();
-    whole.write(0, &mut lines);
+    whole.write_indented_lines(0, &mut lines);
     lines
 }
 
@@ -59,14 +59,16 @@ impl LayoutNode {
         !self.what.is_empty() && self.parts.iter().all(LayoutNode::is_fully_recorded)
     }
 
-    fn write(&self, depth: usize, lines: &mut String) {
+    /// Appends one line for this part to `lines`, indented by `depth` levels, followed by the lines
+    /// for the parts that it contains.
+    fn write_indented_lines(&self, depth: usize, lines: &mut String) {
         let between = if self.name.is_empty() { "" } else { ": " };
         writeln!(lines, "{:1$}{2}{between}{3}", "", 2 * depth, self.name, self.what)
             .expect("writing to a string cannot fail");
         // Print one line for all the elements of an array.
         let is_array = self.parts.windows(2).all(|pair| pair[0] == pair[1]);
         let parts = if is_array { self.parts.get(..1).unwrap_or_default() } else { &self.parts };
-        parts.iter().for_each(|part| part.write(depth + 1, lines));
+        parts.iter().for_each(|part| part.write_indented_lines(depth + 1, lines));
     }
 }
 
@@ -85,7 +87,7 @@ struct EnclosingType<'a> {
 
 impl LayoutRecorder<'_> {
     /// Records the kind of this part, and how many parts it contains.
-    fn record(&mut self, what: &str, count: usize) {
+    fn record_kind(&mut self, what: &str, count: usize) {
         if self.part.what.is_empty() {
             self.part.what = what.into();
             self.part.parts.resize_with(count, LayoutNode::default);
@@ -99,7 +101,7 @@ impl LayoutRecorder<'_> {
         if !names.is_empty() && types.any(|inside| std::ptr::eq(inside.names, names)) {
             return Err(Error::custom("it contains itself"));
         }
-        self.record(what, names.len());
+        self.record_kind(what, names.len());
         self.part.parts.iter_mut().zip(names).for_each(|(part, name)| part.name = name);
         Ok(())
     }
@@ -115,7 +117,7 @@ impl<'a> LayoutRecorder<'a> {
 macro_rules! plain {
     ($($ask:ident, $give:ident($value:expr), $what:literal;)*) => {
         $(fn $ask<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
-            self.record($what, 0);
+            self.record_kind($what, 0);
             visitor.$give($value)
         })*
     };
@@ -158,7 +160,7 @@ impl<'de> Deserializer<'de> for LayoutRecorder<'_> {
     }
 
     fn deserialize_unit<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
-        self.record("nothing", 0);
+        self.record_kind("nothing", 0);
         visitor.visit_unit()
     }
 
@@ -179,17 +181,17 @@ impl<'de> Deserializer<'de> for LayoutRecorder<'_> {
     }
 
     fn deserialize_option<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
-        self.record("option", 1);
+        self.record_kind("option", 1);
         visitor.visit_some(LayoutRecorder { part: &mut self.part.parts[0], inside: self.inside })
     }
 
     fn deserialize_seq<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
-        self.record("list", 1);
+        self.record_kind("list", 1);
         visitor.visit_seq(self.into_child_access())
     }
 
     fn deserialize_map<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
-        self.record("map", 2);
+        self.record_kind("map", 2);
         visitor.visit_map(self.into_child_access())
     }
 
@@ -198,7 +200,7 @@ impl<'de> Deserializer<'de> for LayoutRecorder<'_> {
         len: usize,
         visitor: V,
     ) -> Result<V::Value, Error> {
-        self.record(&format!("{len} parts"), len);
+        self.record_kind(&format!("{len} parts"), len);
         visitor.visit_seq(self.into_child_access())
     }
 
@@ -297,7 +299,7 @@ impl<'de> VariantAccess<'de> for LayoutRecorder<'_> {
     type Error = Error;
 
     fn unit_variant(mut self) -> Result<(), Error> {
-        self.record("nothing", 0);
+        self.record_kind("nothing", 0);
         Ok(())
     }
 

@@ -39,7 +39,7 @@ impl<'de> Reader<'de> {
 
     /// Returns the number of unread bytes.
     #[inline]
-    pub(crate) fn remaining(&self) -> usize {
+    pub(crate) fn remaining_bytes(&self) -> usize {
         self.rest.len()
     }
 
@@ -53,7 +53,7 @@ impl<'de> Reader<'de> {
     pub(crate) fn decode_primitive<T: Decode<()>>(&mut self) -> Result<T, UnlocatedDecodeError> {
         self.item_rest = self.rest.len();
         let config: Configuration = config::standard();
-        T::decode(&mut DecoderImpl::new(Cursor(&mut self.rest), config, ()))
+        T::decode(&mut DecoderImpl::new(BincodeByteSource(&mut self.rest), config, ()))
             .map_err(UnlocatedDecodeError::from)
     }
 
@@ -139,9 +139,9 @@ impl<'de> Reader<'de> {
 }
 
 /// The reader that bincode sees. It provides bytes, and cannot allocate.
-struct Cursor<'a, 'de>(&'a mut &'de [u8]);
+struct BincodeByteSource<'a, 'de>(&'a mut &'de [u8]);
 
-impl BincodeReader for Cursor<'_, '_> {
+impl BincodeReader for BincodeByteSource<'_, '_> {
     #[inline]
     fn read(&mut self, bytes: &mut [u8]) -> Result<(), BincodeError> {
         match self.0.split_at_checked(bytes.len()) {

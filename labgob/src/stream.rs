@@ -48,7 +48,7 @@ impl Encoder {
             self.bytes.reserve(INITIAL_BUFFER_CAPACITY);
         }
         let bytes_max = ENCODED_BYTES_MAX - self.bytes.len();
-        writer::append(Tag::of::<T>(), value, &mut self.bytes, bytes_max)?;
+        writer::append_tagged_value(Tag::of::<T>(), value, &mut self.bytes, bytes_max)?;
         Ok(self)
     }
 
@@ -106,7 +106,7 @@ impl<'a> Decoder<'a> {
         let mut reader = Reader::new(body);
         match T::deserialize(&mut reader) {
             Ok(value) => {
-                self.offset = self.bytes.len() - reader.remaining();
+                self.offset = self.bytes.len() - reader.remaining_bytes();
                 self.type_name_last = type_name::<T>();
                 Ok(value)
             }

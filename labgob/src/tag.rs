@@ -120,7 +120,7 @@ impl Tag {
         value: &T,
         out: &mut Vec<u8>,
     ) -> Result<(), EncodeError> {
-        writer::append(self, value, out, ENCODED_BYTES_MAX)
+        writer::append_tagged_value(self, value, out, ENCODED_BYTES_MAX)
     }
 
     /// Like [`lent::encode`], but with this tag.

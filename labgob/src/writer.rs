@@ -12,7 +12,7 @@ use crate::{ENCODED_BYTES_MAX, EncodeError, Tag};
 /// Appends the tag and the value to `out`, using at most `bytes_max` bytes. After an error, `out`
 /// is unchanged.
 #[inline]
-pub(crate) fn append<T: Serialize + ?Sized>(
+pub(crate) fn append_tagged_value<T: Serialize + ?Sized>(
     tag: Tag,
     value: &T,
     out: &mut Vec<u8>,

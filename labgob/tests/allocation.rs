@@ -174,6 +174,8 @@ fn the_measured_allocation_matches_the_size_of_a_valid_value() {
 /// the memory that they use.
 #[test]
 fn elements_encoded_as_zero_bytes_use_limited_memory() {
+    /// A struct that takes 64 bytes of memory, but is encoded as zero bytes because its only field
+    /// is skipped.
     #[derive(PartialEq, Serialize, Deserialize)]
     struct Skipped {
         #[serde(skip)]

@@ -32,6 +32,7 @@ enum Role {
     Leader,
 }
 
+/// A linked list, which tests use to build deeply nested values.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct Chain {
     next: Option<Box<Chain>>,
@@ -306,8 +307,8 @@ fn values_over_the_size_limit_are_refused() {
 
 #[test]
 fn serialization_errors_are_reported() {
-    struct Unsized;
-    impl Serialize for Unsized {
+    struct SequenceOfUnknownLength;
+    impl Serialize for SequenceOfUnknownLength {
         fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
             serializer.serialize_seq(None)?.end()
         }
@@ -319,7 +320,7 @@ fn serialization_errors_are_reported() {
         }
     }
     assert_eq!(
-        encode(&Unsized).unwrap_err().to_string(),
+        encode(&SequenceOfUnknownLength).unwrap_err().to_string(),
         "encoding errors::serialization_errors_are_reported::Unsized: the length of a sequence or map is unknown, perhaps because of `#[serde(flatten)]`"
     );
     assert_eq!(

@@ -15,9 +15,9 @@ const INPUT_COUNT: usize = 1_000_000;
 const SEED: u64 = 0x6824_6824_6824_6824;
 
 /// A xorshift generator, whose output never changes with a platform or a library version.
-struct Random(u64);
+struct XorshiftRng(u64);
 
-impl Random {
+impl XorshiftRng {
     fn next(&mut self) -> u64 {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
@@ -30,6 +30,7 @@ impl Random {
         (self.next() % bound.max(1) as u64) as usize
     }
 
+    /// Returns up to `len_max` random bytes.
     fn bytes(&mut self, len_max: usize) -> Vec<u8> {
         let len = self.number_below(len_max + 1);
         // Small bytes are valid lengths, variants and booleans, so they reach deeper into the
@@ -44,10 +45,10 @@ struct FuzzTarget {
     tag: [u8; 4],
     /// A valid value without its tag.
     body: Vec<u8>,
-    attempt: fn(&[u8]) -> Outcome,
+    attempt: fn(&[u8]) -> DecodeOutcome,
 }
 
-enum Outcome {
+enum DecodeOutcome {
     Decoded,
     Refused(DecodeError),
 }
@@ -62,14 +63,14 @@ fn fuzz_target<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) -
 /// Tries to decode `bytes` as `T`. If that succeeds, checks that the value survives a round trip.
 fn try_decode_and_round_trip<T: Serialize + DeserializeOwned + PartialEq + Debug>(
     bytes: &[u8],
-) -> Outcome {
+) -> DecodeOutcome {
     match decode::<T>(bytes) {
         Ok(value) => {
             let again = decode::<T>(&encode(&value).unwrap());
             assert_eq!(again.as_ref(), Ok(&value), "decoded from {bytes:02x?}");
-            Outcome::Decoded
+            DecodeOutcome::Decoded
         }
-        Err(error) => Outcome::Refused(error),
+        Err(error) => DecodeOutcome::Refused(error),
     }
 }
 
@@ -105,7 +106,7 @@ fn fuzz_targets() -> Vec<FuzzTarget> {
 }
 
 /// Returns a huge integer, which acts as a false length prefix wherever it is inserted.
-fn huge_length(random: &mut Random) -> Vec<u8> {
+fn huge_length(random: &mut XorshiftRng) -> Vec<u8> {
     let value = random.next() >> random.number_below(64);
     match random.number_below(3) {
         0 => [&[251], &(value as u16).to_le_bytes()[..]].concat(),
@@ -114,7 +115,8 @@ fn huge_length(random: &mut Random) -> Vec<u8> {
     }
 }
 
-fn damage(bytes: &mut Vec<u8>, random: &mut Random) {
+/// Makes one random change to `bytes`: flips a bit, replaces or inserts bytes, or truncates them.
+fn corrupt_randomly(bytes: &mut Vec<u8>, random: &mut XorshiftRng) {
     let at = random.number_below(bytes.len());
     match random.number_below(6) {
         0 if !bytes.is_empty() => bytes[at] ^= 1 << random.number_below(8),
@@ -134,13 +136,13 @@ fn damage(bytes: &mut Vec<u8>, random: &mut Random) {
 }
 
 /// Returns an input without a tag: random bytes, or a valid encoding with up to three corruptions.
-fn random_input(targets: &[FuzzTarget], random: &mut Random) -> Vec<u8> {
+fn random_input(targets: &[FuzzTarget], random: &mut XorshiftRng) -> Vec<u8> {
     if random.number_below(8) == 0 {
         return random.bytes(64);
     }
     let mut bytes = targets[random.number_below(targets.len())].body.clone();
     for _ in 0..random.number_below(4) {
-        damage(&mut bytes, random);
+        corrupt_randomly(&mut bytes, random);
     }
     bytes
 }
@@ -158,10 +160,10 @@ struct OutcomeCounts {
 }
 
 impl OutcomeCounts {
-    fn count(&mut self, outcome: Outcome, len: usize) {
+    fn record_outcome(&mut self, outcome: DecodeOutcome, len: usize) {
         let (counter, offset) = match outcome {
-            Outcome::Decoded => (&mut self.decoded, 0),
-            Outcome::Refused(error) => match error {
+            DecodeOutcome::Decoded => (&mut self.decoded, 0),
+            DecodeOutcome::Refused(error) => match error {
                 DecodeError::WrongType { offset, .. } => (&mut self.wrong_type, offset),
                 DecodeError::Truncated { offset, .. } => (&mut self.truncated, offset),
                 DecodeError::LengthTooLarge { offset, .. } => (&mut self.length, offset),
@@ -181,7 +183,7 @@ impl OutcomeCounts {
 #[test]
 fn a_million_random_inputs_cause_no_panic() {
     let targets = fuzz_targets();
-    let mut random = Random(SEED);
+    let mut random = XorshiftRng(SEED);
     let mut tally = OutcomeCounts::default();
     for _ in 0..INPUT_COUNT {
         let body = random_input(&targets, &mut random);
@@ -190,7 +192,7 @@ fn a_million_random_inputs_cause_no_panic() {
             // Use the right tag most of the time, or no input would get past the first four bytes.
             let tag = if random.number_below(50) == 0 { [0; 4] } else { target.tag };
             let bytes = [&tag, &body[..]].concat();
-            tally.count((target.attempt)(&bytes), bytes.len());
+            tally.record_outcome((target.attempt)(&bytes), bytes.len());
         }
     }
     println!("{tally:?}");

@@ -49,6 +49,7 @@ fn other_primitive_values_have_the_expected_encoding() {
     assert_eq!(encode_without_tag(&bytes::Bytes::from_static(&[9, 8])), [2, 9, 8]);
 }
 
+/// An example of a struct, with an integer, an option, a list, a map and an array.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct State {
     term: u64,

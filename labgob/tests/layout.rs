@@ -45,7 +45,7 @@ fn the_layout_changes_only_if_the_encoding_changes() {
     mod other {
         #[derive(serde::Deserialize)]
         #[expect(dead_code, reason = "only the type's layout is used")]
-        pub(super) struct Renamed {
+        pub(super) struct RenamedStruct {
             pub(super) term: u64,
             pub(super) index: u64,
         }
@@ -62,7 +62,7 @@ fn the_layout_changes_only_if_the_encoding_changes() {
         index: u64,
         term: u64,
     }
-    assert_eq!(layout::<OriginalStruct>(), layout::<other::Renamed>());
+    assert_eq!(layout::<OriginalStruct>(), layout::<other::RenamedStruct>());
     assert_ne!(layout::<OriginalStruct>(), layout::<StructWithSwappedFields>());
     assert_ne!(layout::<Vec<OriginalStruct>>(), layout::<Option<OriginalStruct>>());
 }

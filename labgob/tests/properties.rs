@@ -17,7 +17,7 @@ fn any_float_bits() -> impl Strategy<Value = Bits> {
     any::<u64>().prop_map(|bits| Bits(f64::from_bits(bits)))
 }
 
-fn scalars() -> impl Strategy<Value = Scalars> {
+fn any_scalars() -> impl Strategy<Value = Scalars> {
     let integers =
         (any::<(u8, i8)>(), any::<(u16, i16)>(), any::<(u32, i32)>(), any::<(u64, i64)>());
     let others =
@@ -37,7 +37,7 @@ fn scalars() -> impl Strategy<Value = Scalars> {
     )
 }
 
-fn command() -> impl Strategy<Value = Command> {
+fn any_command() -> impl Strategy<Value = Command> {
     prop_oneof![
         Just(Command::NoOp),
         any::<String>().prop_map(Command::Get),
@@ -48,7 +48,7 @@ fn command() -> impl Strategy<Value = Command> {
 }
 
 fn any_append_message() -> impl Strategy<Value = Append> {
-    let entry = (any::<u64>(), any::<u64>(), command());
+    let entry = (any::<u64>(), any::<u64>(), any_command());
     let entry = entry.prop_map(|(term, index, command)| Entry { term, index, command });
     (any::<u64>(), any::<usize>(), vec(entry, 0..20), option::of(option::of(any::<u32>())))
         .prop_map(|(term, leader, entries, hint)| Append { term, leader, entries, hint })
@@ -67,7 +67,7 @@ fn snapshot() -> impl Strategy<Value = Snapshot> {
     })
 }
 
-fn tree() -> impl Strategy<Value = Tree> {
+fn any_tree() -> impl Strategy<Value = Tree> {
     let leaf = any::<u16>().prop_map(|value| Tree { value, ..Tree::default() });
     leaf.prop_recursive(6, 50, 4, |inner| {
         (any::<u16>(), vec(inner.clone(), 0..4), option::of(inner.prop_map(Box::new)))
@@ -103,7 +103,7 @@ fn assert_encoding_properties<T: Serialize + DeserializeOwned + PartialEq + Debu
 
 proptest! {
     #[test]
-    fn scalars_round_trip(value in scalars()) {
+    fn scalars_round_trip(value in any_scalars()) {
         assert_encoding_properties(&value);
     }
 
@@ -118,13 +118,13 @@ proptest! {
     }
 
     #[test]
-    fn recursive_values_round_trip(value in tree()) {
+    fn recursive_values_round_trip(value in any_tree()) {
         assert_encoding_properties(&value);
     }
 
     #[test]
     fn streams_are_read_completely_and_in_order(
-        a in scalars(), b in any_append_message(), text in any::<String>(), c in snapshot(), d in tree(),
+        a in any_scalars(), b in any_append_message(), text in any::<String>(), c in snapshot(), d in any_tree(),
     ) {
         let encoder = Encoder::new().put(&a).unwrap().put(&b).unwrap().put(text.as_str()).unwrap();
         let bytes = encoder.put(&c).unwrap().put(&()).unwrap().put(&d).unwrap().finish();

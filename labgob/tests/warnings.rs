@@ -83,6 +83,7 @@ fn decoding_keeps_nothing_of_the_old_value() {
 /// Even a type that supports decoding in place is decoded into a new value.
 #[test]
 fn decoding_in_place_is_never_used() {
+    /// A number that panics if it is decoded in place, that is, into an existing value.
     #[derive(Debug, PartialEq, Serialize)]
     struct InPlace(u32);
 

@@ -40,8 +40,8 @@ fn runtime_with_virtual_clock() -> Runtime {
         .expect("a runtime can be built")
 }
 
-/// Returns the client of a reliable network that has one server and one client end.
-fn client() -> Client {
+/// Creates a reliable network that has one server and one client end, and returns the client.
+fn start_network_and_client() -> Client {
     let net = Network::new(1, Latency::Jitter);
     let service = Service::new("Echo", |ctx, request| EchoServer.serve().serve(ctx, request));
     net.add_server("server", Server::new().with(service));
@@ -62,7 +62,7 @@ async fn make_sequential_calls(client: Client, count: u64) {
 
 /// Returns the real time that `count` calls take when they are divided among `clients` clients.
 async fn time_calls(count: u64, clients: u64) -> Duration {
-    let client = client();
+    let client = start_network_and_client();
     let start = Instant::now();
     let share = |i| count / clients + u64::from(i < count % clients);
     let tasks: Vec<_> = (0..clients)

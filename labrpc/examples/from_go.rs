@@ -25,10 +25,11 @@ trait Greeter {
 /// Go: `type Peer struct`. Clones are handles to the same peer.
 #[derive(Clone)]
 struct Peer {
-    shared: Arc<Shared>,
+    shared: Arc<SharedPeerState>,
 }
 
-struct Shared {
+/// The state that all clones of a `Peer` share.
+struct SharedPeerState {
     me: usize,
     peers: Vec<GreeterClient<ClientEnd<GreeterRequest, GreeterResponse>>>,
     /// Go: `mu sync.Mutex`. In Rust, the mutex contains the data that it protects.
@@ -45,8 +46,9 @@ impl Greeter for Peer {
 }
 
 impl Peer {
-    /// Go: `for !p.killed() { … time.Sleep(…) }`.
-    async fn ticker(self) {
+    /// Greets every peer ten times per second, until this peer is killed. Go: `for !p.killed() { …
+    /// time.Sleep(…) }`.
+    async fn greet_peers_until_killed(self) {
         while !self.shared.dead.load(Ordering::Relaxed) {
             for to in 0..self.shared.peers.len() {
                 // Go: `go func() { … }()`. A dead peer then blocks only this task.
@@ -77,7 +79,7 @@ fn start(net: &Network, me: usize, servers: usize) -> Peer {
     };
     let peers = (0..servers).map(end).collect();
     let peer = Peer {
-        shared: Arc::new(Shared {
+        shared: Arc::new(SharedPeerState {
             me,
             peers,
             greeted: Mutex::default(),
@@ -88,7 +90,7 @@ fn start(net: &Network, me: usize, servers: usize) -> Peer {
     let service =
         Service::new("Greeter", move |context, call| handler.clone().serve().serve(context, call));
     net.add_server(format!("server {me}"), Server::new().with(service));
-    tokio::spawn(peer.clone().ticker());
+    tokio::spawn(peer.clone().greet_peers_until_killed());
     peer
 }
 

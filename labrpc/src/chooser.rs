@@ -4,8 +4,9 @@
 
 use std::{fmt::Debug, sync::Arc, time::Duration};
 
-/// A question that the network asks a chooser about a message. Each answer is a duration, or `None`
-/// if the event does not happen.
+/// A decision about a message that the network asks a `Chooser` to make, such as whether the
+/// message is lost or how long it is delayed. Each answer is a duration, or `None` if the event
+/// does not happen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Chance {
     /// Whether the message is lost. The duration is ignored.
@@ -32,8 +33,8 @@ pub struct Draw {
 
 /// Decides what happens to each message.
 pub trait Chooser: Debug + Send + Sync {
-    /// Returns a name for a request that is being sent. `method` is its full tarpc name, and
-    /// `bytes` is its payload.
+    /// Returns a name for a request that is being sent, which the network later passes to `decide`.
+    /// `method` is the request's full tarpc name, and `bytes` is its payload.
     fn name(&self, from: &str, to: &str, method: &str, bytes: &[u8]) -> Arc<str>;
     /// Answers a question about the named request, or about its reply. This is called with the
     /// network's lock held, so it must not use the network.

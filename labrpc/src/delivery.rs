@@ -42,7 +42,7 @@ pub(crate) fn send(
     bytes: Vec<u8>,
 ) -> PendingCall {
     let (call, hop) = {
-        let mut state = shared.state();
+        let mut state = shared.lock_state();
         if state.closed {
             return PendingCall::new(ready(None));
         }
@@ -73,10 +73,10 @@ fn deliver(
     shared: Arc<Shared>,
     mut call: Call,
     hop: Duration,
-) -> impl Future<Output = Reply> + Send {
+) -> impl Future<Output = EncodedReply> + Send {
     async move {
         wait_for_link_latency(hop).await;
-        let held = shared.state().release_signal_if_held(call.end, MessageDirection::Request);
+        let held = shared.lock_state().release_signal_if_held(call.end, MessageDirection::Request);
         if wait_while_held_and_check_if_dropped(held).await {
             return record_missing_reply(call.id, "request lost");
         }
@@ -100,7 +100,7 @@ fn deliver(
             sleep_or_yield(delay).await;
         }
         if passage.lost {
-            let late = shared.state().decide_late_arrival(&call.name, &modes);
+            let late = shared.lock_state().decide_late_arrival(&call.name, &modes);
             let reply = record_missing_reply(call.id, "request lost");
             if late.is_some() {
                 Handle::current().spawn(deliver_and_drop_reply(
@@ -116,12 +116,16 @@ fn deliver(
         // As in the course's labrpc, a delayed request still goes to the server that was chosen
         // before the delay. With `Faults`, it goes to the server that is now registered under the
         // destination's name.
-        let server =
-            if modes.faults.is_none() { Some(server) } else { shared.state().server_at(slot).1 };
+        let server = if modes.faults.is_none() {
+            Some(server)
+        } else {
+            shared.lock_state().server_at(slot).1
+        };
         let Some(server) = server else { return record_missing_reply(call.id, "undeliverable") };
         record_arrived(&shared, &call, "deliver");
         let mut handler = call.dispatch(&server, name.clone());
-        let is_dead = || shared.state().is_end_disabled_or_server_gone(call.end, slot, &server);
+        let is_dead =
+            || shared.lock_state().is_end_disabled_or_server_gone(call.end, slot, &server);
         let reply = tokio::select! {
             biased;
             reply = &mut handler => reply,
@@ -157,9 +161,9 @@ struct Route {
 /// after that delay, because otherwise a caller that retries would loop forever without time
 /// advancing.
 fn accept_and_route(shared: &Shared, call: &Call) -> Result<Route, (Duration, &'static str)> {
-    let mut state = shared.state();
+    let mut state = shared.lock_state();
     let modes = state.modes;
-    let Some((slot, name, server)) = state.route(call.end) else {
+    let Some((slot, name, server)) = state.current_destination(call.end) else {
         return Err((state.failure_delay(&call.name, modes.long_delays), "undeliverable"));
     };
     let held = &mut state.ends[call.end].held;
@@ -188,7 +192,7 @@ pub(crate) async fn deliver_and_drop_reply(
         sleep_or_yield(delay).await;
     }
     let (name, server) = {
-        let state = shared.state();
+        let state = shared.lock_state();
         if only_to
             .is_some_and(|server| state.is_end_disabled_or_server_gone(call.end, slot, &server))
         {
@@ -231,14 +235,14 @@ async fn deliver_reply(
     call: &mut Call,
     modes: &FaultModes,
     reply: Vec<u8>,
-) -> Reply {
+) -> EncodedReply {
     record_handler_returned(call, true);
-    let held = shared.state().release_signal_if_held(call.end, MessageDirection::Reply);
+    let held = shared.lock_state().release_signal_if_held(call.end, MessageDirection::Reply);
     if wait_while_held_and_check_if_dropped(held).await {
         return record_missing_reply(call.id, "reply lost");
     }
     let (DeliveryDecision { lost, delay, .. }, hop) = {
-        let mut state = shared.state();
+        let mut state = shared.lock_state();
         let passage = state.decide_delivery(&call.name, MessageDirection::Reply, modes);
         let hop =
             modes.faults.is_none().then(|| state.link_latency(&call.name, MessageDirection::Reply));
@@ -259,7 +263,7 @@ async fn deliver_reply(
 }
 
 /// Records why a call gets no reply, and returns `None`.
-fn record_missing_reply(call: u64, why: &str) -> Reply {
+fn record_missing_reply(call: u64, why: &str) -> EncodedReply {
     trace!(target: "labrpc", topic = "NET", call, why, "drop");
     None
 }
@@ -347,7 +351,7 @@ fn pass_to_trace_reader(shared: &Shared, end: usize, bytes: &[u8], is_reply: boo
     if !is_tracing_enabled() {
         return;
     }
-    let state = shared.state();
+    let state = shared.lock_state();
     if let Some(reader) = &state.reader {
         let (caller, server) = state.sender_and_receiver_names(end);
         let (from, to) = if is_reply { (server, caller) } else { (caller, server) };
@@ -358,7 +362,7 @@ fn pass_to_trace_reader(shared: &Shared, end: usize, bytes: &[u8], is_reply: boo
 // --- The caller's side of a call ---
 
 /// The encoded reply, or `None` if the call has failed.
-pub(crate) type Reply = Option<Vec<u8>>;
+pub(crate) type EncodedReply = Option<Vec<u8>>;
 
 /// A future that returns the reply to a call.
 ///
@@ -368,13 +372,13 @@ pub(crate) struct PendingCall(CallDriver);
 
 /// The party that polls a call: its caller, a separate task, or nobody once it has finished.
 enum CallDriver {
-    Caller(BoxFuture<'static, Reply>),
-    Task(JoinHandle<Reply>),
+    Caller(BoxFuture<'static, EncodedReply>),
+    Task(JoinHandle<EncodedReply>),
     Finished,
 }
 
 impl PendingCall {
-    pub(crate) fn new(path: impl Future<Output = Reply> + Send + 'static) -> Self {
+    pub(crate) fn new(path: impl Future<Output = EncodedReply> + Send + 'static) -> Self {
         PendingCall(CallDriver::Caller(Box::pin(path)))
     }
 
@@ -392,9 +396,9 @@ impl PendingCall {
 }
 
 impl Future for PendingCall {
-    type Output = Reply;
+    type Output = EncodedReply;
 
-    fn poll(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<Reply> {
+    fn poll(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<EncodedReply> {
         if tasks::are_asked() {
             // Use a separate task, so that the report of a hang can show where the caller waits and
             // where the handler waits.

@@ -96,7 +96,9 @@ impl End {
 
     fn server_name(&self) -> Option<String> {
         match &self.0 {
-            Transport::Network(shared, id) => shared.state().server_name(*id).map(str::to_owned),
+            Transport::Network(shared, id) => {
+                shared.lock_state().server_name(*id).map(str::to_owned)
+            }
             Transport::Carrier(carrier, number) => carrier.server_name(*number),
             #[cfg(feature = "tcp")]
             Transport::Real(transport) => transport.server_name(),
@@ -204,7 +206,8 @@ where
                     call.continue_in_own_task();
                 }
                 let sender = || {
-                    Some(shared.state().ends[*end].owner.clone()).filter(|name| !name.is_empty())
+                    Some(shared.lock_state().ends[*end].owner.clone())
+                        .filter(|name| !name.is_empty())
                 };
                 tasks::track_rpc_call(call, sender).await
             }

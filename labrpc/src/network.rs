@@ -39,75 +39,75 @@ impl Network {
 
     /// Creates an end. It starts out disabled, and is not connected to a server.
     pub fn make_end(&self, name: impl Display) -> End {
-        let id = self.shared.state().add_end(name.to_string());
+        let id = self.shared.lock_state().add_end(name.to_string());
         End::new(self.shared.clone(), id)
     }
 
     /// Connects an end to a server name. The server need not exist yet.
     pub fn connect(&self, end: impl Display, server: impl Display) {
-        self.shared.state().connect_end(&end.to_string(), server.to_string());
+        self.shared.lock_state().connect_end(&end.to_string(), server.to_string());
     }
 
     /// Records which server or client sends through an end, so that the run's events can name it.
     pub fn set_owner(&self, end: impl Display, owner: impl Display) {
-        self.shared.state().end_state(&end.to_string()).owner = owner.to_string().into();
+        self.shared.lock_state().end_state_mut(&end.to_string()).owner = owner.to_string().into();
     }
 
     /// Enables or disables an end. This affects later requests, and also calls in flight, which
     /// notice it at their next liveness check.
     pub fn enable(&self, end: impl Display, enabled: bool) {
-        self.shared.state().end_state(&end.to_string()).enabled = enabled;
+        self.shared.lock_state().end_state_mut(&end.to_string()).enabled = enabled;
         self.shared.changed.notify_waiters();
     }
 
     /// Adds a server under a name, replacing any server that had that name.
     pub fn add_server(&self, name: impl Display, server: Server) {
-        *self.shared.state().server_slot_mut(name.to_string()) = Some(Arc::new(server));
+        *self.shared.lock_state().server_slot_mut(name.to_string()) = Some(Arc::new(server));
         self.shared.changed.notify_waiters();
     }
 
     /// Removes the server with this name. Calls that it is handling fail at their next liveness
     /// check.
     pub fn delete_server(&self, name: impl Display) {
-        *self.shared.state().server_slot_mut(name.to_string()) = None;
+        *self.shared.lock_state().server_slot_mut(name.to_string()) = None;
         self.shared.changed.notify_waiters();
     }
 
     /// Makes the network reliable (`true`), or makes it delay and lose some messages (`false`).
     pub fn reliable(&self, yes: bool) {
-        self.shared.state().modes.unreliable = !yes;
+        self.shared.lock_state().modes.unreliable = !yes;
     }
 
     /// Sets whether undeliverable requests take up to seven seconds to fail, instead of 0.1
     /// seconds.
     pub fn long_delays(&self, yes: bool) {
-        self.shared.state().modes.long_delays = yes;
+        self.shared.lock_state().modes.long_delays = yes;
     }
 
     /// Sets whether two thirds of the replies are delayed by 0.2 to 2.2 seconds.
     pub fn long_reordering(&self, yes: bool) {
-        self.shared.state().modes.long_reordering = yes;
+        self.shared.lock_state().modes.long_reordering = yes;
     }
 
     /// Sets whether the requests that an unreliable network "loses" still arrive, up to a second
     /// after their calls have failed. This is not part of the course's model, but real networks do
     /// it, and the extra tests use it.
     pub fn late_requests(&self, yes: bool) {
-        self.shared.state().modes.late_requests = yes;
+        self.shared.lock_state().modes.late_requests = yes;
     }
 
     /// Returns how many requests the server that is currently registered under this name has
     /// received.
     pub fn count(&self, server: impl Display) -> u64 {
         let name = server.to_string();
-        let server = self.shared.state().server_slot_mut(name.clone()).clone();
+        let server = self.shared.lock_state().server_slot_mut(name.clone()).clone();
         server.unwrap_or_else(|| panic!("labrpc: no server is called {name}")).count()
     }
 
     /// Returns the number of requests that the network has accepted, whether or not they were
     /// delivered.
     pub fn total_count(&self) -> u64 {
-        self.shared.state().calls
+        self.shared.lock_state().calls
     }
 
     /// Returns the total payload size of all requests, and of all replies that were delivered.
@@ -117,19 +117,19 @@ impl Network {
 
     /// Shuts the network down. Later calls fail immediately, and calls in flight run to completion.
     pub fn cleanup(&self) {
-        self.shared.state().closed = true;
+        self.shared.lock_state().closed = true;
     }
 
     /// Lets `listener` observe all later calls through this end.
     pub fn listen(&self, end: impl Display, listener: Arc<dyn Listener>) {
-        self.shared.state().end_state(&end.to_string()).listener = Some(listener);
+        self.shared.lock_state().end_state_mut(&end.to_string()).listener = Some(listener);
     }
 
     /// Passes every message to `reader`, but only while the run is being traced, so other runs are
     /// not slowed down. `reader` is called with the network's lock held, so it must not use the
     /// network.
     pub fn read_by(&self, reader: impl Fn(Message<'_>) + Send + Sync + 'static) {
-        self.shared.state().reader = Some(Arc::new(reader));
+        self.shared.lock_state().reader = Some(Arc::new(reader));
     }
 }
 
@@ -142,7 +142,7 @@ impl Network {
     /// when the request arrives. Crashes, restarts and disconnections in the meantime do not stop
     /// it. [`Network::keep_requests`] works as usual.
     pub fn faults(&self, faults: Option<Faults>) {
-        self.shared.state().modes.faults = faults;
+        self.shared.lock_state().modes.faults = faults;
     }
 
     /// An alias of `Network::faults`.
@@ -153,7 +153,7 @@ impl Network {
 
     /// Lets `chooser` decide what happens to all messages. Call this before anything is sent.
     pub fn steer(&self, chooser: Arc<dyn Chooser>) {
-        self.shared.state().chooser = Some(chooser);
+        self.shared.lock_state().chooser = Some(chooser);
     }
 }
 
@@ -292,6 +292,6 @@ impl Network {
         end: impl Display,
         f: impl FnOnce(&mut DelayedMessages) -> T,
     ) -> T {
-        f(&mut self.shared.state().end_state(&end.to_string()).held)
+        f(&mut self.shared.lock_state().end_state_mut(&end.to_string()).held)
     }
 }

@@ -8,17 +8,18 @@ use tracing::{Level, event_enabled};
 /// Observes the messages of one end. Each call is identified by a number. A listener must not use
 /// the network.
 pub trait Listener: Send + Sync {
-    /// Called when a request is sent.
+    /// A callback that the network calls when a request is sent.
     fn asks(&self, call: u64, request: &dyn Contents);
-    /// Called when a request arrives and its handler starts. With [`Faults`](crate::Faults), this
-    /// can happen twice.
+    /// A callback that the network calls when a request arrives and its handler starts. With
+    /// `Faults`, this can happen twice.
     fn arrives(&self, call: u64);
-    /// Called when the handler returns. `is_heard` is true if the reply is being sent to a caller.
+    /// A callback that the network calls when the handler returns its reply. `is_heard` is true if
+    /// the reply is being sent to a caller.
     fn answers(&self, call: u64, reply: &dyn Contents, is_heard: bool);
-    /// Called when the reply reaches the caller.
+    /// A callback that the network calls when the reply reaches the caller.
     fn returns(&self, call: u64);
-    /// Called when a reply is discarded, because the server died or the end was disabled while the
-    /// handler was running.
+    /// A callback that the network calls when it discards a reply, because the server died or the
+    /// end was disabled while the handler was running.
     fn discards(&self, _call: u64) {}
 }
 

@@ -23,7 +23,7 @@ pub(crate) struct RequestRateCounter {
 impl RequestRateCounter {
     /// Counts a request that is sent at time `now`. If this request reaches the limit, returns the
     /// most frequent sender and method, and their share of the requests as a percentage.
-    pub(crate) fn count(
+    pub(crate) fn count_request(
         &mut self,
         now: Instant,
         kind: impl FnOnce() -> (String, String),
@@ -61,7 +61,7 @@ mod tests {
         let sender =
             |n: u32| (format!("{}", u32::from(n.is_multiple_of(4))), "Raft.append".to_owned());
         let storms: Vec<_> = (0..3 * REQUESTS_PER_MILLISECOND_MAX)
-            .filter_map(|n| pace.count(now, || sender(n)))
+            .filter_map(|n| pace.count_request(now, || sender(n)))
             .collect();
         assert_eq!(storms, [("0".into(), "Raft.append".into(), 75)]);
     }
@@ -72,7 +72,7 @@ mod tests {
         let sender = || unreachable!("too few requests to count them by sender");
         for n in 0..3 * REQUESTS_PER_MILLISECOND_MAX {
             let now = start + Duration::from_millis((n / 5_000).into());
-            assert_eq!(pace.count(now, sender), None);
+            assert_eq!(pace.count_request(now, sender), None);
         }
     }
 }

@@ -29,17 +29,17 @@ pub enum Latency {
     Slow,
 }
 
-/// The random stream of one network.
-pub(crate) struct Random(SmallRng);
+/// The random number generator of one network.
+pub(crate) struct NetworkRng(SmallRng);
 
-impl Random {
+impl NetworkRng {
     pub(crate) fn new(seed: u64) -> Self {
-        Random(SmallRng::seed_from_u64(seed))
+        NetworkRng(SmallRng::seed_from_u64(seed))
     }
 
     /// Returns how long a message takes on a healthy link. For values below one millisecond, see
     /// [`Chance::Takes`](crate::Chance::Takes).
-    pub(crate) fn link_latency(&mut self, latency: Latency) -> Duration {
+    pub(crate) fn random_link_latency(&mut self, latency: Latency) -> Duration {
         let yields_below = match latency {
             Latency::None => return Duration::ZERO,
             Latency::Jitter => 4,
@@ -74,7 +74,7 @@ impl Random {
             .then(|| self.duration_in_millis_range(UNRELIABLE_DELAY_MS));
         let lost = modes.unreliable && self.0.random_ratio(LOSS, LOSS_OF);
         let held_back = if modes.long_reordering && leg == MessageDirection::Reply {
-            self.reorder_delay()
+            self.random_reorder_delay()
         } else {
             None
         };
@@ -82,7 +82,7 @@ impl Random {
     }
 
     /// Returns how long an undeliverable request takes to fail.
-    pub(crate) fn failure_delay(&mut self, long: bool) -> Duration {
+    pub(crate) fn random_failure_delay(&mut self, long: bool) -> Duration {
         self.duration_in_millis_range(if long { LONG_DEAD_DELAY_MS } else { DEAD_DELAY_MS })
     }
 
@@ -108,7 +108,7 @@ impl Random {
     }
 
     /// Returns the delay that long reordering adds to a reply, or `None` if it adds none.
-    fn reorder_delay(&mut self) -> Option<Duration> {
+    fn random_reorder_delay(&mut self) -> Option<Duration> {
         if !self.0.random_ratio(REORDER, REORDER_OF) {
             return None;
         }
@@ -124,13 +124,13 @@ impl Random {
 mod tests {
     use std::collections::BTreeSet;
 
-    use super::{DEAD_DELAY_MS, Latency, Random};
+    use super::{DEAD_DELAY_MS, Latency, NetworkRng};
 
     /// Checks that every bit of the seed affects the network, by flipping each bit in turn.
     #[test]
     fn every_bit_of_the_seed_affects_the_network() {
         let drawn = |seed| {
-            let mut random = Random::new(seed);
+            let mut random = NetworkRng::new(seed);
             (0..20).map(|_| random.duration_in_millis_range(DEAD_DELAY_MS)).collect::<Vec<_>>()
         };
         let all: BTreeSet<_> =
@@ -142,9 +142,9 @@ mod tests {
     /// a millisecond.
     #[test]
     fn each_latency_has_the_expected_distribution() {
-        let mut random = Random::new(1);
+        let mut random = NetworkRng::new(1);
         let mut share = |latency| {
-            (0..8000).filter(|_| random.link_latency(latency).as_millis() > 0).count() / 100
+            (0..8000).filter(|_| random.random_link_latency(latency).as_millis() > 0).count() / 100
         };
         let [usual, quick, slow] = [Latency::Jitter, Latency::Quick, Latency::Slow].map(&mut share);
         assert!(
@@ -156,8 +156,9 @@ mod tests {
             (72..77).contains(&slow),
             "of every 80 messages, {slow} took 1 ms or more; expected 74"
         );
-        let longest =
-            (0..1000).filter(|_| random.link_latency(Latency::Slow).as_millis() == 6).count();
+        let longest = (0..1000)
+            .filter(|_| random.random_link_latency(Latency::Slow).as_millis() == 6)
+            .count();
         assert!(
             (100..190).contains(&longest),
             "{longest} of 1000 messages took 6 ms; expected about 143"

@@ -19,9 +19,9 @@ use tokio::sync::oneshot;
 /// it.
 type UnencodedReplySender = Option<oneshot::Sender<Box<dyn Contents + Send>>>;
 
-/// Starts the handler for a request to the named service, or explains why the request cannot be
-/// decoded.
-type Handler = Box<
+/// A function that starts the handler for a request to the named service, or explains why the
+/// request cannot be decoded.
+type StartHandlerFn = Box<
     dyn Fn(
             &str,
             Context,
@@ -38,7 +38,7 @@ pub struct Service {
     name: Arc<str>,
     /// The type tag of its requests, or `None` if they can have more than one type.
     tag: Option<Tag>,
-    handler: Handler,
+    handler: StartHandlerFn,
 }
 
 /// The name of a catch-all service, which receives the requests that match no other service.
@@ -133,7 +133,7 @@ impl Server {
     }
 
     /// Returns the service with this name, or else the catch-all service if there is one.
-    fn find(&self, service: &str) -> Option<&Service> {
+    fn find_service(&self, service: &str) -> Option<&Service> {
         let named = |name: &str| self.services.iter().find(|one| *one.name == *name);
         named(service).or_else(|| named(CATCH_ALL_SERVICE_NAME))
     }
@@ -150,7 +150,7 @@ impl Server {
         context: Context,
         mut request: Vec<u8>,
     ) -> Result<BoxFuture<'static, Vec<u8>>, String> {
-        if let Some(tag) = self.find(service).and_then(|found| found.tag) {
+        if let Some(tag) = self.find_service(service).and_then(|found| found.tag) {
             tag.replace(&mut request);
         }
         self.dispatch(service, context, request, None)
@@ -165,7 +165,7 @@ impl Server {
         shown: UnencodedReplySender,
     ) -> Result<BoxFuture<'static, Vec<u8>>, String> {
         self.count.fetch_add(1, Ordering::Relaxed);
-        let Some(found) = self.find(service) else {
+        let Some(found) = self.find_service(service) else {
             let known: Vec<_> = self.services.iter().map(|s| &*s.name).collect();
             return Err(format!("unknown service {service}; this server offers {known:?}"));
         };

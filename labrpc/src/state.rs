@@ -19,7 +19,7 @@ use crate::{
     faults::{DeliveryDecision, FaultModes, MessageDirection},
     observer::{Listener, MessageTraceCallback},
     pace::{self, RequestRateCounter},
-    random::{Latency, Random},
+    random::{Latency, NetworkRng},
     server::Server,
 };
 
@@ -43,7 +43,7 @@ pub(crate) struct Shared {
 /// The state that the network's lock protects. The lock is never held across an `.await`.
 pub(crate) struct State {
     pub(crate) latency: Latency,
-    pub(crate) random: Random,
+    pub(crate) random: NetworkRng,
     /// If set, makes the decisions that would otherwise be random.
     pub(crate) chooser: Option<Arc<dyn Chooser>>,
     pub(crate) reader: Option<MessageTraceCallback>,
@@ -102,7 +102,7 @@ impl Shared {
     pub(crate) fn new(seed: u64, latency: Latency) -> Self {
         let state = State {
             latency,
-            random: Random::new(seed),
+            random: NetworkRng::new(seed),
             chooser: None,
             reader: None,
             modes: FaultModes::default(),
@@ -119,7 +119,7 @@ impl Shared {
 
     /// Locks the state. Poisoning is ignored, because the panic that caused it has already failed
     /// the run, and a second panic here would hide it.
-    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn lock_state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -133,14 +133,14 @@ impl State {
         self.ends.len() - 1
     }
 
-    /// Returns the end with this name.
-    pub(crate) fn end_state(&mut self, end: &str) -> &mut EndState {
+    /// Returns the state of the client end with this name. Panics if there is no such end.
+    pub(crate) fn end_state_mut(&mut self, end: &str) -> &mut EndState {
         let id = *self.end_ids.get(end).unwrap_or_else(|| panic!("labrpc: no end is called {end}"));
         &mut self.ends[id]
     }
 
     /// Returns the index of the slot for this server name, and creates the slot if necessary.
-    fn slot_id(&mut self, name: String) -> usize {
+    fn find_or_create_slot(&mut self, name: String) -> usize {
         *self.slot_ids.entry(name).or_insert_with_key(|name| {
             self.slots.push((name.as_str().into(), None));
             self.slots.len() - 1
@@ -149,18 +149,18 @@ impl State {
 
     /// Connects an end to a server name.
     pub(crate) fn connect_end(&mut self, end: &str, server: String) {
-        self.end_state(end).slot = Some(self.slot_id(server));
+        self.end_state_mut(end).slot = Some(self.find_or_create_slot(server));
     }
 
     /// Returns the slot for the server with this name.
     pub(crate) fn server_slot_mut(&mut self, name: String) -> &mut Option<Arc<Server>> {
-        let slot = self.slot_id(name);
+        let slot = self.find_or_create_slot(name);
         &mut self.slots[slot].1
     }
 
     /// Returns the slot, name and server that a request from this end would go to now. Returns
     /// `None` if the end is disabled or unconnected, or the server does not exist.
-    pub(crate) fn route(&self, end: usize) -> Option<(usize, Arc<str>, Arc<Server>)> {
+    pub(crate) fn current_destination(&self, end: usize) -> Option<(usize, Arc<str>, Arc<Server>)> {
         let port = &self.ends[end];
         let slot = port.slot.filter(|_| port.enabled)?;
         let (name, server) = self.server_at(slot);
@@ -218,7 +218,8 @@ impl State {
         if owner.is_empty() {
             return;
         }
-        let storm = self.pace.count(Instant::now(), || (owner.to_string(), method.to_owned()));
+        let storm =
+            self.pace.count_request(Instant::now(), || (owner.to_string(), method.to_owned()));
         if let Some((from, request, percent)) = storm {
             let requests = pace::REQUESTS_PER_MILLISECOND_MAX;
             tracing::trace!(target: "labrpc::storm", topic = "NET", requests, from, request, percent, "storm");
@@ -298,7 +299,7 @@ impl State {
 
     /// Returns how long an undeliverable request takes to fail.
     pub(crate) fn failure_delay(&mut self, request: &Option<Arc<str>>, long: bool) -> Duration {
-        let (drawn, usual) = (self.random.failure_delay(long), USUAL_FAILURE_DELAY);
+        let (drawn, usual) = (self.random.random_failure_delay(long), USUAL_FAILURE_DELAY);
         self.decide(request, MessageDirection::Request, Chance::Fails, Some(drawn), Some(usual))
             .unwrap_or(usual)
     }
@@ -309,7 +310,7 @@ impl State {
         request: &Option<Arc<str>>,
         leg: MessageDirection,
     ) -> Duration {
-        let drawn = self.random.link_latency(self.latency);
+        let drawn = self.random.random_link_latency(self.latency);
         let usual = if self.latency == Latency::Slow {
             USUAL_SLOW_LINK_LATENCY
         } else {

@@ -42,7 +42,9 @@ impl Bell for BellServer {
     }
 }
 
-fn bell_server() -> (Network, BellServer, Client) {
+/// Starts a network with one server of the `Bell` test service. Returns the network, the server and
+/// a client.
+fn start_bell_server() -> (Network, BellServer, Client) {
     let (net, bell_server) = (Network::new(1, Latency::None), BellServer::default());
     let bell = bell_server.clone();
     let service =
@@ -56,7 +58,7 @@ fn bell_server() -> (Network, BellServer, Client) {
 
 #[tokio::test(start_paused = true)]
 async fn a_dropped_call_still_runs_its_handler() {
-    let (_net, bell_server, client) = bell_server();
+    let (_net, bell_server, client) = start_bell_server();
     let given_up = timeout(Duration::from_millis(5), client.ring(context::current(), 50)).await;
     assert!(given_up.is_err(), "{given_up:?}");
     sleep(Duration::from_millis(60)).await;
@@ -65,7 +67,7 @@ async fn a_dropped_call_still_runs_its_handler() {
 
 #[tokio::test(start_paused = true)]
 async fn an_answer_wakes_its_caller_once() {
-    let (_net, _server, client) = bell_server();
+    let (_net, _server, client) = start_bell_server();
     let mut work = pin!(async {
         client.ring(context::current(), 5).await.expect("the server replies");
         sleep(Duration::from_millis(50)).await;
@@ -84,7 +86,7 @@ async fn an_answer_wakes_its_caller_once() {
 
 #[tokio::test]
 async fn a_panic_in_a_handler_does_not_affect_the_next_call() {
-    let (_net, _server, client) = bell_server();
+    let (_net, _server, client) = start_bell_server();
     client.crash(context::current()).await.expect_err("there is no answer");
     assert_eq!(client.ring(context::current(), 0).await.expect("the next call succeeds"), 1);
 }
@@ -97,7 +99,7 @@ async fn a_deleted_server_is_noticed_at_the_next_liveness_check() {
         |net| net.enable("end", false),
     ];
     for goes in ways {
-        let (net, bell_server, client) = bell_server();
+        let (net, bell_server, client) = start_bell_server();
         let start = Instant::now();
         let call = tokio::spawn(async move { client.ring(context::current(), 300).await });
         sleep(Duration::from_millis(130)).await;
@@ -115,7 +117,7 @@ async fn a_deleted_server_is_noticed_at_the_next_liveness_check() {
 #[tokio::test(start_paused = true)]
 async fn a_reply_is_delivered_only_if_the_end_is_enabled() {
     for (after, comes_back) in [(170, false), (250, true)] {
-        let (net, _server, client) = bell_server();
+        let (net, _server, client) = start_bell_server();
         let start = Instant::now();
         let call = tokio::spawn(async move { client.ring(context::current(), after).await });
         sleep(Duration::from_millis(130)).await;
@@ -130,7 +132,7 @@ async fn a_reply_is_delivered_only_if_the_end_is_enabled() {
 /// Long reordering must delay most of twenty replies, and a call after `cleanup` must fail.
 #[tokio::test(start_paused = true)]
 async fn reordering_delays_replies_and_cleanup_fails_calls() {
-    let (net, bell_server, client) = bell_server();
+    let (net, bell_server, client) = start_bell_server();
     net.long_reordering(true);
     let mut held = 0;
     for _ in 0..20 {
@@ -163,7 +165,7 @@ impl Carrier for Forwarder {
 /// Forwarded calls must have the same outcomes as direct ones, including on an unconnected end.
 #[tokio::test(start_paused = true)]
 async fn a_carrier_forwards_calls() {
-    let (net, _server, _) = bell_server();
+    let (net, _server, _) = start_bell_server();
     let [nowhere, end] = ["nowhere", "another"].map(|name| net.make_end(name));
     net.connect("another", "tower");
     net.enable("another", true);

@@ -18,15 +18,15 @@ use tokio::{
 const DELIVERY_TIME_MAX: Duration = Duration::from_millis(200);
 
 /// A request that has arrived: the server's name, the request, and the time.
-type Arrival = (&'static str, Vec<u8>, Instant);
+type ReceivedRequest = (&'static str, Vec<u8>, Instant);
 
 /// The requests that all servers have received.
 #[derive(Clone, Default)]
-struct Arrivals(Arc<Mutex<Vec<Arrival>>>);
+struct ReceivedRequests(Arc<Mutex<Vec<ReceivedRequest>>>);
 
-impl Arrivals {
+impl ReceivedRequests {
     /// Returns a server that records its requests in this list, and replies with `name`.
-    fn server(&self, name: &'static str) -> Server {
+    fn recording_server(&self, name: &'static str) -> Server {
         let arrivals = self.clone();
         Server::new().with(Service::elsewhere(move |_, request| {
             arrivals.0.lock().expect("nobody panics").push((name, request, Instant::now()));
@@ -37,17 +37,18 @@ impl Arrivals {
     /// Describes the requests that each server has received, for example `old 1 2`.
     fn descriptions(&self) -> Vec<String> {
         let arrivals = self.0.lock().expect("nobody panics");
-        let text = |(name, request, _): &Arrival| {
+        let text = |(name, request, _): &ReceivedRequest| {
             request.iter().fold((*name).to_owned(), |text, byte| format!("{text} {byte}"))
         };
         arrivals.iter().map(text).collect()
     }
 }
 
-/// Returns a network and an end to the address `server`. The server there replies with `old`.
-fn network(latency: Latency) -> (Network, End, Arrivals) {
-    let (net, arrivals) = (Network::new(1, latency), Arrivals::default());
-    net.add_server("server", arrivals.server("old"));
+/// Returns a network, an end that is connected to the server name `server`, and the list of
+/// received requests. That server replies with the text `old`.
+fn network_with_recording_server(latency: Latency) -> (Network, End, ReceivedRequests) {
+    let (net, arrivals) = (Network::new(1, latency), ReceivedRequests::default());
+    net.add_server("server", arrivals.recording_server("old"));
     let end = net.make_end("end");
     net.connect("end", "server");
     net.set_owner("end", "client");
@@ -70,7 +71,7 @@ async fn await_replying_server_name(call: JoinHandle<Option<String>>) -> Option<
 
 #[tokio::test(start_paused = true)]
 async fn a_held_request_goes_to_the_replacement_server() {
-    let (net, end, arrivals) = network(Latency::Jitter);
+    let (net, end, arrivals) = network_with_recording_server(Latency::Jitter);
     net.hold_requests("end");
     let call = spawn_call(&end, &[1]);
     sleep(DELIVERY_TIME_MAX).await;
@@ -79,7 +80,7 @@ async fn a_held_request_goes_to_the_replacement_server() {
         "{:?}",
         arrivals.descriptions()
     );
-    net.add_server("server", arrivals.server("new"));
+    net.add_server("server", arrivals.recording_server("new"));
     net.release("end");
     assert_eq!(await_replying_server_name(call).await.as_deref(), Some("new"));
     assert_eq!(
@@ -93,7 +94,7 @@ async fn a_held_request_goes_to_the_replacement_server() {
 #[tokio::test(start_paused = true)]
 async fn a_held_reply_survives_a_disconnection() {
     for faults in [None, Some(NO_FAULTS)] {
-        let (net, end, arrivals) = network(Latency::Jitter);
+        let (net, end, arrivals) = network_with_recording_server(Latency::Jitter);
         net.faults(faults);
         net.hold_replies("end");
         let call = spawn_call(&end, &[1]);
@@ -116,16 +117,21 @@ async fn a_held_reply_survives_a_disconnection() {
 async fn the_listener_is_notified_of_a_discarded_reply() {
     struct DiscardCounter(Mutex<u32>);
     impl Listener for DiscardCounter {
+        /// Ignores the notification that a request was sent.
         fn asks(&self, _: u64, _: &dyn Contents) {}
+        /// Ignores the notification that a request has arrived.
         fn arrives(&self, _: u64) {}
+        /// Ignores the notification that a handler has returned.
         fn answers(&self, _: u64, _: &dyn Contents, _: bool) {}
+        /// Ignores the notification that a reply has reached the caller.
         fn returns(&self, _: u64) {}
+        /// Counts a reply that the network has discarded.
         fn discards(&self, _: u64) {
             *self.0.lock().expect("nobody panics") += 1;
         }
     }
     let ((net, end, _), discarded) =
-        (network(Latency::Jitter), Arc::new(DiscardCounter(Mutex::new(0))));
+        (network_with_recording_server(Latency::Jitter), Arc::new(DiscardCounter(Mutex::new(0))));
     net.listen("end", discarded.clone());
     assert_eq!(await_replying_server_name(spawn_call(&end, &[1])).await.as_deref(), Some("old"));
     let inside = net.clone();
@@ -142,7 +148,7 @@ async fn the_listener_is_notified_of_a_discarded_reply() {
 async fn held_messages_can_be_dropped() {
     let holds: [fn(&Network, &'static str); 2] = [Network::hold_requests, Network::hold_replies];
     for (hold, expected) in holds.into_iter().zip([&["old 2"][..], &["old 1", "old 2"]]) {
-        let (net, end, arrivals) = network(Latency::Jitter);
+        let (net, end, arrivals) = network_with_recording_server(Latency::Jitter);
         hold(&net, "end");
         let call = spawn_call(&end, &[1]);
         sleep(DELIVERY_TIME_MAX).await;
@@ -161,7 +167,7 @@ async fn held_messages_can_be_dropped() {
 
 #[tokio::test(start_paused = true)]
 async fn requests_can_be_kept_back_according_to_their_size() {
-    let (net, end, arrivals) = network(Latency::Jitter);
+    let (net, end, arrivals) = network_with_recording_server(Latency::Jitter);
     let keeps: [fn(&Network, &'static str, usize); 2] =
         [Network::keep_requests_from, Network::keep_requests_below];
     for (keep, kept) in keeps.into_iter().zip([&[3, 4][..], &[3, 4, 2]]) {
@@ -178,13 +184,13 @@ async fn requests_can_be_kept_back_according_to_their_size() {
 /// `deliver_kept_all_the_same` can still deliver one of the requests.
 #[tokio::test(start_paused = true)]
 async fn a_kept_request_can_be_delivered_after_its_endpoint_and_server_are_gone() {
-    let (net, end, arrivals) = network(Latency::Jitter);
+    let (net, end, arrivals) = network_with_recording_server(Latency::Jitter);
     net.keep_requests("end", 0);
     for request in [1, 2, 3] {
         assert_eq!(await_replying_server_name(spawn_call(&end, &[request])).await, None);
     }
     net.enable("end", false);
-    net.add_server("server", arrivals.server("new"));
+    net.add_server("server", arrivals.recording_server("new"));
     net.deliver_kept("end", 1);
     net.deliver_kept_all_the_same("end", 1);
     sleep(DELIVERY_TIME_MAX).await;
@@ -196,7 +202,7 @@ const NO_FAULTS: Faults = Faults { lost: 0, doubled: 0, late: 0, late_up_to: Dur
 /// Sends a hundred requests at once. Returns the number of arrivals, the number of replies, and the
 /// duration of the longest call.
 async fn send_hundred_requests(faults: Faults) -> (usize, usize, Duration) {
-    let (net, end, arrivals) = network(Latency::Jitter);
+    let (net, end, arrivals) = network_with_recording_server(Latency::Jitter);
     net.faults(Some(faults));
     let start = Instant::now();
     let calls: Vec<_> = (0..100).map(|request| spawn_call(&end, &[request])).collect();
@@ -236,11 +242,11 @@ async fn messages_are_lost_duplicated_or_delayed_according_to_the_faults() {
 
 #[tokio::test(start_paused = true)]
 async fn with_faults_a_request_goes_to_the_replacement_server() {
-    let (net, end, arrivals) = network(Latency::None);
+    let (net, end, arrivals) = network_with_recording_server(Latency::None);
     net.faults(Some(Faults { late: 100, late_up_to: Duration::from_secs(4), ..NO_FAULTS }));
     let call = spawn_call(&end, &[1]);
     sleep(Duration::from_millis(1)).await;
-    net.add_server("server", arrivals.server("new"));
+    net.add_server("server", arrivals.recording_server("new"));
     assert_eq!(
         (await_replying_server_name(call).await.as_deref(), arrivals.descriptions()),
         (Some("new"), vec!["new 1".to_owned()])
@@ -252,6 +258,7 @@ async fn with_faults_a_request_goes_to_the_replacement_server() {
 struct ScriptedChooser(&'static [(bool, Chance, u64)]);
 
 impl Chooser for ScriptedChooser {
+    /// Checks that this is the request that the test sends, and gives it a fixed name.
     fn name(&self, from: &str, to: &str, method: &str, bytes: &[u8]) -> Arc<str> {
         assert_eq!((from, to, method, bytes), ("client", "server", "Any.thing", &[1][..]));
         "the request".into()
@@ -276,7 +283,7 @@ async fn call_with_chooser(
     latency: Latency,
     decided: &'static [(bool, Chance, u64)],
 ) -> (Vec<u128>, Option<u128>) {
-    let (net, end, arrivals) = network(latency);
+    let (net, end, arrivals) = network_with_recording_server(latency);
     net.reliable(false);
     net.steer(Arc::new(ScriptedChooser(decided)));
     let start = Instant::now();
@@ -293,7 +300,7 @@ async fn call_with_chooser(
 async fn the_chooser_sets_the_delay_of_a_failure() {
     let decisions: [&[_]; 2] = [&[], &[(false, Chance::Fails, 70)]];
     for (decided, after) in decisions.into_iter().zip([50, 70]) {
-        let (net, end, _) = network(Latency::Jitter);
+        let (net, end, _) = network_with_recording_server(Latency::Jitter);
         net.steer(Arc::new(ScriptedChooser(decided)));
         net.delete_server("server");
         let start = Instant::now();

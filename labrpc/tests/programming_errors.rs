@@ -36,7 +36,7 @@ fn hello_service(name: &str) -> Service {
 }
 
 /// Returns a network whose server offers the services `Spoken` and `Sung`, but not `Written`.
-fn network() -> Network {
+fn network_with_two_services() -> Network {
     let net = Network::new(1, Latency::Jitter);
     net.add_server(
         "server",
@@ -45,7 +45,7 @@ fn network() -> Network {
     net
 }
 
-fn connected_end<Req, Resp>(net: &Network) -> ClientEnd<Req, Resp> {
+fn create_connected_end<Req, Resp>(net: &Network) -> ClientEnd<Req, Resp> {
     let end = net.make_end("end");
     net.connect("end", "server");
     net.enable("end", true);
@@ -74,8 +74,8 @@ async fn the_panic_for_an_unknown_service_lists_the_known_services() {
     };
     panic::set_hook(Box::new(note));
 
-    let net = network();
-    let writer = WrittenClient::from(connected_end::<WrittenRequest, WrittenResponse>(&net));
+    let net = network_with_two_services();
+    let writer = WrittenClient::from(create_connected_end::<WrittenRequest, WrittenResponse>(&net));
     assert!(writer.hello(context::current()).await.is_err());
 
     let heard = heard.lock().expect("nobody panics under this lock");
@@ -88,8 +88,8 @@ async fn the_panic_for_an_unknown_service_lists_the_known_services() {
 
 #[tokio::test(start_paused = true)]
 async fn a_known_service_answers() {
-    let net = network();
-    let speaker = SpokenClient::from(connected_end::<SpokenRequest, SpokenResponse>(&net));
+    let net = network_with_two_services();
+    let speaker = SpokenClient::from(create_connected_end::<SpokenRequest, SpokenResponse>(&net));
     assert_eq!(speaker.hello(context::current()).await.expect("a reliable network"), "hello");
     assert_eq!(net.count("server"), 1);
 }
@@ -97,16 +97,17 @@ async fn a_known_service_answers() {
 /// A catch-all service must not receive another service's requests, even if it was added first.
 #[tokio::test(start_paused = true)]
 async fn a_named_service_takes_precedence_over_a_catch_all() {
-    let (net, all) = (network(), Service::elsewhere(|_, _| Box::pin(async { Vec::new() })));
+    let (net, all) =
+        (network_with_two_services(), Service::elsewhere(|_, _| Box::pin(async { Vec::new() })));
     net.add_server("server", Server::new().with(all).with(hello_service("Spoken")));
-    let speaker = SpokenClient::from(connected_end::<SpokenRequest, SpokenResponse>(&net));
+    let speaker = SpokenClient::from(create_connected_end::<SpokenRequest, SpokenResponse>(&net));
     assert_eq!(speaker.hello(context::current()).await.expect("a reliable network"), "hello");
 }
 
 /// The message must contain the unknown or duplicate name.
 #[test]
 fn unknown_and_duplicate_names_are_reported() {
-    let net = network();
+    let net = network_with_two_services();
     net.make_end("once");
     assert_eq!(
         panic_message(|| drop(net.make_end("once"))),

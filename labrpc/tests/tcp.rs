@@ -34,14 +34,15 @@ mod moved {
     }
 }
 
+/// The implementation of the `Count` service, which counts the calls that it receives.
 #[derive(Clone, Default)]
-struct Counter {
+struct CallCountingServer {
     calls: Arc<AtomicU32>,
     may_reply: Arc<Notify>,
     done: Arc<Notify>,
 }
 
-impl Count for Counter {
+impl Count for CallCountingServer {
     async fn count(self, _: context::Context, wait: bool) -> u32 {
         let calls = self.calls.fetch_add(1, Ordering::SeqCst) + 1;
         if wait {
@@ -58,7 +59,7 @@ fn process_identity(name: &str) -> Party {
 }
 
 /// Serves `counter` until the returned task is aborted.
-fn serve(listener: Listener, counter: &Counter) -> JoinHandle<()> {
+fn spawn_server(listener: Listener, counter: &CallCountingServer) -> JoinHandle<()> {
     let counter = counter.clone();
     let service =
         Service::new("Count", move |ctx, request| counter.clone().serve().serve(ctx, request));
@@ -75,7 +76,7 @@ async fn listen(address: &str) -> (Listener, String) {
 #[tokio::test]
 async fn a_call_succeeds_if_the_peer_defines_its_types_in_another_module() {
     let (listener, address) = listen("127.0.0.1:0").await;
-    serve(listener, &Counter::default());
+    spawn_server(listener, &CallCountingServer::default());
     let client = moved::CountClient::from(process_identity("client").end(&address).client());
     assert_eq!(client.count(context::current(), false).await.ok(), Some(1));
 }
@@ -83,9 +84,9 @@ async fn a_call_succeeds_if_the_peer_defines_its_types_in_another_module() {
 /// Cancelling a call must not cancel its handler.
 #[tokio::test(flavor = "multi_thread")]
 async fn cancelling_a_call_does_not_cancel_its_handler() {
-    let counter = Counter::default();
+    let counter = CallCountingServer::default();
     let (listener, address) = listen("127.0.0.1:0").await;
-    serve(listener, &counter);
+    spawn_server(listener, &counter);
     let client = CountClient::from(process_identity("client").end(&address).client());
     let given_up = tokio::spawn(async move { client.count(context::current(), true).await });
     while counter.calls.load(Ordering::SeqCst) == 0 {
@@ -100,13 +101,13 @@ async fn cancelling_a_call_does_not_cancel_its_handler() {
 /// The server is down at first. Later calls must reach it, and the failed ones must never arrive.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_connects_once_the_server_is_up() {
-    let counter = Counter::default();
+    let counter = CallCountingServer::default();
     let (listener, address) = listen("127.0.0.1:0").await;
     drop(listener);
     let client = CountClient::from(process_identity("client").end(&address).client());
     client.count(context::current(), false).await.expect_err("the server is down");
     let (listener, _) = listen(&address).await;
-    serve(listener, &counter);
+    spawn_server(listener, &counter);
     let answer = loop {
         if let Ok(answer) = client.count(context::current(), false).await {
             break answer;
@@ -119,9 +120,9 @@ async fn a_client_connects_once_the_server_is_up() {
 /// and accepts a new one immediately.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_is_not_sent_again_when_its_connection_breaks() {
-    let counter = Counter::default();
+    let counter = CallCountingServer::default();
     let (listener, address) = listen("127.0.0.1:0").await;
-    serve(listener, &counter);
+    spawn_server(listener, &counter);
     let proxy = TcpListener::bind("127.0.0.1:0").await.expect("any port");
     let client = process_identity("client")
         .end(&proxy.local_addr().expect("the socket is bound").to_string())
@@ -168,9 +169,9 @@ async fn a_call_to_a_silent_or_misnamed_server_fails() {
         client.count(context::current(), false),
     );
     answer.await.expect("the call ends").expect_err("nobody answers");
-    let counter = Counter::default();
+    let counter = CallCountingServer::default();
     let (listener, address) = listen("127.0.0.1:0").await;
-    serve(listener, &counter);
+    spawn_server(listener, &counter);
     let client = CountClient::from(process_identity("client").end_to("another", &address).client());
     client.count(context::current(), false).await.expect_err("the server has another name");
     assert_eq!(counter.calls.load(Ordering::SeqCst), 0);
@@ -180,9 +181,9 @@ async fn a_call_to_a_silent_or_misnamed_server_fails() {
 /// a slow command.
 #[tokio::test]
 async fn requests_of_one_connection_do_not_wait_for_each_other() {
-    let counter = Counter::default();
+    let counter = CallCountingServer::default();
     let (listener, address) = listen("127.0.0.1:0").await;
-    serve(listener, &counter);
+    spawn_server(listener, &counter);
     let client = CountClient::from(process_identity("client").end(&address).client());
     let (slow, quick) = tokio::join!(client.count(context::current(), true), async {
         while counter.calls.load(Ordering::SeqCst) == 0 {
@@ -198,9 +199,9 @@ async fn requests_of_one_connection_do_not_wait_for_each_other() {
 /// A flood of idle connections must evict only connections that have not greeted.
 #[tokio::test]
 async fn a_connection_is_not_evicted_after_its_greeting() {
-    let counter = Counter::default();
+    let counter = CallCountingServer::default();
     let (listener, address) = listen("127.0.0.1:0").await;
-    serve(listener, &counter);
+    spawn_server(listener, &counter);
     let client = CountClient::from(process_identity("client").end(&address).client());
     let (answer, _idle_connections) = tokio::join!(client.count(context::current(), true), async {
         while counter.calls.load(Ordering::SeqCst) == 0 {
@@ -224,7 +225,7 @@ async fn a_connection_is_not_evicted_after_its_greeting() {
 #[tokio::test]
 async fn the_server_disconnects_a_peer_that_sends_invalid_data() {
     let (listener, address) = listen("127.0.0.1:0").await;
-    serve(listener, &Counter::default());
+    spawn_server(listener, &CallCountingServer::default());
     for garbage in [&[0xFF; 4][..], &[0, 0, 0, 2, 0xFF, 0xFF]] {
         let mut stream =
             BufReader::new(TcpStream::connect(&address).await.expect("the server is listening"));

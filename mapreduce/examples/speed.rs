@@ -27,7 +27,7 @@ use rustc_hash::FxBuildHasher;
 
 const LARGE_INPUT_BYTES: usize = 198_000_000;
 const SMALL_INPUT_BYTES: usize = 5_000_000;
-const WORKERS: usize = 2;
+const WORKER_COUNT: usize = 2;
 /// How many times each configuration is measured.
 const RUNS_PER_SETUP: usize = 5;
 /// The interval at which the workers' memory is sampled.
@@ -192,14 +192,14 @@ fn read_half(file: &Path, half: usize) -> Result<Vec<u8>> {
 /// and the larger worker's peak memory in MB.
 fn measure_job(setup: &JobSetup<'_>, folder: &Path, words: u64) -> Result<(f64, f64)> {
     let begin = Instant::now();
-    let workers = format!("--workers={WORKERS}");
+    let workers = format!("--workers={WORKER_COUNT}");
     let mut programs = vec![start_program(
         folder,
         "mrcoordinator",
         &[&[workers.as_str()], setup.job].concat(),
         setup.files,
     )?];
-    for _ in 0..WORKERS {
+    for _ in 0..WORKER_COUNT {
         programs.push(start_program(
             folder,
             "mrworker",

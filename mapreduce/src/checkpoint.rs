@@ -105,7 +105,8 @@ fn encode_checkpoint(saved: &Saved) -> Result<Vec<u8>> {
     Ok(out)
 }
 
-/// labgob detects structural damage but not a flipped bit in a number, so a checksum is needed.
+/// Returns the checksum of a checkpoint's body. It is needed because labgob detects structural
+/// damage but not a flipped bit in a number.
 fn checksum(body: &[u8]) -> u64 {
     let mut hasher = FxHasher::default();
     hasher.write(body);
@@ -175,7 +176,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let checkpoint = Checkpoint::new(folder.path().join("save"));
         assert_eq!(checkpoint.load(&example_saved_job().plan).unwrap(), None);
-        let place = JobPaths::of(folder.path(), 9);
+        let place = JobPaths::for_job(folder.path(), 9);
         checkpoint.save(&example_saved_job(), &place).unwrap();
         assert_eq!(checkpoint.load(&example_saved_job().plan).unwrap(), Some(example_saved_job()));
         let error = |change: fn(&mut Plan)| {

@@ -208,7 +208,7 @@ mod tests {
         }
     }
 
-    const TEXT: &str = "zwei Wörter\r\nund 日本 🦀\n\n";
+    const MULTIBYTE_SAMPLE_TEXT: &str = "zwei Wörter\r\nund 日本 🦀\n\n";
 
     fn in_all_encodings(text: &str) -> [Vec<u8>; 4] {
         let marked = format!("\u{FEFF}{text}");
@@ -217,11 +217,17 @@ mod tests {
         [text.into(), marked.into_bytes(), little_endian, big_endian]
     }
 
-    fn read_all(bytes: &[u8], step: Option<u64>, border: Border) -> Vec<MapInput> {
+    /// Writes `bytes` to a temporary file, divides it into splits of about `step` bytes, and reads
+    /// every split.
+    fn write_file_and_read_splits(
+        bytes: &[u8],
+        step: Option<u64>,
+        border: Border,
+    ) -> Vec<MapInput> {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("input");
         std::fs::write(&path, bytes).unwrap();
-        let splits = Input::look(&path).unwrap().splits(step.and_then(NonZeroU64::new));
+        let splits = Input::look(&path).unwrap().divide_into_splits(step.and_then(NonZeroU64::new));
         splits.iter().map(|split| read(&path, split, &AppWithBorder(border)).unwrap()).collect()
     }
 
@@ -232,7 +238,7 @@ mod tests {
         fn pieces_add_up_to_the_whole_file(text in "[ab\\n é日🦀Ċ]{0,60}", way in 0_usize..4, step in 1_u64..140, lines: bool) {
             let border = if lines { Border::Line } else { Border::Space };
             let mut together = Vec::new();
-            for piece in read_all(&in_all_encodings(&text)[way], Some(step), border) {
+            for piece in write_file_and_read_splits(&in_all_encodings(&text)[way], Some(step), border) {
                 prop_assert_eq!(piece.note, None, "a character was cut");
                 together.extend(piece.text);
                 let ends_well = together.last().is_none_or(|last| if lines { *last == b'\n' } else { last.is_ascii_whitespace() });
@@ -248,7 +254,7 @@ mod tests {
     fn long_words_stay_whole() {
         let text = format!("{} {}\n", "a".repeat(9000), "b".repeat(5000));
         for bytes in in_all_encodings(&text) {
-            let pieces = read_all(&bytes, Some(1000), Border::Space);
+            let pieces = write_file_and_read_splits(&bytes, Some(1000), Border::Space);
             let sizes: Vec<usize> =
                 pieces.iter().map(|piece| piece.text.len()).filter(|size| *size > 0).collect();
             assert_eq!(sizes, [9001, 5001], "{} bytes", bytes.len());
@@ -272,16 +278,20 @@ mod tests {
 
     #[test]
     fn a_whole_file_is_decoded_correctly_in_every_encoding() {
-        for bytes in in_all_encodings(TEXT) {
-            let [contents] = read_all(&bytes, None, Border::Whole).try_into().ok().unwrap();
-            assert_eq!((str::from_utf8(&contents.text), contents.note), (Ok(TEXT), None));
+        for bytes in in_all_encodings(MULTIBYTE_SAMPLE_TEXT) {
+            let [contents] =
+                write_file_and_read_splits(&bytes, None, Border::Whole).try_into().ok().unwrap();
+            assert_eq!(
+                (str::from_utf8(&contents.text), contents.note),
+                (Ok(MULTIBYTE_SAMPLE_TEXT), None)
+            );
         }
     }
 
     #[test]
     fn invalid_text_is_reported_and_kept() {
         let read_one = |bytes: &[u8], step| {
-            let all = read_all(bytes, step, Border::Space);
+            let all = write_file_and_read_splits(bytes, step, Border::Space);
             let notes: Vec<String> =
                 all.iter().filter_map(|contents| contents.note.clone()).collect();
             (

@@ -24,7 +24,7 @@ use crate::{
     progress::{ProgressDisplay, ProgressSnapshot},
     rpc::{Coordinator, Order, Report},
     signals::TerminationSignals,
-    transport::{Listener, REPLY_TAG, REQUEST_TAG, Wire, transport},
+    transport::{Listener, REPLY_TAG, REQUEST_TAG, Wire, framed_transport},
     workplace::{self, JobPaths, LockedJobDirectory},
 };
 
@@ -84,7 +84,8 @@ pub async fn run(options: Options) -> Result<Summary> {
     {
         eprintln!("note: {advice}");
     }
-    let service = Arc::new(Service::new(job, done, held.place.clone(), options.settings, journal));
+    let service =
+        Arc::new(CoordinatorService::new(job, done, held.place.clone(), options.settings, journal));
     {
         let mut workers = pin!(service.accept_workers(&listener, descriptors::connections_max()));
         tokio::select! {
@@ -100,7 +101,7 @@ pub async fn run(options: Options) -> Result<Summary> {
         }
     }
     drop(listener);
-    let end = service.state().end.clone();
+    let end = service.lock_state().end.clone();
     service.job.clean_up(held, end == JobStatus::Done, options.keep)?;
     match end {
         JobStatus::Failed(reason) => bail!(reason),
@@ -118,17 +119,18 @@ enum JobStatus {
 
 /// The state shared by all worker connections. The lock is held only briefly, and never across an
 /// await.
-struct Service {
+struct CoordinatorService {
     job: Job,
     place: JobPaths,
     start: Instant,
-    state: Mutex<State>,
+    state: Mutex<LockedState>,
     /// Notifies the async tasks that wait for a change of `state`.
     changes: watch::Sender<u64>,
     journal: Journal,
 }
 
-struct State {
+/// The part of the coordinator's state that changes during the job, and that its lock protects.
+struct LockedState {
     scheduler: Scheduler,
     end: JobStatus,
     /// The number of open connections.
@@ -148,7 +150,7 @@ struct State {
     output_bytes: u64,
 }
 
-impl Service {
+impl CoordinatorService {
     fn new(
         job: Job,
         done: Vec<Task>,
@@ -156,11 +158,11 @@ impl Service {
         settings: Settings,
         journal: Journal,
     ) -> Self {
-        let mut scheduler = Scheduler::new(job.maps(), job.plan.reduces, settings);
+        let mut scheduler = Scheduler::new(job.number_of_map_tasks(), job.plan.reduces, settings);
         for task in &done {
             scheduler.report(*task, Duration::ZERO);
         }
-        let state = State {
+        let state = LockedState {
             end: if scheduler.is_done() { JobStatus::Done } else { JobStatus::Running },
             scheduler,
             connections: 0,
@@ -173,12 +175,15 @@ impl Service {
             intermediate_bytes: 0,
             output_bytes: 0,
         };
-        journal.note(None, Event::Began { maps: job.maps(), reduces: job.plan.reduces, done });
+        journal.note(
+            None,
+            Event::Began { maps: job.number_of_map_tasks(), reduces: job.plan.reduces, done },
+        );
         let (start, state, changes) = (Instant::now(), Mutex::new(state), watch::Sender::new(0));
         Self { job, place, start, state, changes, journal }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn lock_state(&self) -> MutexGuard<'_, LockedState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -196,11 +201,11 @@ impl Service {
         loop {
             // If workers took all file descriptors, the checkpoint could not be written, so
             // additional workers have to wait.
-            while self.state().connections >= connections_max {
+            while self.lock_state().connections >= connections_max {
                 changes.changed().await.ok();
             }
-            let wire = listener.next_worker().await;
-            self.state().connections += 1;
+            let wire = listener.accept_next_worker().await;
+            self.lock_state().connections += 1;
             drop(tokio::spawn(Arc::clone(self).serve_connection(wire)));
         }
     }
@@ -210,7 +215,7 @@ impl Service {
         if let Ok(process) = greeting::exchange_greetings(&mut wire).await {
             self.serve_worker(process, wire).await;
         }
-        self.state().connections -= 1;
+        self.lock_state().connections -= 1;
         self.notify_state_changed();
     }
 
@@ -218,7 +223,7 @@ impl Service {
     /// so there is no need to wait for the ten-second timeout.
     async fn serve_worker(self: &Arc<Self>, process: ProcessId, wire: Box<dyn Wire>) {
         let worker = {
-            let mut state = self.state();
+            let mut state = self.lock_state();
             *state.workers.entry(process).or_default() += 1;
             state.first_seen.get_or_insert_with(Instant::now);
             state.next_worker += 1;
@@ -226,11 +231,11 @@ impl Service {
         };
         self.notify_state_changed();
         let handler = WorkerRpcHandler { service: Arc::clone(self), worker, process };
-        let requests = BaseChannel::with_defaults(transport(wire, REQUEST_TAG, REPLY_TAG))
+        let requests = BaseChannel::with_defaults(framed_transport(wire, REQUEST_TAG, REPLY_TAG))
             .execute(handler.serve());
         let requests = requests.map(|request| drop(tokio::spawn(request)));
         let has_asked = requests.count().await > 0;
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let threads = state.workers.entry(process).or_default();
         *threads -= 1;
         if *threads == 0 {
@@ -244,7 +249,7 @@ impl Service {
 
     /// Ends the job, unless it has ended already.
     fn end_job(&self, end: JobStatus) {
-        let mut state = self.state();
+        let mut state = self.lock_state();
         if state.end == JobStatus::Running {
             state.end = end;
             state.seconds = self.start.elapsed().as_secs_f64();
@@ -259,12 +264,12 @@ impl Service {
         let mut progress = ProgressDisplay::new();
         loop {
             let (snapshot, is_over) = {
-                let state = self.state();
+                let state = self.lock_state();
                 (self.progress_snapshot(&state), state.end != JobStatus::Running)
             };
             progress.show(&snapshot);
             if is_over || changes.changed().await.is_err() {
-                return progress.close();
+                return progress.stop_progress_bars();
             }
         }
     }
@@ -277,7 +282,7 @@ impl Service {
             // Let the accept loop admit workers that have connected in the meantime.
             tokio::task::yield_now().await;
             let all_left = {
-                let state = self.state();
+                let state = self.lock_state();
                 state.connections == 0 && state.workers.len() >= expected
             };
             if all_left || changes.changed().await.is_err() {
@@ -286,9 +291,9 @@ impl Service {
         }
     }
 
-    fn progress_snapshot(&self, state: &State) -> ProgressSnapshot {
+    fn progress_snapshot(&self, state: &LockedState) -> ProgressSnapshot {
         ProgressSnapshot {
-            maps: (state.scheduler.map_progress(), self.job.maps() as usize),
+            maps: (state.scheduler.map_progress(), self.job.number_of_map_tasks() as usize),
             reduces: (state.scheduler.reduce_progress(), self.job.plan.reduces as usize),
             workers: state.workers.values().filter(|threads| **threads > 0).count(),
             threads: state.workers.values().sum(),
@@ -301,9 +306,9 @@ impl Service {
     }
 
     fn summary(&self) -> Summary {
-        let state = self.state();
+        let state = self.lock_state();
         Summary {
-            maps: self.job.maps() as usize,
+            maps: self.job.number_of_map_tasks() as usize,
             reduces: self.job.plan.reduces as usize,
             counts: state.scheduler.counts(),
             seconds: state.seconds,
@@ -318,14 +323,14 @@ impl Service {
     /// exit once the job has ended. While there is nothing to do, this waits for a change or for
     /// the next deadline. After `TASK_REQUEST_WAIT_MAX` it tells the worker to wait, and the worker asks again.
     /// After assigning a task, it must notify everything that waits for a change
-    /// (`Service::notify_state_changed`). The scheduler's time is the time elapsed since `start`.
+    /// (`CoordinatorService::notify_state_changed`). The scheduler's time is the time elapsed since `start`.
     async fn wait_for_next_order(&self, worker: WorkerId) -> Order {
         let latest = Instant::now() + TASK_REQUEST_WAIT_MAX;
         loop {
             // Subscribe before reading the state, so that no change in between is missed.
             let mut changes = self.changes.subscribe();
             let deadline = {
-                let mut state = self.state();
+                let mut state = self.lock_state();
                 match &state.end {
                     JobStatus::Running => {}
                     JobStatus::Done => return Order::Exit { failure: None },
@@ -350,14 +355,14 @@ impl Service {
 
     // lab: 1
     /// Handles a worker's report, ignoring reports for other jobs. A report that is new to the
-    /// [`Scheduler`] adds to the bytes written and is saved (`Job::save`). When all tasks are done,
-    /// the job ends (`Service::end`). A failed task also ends the job, with the reason, unless
+    /// `Scheduler` adds to the bytes written and is saved (`Job::save_checkpoint`). When all tasks
+    /// are done, the job ends (`end_job`). A failed task also ends the job, with the reason, unless
     /// another worker has already completed it.
     fn handle_report(&self, report: Report) {
         if report.job != self.job.number {
             return;
         }
-        let mut state = self.state();
+        let mut state = self.lock_state();
         let end = match report.result {
             Ok(bytes) if state.scheduler.report(report.task, self.start.elapsed()) => {
                 match report.task {
@@ -365,7 +370,7 @@ impl Service {
                     Task::Reduce(_) => state.output_bytes += bytes,
                 }
                 state.mapped += self.job.mapped_bytes(&[report.task]);
-                match self.job.save(|| state.scheduler.done(), &self.place) {
+                match self.job.save_checkpoint(|| state.scheduler.done(), &self.place) {
                     Err(error) => JobStatus::Failed(format!("{error:#}")),
                     Ok(()) if state.scheduler.is_done() => JobStatus::Done,
                     Ok(()) => JobStatus::Running,
@@ -385,7 +390,7 @@ impl Service {
 /// The RPC handler for one worker. It logs assignments and reports in the journal.
 #[derive(Clone)]
 struct WorkerRpcHandler {
-    service: Arc<Service>,
+    service: Arc<CoordinatorService>,
     worker: WorkerId,
     process: ProcessId,
 }
@@ -398,6 +403,7 @@ impl WorkerRpcHandler {
 }
 
 impl Coordinator for WorkerRpcHandler {
+    /// Handles a worker's request for work: waits for the worker's next order, and returns it.
     async fn ask(self, _: tarpc::context::Context) -> Order {
         let order = self.service.wait_for_next_order(self.worker).await;
         if let Order::Run(order) = &order {
@@ -406,6 +412,7 @@ impl Coordinator for WorkerRpcHandler {
         order
     }
 
+    /// Handles a worker's report of the outcome of a task.
     async fn report(self, _: tarpc::context::Context, report: Report) {
         // Log the report first, so that its consequences follow it in the journal.
         self.record_in_journal(match &report.result {

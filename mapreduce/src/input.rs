@@ -137,7 +137,7 @@ impl Input {
     /// Returns the file's splits. There is one unless the file is larger than `split_bytes`. A
     /// larger file is cut into as few equal pieces as possible, because with a small remainder one
     /// worker would finish early and wait for the large pieces.
-    pub(crate) fn splits(&self, split_bytes: Option<NonZeroU64>) -> Vec<Split> {
+    pub(crate) fn divide_into_splits(&self, split_bytes: Option<NonZeroU64>) -> Vec<Split> {
         let file = &self.file;
         let Some(step) = split_bytes else {
             return vec![Split { file: file.clone(), range: None }];
@@ -221,7 +221,7 @@ mod tests {
     fn pieces_are_of_the_same_size() {
         for (bytes, step) in [(100, 30), (101, 100), (1, 5), (u64::MAX, u64::MAX / 7)] {
             let input = Input { file: "f".into(), bytes, changed: 0 };
-            let splits = input.splits(NonZeroU64::new(step));
+            let splits = input.divide_into_splits(NonZeroU64::new(step));
             let sizes: Vec<u64> = splits
                 .iter()
                 .filter_map(|split| split.range)
@@ -251,7 +251,7 @@ mod tests {
                 && text.contains("--split-bytes=8250001 would make it 24 map tasks,"),
             "{text}"
         );
-        assert_eq!(inputs[1].splits(NonZeroU64::new(8_250_001)).len(), 24);
+        assert_eq!(inputs[1].divide_into_splits(NonZeroU64::new(8_250_001)).len(), 24);
     }
 
     #[test]
@@ -264,8 +264,8 @@ mod tests {
     #[test]
     fn an_unsplit_file_needs_one_map_task() {
         let input = Input { file: "f".into(), bytes: 10, changed: 0 };
-        assert_eq!(input.splits(None), [Split { file: "f".into(), range: None }]);
-        assert_eq!(input.splits(NonZeroU64::new(4)).len(), 3);
-        assert_eq!(Input { bytes: 0, ..input }.splits(NonZeroU64::new(4)).len(), 1);
+        assert_eq!(input.divide_into_splits(None), [Split { file: "f".into(), range: None }]);
+        assert_eq!(input.divide_into_splits(NonZeroU64::new(4)).len(), 3);
+        assert_eq!(Input { bytes: 0, ..input }.divide_into_splits(NonZeroU64::new(4)).len(), 1);
     }
 }

@@ -28,6 +28,7 @@ const FRAME_BYTES_MAX: u32 = labgob::ENCODED_BYTES_MAX as u32;
 /// The tags of the header and the blocks. They must never change, or a job could not be resumed
 /// after an upgrade.
 const HEADER_TAG: Tag = Tag::new("(mapreduce::intermediate::Header, u64)");
+/// The serialization tag of each block. Like the header's tag, it must never change.
 const BLOCK_TAG: Tag = Tag::new("mapreduce::intermediate::Block");
 
 /// Identifies an intermediate file, so that a file that another job left behind or wrote late is

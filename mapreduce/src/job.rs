@@ -40,7 +40,7 @@ impl Job {
         plan.inputs.iter().try_for_each(Input::check_shareable)?;
         let of_input = |input: &Input| {
             let bytes = |split: &Split| split.range.map_or(input.bytes, |(start, end)| end - start);
-            let splits = input.splits(options.split_bytes).into_iter();
+            let splits = input.divide_into_splits(options.split_bytes).into_iter();
             splits.map(|split| (split.clone(), bytes(&split))).collect::<Vec<_>>()
         };
         let splits = plan.inputs.iter().flat_map(of_input).collect();
@@ -62,7 +62,7 @@ impl Job {
     pub(crate) fn prepare_files_and_find_done_tasks(&self, place: &JobPaths) -> Result<Vec<Task>> {
         if self.saved.is_none() {
             // Save the job's ID before any file uses it, so that a restarted coordinator knows it.
-            self.save(Vec::new, place)?;
+            self.save_checkpoint(Vec::new, place)?;
         }
         place.record_inputs(&self.plan.inputs)?;
         let done = self.saved.as_ref().map_or(&[][..], |saved| &saved.done);
@@ -131,7 +131,7 @@ impl Job {
 
     /// Moves the intermediate files to the working directory, where users can find them.
     fn move_intermediate_files_to_working_directory(&self, place: &JobPaths) -> Result<()> {
-        for map in 0..self.maps() {
+        for map in 0..self.number_of_map_tasks() {
             for reduce in 0..self.plan.reduces {
                 let (file, kept) =
                     (place.intermediate_path(map, reduce), intermediate_name(map, reduce));
@@ -145,7 +145,7 @@ impl Job {
     }
 
     /// Returns the number of map tasks.
-    pub(crate) fn maps(&self) -> u32 {
+    pub(crate) fn number_of_map_tasks(&self) -> u32 {
         u32::try_from(self.splits.len()).expect("`Job::plan` has checked the number of map tasks")
     }
 
@@ -168,11 +168,15 @@ impl Job {
     /// Returns the message that tells a worker to run `task`.
     pub(crate) fn order_for_task(&self, task: Task) -> TaskOrder {
         let (job, split) = (self.number, self.map_input(task).map(|(split, _)| split.clone()));
-        TaskOrder { job, task, split, maps: self.maps(), reduces: self.plan.reduces }
+        TaskOrder { job, task, split, maps: self.number_of_map_tasks(), reduces: self.plan.reduces }
     }
 
     /// Saves the finished tasks to the checkpoint, if there is one.
-    pub(crate) fn save(&self, done: impl FnOnce() -> Vec<Task>, place: &JobPaths) -> Result<()> {
+    pub(crate) fn save_checkpoint(
+        &self,
+        done: impl FnOnce() -> Vec<Task>,
+        place: &JobPaths,
+    ) -> Result<()> {
         let Some(checkpoint) = &self.checkpoint else { return Ok(()) };
         let saved =
             Saved { job: self.number, plan: self.plan.clone(), done: done(), has_folder: true };
@@ -203,7 +207,7 @@ fn can_resume(saved: &Saved) -> bool {
     // checkpoint may remain to be done.
     !saved.has_folder
         || reduced == saved.plan.reduces as usize
-        || JobPaths::of(Path::new(""), saved.job).private_directory_exists()
+        || JobPaths::for_job(Path::new(""), saved.job).private_directory_exists()
 }
 
 /// Returns the tasks in `done` whose files all exist. Intermediate files are not required once all
@@ -230,7 +234,7 @@ mod tests {
 
     /// Returns the tasks that still count as done after the files in `lost` have disappeared.
     fn done_tasks_after_losing(lost: &[&str]) -> Vec<Task> {
-        let place = JobPaths::of(Path::new(""), 1);
+        let place = JobPaths::for_job(Path::new(""), 1);
         tasks_with_intact_files(&ALL_TASKS, 2, &place, |path| {
             !lost.iter().any(|lost| path.ends_with(lost))
         })

@@ -138,7 +138,8 @@ impl ProgressDisplay {
         }
     }
 
-    pub(crate) fn close(&self) {
+    /// Stops the progress bars, and leaves them on the terminal as they are.
+    pub(crate) fn stop_progress_bars(&self) {
         self.bars.iter().flat_map(|(_, bars)| bars).for_each(ProgressBar::abandon);
     }
 }

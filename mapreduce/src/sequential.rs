@@ -35,7 +35,7 @@ pub fn run(app: &dyn Application, files: &[PathBuf]) -> Result<()> {
             eprintln!("note: {note}");
         }
         app.map(&input::escaped_file_name(file), &text, &mut |key, value| {
-            collector.emit(key, value);
+            collector.add_pair(key, value);
         });
     }
     let name = output_name(0);
@@ -45,7 +45,7 @@ pub fn run(app: &dyn Application, files: &[PathBuf]) -> Result<()> {
     let mut pending = held.place.begin(held.place.output_path(0))?;
     let mut out = BufWriter::new(pending.file());
     let cannot = || format!("cannot write {name}");
-    for (key, values) in collector.partitions(1).into_iter().flatten() {
+    for (key, values) in collector.partition_and_sort(1).into_iter().flatten() {
         writeln!(out, "{key} {}", app.reduce(key, values)).with_context(cannot)?;
     }
     out.flush().with_context(cannot)?;

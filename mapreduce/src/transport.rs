@@ -90,6 +90,7 @@ impl fmt::Display for Address {
 /// version; see `greeting.rs`.
 pub(crate) const REQUEST_TAG: Tag =
     Tag::new("tarpc::ClientMessage<mapreduce::rpc::CoordinatorRequest>");
+/// The serialization tag of the coordinator's replies to a worker.
 pub(crate) const REPLY_TAG: Tag = Tag::new("tarpc::Response<mapreduce::rpc::CoordinatorResponse>");
 
 /// The maximum size of a message, far above that of any real message. A limit is needed because
@@ -97,7 +98,7 @@ pub(crate) const REPLY_TAG: Tag = Tag::new("tarpc::Response<mapreduce::rpc::Coor
 const MESSAGE_BYTES_MAX: usize = 8 << 20;
 
 /// Frames the messages on `wire`, using these tags for incoming and outgoing messages.
-pub(crate) fn transport<In, Out>(
+pub(crate) fn framed_transport<In, Out>(
     wire: Box<dyn Wire>,
     tag_in: Tag,
     tag_out: Tag,
@@ -137,11 +138,11 @@ pub(crate) async fn connect(address: &Address) -> io::Result<Box<dyn Wire>> {
 
 /// Accepts connections from workers. Dropping it removes a Unix socket's file.
 pub(crate) struct Listener {
-    socket: Socket,
+    socket: ListeningSocket,
     address: Address,
 }
 
-enum Socket {
+enum ListeningSocket {
     Unix(UnixListener),
     Tcp(TcpListener),
 }
@@ -151,12 +152,12 @@ impl Listener {
         let socket = match address {
             Address::Unix(path) => {
                 check_socket_path_is_free(path).await?;
-                Socket::Unix(
+                ListeningSocket::Unix(
                     bind_replacing_socket(path, place)
                         .with_context(|| format!("cannot listen on {address}"))?,
                 )
             }
-            Address::Tcp(place) => Socket::Tcp(match TcpListener::bind(place).await {
+            Address::Tcp(place) => ListeningSocket::Tcp(match TcpListener::bind(place).await {
                 Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
                     bail!(
                         "{address} is in use: another coordinator, or another program, listens there"
@@ -167,8 +168,8 @@ impl Listener {
         };
         let address = match &socket {
             // Port 0 means any free port, so look up which port was chosen.
-            Socket::Tcp(listener) => Address::Tcp(listener.local_addr()?.to_string()),
-            Socket::Unix(_) => address.clone(),
+            ListeningSocket::Tcp(listener) => Address::Tcp(listener.local_addr()?.to_string()),
+            ListeningSocket::Unix(_) => address.clone(),
         };
         Ok(Self { socket, address })
     }
@@ -179,15 +180,15 @@ impl Listener {
 
     /// Waits for the next connection. Errors are retried, because a shortage of file descriptors
     /// ends when a worker disconnects.
-    pub(crate) async fn next_worker(&self) -> Box<dyn Wire> {
+    pub(crate) async fn accept_next_worker(&self) -> Box<dyn Wire> {
         frames::accepted(|| self.accept(), |error| eprintln!("a worker could not connect: {error}"))
             .await
     }
 
     async fn accept(&self) -> io::Result<Box<dyn Wire>> {
         Ok(match &self.socket {
-            Socket::Unix(listener) => Box::new(listener.accept().await?.0),
-            Socket::Tcp(listener) => {
+            ListeningSocket::Unix(listener) => Box::new(listener.accept().await?.0),
+            ListeningSocket::Tcp(listener) => {
                 let stream = listener.accept().await?.0;
                 stream.set_nodelay(true)?;
                 Box::new(stream)
@@ -268,7 +269,7 @@ mod tests {
     #[tokio::test]
     async fn a_stale_socket_is_replaced_atomically() {
         let folder = tempfile::tempdir().unwrap();
-        let place = JobPaths::of(folder.path(), 1);
+        let place = JobPaths::for_job(folder.path(), 1);
         fs::create_dir(place.private_directory()).unwrap();
         let path = folder.path().join("socket");
         drop(UnixListener::bind(&path).unwrap());

@@ -25,7 +25,7 @@ use crate::{
     descriptors::{self, DescriptorBudget},
     rpc::{CoordinatorClient, Order, Report, TaskOrder},
     task::{KillAfterRenames, TaskRunner},
-    transport::{REPLY_TAG, REQUEST_TAG, Wire, connect, transport},
+    transport::{REPLY_TAG, REQUEST_TAG, Wire, connect, framed_transport},
     workplace::JobPaths,
 };
 
@@ -248,7 +248,7 @@ impl Worker {
         };
         let folders = [Some(Path::new("")), next_to_socket].into_iter().flatten();
         let place = folders
-            .map(|folder| JobPaths::of(folder, job))
+            .map(|folder| JobPaths::for_job(folder, job))
             .find(JobPaths::private_directory_exists);
         let missed_twice = place.is_none() && self.missed.swap(job, Ordering::Relaxed) == job;
         ensure!(!missed_twice, "this job runs in another directory: start the worker there");
@@ -273,8 +273,10 @@ pub async fn client(address: &Address) -> std::io::Result<CoordinatorClient> {
 }
 
 fn client_on_connection(wire: Box<dyn Wire>) -> CoordinatorClient {
-    let NewClient { client, dispatch } =
-        CoordinatorClient::new(client::Config::default(), transport(wire, REPLY_TAG, REQUEST_TAG));
+    let NewClient { client, dispatch } = CoordinatorClient::new(
+        client::Config::default(),
+        framed_transport(wire, REPLY_TAG, REQUEST_TAG),
+    );
     // The dispatcher ends when the connection closes. Pending calls then fail and report the error.
     drop(tokio::spawn(dispatch));
     client

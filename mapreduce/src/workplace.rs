@@ -34,7 +34,8 @@ const LOCK_FILE_CONTENTS: &str = "Files of a MapReduce job. If it was killed, th
 const INTERMEDIATE_FOLDER: &str = "intermediate";
 /// The file that records the size and modification time of each input, as the coordinator saw them.
 const INPUTS_FILE: &str = "inputs";
-const INPUTS_TAG: Tag = Tag::new("mapreduce inputs 1");
+/// The serialization tag of the contents of the file `INPUTS_FILE`.
+const INPUTS_FILE_TAG: Tag = Tag::new("mapreduce inputs 1");
 /// The file that records the name and argument of the job's application.
 const APPLICATION_FILE: &str = "application";
 
@@ -50,8 +51,8 @@ pub(crate) struct JobPaths {
 
 impl JobPaths {
     /// Returns the paths of the files of `job`, whose coordinator runs in `folder`.
-    pub(crate) fn of(folder: &Path, job: u64) -> Self {
-        let own = folder.join(folder_name(job));
+    pub(crate) fn for_job(folder: &Path, job: u64) -> Self {
+        let own = folder.join(job_folder_name(job));
         let apart = own.join(INTERMEDIATE_FOLDER);
         // A coordinator of an earlier release may keep intermediate files next to the results.
         let intermediate = if apart.is_dir() { apart } else { folder.to_owned() };
@@ -74,7 +75,7 @@ impl JobPaths {
         let mut pending = self.begin(self.own.join(INPUTS_FILE))?;
         pending
             .file()
-            .write_all(&INPUTS_TAG.encode(inputs)?)
+            .write_all(&INPUTS_FILE_TAG.encode(inputs)?)
             .context("cannot write files in this directory")?;
         pending.publish()
     }
@@ -141,7 +142,7 @@ impl JobPaths {
         let cannot = || format!("cannot read {}", path.display());
         let inputs: Vec<Input> = match fs::read(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
-            bytes => INPUTS_TAG.decode(&bytes.with_context(cannot)?).with_context(cannot)?,
+            bytes => INPUTS_FILE_TAG.decode(&bytes.with_context(cannot)?).with_context(cannot)?,
         };
         Ok(RecordedInputs(inputs.into_iter().map(|input| (input.file.clone(), input)).collect()))
     }
@@ -192,7 +193,7 @@ impl LockedJobDirectory {
     /// # Errors
     /// Fails if the working directory is not writable.
     pub(crate) fn begin(job: u64) -> Result<Self> {
-        let mut place = JobPaths::of(Path::new(""), job);
+        let mut place = JobPaths::for_job(Path::new(""), job);
         let stays = place.private_directory_exists();
         let cannot = "cannot write files in this directory";
         let lock = create_and_lock_folder(&place.own).context(cannot)?;
@@ -268,7 +269,7 @@ fn remove_folder_if_job_was_killed(own: &Path) -> std::io::Result<()> {
 fn remove_job_folder(own: &Path) -> std::io::Result<()> {
     // The rename is atomic, so from this moment on no worker can publish a file, however busy it
     // is.
-    let gone = own.with_file_name(folder_name(rand::random()));
+    let gone = own.with_file_name(job_folder_name(rand::random()));
     fs::rename(own, &gone)?;
     for entry in fs::read_dir(&gone)? {
         let entry = entry?;
@@ -282,7 +283,7 @@ fn remove_job_folder(own: &Path) -> std::io::Result<()> {
     fs::remove_dir(gone)
 }
 
-fn folder_name(job: u64) -> String {
+fn job_folder_name(job: u64) -> String {
     format!("{JOB_FOLDER_PREFIX}{job:0JOB_ID_HEX_DIGITS$x}")
 }
 
@@ -300,7 +301,7 @@ mod tests {
             (2, &LOCK_FILE_CONTENTS[..9], true),
             (3, "my key", false),
         ] {
-            let own = folder.path().join(folder_name(job));
+            let own = folder.path().join(job_folder_name(job));
             fs::create_dir(&own).expect("a new folder");
             fs::write(own.join(LOCK_FILE), received).expect("the write succeeds");
             remove_folder_if_job_was_killed(&own).expect("the directory can be inspected");
@@ -313,7 +314,7 @@ mod tests {
     #[test]
     fn the_folder_of_a_running_job_is_not_removed() {
         let folder = tempfile::tempdir().expect("a folder");
-        let own = folder.path().join(folder_name(1));
+        let own = folder.path().join(job_folder_name(1));
         drop(create_and_lock_folder(&own).expect("a new folder"));
         let lock =
             create_and_lock_folder(&own).expect("a dead job's directory can be locked again");
@@ -330,7 +331,7 @@ mod tests {
     #[test]
     fn temporary_files_go_in_the_jobs_folder_if_possible() {
         let folder = tempfile::tempdir().expect("a folder");
-        let place = JobPaths::of(folder.path(), 1);
+        let place = JobPaths::for_job(folder.path(), 1);
         fs::create_dir(place.private_directory()).expect("a new folder");
         assert_eq!(
             place.temporary_directory_for(&folder.path().join("save")),

@@ -48,7 +48,7 @@ impl JobDirectory {
     }
 }
 
-fn options(reduces: u32) -> coordinator::Options {
+fn coordinator_options(reduces: u32) -> coordinator::Options {
     coordinator::Options {
         files: ["a", "b"].map(Into::into).into(),
         reduces: NonZeroU32::new(reduces).expect("some"),
@@ -90,7 +90,7 @@ fn run_job_with_one_worker(
     })
 }
 
-fn run(options: coordinator::Options) -> Result<Summary> {
+fn run_word_count_job(options: coordinator::Options) -> Result<Summary> {
     run_job_with_one_worker(options, apps::application("wc")?, 1)
 }
 
@@ -110,15 +110,15 @@ fn app_that_deletes_second_input() -> Box<dyn Application> {
 #[test]
 fn a_restarted_coordinator_keeps_finished_tasks() {
     let place = JobDirectory::new();
-    let job = || coordinator::Options { checkpoint: Some("save".into()), ..options(1) };
+    let job = || coordinator::Options { checkpoint: Some("save".into()), ..coordinator_options(1) };
     let error = run_job_with_one_worker(job(), app_that_deletes_second_input(), 1)
         .expect_err("an input has gone");
     assert!(format!("{error:#}").contains("cannot read b"), "{error:#}");
     fs::rename("lost", "b").expect("the path exists");
     let nowhere = Address::Unix("no/such/folder".into());
-    run(coordinator::Options { listen: nowhere, ..job() })
+    run_word_count_job(coordinator::Options { listen: nowhere, ..job() })
         .expect_err("the socket's directory does not exist");
-    let summary = run(job()).expect("all inputs exist again");
+    let summary = run_word_count_job(job()).expect("all inputs exist again");
     assert_eq!(
         summary.counts.attempts, 2,
         "only one map task and the reduce task should have remained"
@@ -131,14 +131,14 @@ fn a_restarted_coordinator_keeps_finished_tasks() {
 #[test]
 fn a_restarted_coordinator_removes_old_results() {
     let place = JobDirectory::new();
-    run(options(2)).expect("the job succeeds");
+    run_word_count_job(coordinator_options(2)).expect("the job succeeds");
     fs::create_dir("apart").expect("the write succeeds");
     fs::rename("mr-out-1", "apart/mr-out-1").expect("the path exists");
     let pieces = NonZeroU64::new(100);
     let job = || coordinator::Options {
         checkpoint: Some("save".into()),
         split_bytes: pieces,
-        ..options(1)
+        ..coordinator_options(1)
     };
     run_job_with_one_worker(
         job(),
@@ -148,7 +148,7 @@ fn a_restarted_coordinator_removes_old_results() {
     .expect_err("the indexer requires whole files");
     fs::rename("apart/mr-out-1", "mr-out-1").expect("the path exists");
     fs::remove_dir("apart").expect("the directory is empty");
-    run(job()).expect("the job succeeds");
+    run_word_count_job(job()).expect("the job succeeds");
     assert_eq!(place.file_names_except_inputs(), ["mr-out-0"]);
 }
 
@@ -157,7 +157,8 @@ fn a_restarted_coordinator_removes_old_results() {
 fn the_keep_option_keeps_only_the_intermediate_files_of_the_last_job() {
     let place = JobDirectory::new();
     let keep = |reduces| {
-        run(coordinator::Options { keep: true, ..options(reduces) }).expect("the job succeeds")
+        run_word_count_job(coordinator::Options { keep: true, ..coordinator_options(reduces) })
+            .expect("the job succeeds")
     };
     keep(3);
     let summary = keep(1);
@@ -173,7 +174,8 @@ fn the_keep_option_never_overwrites_a_user_file() {
     for name in ["mr-0-1", "mr-1-0", "mr-2-0"] {
         fs::write(name, "mine").expect("the write succeeds");
     }
-    run(coordinator::Options { keep: true, ..options(1) }).expect("the job succeeds");
+    run_word_count_job(coordinator::Options { keep: true, ..coordinator_options(1) })
+        .expect("the job succeeds");
     assert_eq!(
         place.file_names_except_inputs(),
         ["mr-0-0", "mr-0-1", "mr-1-0", "mr-2-0", "mr-out-0", "old-mr-1-0"]
@@ -189,7 +191,7 @@ fn the_keep_option_never_overwrites_a_user_file() {
 #[test]
 fn a_job_from_an_earlier_release_adopts_only_its_own_files() {
     let place = JobDirectory::new();
-    let job = || coordinator::Options { checkpoint: Some("save".into()), ..options(1) };
+    let job = || coordinator::Options { checkpoint: Some("save".into()), ..coordinator_options(1) };
     for (number, folder) in [("2", ""), ("4", ""), ("4", "intermediate")] {
         run_job_with_one_worker(job(), app_that_deletes_second_input(), 1)
             .expect_err("an input has gone");
@@ -215,7 +217,7 @@ fn a_job_from_an_earlier_release_adopts_only_its_own_files() {
         let theirs = if folder.is_empty() { "mr-2-0" } else { "mr-0-0" };
         fs::write(theirs, "mine").expect("the write succeeds");
         assert_eq!(
-            run(job()).expect("all inputs exist again").counts.attempts,
+            run_word_count_job(job()).expect("all inputs exist again").counts.attempts,
             2,
             "{number} {folder}"
         );
@@ -244,7 +246,7 @@ fn a_job_fails_if_its_temporary_output_file_is_deleted() {
             String::new()
         },
     };
-    let error = run_job_with_one_worker(options(1), Box::new(cleaning), 1)
+    let error = run_job_with_one_worker(coordinator_options(1), Box::new(cleaning), 1)
         .expect_err("there is no result")
         .to_string();
     assert!(error.contains("cannot rename to mr-out-0"), "{error}");
@@ -283,7 +285,7 @@ fn a_worker_stays_within_the_open_file_limit() {
     fs::write("a", "word ".repeat(100)).expect("the write succeeds");
     let (soft, hard) =
         getrlimit(Resource::RLIMIT_NOFILE).expect("the limit on open files can be read");
-    let job = coordinator::Options { split_bytes: NonZeroU64::new(5), ..options(1) };
+    let job = coordinator::Options { split_bytes: NonZeroU64::new(5), ..coordinator_options(1) };
     setrlimit(Resource::RLIMIT_NOFILE, 64, hard).expect("lowering the limit is always allowed");
     let ended =
         run_job_with_one_worker(job, apps::application("wc").expect("the application exists"), 100);

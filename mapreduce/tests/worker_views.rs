@@ -23,13 +23,13 @@ use nix::{
 use tempfile::TempDir;
 
 const COORDINATOR: &str = env!("CARGO_BIN_EXE_mrcoordinator");
-const WORKER: &str = env!("CARGO_BIN_EXE_mrworker");
-const SEQUENTIAL: &str = env!("CARGO_BIN_EXE_mrsequential");
+const WORKER_PROGRAM: &str = env!("CARGO_BIN_EXE_mrworker");
+const SEQUENTIAL_PROGRAM: &str = env!("CARGO_BIN_EXE_mrsequential");
 
 /// A working directory with the inputs `a` and `b`.
-struct Directory(TempDir);
+struct WorkingDirectory(TempDir);
 
-impl Directory {
+impl WorkingDirectory {
     fn new() -> Self {
         let directory = Self(tempfile::tempdir().unwrap());
         directory.write("a", "pear plum plum\n");
@@ -56,7 +56,7 @@ impl Directory {
     }
 
     fn start_worker(&self, app: &str) -> Process {
-        self.start(WORKER, &[app, "--threads=1", "--retry=20"])
+        self.start(WORKER_PROGRAM, &[app, "--threads=1", "--retry=20"])
     }
 
     /// Starts a worker, and waits until it has stopped in its first map task.
@@ -120,7 +120,7 @@ const EXPECTED_WORD_COUNTS: [&str; 3] = ["fig 1", "pear 1", "plum 2"];
 
 #[test]
 fn a_path_that_depends_on_the_process_is_refused() {
-    let directory = Directory::new();
+    let directory = WorkingDirectory::new();
     symlink("/dev/stdin", directory.path("link")).unwrap();
     let on_linux =
         ["/proc/self/fd/0", "/proc/self/cwd/a"].into_iter().filter(|_| cfg!(target_os = "linux"));
@@ -133,7 +133,7 @@ fn a_path_that_depends_on_the_process_is_refused() {
 
 #[test]
 fn ordinary_links_are_followed() {
-    let directory = Directory::new();
+    let directory = WorkingDirectory::new();
     symlink(".", directory.path("here")).unwrap();
     symlink("here/a", directory.path("link")).unwrap();
     let coordinator = directory.start(COORDINATOR, &["link", "here/here/b"]);
@@ -144,7 +144,7 @@ fn ordinary_links_are_followed() {
 
 #[test]
 fn a_file_without_fixed_contents_is_refused() {
-    let directory = Directory::new();
+    let directory = WorkingDirectory::new();
     mkfifo(&directory.path("pipe"), Mode::S_IRWXU).unwrap();
     directory.start(COORDINATOR, &["pipe"]).expect_failure("not a regular file");
     if cfg!(target_os = "linux") {
@@ -159,7 +159,7 @@ fn a_job_fails_if_an_input_file_changes() {
     // The second text has the same size as the original contents of `b`, so only the modification
     // time reveals that change.
     for text in ["fig date\n", "nut\n"] {
-        let directory = Directory::new();
+        let directory = WorkingDirectory::new();
         let file = File::options().write(true).open(directory.path("b")).unwrap();
         file.set_modified(std::time::UNIX_EPOCH).unwrap();
         let coordinator = directory.start(COORDINATOR, &["a", "b"]);
@@ -173,7 +173,7 @@ fn a_job_fails_if_an_input_file_changes() {
 
 #[test]
 fn a_worker_with_another_application_is_refused() {
-    let directory = Directory::new();
+    let directory = WorkingDirectory::new();
     let coordinator = directory.start(COORDINATOR, &["a", "b"]);
     let first = directory.start_worker_and_wait_until_stopped();
     directory
@@ -186,12 +186,14 @@ fn a_worker_with_another_application_is_refused() {
 
 #[test]
 fn the_application_and_its_argument_survive_a_restart() {
-    let directory = Directory::new();
+    let directory = WorkingDirectory::new();
     let start = || directory.start(COORDINATOR, &["--checkpoint=save", "--reducers=1", "a", "b"]);
     let coordinator = start();
     // This worker completes one map task, and is killed in the second.
-    let mut first = directory
-        .start(WORKER, &["grep:plum", "--threads=1", "--retry=20", "--die-before-rename=2"]);
+    let mut first = directory.start(
+        WORKER_PROGRAM,
+        &["grep:plum", "--threads=1", "--retry=20", "--die-before-rename=2"],
+    );
     first.0.wait().unwrap();
     drop(coordinator);
     let coordinator = start();
@@ -205,12 +207,14 @@ fn the_application_and_its_argument_survive_a_restart() {
 
 #[test]
 fn an_address_with_a_host_and_a_port_uses_tcp() {
-    let directory = Directory::new();
+    let directory = WorkingDirectory::new();
     let mut coordinator = directory.start(COORDINATOR, &["--listen=127.0.0.1:0", "a", "b"]);
     let mut line = String::new();
     BufReader::new(coordinator.0.stderr.as_mut().unwrap()).read_line(&mut line).unwrap();
     let address = line.trim().strip_prefix("listening on tcp://").expect(&line);
-    directory.start(WORKER, &["wc", "--threads=1", "--coordinator", address]).expect_exit_code(0);
+    directory
+        .start(WORKER_PROGRAM, &["wc", "--threads=1", "--coordinator", address])
+        .expect_exit_code(0);
     coordinator.expect_exit_code(0);
     assert_eq!(directory.sorted_output_lines(), EXPECTED_WORD_COUNTS);
 }
@@ -222,7 +226,7 @@ fn a_worker_prints_a_note_if_a_combining_mark_splits_a_word() {
     let utf16: Vec<u8> =
         format!("\u{FEFF}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
     for bytes in [text.as_bytes(), &utf16] {
-        let directory = Directory::new();
+        let directory = WorkingDirectory::new();
         directory.write("marks", bytes);
         let coordinator = directory.start(COORDINATOR, &["marks"]);
         let errors = directory.start_worker("wc").expect_exit_code(0);
@@ -233,7 +237,7 @@ fn a_worker_prints_a_note_if_a_combining_mark_splits_a_word() {
             ["plain 1", "re 1", "sume 1", "क 1", "त 1", "ब 1"]
         );
         for (app, has_note) in [("wc", true), ("indexer", true), ("grep:a", false)] {
-            let errors = directory.start(SEQUENTIAL, &[app, "marks"]).expect_exit_code(0);
+            let errors = directory.start(SEQUENTIAL_PROGRAM, &[app, "marks"]).expect_exit_code(0);
             assert_eq!(errors.contains(EXPECTED_NOTE), has_note, "{app}: {errors}");
         }
     }

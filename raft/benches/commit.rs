@@ -11,7 +11,7 @@ use labrpc::{Latency, Network, Server};
 use raft::{Persister, Raft, apply_channel};
 use tokio::{runtime::Runtime, sync::mpsc};
 
-const SERVERS: usize = 3;
+const SERVER_COUNT: usize = 3;
 const COMMAND: [u8; 16] = [7; 16];
 
 /// Three servers, and what the leader has applied.
@@ -55,7 +55,7 @@ impl Group {
 async fn start_group() -> (Raft, mpsc::UnboundedReceiver<()>) {
     let net = Network::new(1, Latency::None);
     let mut servers = Vec::new();
-    for me in 0..SERVERS {
+    for me in 0..SERVER_COUNT {
         let end = |to: usize| {
             let name = format!("{me}-{to}");
             let end = net.make_end(&name);
@@ -64,7 +64,7 @@ async fn start_group() -> (Raft, mpsc::UnboundedReceiver<()>) {
             end.client()
         };
         let (sender, receiver) = apply_channel();
-        let raft = Raft::make((0..SERVERS).map(end).collect(), me, Persister::new(), sender);
+        let raft = Raft::make((0..SERVER_COUNT).map(end).collect(), me, Persister::new(), sender);
         net.add_server(me, Server::new().with(raft.service()));
         servers.push((raft, receiver));
     }

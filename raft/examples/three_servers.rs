@@ -4,7 +4,7 @@
 use labrpc::{Latency, Network, Server};
 use raft::{ApplyMsg, ApplyReceiver, Persister, Raft, apply_channel};
 
-const SERVERS: usize = 3;
+const SERVER_COUNT: usize = 3;
 
 /// Starts a server, and returns it with the channel on which it delivers committed commands.
 fn start_server(net: &Network, me: usize) -> (Raft, ApplyReceiver) {
@@ -15,7 +15,7 @@ fn start_server(net: &Network, me: usize) -> (Raft, ApplyReceiver) {
         end.client()
     };
     let (apply, applied) = apply_channel();
-    let raft = Raft::make((0..SERVERS).map(peer).collect(), me, Persister::new(), apply);
+    let raft = Raft::make((0..SERVER_COUNT).map(peer).collect(), me, Persister::new(), apply);
     net.add_server(format!("server {me}"), Server::new().with(raft.service()));
     (raft, applied)
 }
@@ -37,7 +37,7 @@ async fn submit(rafts: &[Raft], command: &'static str) {
 async fn main() {
     let net = Network::new(1, Latency::None);
     let (rafts, applied): (Vec<Raft>, Vec<ApplyReceiver>) =
-        (0..SERVERS).map(|me| start_server(&net, me)).unzip();
+        (0..SERVER_COUNT).map(|me| start_server(&net, me)).unzip();
     submit(&rafts, "hello").await;
     for (me, applied) in applied.iter().enumerate() {
         if let Some(ApplyMsg::Command { index, command }) = applied.recv().await {

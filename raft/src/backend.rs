@@ -45,7 +45,7 @@ pub(crate) trait Backend: Debug + Send + Sync {
 
     /// Returns the state of the features that only real servers use.
     #[cfg(feature = "server")]
-    fn real_server(&self) -> &real_server::State;
+    fn real_server(&self) -> &real_server::RealServerState;
 }
 
 /// The backend of the labs.
@@ -53,7 +53,7 @@ pub(crate) trait Backend: Debug + Send + Sync {
 pub(crate) struct InMemoryBackend {
     /// Needed because [`Raft::read_index`] and [`Raft::piece_service`] also work without a disk.
     #[cfg(feature = "server")]
-    pub(crate) real_server: real_server::State,
+    pub(crate) real_server: real_server::RealServerState,
 }
 
 impl Backend for InMemoryBackend {
@@ -66,7 +66,7 @@ impl Backend for InMemoryBackend {
     }
 
     #[cfg(feature = "server")]
-    fn real_server(&self) -> &real_server::State {
+    fn real_server(&self) -> &real_server::RealServerState {
         &self.real_server
     }
 }
@@ -79,7 +79,7 @@ pub(crate) fn choose(
     peers: &[RaftEnd],
     persister: &Persister,
 ) -> (Box<dyn Backend>, Core) {
-    let state = real_server::State::new(peers, persister, core.me);
+    let state = real_server::RealServerState::new(peers, persister, core.me);
     if persister.is_on_disk() {
         (Box::new(real_server::DurableBackend(state)), core.saved_later())
     } else if state.may_lose_data() {

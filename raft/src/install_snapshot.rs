@@ -94,7 +94,7 @@ impl Core {
             last_included_term: self.log.last_included_term(),
             data: self.snapshot.clone(),
         };
-        self.queue(peer, Request::InstallSnapshot(args));
+        self.queue_request(peer, Request::InstallSnapshot(args));
     }
 
     // lab: 2D

@@ -240,8 +240,8 @@ impl Core {
 
     // --- Only on a disk, where a save takes time ---
 
-    /// Tells the core that saves complete later, as they do on a disk. The caller must then
-    /// call [`Core::saved`] each time one completes.
+    /// Returns this core, configured for saves that complete asynchronously, as they do on a disk.
+    /// The caller must then call `Core::saved` each time a save completes.
     pub fn saved_later(mut self) -> Self {
         self.durable = Some((0, 0));
         self

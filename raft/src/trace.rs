@@ -66,7 +66,7 @@ pub(crate) struct LastTracedState {
 }
 
 impl LastTracedState {
-    pub(crate) fn of(core: &Core) -> LastTracedState {
+    pub(crate) fn from_core(core: &Core) -> LastTracedState {
         LastTracedState {
             term: core.current_term,
             role: core.role.name(),
@@ -78,23 +78,23 @@ impl LastTracedState {
     /// Records an event for each change since the previous call. `persist` is the state that is
     /// about to be saved.
     pub(crate) fn trace_changes(&mut self, core: &Core, persist: Option<&Persist>) {
-        let before = std::mem::replace(self, LastTracedState::of(core));
+        let before = std::mem::replace(self, LastTracedState::from_core(core));
         if (self.term, self.role) != (before.term, before.role) {
-            report_role(core, before);
+            trace_role_change(core, before);
         }
-        report_log(core, before, persist);
+        trace_appended_entries(core, before, persist);
         if let Some(Persist { from, entries, .. }) = persist {
             let last_log_index = self.last_index;
             trace!(core, "PERSIST", from, entries = entries.len(), last_log_index, "saved");
         }
         if self.commit_index > before.commit_index {
-            report_commit(core);
+            trace_commit_index(core);
         }
     }
 }
 
 /// Records a change of the server's term or role in the trace.
-fn report_role(core: &Core, before: LastTracedState) {
+fn trace_role_change(core: &Core, before: LastTracedState) {
     match core.role {
         Role::Follower if core.current_term > before.term => {
             trace!(core, "TERM", "newer term seen");
@@ -119,7 +119,7 @@ fn report_role(core: &Core, before: LastTracedState) {
 }
 
 /// Records in the trace which entries the log has gained, if any.
-fn report_log(core: &Core, before: LastTracedState, persist: Option<&Persist>) {
+fn trace_appended_entries(core: &Core, before: LastTracedState, persist: Option<&Persist>) {
     let last_log_index = core.log.last_index();
     let from = match persist {
         Some(Persist { entries, .. }) if entries.is_empty() => return,
@@ -135,14 +135,15 @@ fn report_log(core: &Core, before: LastTracedState, persist: Option<&Persist>) {
     }
 }
 
-fn report_commit(core: &Core) {
+/// Records the new commit index in the trace, and whether a majority or the leader determined it.
+fn trace_commit_index(core: &Core) {
     let (index, entry_term) = (core.commit_index, core.log.term(core.commit_index));
     let how = if matches!(core.role, Role::Leader(_)) { "by majority" } else { "by leader" };
     trace!(core, "COMMIT", index, entry_term, "{how}");
 }
 
 /// Records our reply to a RequestVote request.
-pub(crate) fn report_vote(core: &Core, args: &RequestVoteArgs, reply: &RequestVoteReply) {
+pub(crate) fn trace_vote_reply(core: &Core, args: &RequestVoteArgs, reply: &RequestVoteReply) {
     trace!(
         core,
         "VOTE",
@@ -159,7 +160,7 @@ pub(crate) fn report_vote(core: &Core, args: &RequestVoteArgs, reply: &RequestVo
 }
 
 /// Records our reply to an AppendEntries request, if we rejected it because the logs do not match.
-pub(crate) fn report_refusal(core: &Core, prev: Index, reply: &AppendEntriesReply) {
+pub(crate) fn trace_log_mismatch(core: &Core, prev: Index, reply: &AppendEntriesReply) {
     if let Some(Conflict { conflict_index: at, .. }) = reply.conflict {
         trace!(core, "LOG", prev, at, "append refused");
     }

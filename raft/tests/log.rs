@@ -8,14 +8,15 @@ use raft::{
 };
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 
-/// The model: a list of all entries, of which the first `dropped` are in a snapshot.
+/// A simple model of the log: a list of all entries, of which the first `dropped` are in a
+/// snapshot.
 #[derive(Debug)]
-struct Model {
+struct LogModel {
     all: Vec<Entry>,
     dropped: usize,
 }
 
-impl Model {
+impl LogModel {
     fn last_index(&self) -> Index {
         self.all.len() as Index
     }
@@ -54,7 +55,7 @@ fn entry(rng: &mut SmallRng, term: Term) -> Entry {
 
 /// Returns a log of up to 30 entries, often after a snapshot. Terms vary in length, and some are
 /// skipped.
-fn random_log(rng: &mut SmallRng) -> (Model, Log) {
+fn random_log(rng: &mut SmallRng) -> (LogModel, Log) {
     let mut all = Vec::new();
     let mut term = rng.random_range(1..4);
     for _ in 0..rng.random_range(0..=30) {
@@ -64,13 +65,13 @@ fn random_log(rng: &mut SmallRng) -> (Model, Log) {
         }
     }
     let dropped = if rng.random() { 0 } else { rng.random_range(0..=all.len()) };
-    let model = Model { all, dropped };
+    let model = LogModel { all, dropped };
     let last_included_term = model.known_term(dropped as Index).unwrap();
     let log = Log::restore(dropped as Index, last_included_term, model.all[dropped..].to_vec());
     (model, log)
 }
 
-fn for_random_logs(check: impl Fn(&mut SmallRng, Model, Log)) {
+fn for_random_logs(check: impl Fn(&mut SmallRng, LogModel, Log)) {
     for seed in 0..500 {
         let mut rng = SmallRng::seed_from_u64(seed);
         let (model, log) = random_log(&mut rng);

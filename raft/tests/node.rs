@@ -21,15 +21,15 @@ use tokio::{
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Starts server 0 of `servers`. Its peers are unreachable.
-fn server(net: &Network, servers: usize, persister: &Persister) -> (Raft, ApplyReceiver) {
+fn start_server(net: &Network, servers: usize, persister: &Persister) -> (Raft, ApplyReceiver) {
     let ends = (0..servers).map(|to| net.make_end(format!("0 to {to}")).client()).collect();
     let (sender, receiver) = apply_channel();
     (Raft::make(ends, 0, persister.clone(), sender), receiver)
 }
 
 /// Starts a single server, and waits until it is the leader.
-async fn leader(persister: &Persister) -> (Raft, ApplyReceiver) {
-    let (raft, applied) = server(&Network::new(1, Latency::None), 1, persister);
+async fn start_lone_leader(persister: &Persister) -> (Raft, ApplyReceiver) {
+    let (raft, applied) = start_server(&Network::new(1, Latency::None), 1, persister);
     let mut state = raft.watch_state();
     let leads = timeout(TIMEOUT, state.wait_for(|(_, is_leader)| *is_leader)).await;
     leads.expect("the server is elected").expect("the server is running");
@@ -40,7 +40,7 @@ async fn leader(persister: &Persister) -> (Raft, ApplyReceiver) {
 /// its storage, which the next instance needs.
 #[tokio::test(start_paused = true)]
 async fn a_killed_leader_is_no_longer_the_leader() {
-    let (raft, applied) = leader(&Persister::new()).await;
+    let (raft, applied) = start_lone_leader(&Persister::new()).await;
     let (state, (term, _)) = (raft.watch_state(), raft.get_state());
     raft.kill();
     assert_eq!(*state.borrow(), (term, false));
@@ -65,7 +65,7 @@ async fn a_killed_leader_is_no_longer_the_leader() {
 #[tokio::test(start_paused = true)]
 async fn a_leader_rejects_a_command_that_does_not_fit() {
     let persister = Persister::new().limited(1000);
-    let (raft, _applied) = leader(&persister).await;
+    let (raft, _applied) = start_lone_leader(&persister).await;
     let (term, _) = raft.get_state();
     assert_eq!(raft.start(vec![0; 1000]), (0, term, false));
     assert_eq!(raft.start("short"), (1, term, true));
@@ -79,11 +79,11 @@ async fn a_leader_rejects_a_command_that_does_not_fit() {
 #[tokio::test(start_paused = true)]
 async fn a_new_leader_can_append_its_first_entry_even_if_the_storage_is_full() {
     let persister = Persister::new();
-    let (before, applied) = leader(&persister).await;
+    let (before, applied) = start_lone_leader(&persister).await;
     before.start("a");
     applied.recv().await;
     before.kill();
-    let (raft, applied) = leader(&persister.copy().limited(1)).await;
+    let (raft, applied) = start_lone_leader(&persister.copy().limited(1)).await;
     assert!(raft.needs_entry_of_own());
     assert_eq!(raft.start("no-op").0, 2);
     let first = ApplyMsg::Command { index: 1, command: "a".into() };
@@ -97,7 +97,7 @@ async fn a_new_leader_can_append_its_first_entry_even_if_the_storage_is_full() {
 #[tokio::test(start_paused = true)]
 async fn a_server_restores_state_saved_by_another_process() {
     let persister = Persister::new();
-    let (raft, applied) = leader(&persister).await;
+    let (raft, applied) = start_lone_leader(&persister).await;
     raft.start("command");
     applied.recv().await;
     raft.kill();
@@ -106,7 +106,7 @@ async fn a_server_restores_state_saved_by_another_process() {
     for (records, last_index) in [(records.into(), 1), (Vec::new(), 0)] {
         let found = Persister::holding(head.clone(), first, records, persister.read_snapshot());
         assert_eq!(found.saves(), 0);
-        let (again, _applied) = server(&Network::new(1, Latency::None), 1, &found);
+        let (again, _applied) = start_server(&Network::new(1, Latency::None), 1, &found);
         let status = again.status().expect("the server's lock is free");
         assert_eq!((status.term, status.voted_for), (raft.get_state().0, Some(0)));
         assert_eq!(status.last_index, last_index);
@@ -118,14 +118,14 @@ async fn a_server_restores_state_saved_by_another_process() {
 #[tokio::test(start_paused = true)]
 async fn a_server_refuses_partly_undecodable_state() {
     let persister = Persister::new();
-    let (raft, applied) = leader(&persister).await;
+    let (raft, applied) = start_lone_leader(&persister).await;
     raft.start("command");
     applied.recv().await;
     raft.kill();
     let RaftState { head, first, records } = persister.raft_state();
     for (head, record) in [("damaged".into(), records[0].clone()), (head, "damaged".into())] {
         let found = Persister::holding(head, first, vec![record], Bytes::new());
-        let begin = || drop(server(&Network::new(1, Latency::None), 1, &found));
+        let begin = || drop(start_server(&Network::new(1, Latency::None), 1, &found));
         catch_unwind(AssertUnwindSafe(begin)).expect_err("the server started from damaged state");
     }
 }
@@ -135,7 +135,7 @@ async fn a_server_refuses_partly_undecodable_state() {
 #[tokio::test(start_paused = true)]
 async fn commands_that_are_committed_together_are_all_applied() {
     const COMMAND_COUNT: u64 = 5000;
-    let (raft, applied) = leader(&Persister::new()).await;
+    let (raft, applied) = start_lone_leader(&Persister::new()).await;
     for index in 1..=COMMAND_COUNT {
         assert_eq!(raft.start("x").0, index);
     }
@@ -151,7 +151,7 @@ async fn commands_that_are_committed_together_are_all_applied() {
 #[tokio::test(start_paused = true)]
 async fn nothing_is_sent_before_it_is_saved() {
     let (persister, seen) = (Persister::new(), Arc::new(Mutex::new(Vec::new())));
-    let (raft, _applied) = server(&Network::new(1, Latency::None), 3, &persister);
+    let (raft, _applied) = start_server(&Network::new(1, Latency::None), 3, &persister);
     let tasks = || Handle::current().metrics().num_alive_tasks();
     let (mut state, before) = (raft.watch_state(), tasks());
     let (watching, see) = (state.clone(), seen.clone());
@@ -169,7 +169,7 @@ async fn nothing_is_sent_before_it_is_saved() {
 #[tokio::test(start_paused = true)]
 async fn status_does_not_wait_for_a_busy_server() {
     let (persister, seen) = (Persister::new(), Arc::new(Mutex::new(Vec::new())));
-    let (raft, applied) = leader(&persister).await;
+    let (raft, applied) = start_lone_leader(&persister).await;
     let (busy, see) = (raft.clone(), seen.clone());
     persister.watch(move |_| {
         let (busy, (sender, receiver)) = (busy.clone(), mpsc::channel());
@@ -186,7 +186,7 @@ async fn status_does_not_wait_for_a_busy_server() {
 #[tokio::test(start_paused = true)]
 async fn a_lost_request_for_a_vote_is_repeated() {
     let net = Network::new(1, Latency::None);
-    let (raft, _applied) = server(&net, 2, &Persister::new());
+    let (raft, _applied) = start_server(&net, 2, &Persister::new());
     raft.watch_state().wait_for(|(term, _)| *term == 1).await.expect("the server is running");
     // A call to an unreachable server fails within 100 ms.
     sleep(Duration::from_millis(350)).await;

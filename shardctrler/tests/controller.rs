@@ -6,7 +6,7 @@ use kvraft::StateMachine;
 use labgob::Decoder;
 use shardctrler::{Command, Config, Gid, N_SHARDS, NEWEST, NO_GROUP, Refusal, ShardCtrler};
 
-fn join(gids: &[Gid]) -> Command {
+fn join_command(gids: &[Gid]) -> Command {
     Command::Join {
         servers: gids
             .iter()
@@ -15,7 +15,7 @@ fn join(gids: &[Gid]) -> Command {
     }
 }
 
-fn leave(gids: &[Gid]) -> Command {
+fn leave_command(gids: &[Gid]) -> Command {
     Command::Leave { gids: gids.to_vec() }
 }
 
@@ -24,15 +24,15 @@ fn newest_config(ctrler: &mut ShardCtrler) -> Config {
 }
 
 /// Returns a controller in which groups 1 and 2 own five shards each.
-fn two_groups() -> ShardCtrler {
+fn controller_with_two_groups() -> ShardCtrler {
     let mut ctrler = ShardCtrler::default();
-    ctrler.apply(join(&[1, 2])).expect("new groups");
+    ctrler.apply(join_command(&[1, 2])).expect("new groups");
     ctrler
 }
 
 #[track_caller]
 fn check_refused(command: Command, wanted: Refusal) {
-    let mut ctrler = two_groups();
+    let mut ctrler = controller_with_two_groups();
     let before = ctrler.clone();
     assert_eq!(ctrler.apply(command), Err(wanted));
     assert_eq!(ctrler, before, "a refused command changes nothing");
@@ -47,27 +47,27 @@ fn configuration_0_has_no_groups() {
 
 #[test]
 fn a_group_cannot_join_twice() {
-    check_refused(join(&[2]), Refusal::Present(2));
-    check_refused(join(&[1, 3]), Refusal::Present(1));
+    check_refused(join_command(&[2]), Refusal::Present(2));
+    check_refused(join_command(&[1, 3]), Refusal::Present(1));
 }
 
 #[test]
 fn an_absent_group_cannot_leave_nor_get_a_shard() {
-    check_refused(leave(&[3]), Refusal::Absent(3));
-    check_refused(leave(&[1, 3]), Refusal::Absent(3));
+    check_refused(leave_command(&[3]), Refusal::Absent(3));
+    check_refused(leave_command(&[1, 3]), Refusal::Absent(3));
     check_refused(Command::Move { shard: 0, gid: 3 }, Refusal::Absent(3));
 }
 
 #[test]
 fn a_leave_cannot_list_a_group_twice() {
-    check_refused(leave(&[1, 1]), Refusal::Absent(1));
+    check_refused(leave_command(&[1, 1]), Refusal::Absent(1));
 }
 
 #[test]
 fn gid_0_is_rejected() {
-    check_refused(join(&[0]), Refusal::NoGroup);
-    check_refused(join(&[0, 3]), Refusal::NoGroup);
-    check_refused(leave(&[0]), Refusal::NoGroup);
+    check_refused(join_command(&[0]), Refusal::NoGroup);
+    check_refused(join_command(&[0, 3]), Refusal::NoGroup);
+    check_refused(leave_command(&[0]), Refusal::NoGroup);
     check_refused(Command::Move { shard: 0, gid: 0 }, Refusal::NoGroup);
 }
 
@@ -85,13 +85,13 @@ fn a_group_must_have_servers() {
 
 #[test]
 fn a_join_or_leave_needs_at_least_one_group() {
-    check_refused(join(&[]), Refusal::Nothing);
-    check_refused(leave(&[]), Refusal::Nothing);
+    check_refused(join_command(&[]), Refusal::Nothing);
+    check_refused(leave_command(&[]), Refusal::Nothing);
 }
 
 #[test]
 fn a_move_changes_one_shard_and_the_next_join_rebalances() {
-    let mut ctrler = two_groups();
+    let mut ctrler = controller_with_two_groups();
     for shard in 0..N_SHARDS {
         let before = newest_config(&mut ctrler);
         let after = ctrler.apply(Command::Move { shard, gid: 1 }).expect("a good move");
@@ -99,24 +99,24 @@ fn a_move_changes_one_shard_and_the_next_join_rebalances() {
         wanted.shards[shard] = 1;
         assert_eq!(after, wanted);
     }
-    let joined = ctrler.apply(join(&[3])).expect("a new group");
+    let joined = ctrler.apply(join_command(&[3])).expect("a new group");
     let count = |gid| joined.shards.iter().filter(|&&owner| owner == gid).count();
     assert_eq!([count(1), count(2), count(3)], [4, 3, 3]);
 }
 
 #[test]
 fn when_the_last_group_leaves_no_shard_has_an_owner() {
-    let mut ctrler = two_groups();
-    ctrler.apply(leave(&[1])).expect("group 1 is there");
-    let empty = ctrler.apply(leave(&[2])).expect("group 2 is there");
+    let mut ctrler = controller_with_two_groups();
+    ctrler.apply(leave_command(&[1])).expect("group 1 is there");
+    let empty = ctrler.apply(leave_command(&[2])).expect("group 2 is there");
     assert_eq!(empty, Config { num: 3, ..Config::default() });
 }
 
 #[test]
 fn reusing_a_gid_leaves_earlier_configurations_unchanged() {
-    let mut ctrler = two_groups();
+    let mut ctrler = controller_with_two_groups();
     let first = newest_config(&mut ctrler);
-    ctrler.apply(leave(&[1])).expect("group 1 is there");
+    ctrler.apply(leave_command(&[1])).expect("group 1 is there");
     let servers = BTreeMap::from([(1, vec!["elsewhere".to_owned()])]);
     let again = ctrler.apply(Command::Join { servers }).expect("group 1 is not there");
     assert_eq!(again.groups[&1], ["elsewhere"]);
@@ -125,10 +125,10 @@ fn reusing_a_gid_leaves_earlier_configurations_unchanged() {
 
 #[test]
 fn config_numbers_are_consecutive_and_a_future_number_selects_the_newest_config() {
-    let mut ctrler = two_groups();
+    let mut ctrler = controller_with_two_groups();
     ctrler.apply(Command::Move { shard: 0, gid: 1 }).expect("a good move");
-    assert_eq!(ctrler.apply(join(&[1])), Err(Refusal::Present(1)));
-    ctrler.apply(leave(&[2])).expect("group 2 is there");
+    assert_eq!(ctrler.apply(join_command(&[1])), Err(Refusal::Present(1)));
+    ctrler.apply(leave_command(&[2])).expect("group 2 is there");
     for num in 0..=3 {
         assert_eq!(ctrler.apply(Command::Query { num }).map(|config| config.num), Ok(num));
     }
@@ -140,26 +140,26 @@ fn config_numbers_are_consecutive_and_a_future_number_selects_the_newest_config(
 
 #[test]
 fn a_snapshot_holds_all_configurations() {
-    let mut ctrler = two_groups();
+    let mut ctrler = controller_with_two_groups();
     ctrler.apply(Command::Move { shard: 0, gid: 2 }).expect("a good move");
     let mut snapshot = Vec::new();
     ctrler.snapshot(&mut snapshot);
     let mut restored = ShardCtrler::default();
-    restored.apply(join(&[99])).expect("a new group");
+    restored.apply(join_command(&[99])).expect("a new group");
     let mut decoder = Decoder::new(&snapshot);
     restored.restore(&mut decoder).expect("its own snapshot");
     decoder.finish().expect("nothing is left over");
     assert_eq!(restored, ctrler);
     assert_eq!(
-        restored.apply(join(&[3])),
-        ctrler.apply(join(&[3])),
+        restored.apply(join_command(&[3])),
+        ctrler.apply(join_command(&[3])),
         "the restored controller must handle a Join exactly like the original"
     );
 }
 
 #[test]
 fn a_config_lists_the_servers_of_the_group_that_owns_a_shard() {
-    let mut ctrler = two_groups();
+    let mut ctrler = controller_with_two_groups();
     let config = newest_config(&mut ctrler);
     assert_eq!(config.servers_of(0), Some(&["1a".to_owned(), "1b".to_owned()][..]));
     assert_eq!(Config::default().servers_of(0), None);

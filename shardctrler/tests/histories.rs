@@ -7,18 +7,18 @@ use proptest::{collection::vec, prelude::*};
 use shardctrler::{Command, Gid, N_SHARDS, NO_GROUP, ShardCtrler};
 
 /// Generates gids from a small range, so that most commands are valid but some are not.
-fn gid() -> impl Strategy<Value = Gid> {
+fn random_gid() -> impl Strategy<Value = Gid> {
     prop_oneof![20 => 1..=15_u64, 1 => Just(NO_GROUP)]
 }
 
-fn command() -> impl Strategy<Value = Command> {
+fn random_command() -> impl Strategy<Value = Command> {
     let join = |gids: Vec<Gid>| Command::Join {
         servers: gids.into_iter().map(|gid| (gid, vec![format!("{gid}a")])).collect(),
     };
     prop_oneof![
-        4 => vec(gid(), 0..4).prop_map(join),
-        3 => vec(gid(), 0..3).prop_map(|gids| Command::Leave { gids }),
-        2 => (0..N_SHARDS + 1, gid()).prop_map(|(shard, gid)| Command::Move { shard, gid }),
+        4 => vec(random_gid(), 0..4).prop_map(join),
+        3 => vec(random_gid(), 0..3).prop_map(|gids| Command::Leave { gids }),
+        2 => (0..N_SHARDS + 1, random_gid()).prop_map(|(shard, gid)| Command::Move { shard, gid }),
     ]
 }
 
@@ -56,7 +56,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(2_000) })]
 
     #[test]
-    fn commands_take_effect_completely_or_not_at_all(commands in vec(command(), 1..30)) {
+    fn commands_take_effect_completely_or_not_at_all(commands in vec(random_command(), 1..30)) {
         let mut ctrler = ShardCtrler::default();
         for command in commands {
             apply_and_check(&mut ctrler, command);
@@ -65,7 +65,7 @@ proptest! {
 
     #[test]
     fn a_server_restored_from_a_snapshot_behaves_like_the_others(
-        commands in vec(command(), 1..30), restart_at in 0..30_usize,
+        commands in vec(random_command(), 1..30), restart_at in 0..30_usize,
     ) {
         let (mut one, mut other) = (ShardCtrler::default(), ShardCtrler::default());
         for (at, command) in commands.into_iter().enumerate() {

@@ -6,15 +6,16 @@ use std::collections::BTreeSet;
 use proptest::{collection::btree_set, prelude::*, sample::select};
 use shardctrler::{Gid, N_SHARDS, NO_GROUP, rebalance};
 
-type Shards = [Gid; N_SHARDS];
+/// The group that owns each shard.
+type ShardOwners = [Gid; N_SHARDS];
 
 /// Returns the number of shards that each of `groups` owns.
-fn shards_per_group(shards: &Shards, groups: &[Gid]) -> Vec<usize> {
+fn shards_per_group(shards: &ShardOwners, groups: &[Gid]) -> Vec<usize> {
     groups.iter().map(|gid| shards.iter().filter(|&owner| owner == gid).count()).collect()
 }
 
 /// Returns the number of shards whose owner has changed.
-fn count_moved_shards(before: &Shards, after: &Shards) -> usize {
+fn count_moved_shards(before: &ShardOwners, after: &ShardOwners) -> usize {
     before.iter().zip(after).filter(|(before, after)| before != after).count()
 }
 
@@ -23,7 +24,7 @@ fn count_moved_shards(before: &Shards, after: &Shards) -> usize {
 ///
 /// Once the quotas are fixed, each group keeps its shards up to its quota, and all other shards
 /// move.
-fn fewest_moves_over_all_quotas(before: &Shards, groups: &[Gid]) -> usize {
+fn fewest_moves_over_all_quotas(before: &ShardOwners, groups: &[Gid]) -> usize {
     if groups.is_empty() {
         return before.iter().filter(|&&gid| gid != NO_GROUP).count();
     }
@@ -38,7 +39,7 @@ fn fewest_moves_over_all_quotas(before: &Shards, groups: &[Gid]) -> usize {
 }
 
 /// Rebalances, and checks that the result is even, uses only `groups`, and takes `fewest` moves.
-fn rebalance_and_check(before: &Shards, groups: &[Gid], fewest: usize) -> Shards {
+fn rebalance_and_check(before: &ShardOwners, groups: &[Gid], fewest: usize) -> ShardOwners {
     let mut after = *before;
     rebalance(&mut after, groups);
     if groups.is_empty() {
@@ -61,7 +62,7 @@ fn rebalance_and_check(before: &Shards, groups: &[Gid], fewest: usize) -> Shards
 
 /// Returns the fewest moves that give an even assignment, by listing every assignment of shards to
 /// groups. It is used to check `fewest_moves_over_all_quotas`.
-fn fewest_moves_over_all_assignments(before: &Shards, groups: &[Gid]) -> usize {
+fn fewest_moves_over_all_assignments(before: &ShardOwners, groups: &[Gid]) -> usize {
     let base = groups.len();
     let mut fewest = N_SHARDS;
     for mut code in 0..base.pow(N_SHARDS as u32) {
@@ -118,7 +119,7 @@ fn rebalancing_moves_the_fewest_shards_in_all_small_cases() {
 }
 
 /// Assigns `counts[gid]` shards to each gid from 0 (no owner) to 3, and the rest to group 4.
-fn assignment_with_counts(counts: [usize; 4]) -> Shards {
+fn assignment_with_counts(counts: [usize; 4]) -> ShardOwners {
     let mut shards = [4; N_SHARDS];
     let owners = (0..).zip(counts).flat_map(|(gid, count)| std::iter::repeat_n(gid, count));
     shards.iter_mut().zip(owners).for_each(|(shard, gid)| *shard = gid);
@@ -127,7 +128,7 @@ fn assignment_with_counts(counts: [usize; 4]) -> Shards {
 
 /// Checks the rebalancing of `before` for every subset of groups 1 to 6, and returns the number of
 /// subsets.
-fn check_all_subsets(before: &Shards) -> usize {
+fn check_all_subsets(before: &ShardOwners) -> usize {
     for chosen in 0..64 {
         let groups: Vec<Gid> = (1..=6).filter(|gid| chosen >> (gid - 1) & 1 == 1).collect();
         rebalance_and_check(before, &groups, fewest_moves_over_all_quotas(before, &groups));
@@ -154,7 +155,7 @@ fn random_change() -> impl Strategy<Value = ConfigChange> {
 
 /// Returns the fewest moves by formula: the larger quotas go to the groups that own the most
 /// shards.
-fn fewest_moves(before: &Shards, groups: &[Gid]) -> usize {
+fn fewest_moves(before: &ShardOwners, groups: &[Gid]) -> usize {
     if groups.is_empty() {
         return before.iter().filter(|&&gid| gid != NO_GROUP).count();
     }
@@ -171,7 +172,7 @@ fn fewest_moves(before: &Shards, groups: &[Gid]) -> usize {
 }
 
 /// Applies a history to an empty controller, checks every step, and returns the final assignment.
-fn apply_changes_and_check(changes: &[ConfigChange]) -> Shards {
+fn apply_changes_and_check(changes: &[ConfigChange]) -> ShardOwners {
     let (mut groups, mut shards) = (BTreeSet::new(), [NO_GROUP; N_SHARDS]);
     for change in changes {
         match change {

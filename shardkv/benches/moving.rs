@@ -22,7 +22,8 @@ use shardkv::key2shard;
 use tokio::task::JoinHandle;
 
 const KEY_COUNT: usize = 100_000;
-const MOVES: u32 = 5;
+/// How many times the benchmark measures a move of shards.
+const MEASUREMENT_ROUNDS: u32 = 5;
 
 /// Enough time for a client that was sent to the wrong group to wait its 100 ms and retry.
 const RETRY_TIME: Duration = Duration::from_millis(300);
@@ -51,11 +52,11 @@ impl LongestLatencyPerShard {
 }
 
 async fn put_initial_keys(cluster: &Cluster) {
-    const CLERKS: usize = 100;
-    let tasks = (0..CLERKS).map(|first| {
+    const CLERK_COUNT: usize = 100;
+    let tasks = (0..CLERK_COUNT).map(|first| {
         let mut clerk = cluster.clerk();
         tokio::spawn(async move {
-            for key in (first..KEY_COUNT).step_by(CLERKS) {
+            for key in (first..KEY_COUNT).step_by(CLERK_COUNT) {
                 clerk.put(&format!("{} of {key}", key % 10), "sixteen bytes ok").await;
             }
         })
@@ -94,7 +95,7 @@ async fn measure_shard_moves(latency: Latency) {
         (Arc::new(LongestLatencyPerShard::default()), Arc::new(AtomicBool::new(false)));
     let clients = start_writers(&cluster, &pauses, &stop);
     tokio::time::sleep(Duration::from_secs(1)).await;
-    for _ in 0..MOVES {
+    for _ in 0..MEASUREMENT_ROUNDS {
         tokio::time::sleep(RETRY_TIME).await;
         pauses.reset();
         tokio::time::sleep(Duration::from_secs(1)).await;

@@ -12,7 +12,7 @@ use labrpc::Latency;
 use shardkv::Clerk;
 use tokio::runtime::Runtime;
 
-const CLERKS: usize = 240;
+const CLERK_COUNT: usize = 240;
 
 /// Makes every clerk put its own key `count` times, and returns the elapsed time.
 fn time_puts(runtime: &Runtime, clerks: &mut Vec<Clerk>, count: u64) -> Duration {
@@ -34,7 +34,7 @@ fn time_puts(runtime: &Runtime, clerks: &mut Vec<Clerk>, count: u64) -> Duration
     start.elapsed()
 }
 
-fn throughput(c: &mut Criterion) {
+fn benchmark_put_throughput(c: &mut Criterion) {
     let mut bench = c.benchmark_group("sharded puts/groups");
     bench.throughput(Throughput::Elements(1)).sample_size(10);
     for groups in 1..=3 {
@@ -46,20 +46,20 @@ fn throughput(c: &mut Criterion) {
                 let config = cluster.join(gid as u64).await;
                 cluster.wait_until_served(&config).await;
             }
-            let clerks = (0..CLERKS).map(|_| cluster.clerk()).collect();
+            let clerks = (0..CLERK_COUNT).map(|_| cluster.clerk()).collect();
             (cluster, clerks)
         });
         time_puts(&runtime, &mut clerks, 1);
         bench.bench_function(BenchmarkId::from_parameter(groups), |b| {
             b.iter_custom(|count| {
-                let rounds = count.div_ceil(CLERKS as u64);
+                let rounds = count.div_ceil(CLERK_COUNT as u64);
                 time_puts(&runtime, &mut clerks, rounds)
-                    .mul_f64(count as f64 / (rounds * CLERKS as u64) as f64)
+                    .mul_f64(count as f64 / (rounds * CLERK_COUNT as u64) as f64)
             });
         });
         cluster.stop();
     }
 }
 
-criterion_group!(benches, throughput);
+criterion_group!(benches, benchmark_put_throughput);
 criterion_main!(benches);

@@ -92,7 +92,7 @@ impl Shared {
         id: HandOver,
         source: &mut Group<ServerRpcClient>,
     ) -> Option<()> {
-        source.ask_all(|server| delete(server, id)).await?;
+        source.ask_all(|server| request_deletion(server, id)).await?;
         self.trace_transfer_step(id, 0, "deleted");
         self.rsm.submit(Command::Settle(id)).await.ok()?;
         self.trace_transfer_step(id, 0, "settled");
@@ -107,6 +107,6 @@ impl Shared {
 // lab: 4B, helper
 /// Asks one server of the source group to delete the shard's data. Returns `Ok(None)` if that
 /// server refuses.
-async fn delete(server: ServerRpcClient, id: HandOver) -> Result<Option<()>, RpcError> {
+async fn request_deletion(server: ServerRpcClient, id: HandOver) -> Result<Option<()>, RpcError> {
     Ok(server.delete(context::current(), id).await?.ok())
 }

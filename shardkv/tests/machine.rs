@@ -2,7 +2,7 @@
 
 mod groups;
 
-use groups::{KEYS, append, config, get, pull, serves};
+use groups::{KEYS, append_command, config, get, pull_reply, serves};
 use kvraft::StateMachine;
 use labgob::Decoder;
 use shardkv::{Command, HandOver, Output, ShardKv, Status};
@@ -32,8 +32,8 @@ fn transfer_id(num: u64) -> HandOver {
     HandOver { shard: 0, num }
 }
 
-fn install(to: &mut ShardKv, from: &ShardKv, id: HandOver) {
-    let contents = pull(from, id).expect("the source has the shard");
+fn pull_and_install_shard(to: &mut ShardKv, from: &ShardKv, id: HandOver) {
+    let contents = pull_reply(from, id).expect("the source has the shard");
     to.apply(Command::Install { id, contents });
 }
 
@@ -47,7 +47,7 @@ fn the_first_owner_begins_with_an_empty_shard() {
 #[test]
 fn only_the_next_configuration_is_applied() {
     let (mut a, _) = two_groups();
-    a.apply(append(1, 1, KEY, "x"));
+    a.apply(append_command(1, 1, KEY, "x"));
     let before = a.clone();
     for num in [0, 1, 3] {
         a.apply(Command::Reconfigure(config(num, [GID_B; 10])));
@@ -58,10 +58,10 @@ fn only_the_next_configuration_is_applied() {
 #[test]
 fn no_group_serves_a_shard_between_its_reassignment_and_its_arrival() {
     let (mut a, mut b) = two_groups();
-    a.apply(append(1, 1, KEY, "x"));
+    a.apply(append_command(1, 1, KEY, "x"));
     reconfigure([&mut a, &mut b], 2, GID_B);
     assert_eq!((get(&mut a, KEY), get(&mut b, KEY)), (None, None));
-    install(&mut b, &a, transfer_id(2));
+    pull_and_install_shard(&mut b, &a, transfer_id(2));
     assert_eq!((get(&mut a, KEY), get(&mut b, KEY).as_deref()), (None, Some("x")));
 }
 
@@ -69,24 +69,24 @@ fn no_group_serves_a_shard_between_its_reassignment_and_its_arrival() {
 fn an_arrived_shard_is_served_without_waiting_for_the_others() {
     let (mut a, mut b) = two_groups();
     reconfigure([&mut a, &mut b], 2, GID_B);
-    install(&mut b, &a, transfer_id(2));
+    pull_and_install_shard(&mut b, &a, transfer_id(2));
     assert!(serves(&b, 0) && !serves(&b, 1));
 }
 
 #[test]
 fn the_source_keeps_the_contents_until_it_is_asked_to_delete() {
     let (mut a, mut b) = two_groups();
-    a.apply(append(1, 1, KEY, "x"));
+    a.apply(append_command(1, 1, KEY, "x"));
     let bytes = a.bytes();
     reconfigure([&mut a, &mut b], 2, GID_B);
-    install(&mut b, &a, transfer_id(2));
-    assert!(pull(&a, transfer_id(2)).is_some());
+    pull_and_install_shard(&mut b, &a, transfer_id(2));
+    assert!(pull_reply(&a, transfer_id(2)).is_some());
     assert!(
         a.bytes() == bytes && bytes > Some(0),
         "a departing shard must count towards the source's size until it is deleted"
     );
     a.apply(Command::Delete(transfer_id(2)));
-    assert!(pull(&a, transfer_id(2)).is_none());
+    assert!(pull_reply(&a, transfer_id(2)).is_none());
     assert_eq!(a.bytes(), Some(0));
 }
 
@@ -94,17 +94,17 @@ fn the_source_keeps_the_contents_until_it_is_asked_to_delete() {
 /// command to the log twice.
 #[test]
 fn a_client_command_exposes_its_client_and_serial_number() {
-    assert_eq!(ShardKv::call(&append(7, 2, KEY, "x")), Some((7, 2)));
+    assert_eq!(ShardKv::call(&append_command(7, 2, KEY, "x")), Some((7, 2)));
 }
 
 #[test]
 fn a_repeated_message_changes_nothing() {
     let (mut a, mut b) = two_groups();
     reconfigure([&mut a, &mut b], 2, GID_B);
-    let contents = pull(&a, transfer_id(2)).expect("the source has the shard");
+    let contents = pull_reply(&a, transfer_id(2)).expect("the source has the shard");
     let late = Command::Install { id: transfer_id(2), contents };
     b.apply(late.clone());
-    b.apply(append(1, 1, KEY, "x"));
+    b.apply(append_command(1, 1, KEY, "x"));
     b.apply(late.clone());
     assert_eq!(
         get(&mut b, KEY).as_deref(),
@@ -121,34 +121,34 @@ fn a_repeated_message_changes_nothing() {
     // The next transfer of the same shard has another ID.
     reconfigure([&mut b, &mut a], 3, GID_A);
     b.apply(Command::Delete(transfer_id(2)));
-    assert!(pull(&b, transfer_id(3)).is_some());
+    assert!(pull_reply(&b, transfer_id(3)).is_some());
 }
 
 #[test]
 fn the_next_owner_recognises_a_retry() {
     let (mut a, mut b) = two_groups();
-    a.apply(append(1, 1, KEY, "x"));
+    a.apply(append_command(1, 1, KEY, "x"));
     reconfigure([&mut a, &mut b], 2, GID_B);
-    install(&mut b, &a, transfer_id(2));
-    assert_eq!(b.apply(append(1, 1, KEY, "x")), Output::Answer(Some(String::new())));
+    pull_and_install_shard(&mut b, &a, transfer_id(2));
+    assert_eq!(b.apply(append_command(1, 1, KEY, "x")), Output::Answer(Some(String::new())));
     assert_eq!(get(&mut b, KEY).as_deref(), Some("x"));
 }
 
 #[test]
 fn a_request_at_the_wrong_group_is_not_recorded_in_a_session() {
     let (mut a, mut b) = two_groups();
-    assert_eq!(b.apply(append(1, 1, KEY, "x")), Output::WrongGroup);
+    assert_eq!(b.apply(append_command(1, 1, KEY, "x")), Output::WrongGroup);
     reconfigure([&mut a, &mut b], 2, GID_B);
-    assert_eq!(b.apply(append(1, 1, KEY, "x")), Output::WrongGroup);
-    install(&mut b, &a, transfer_id(2));
-    assert_eq!(b.apply(append(1, 1, KEY, "x")), Output::Answer(Some(String::new())));
+    assert_eq!(b.apply(append_command(1, 1, KEY, "x")), Output::WrongGroup);
+    pull_and_install_shard(&mut b, &a, transfer_id(2));
+    assert_eq!(b.apply(append_command(1, 1, KEY, "x")), Output::Answer(Some(String::new())));
     assert_eq!(get(&mut b, KEY).as_deref(), Some("x"));
 }
 
 #[test]
 fn a_shard_without_an_owner_is_kept_but_not_served() {
     let (mut a, mut b) = two_groups();
-    a.apply(append(1, 1, KEY, "x"));
+    a.apply(append_command(1, 1, KEY, "x"));
     reconfigure([&mut a, &mut b], 2, 0);
     assert_eq!((get(&mut a, KEY), get(&mut b, KEY)), (None, None));
     let mut returned = a.clone();
@@ -159,7 +159,7 @@ fn a_shard_without_an_owner_is_kept_but_not_served() {
         "the last owner must serve the shard again with its data"
     );
     reconfigure([&mut a, &mut b], 3, GID_B);
-    install(&mut b, &a, transfer_id(3));
+    pull_and_install_shard(&mut b, &a, transfer_id(3));
     assert_eq!(
         get(&mut b, KEY).as_deref(),
         Some("x"),
@@ -170,28 +170,28 @@ fn a_shard_without_an_owner_is_kept_but_not_served() {
 #[test]
 fn a_shard_that_is_reassigned_before_it_arrives_is_passed_on() {
     let (mut a, mut b) = two_groups();
-    a.apply(append(1, 1, KEY, "x"));
+    a.apply(append_command(1, 1, KEY, "x"));
     for (num, gid) in [(2, GID_B), (3, GID_A), (4, GID_B)] {
         reconfigure([&mut a, &mut b], num, gid);
     }
     assert!(
-        pull(&b, transfer_id(3)).is_none(),
+        pull_reply(&b, transfer_id(3)).is_none(),
         "B cannot pass the shard on before it has received it"
     );
-    install(&mut b, &a, transfer_id(2));
+    pull_and_install_shard(&mut b, &a, transfer_id(2));
     assert!(!serves(&b, 0), "B must pass this data on to A, and not serve it until it returns");
-    install(&mut a, &b, transfer_id(3));
-    install(&mut b, &a, transfer_id(4));
+    pull_and_install_shard(&mut a, &b, transfer_id(3));
+    pull_and_install_shard(&mut b, &a, transfer_id(4));
     assert_eq!(get(&mut b, KEY).as_deref(), Some("x"));
 }
 
 #[test]
 fn a_shard_that_loses_its_owner_in_transit_is_kept_by_the_destination() {
     let (mut a, mut b) = two_groups();
-    a.apply(append(1, 1, KEY, "x"));
+    a.apply(append_command(1, 1, KEY, "x"));
     reconfigure([&mut a, &mut b], 2, GID_B);
     reconfigure([&mut a, &mut b], 3, 0);
-    install(&mut b, &a, transfer_id(2));
+    pull_and_install_shard(&mut b, &a, transfer_id(2));
     assert!(matches!(b.shards()[0], Status::Parked(_)));
     b.apply(Command::Reconfigure(config(4, [GID_B; 10])));
     assert_eq!(get(&mut b, KEY).as_deref(), Some("x"));
@@ -200,9 +200,9 @@ fn a_shard_that_loses_its_owner_in_transit_is_kept_by_the_destination() {
 #[test]
 fn a_snapshot_includes_unfinished_transfers() {
     let (mut a, mut b) = two_groups();
-    a.apply(append(1, 1, KEY, "x"));
+    a.apply(append_command(1, 1, KEY, "x"));
     reconfigure([&mut a, &mut b], 2, GID_B);
-    install(&mut b, &a, transfer_id(2));
+    pull_and_install_shard(&mut b, &a, transfer_id(2));
     reconfigure([&mut a, &mut b], 3, 0);
     for group in [a, b] {
         let mut bytes = Vec::new();

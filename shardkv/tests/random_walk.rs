@@ -8,15 +8,16 @@ mod groups;
 
 use std::collections::BTreeMap;
 
-use groups::{KEYS, append, config, get, pull, serves};
+use groups::{KEYS, append_command, config, get, pull_reply, serves};
 use kvraft::StateMachine;
 use rand::{RngExt, SeedableRng, rngs::SmallRng, seq::IndexedRandom};
 use shardctrler::{Config, N_SHARDS};
 use shardkv::{Command, HandOver, Output, ShardKv, Status};
 
-const GROUPS: usize = 3;
-const WALKS: u64 = 1000;
-const STEPS: usize = 1000;
+/// The number of random walks. Each walk is one simulation with its own seed.
+const GROUP_COUNT: usize = 3;
+const WALK_COUNT: u64 = 1000;
+const STEPS_PER_WALK: usize = 1000;
 
 /// The state machines of several groups, which the test drives with random configurations, messages
 /// and client requests.
@@ -39,7 +40,7 @@ impl SimulatedCluster {
         SimulatedCluster {
             rng: SmallRng::seed_from_u64(seed),
             configs: vec![Config::default()],
-            groups: (1..=GROUPS).map(|gid| ShardKv::new(gid as u64)).collect(),
+            groups: (1..=GROUP_COUNT).map(|gid| ShardKv::new(gid as u64)).collect(),
             sent: Vec::new(),
             appended: KEYS.map(|key| (key, String::new())).into(),
             pending: None,
@@ -48,7 +49,7 @@ impl SimulatedCluster {
     }
 
     fn step(&mut self) {
-        let group = self.rng.random_range(0..GROUPS);
+        let group = self.rng.random_range(0..GROUP_COUNT);
         match self.rng.random_range(0..60) {
             0 => self.add_random_config(),
             1..=9 => self.apply_next_config(group),
@@ -62,7 +63,7 @@ impl SimulatedCluster {
     /// Creates a configuration that assigns each shard to a random group, or to none.
     fn add_random_config(&mut self) {
         let mut shards = [0; N_SHARDS];
-        shards.fill_with(|| self.rng.random_range(0..=GROUPS as u64));
+        shards.fill_with(|| self.rng.random_range(0..=GROUP_COUNT as u64));
         self.configs.push(config(self.configs.len() as u64, shards));
     }
 
@@ -85,19 +86,21 @@ impl SimulatedCluster {
     /// Performs the next step of a transfer, if the source is ready for it.
     fn perform_transfer_step(&mut self, destination: usize, id: HandOver) {
         let arrival = self.groups[destination].arrivals()[&id].clone();
-        let source = (0..GROUPS).find(|gid| arrival.from == [format!("server of {}", gid + 1)]);
+        let source =
+            (0..GROUP_COUNT).find(|gid| arrival.from == [format!("server of {}", gid + 1)]);
         let source = source.expect("the source is one of the groups");
         if !arrival.installed {
-            if let Some(contents) = pull(&self.groups[source], id) {
-                self.send(destination, Command::Install { id, contents });
+            if let Some(contents) = pull_reply(&self.groups[source], id) {
+                self.apply_and_record(destination, Command::Install { id, contents });
             }
         } else {
-            self.send(source, Command::Delete(id));
-            self.send(destination, Command::Settle(id));
+            self.apply_and_record(source, Command::Delete(id));
+            self.apply_and_record(destination, Command::Settle(id));
         }
     }
 
-    fn send(&mut self, to: usize, command: Command) {
+    /// Applies a command to group `to`, and records it so that it can be delivered again later.
+    fn apply_and_record(&mut self, to: usize, command: Command) {
         self.sent.push((to, command.clone()));
         self.groups[to].apply(command);
     }
@@ -115,7 +118,7 @@ impl SimulatedCluster {
             self.serial += 1;
             (KEYS[self.serial as usize % KEYS.len()], format!(" {}", self.serial))
         });
-        let output = self.groups[group].apply(append(1, self.serial, key, &value));
+        let output = self.groups[group].apply(append_command(1, self.serial, key, &value));
         let answered = matches!(output, Output::Answer(_));
         let wanted = self.appended.get_mut(key).expect("one of the keys");
         if answered && !wanted.ends_with(&value) {
@@ -130,7 +133,7 @@ impl SimulatedCluster {
     fn check_owners(&self) {
         for shard in 0..N_SHARDS {
             let owners: Vec<_> =
-                (0..GROUPS).filter(|&group| serves(&self.groups[group], shard)).collect();
+                (0..GROUP_COUNT).filter(|&group| serves(&self.groups[group], shard)).collect();
             assert!(
                 owners.len() <= 1,
                 "shard {shard} is served by more than one group: {owners:?}"
@@ -141,9 +144,9 @@ impl SimulatedCluster {
     /// Assigns all shards to group 1, brings every group up to date, and completes all transfers.
     fn move_all_shards_to_group_1(&mut self) {
         self.configs.push(config(self.configs.len() as u64, [1; N_SHARDS]));
-        // Each iteration completes at least one step, so `STEPS` iterations are enough.
-        for _ in 0..STEPS {
-            for group in 0..GROUPS {
+        // Each iteration completes at least one step, so `STEPS_PER_WALK` iterations are enough.
+        for _ in 0..STEPS_PER_WALK {
+            for group in 0..GROUP_COUNT {
                 self.apply_next_config(group);
                 let ids: Vec<HandOver> = self.groups[group].arrivals().keys().copied().collect();
                 ids.into_iter().for_each(|id| self.perform_transfer_step(group, id));
@@ -175,15 +178,15 @@ impl SimulatedCluster {
 #[test]
 fn no_append_is_lost_or_duplicated_and_no_shard_is_served_by_two_groups() {
     let mut appends = 0;
-    for seed in 0..WALKS {
+    for seed in 0..WALK_COUNT {
         let mut groups = SimulatedCluster::new(seed);
-        (0..STEPS).for_each(|_| groups.step());
+        (0..STEPS_PER_WALK).for_each(|_| groups.step());
         groups.move_all_shards_to_group_1();
         groups.check_final_state();
         appends += groups.serial;
     }
     assert!(
-        appends > 10 * WALKS,
-        "only {appends} appends in {WALKS} walks, which is too few to prove anything"
+        appends > 10 * WALK_COUNT,
+        "only {appends} appends in {WALK_COUNT} walks, which is too few to prove anything"
     );
 }

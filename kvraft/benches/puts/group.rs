@@ -4,7 +4,7 @@ use kvraft::{KvClerk, KvServer};
 use labrpc::{End, Latency, Network};
 use raft::Persister;
 
-const SERVERS: usize = 3;
+const SERVER_COUNT: usize = 3;
 
 /// The servers and their clerks.
 pub(crate) struct Group {
@@ -17,17 +17,17 @@ impl Group {
     /// Starts the servers, and waits until each clerk has found the leader.
     pub(crate) async fn start(clerks: usize) -> Group {
         let net = Network::new(1, Latency::None);
-        let servers = (0..SERVERS).map(|me| start_server(&net, me)).collect();
+        let servers = (0..SERVER_COUNT).map(|me| start_server(&net, me)).collect();
         let clerks = (0..clerks)
-            .map(|clerk| KvClerk::new(&server_endpoints(&net, &format!("clerk-{clerk}"))))
+            .map(|clerk| KvClerk::new(&create_server_endpoints(&net, &format!("clerk-{clerk}"))))
             .collect();
         let mut group = Group { servers, net, clerks };
-        group.put(1).await;
+        group.put_from_every_clerk(1).await;
         group
     }
 
     /// Makes every clerk put its own key `count` times, one put after the other.
-    pub(crate) async fn put(&mut self, count: u64) {
+    pub(crate) async fn put_from_every_clerk(&mut self, count: u64) {
         self.put_with_keys(count, |clerk| {
             let key = format!("key-{clerk}");
             move |_| key.clone()
@@ -64,8 +64,9 @@ impl Drop for Group {
     }
 }
 
-/// Returns one endpoint for each server. `name` is the prefix of the endpoints' names.
-fn server_endpoints(net: &Network, name: &str) -> Vec<End> {
+/// Creates one endpoint for each server, and connects and enables it. `name` is the prefix of the
+/// endpoints' names.
+fn create_server_endpoints(net: &Network, name: &str) -> Vec<End> {
     let end = |to: usize| {
         let name = format!("{name}-{to}");
         let end = net.make_end(&name);
@@ -73,11 +74,12 @@ fn server_endpoints(net: &Network, name: &str) -> Vec<End> {
         net.enable(&name, true);
         end
     };
-    (0..SERVERS).map(end).collect()
+    (0..SERVER_COUNT).map(end).collect()
 }
 
 fn start_server(net: &Network, me: usize) -> KvServer {
-    let peers = server_endpoints(net, &format!("server-{me}")).iter().map(End::client).collect();
+    let peers =
+        create_server_endpoints(net, &format!("server-{me}")).iter().map(End::client).collect();
     let server = KvServer::start(peers, me, Persister::new(), None);
     net.add_server(me, server.services());
     server

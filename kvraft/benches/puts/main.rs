@@ -20,30 +20,30 @@ use kvraft::{clerk::Identity, kv::Command};
 use tokio::runtime::Runtime;
 
 /// A group of servers, and the runtime that runs it.
-struct Group {
+struct GroupWithRuntime {
     runtime: Runtime,
     group: group::Group,
 }
 
-impl Group {
-    fn new(clerks: usize) -> Group {
+impl GroupWithRuntime {
+    fn new(clerks: usize) -> GroupWithRuntime {
         let runtime =
             tokio::runtime::Builder::new_current_thread().enable_time().build().expect("a runtime");
         let group = runtime.block_on(group::Group::start(clerks));
-        Group { runtime, group }
+        GroupWithRuntime { runtime, group }
     }
 
     /// Creates a group that already stores this many keys.
-    fn with_stored_keys(clerks: u64, keys: u64) -> Group {
-        let mut filled = Group::new(clerks as usize);
+    fn with_stored_keys(clerks: u64, keys: u64) -> GroupWithRuntime {
+        let mut filled = GroupWithRuntime::new(clerks as usize);
         let own_keys = |clerk| move |put| format!("key-{clerk}-{put}");
         filled.runtime.block_on(filled.group.put_with_keys(keys / clerks, own_keys));
         filled
     }
 
     /// Creates a group whose session table already holds this many clients.
-    fn with_client_sessions(clerks: u64, clients: u64) -> Group {
-        let Group { runtime, group } = Group::new(clerks as usize);
+    fn with_client_sessions(clerks: u64, clients: u64) -> GroupWithRuntime {
+        let GroupWithRuntime { runtime, group } = GroupWithRuntime::new(clerks as usize);
         let leader =
             group.servers.iter().find(|server| server.raft().get_state().1).expect("a leader");
         runtime.block_on(async {
@@ -59,13 +59,13 @@ impl Group {
                 }
             }
         });
-        Group { runtime, group }
+        GroupWithRuntime { runtime, group }
     }
 
     /// Makes every clerk put its own key `count` times, and returns the elapsed time.
     fn time_puts(&mut self, count: u64) -> Duration {
         let start = Instant::now();
-        self.runtime.block_on(self.group.put(count));
+        self.runtime.block_on(self.group.put_from_every_clerk(count));
         start.elapsed()
     }
 }
@@ -75,7 +75,7 @@ fn bench_puts_by_clerk_count(c: &mut Criterion) {
     let mut bench = c.benchmark_group("puts/clerks");
     bench.throughput(Throughput::Elements(1)).sample_size(10);
     for clerks in [1, 64, 256, 1024] {
-        let mut group = Group::new(clerks);
+        let mut group = GroupWithRuntime::new(clerks);
         bench.bench_function(BenchmarkId::from_parameter(clerks), |b| {
             // Round `count` up to a multiple of the number of clerks, and scale the measured time
             // down accordingly.
@@ -88,7 +88,7 @@ fn bench_puts_by_clerk_count(c: &mut Criterion) {
 }
 
 /// The number of clerks in the benchmarks that vary the size of the state.
-const CLERKS: u64 = 64;
+const CLERK_COUNT: u64 = 64;
 
 /// Measures puts on the group that `fill` creates with `size` keys or sessions. The group is filled
 /// lazily, so that filling it costs no time and does not appear in the profile when this benchmark
@@ -96,14 +96,14 @@ const CLERKS: u64 = 64;
 fn bench_puts_on_filled_group(
     bench: &mut BenchmarkGroup<'_, WallTime>,
     size: u64,
-    fill: fn(u64, u64) -> Group,
+    fill: fn(u64, u64) -> GroupWithRuntime,
 ) {
     let mut filled = None;
     bench.bench_function(BenchmarkId::from_parameter(size), |b| {
-        let group = filled.get_or_insert_with(|| fill(CLERKS, size));
+        let group = filled.get_or_insert_with(|| fill(CLERK_COUNT, size));
         b.iter_custom(|count| {
-            let rounds = count.div_ceil(CLERKS);
-            group.time_puts(rounds).mul_f64(count as f64 / (rounds * CLERKS) as f64)
+            let rounds = count.div_ceil(CLERK_COUNT);
+            group.time_puts(rounds).mul_f64(count as f64 / (rounds * CLERK_COUNT) as f64)
         });
     });
 }
@@ -114,13 +114,13 @@ fn bench_puts_by_state_size(c: &mut Criterion) {
     let mut bench = c.benchmark_group("puts/keys and log entries before");
     bench.throughput(Throughput::Elements(1)).sample_size(10);
     for keys in [1_000, 10_000, 100_000, 1_000_000] {
-        bench_puts_on_filled_group(&mut bench, keys, Group::with_stored_keys);
+        bench_puts_on_filled_group(&mut bench, keys, GroupWithRuntime::with_stored_keys);
     }
     bench.finish();
     let mut bench = c.benchmark_group("puts/clients before");
     bench.throughput(Throughput::Elements(1)).sample_size(10);
     for clients in [1_000, 100_000] {
-        bench_puts_on_filled_group(&mut bench, clients, Group::with_client_sessions);
+        bench_puts_on_filled_group(&mut bench, clients, GroupWithRuntime::with_client_sessions);
     }
 }
 

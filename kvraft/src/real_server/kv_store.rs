@@ -33,8 +33,10 @@ impl Store for KvStore {
     type Clerk = KvClerk;
 
     const ASKS_HERE_FIRST: bool = true;
+    /// The keys are not sharded, because in Lab 3 one group owns every slot.
     const IS_DIVIDED: bool = false;
 
+    /// Creates a clerk that tries this server first, and then the servers of the group.
     fn clerk(&self) -> KvClerk {
         KvClerk::new(&[slice::from_ref(&self.local), &self.group].concat())
     }

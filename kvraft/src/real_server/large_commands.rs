@@ -11,7 +11,7 @@ use std::{
 };
 
 use labrpc::idle_timeout;
-use redis_front_end::limits::LARGE_BYTES;
+use redis_front_end::limits::LARGE_DATA_THRESHOLD_BYTES;
 use tarpc::client::RpcError;
 use tokio::{
     runtime::{Handle, RuntimeFlavor},
@@ -31,17 +31,17 @@ const TIME_PER_MEGABYTE: Duration = Duration::from_millis(125);
 
 impl Command {
     /// Returns how many bytes of keys and values the command can add to the store.
-    fn new_bytes(&self) -> usize {
+    fn added_bytes_max(&self) -> usize {
         match self {
             Command::Get { .. } => 0,
             Command::Put { key, value } | Command::Append { key, value } => key.len() + value.len(),
-            Command::Steps(steps) => steps.new_bytes(),
+            Command::Steps(steps) => steps.added_bytes_max(),
         }
     }
 
     /// Returns whether a clerk must find the leader with a probe before it sends this command.
     fn is_large(&self) -> bool {
-        self.new_bytes() >= LARGE_BYTES
+        self.added_bytes_max() >= LARGE_DATA_THRESHOLD_BYTES
     }
 }
 
@@ -80,7 +80,7 @@ impl<E: Clone> Group<E> {
         F: Future<Output = Result<Option<T>, RpcError>>,
     {
         let longest =
-            ANSWER_TIMEOUT + TIME_PER_MEGABYTE * (request.command.new_bytes() >> 20) as u32;
+            ANSWER_TIMEOUT + TIME_PER_MEGABYTE * (request.command.added_bytes_max() >> 20) as u32;
         // Without the box, every future of a clerk would reserve space for several copies of this
         // future.
         let answer = Box::pin(ask(self.servers[self.leader].clone()));
@@ -169,7 +169,7 @@ mod tests {
     use crate::{clerk::Identity, service::Reply};
 
     /// Adds a server with this service to the network, and returns an endpoint for it.
-    fn connect(net: &Network, server: usize, service: Service) -> End {
+    fn add_server_and_connect(net: &Network, server: usize, service: Service) -> End {
         net.add_server(server, Server::new().with(service));
         let end = net.make_end(server);
         net.connect(server, server);
@@ -192,11 +192,11 @@ mod tests {
                     Ok(if accepts { Reply::Done("done".to_owned()) } else { Reply::NotLeader })
                 }
             });
-            connect(&net, server, service)
+            add_server_and_connect(&net, server, service)
         });
         let mut clerk = KvClerk::new(&ends);
         clerk.group.leader = 1;
-        let value = "v".repeat(LARGE_BYTES);
+        let value = "v".repeat(LARGE_DATA_THRESHOLD_BYTES);
         let put = clerk.submit_any_size(Command::Put { key: "k".into(), value: value.clone() });
         assert_eq!(timeout(ANSWER_TIMEOUT, put).await.expect("server 1 is asked"), "done");
         assert_eq!(*received.lock().expect("not poisoned"), [(1, false), (1, true)]);
@@ -230,7 +230,7 @@ mod tests {
                 Ok(if is_first { Reply::NotLeader } else { Reply::Done("done".to_owned()) })
             }
         });
-        let mut clerk = KvClerk::new(&[connect(&net, 0, service)]);
+        let mut clerk = KvClerk::new(&[add_server_and_connect(&net, 0, service)]);
         let put =
             clerk.submit_any_size(Command::Put { key: "k".into(), value: "v".repeat(2 << 20) });
         timeout(20 * ANSWER_TIMEOUT, put).await.expect("the timeout is long enough");
@@ -242,7 +242,8 @@ mod tests {
     /// ID, or the session table would treat the large request as outdated.
     #[test]
     fn a_probe_has_the_same_shard_and_another_client_id() {
-        let put = Command::Put { key: "über".into(), value: "v".repeat(LARGE_BYTES) };
+        let put =
+            Command::Put { key: "über".into(), value: "v".repeat(LARGE_DATA_THRESHOLD_BYTES) };
         let request = Identity::new().request(put);
         let probe = request.probe().expect("it is large");
         assert_eq!(probe.command, Command::Get { key: "ü".into() });

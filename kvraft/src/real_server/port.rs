@@ -71,6 +71,8 @@ pub(super) async fn reject_unprotected_public_address(
 }
 
 impl BoundPort {
+    /// Binds a port at `address`. Fails if the address is public and not protected by TLS, unless
+    /// `insecure` is set.
     pub(super) async fn open(
         address: &str,
         party: &Party,

@@ -50,7 +50,7 @@ impl ServerProcess {
     pub async fn take(settings: Settings, group: &str) -> anyhow::Result<ServerProcess> {
         log::start_logging();
         let me = settings.id;
-        let own = own_address(&settings)?;
+        let own = own_rpc_address(&settings)?;
         let name = |id: ServerId| format!("{group}-{id}");
         let mut party =
             Party::new(&settings.cluster, &name(me)).map_err(|error| Usage(error.to_string()))?;
@@ -120,7 +120,7 @@ impl ServerProcess {
     }
 
     /// Returns the source of this server's status reports.
-    fn reporter(&self, raft: &Raft) -> StatusReporter {
+    fn status_reporter(&self, raft: &Raft) -> StatusReporter {
         let (name, persister) = (self.name.clone(), self.persister.clone());
         StatusReporter { name, raft: raft.clone(), persister, redis: self.advertised.clone() }
     }
@@ -134,7 +134,7 @@ impl ServerProcess {
             services
                 .with(raft.piece_service())
                 .with(raft.rejoin_service())
-                .with(self.reporter(raft).service()),
+                .with(self.status_reporter(raft).service()),
         ))
     }
 
@@ -143,7 +143,7 @@ impl ServerProcess {
     /// # Errors
     /// Returns an error if the socket's address cannot be read.
     pub fn open_redis(&mut self, raft: &Raft, store: impl Store) -> anyhow::Result<()> {
-        let reporter = self.reporter(raft);
+        let reporter = self.status_reporter(raft);
         if let Some(port) = self.redis.take() {
             tracing::info!("listening for Redis clients at {}", port.address()?);
             let dispatcher = Arc::new(Dispatcher::new(
@@ -169,7 +169,7 @@ impl ServerProcess {
                 Usage("this server stores no keys, so it does not support --redis".into()).into()
             );
         }
-        let reporter = self.reporter(raft);
+        let reporter = self.status_reporter(raft);
         if let Some(port) = self.metrics {
             let reporter = reporter.clone();
             tokio::spawn(port.serve("metrics", metrics::TOO_MANY_CLIENTS_RESPONSE, move |wire| {
@@ -216,7 +216,7 @@ fn advertised_address(listens: SocketAddr, own: &str) -> String {
 }
 
 /// Returns the address at which this server listens for RPCs.
-fn own_address(settings: &Settings) -> Result<String, Usage> {
+fn own_rpc_address(settings: &Settings) -> Result<String, Usage> {
     let (id, count) = (settings.id, settings.peers.len());
     let own = settings.peers.get(id);
     let own = own.ok_or_else(|| {

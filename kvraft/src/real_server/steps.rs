@@ -63,8 +63,8 @@ impl Steps {
     }
 
     /// Returns how many bytes of keys and values the steps can add to the store.
-    pub(crate) fn new_bytes(&self) -> usize {
-        self.steps.iter().map(Step::new_bytes).sum()
+    pub(crate) fn added_bytes_max(&self) -> usize {
+        self.steps.iter().map(Step::added_bytes_max).sum()
     }
 
     /// Executes the steps, and returns their results in the compact encoding of [`Frame`].
@@ -82,7 +82,7 @@ impl Steps {
             let bytes = reply_bytes(&step, values);
             // An older log may contain a value that exceeds the reply limit. Such a value can still
             // be read if it is the only one in the reply.
-            let is_only_value = replied == 0 && step.values_returned() == 1;
+            let is_only_value = replied == 0 && step.returned_value_count() == 1;
             let answer = if replied + bytes > REPLY_BYTES_MAX && bytes > 0 && !is_only_value {
                 if !refuses_writes && !step.is_read() {
                     execute_step(step, values);
@@ -102,9 +102,11 @@ impl Steps {
     /// Returns an upper bound for the size of the values in the reply. The bound allows for earlier
     /// steps enlarging each value before it is read.
     fn reply_bytes_upper_bound(&self, values: &Values) -> usize {
-        let growth = self.new_bytes() + INTEGER_TEXT_BYTES_MAX;
+        let growth = self.added_bytes_max() + INTEGER_TEXT_BYTES_MAX;
         let bound = |step: &Step| {
-            step.values_returned().saturating_mul(growth).saturating_add(reply_bytes(step, values))
+            step.returned_value_count()
+                .saturating_mul(growth)
+                .saturating_add(reply_bytes(step, values))
         };
         self.steps.iter().map(bound).fold(0, usize::saturating_add)
     }
@@ -161,7 +163,7 @@ fn execute_step(step: Step, values: &mut Values) -> Frame {
             keys.sort_unstable();
             Frame::Array(keys.into_iter().map(Frame::bulk).collect())
         }
-        Step::Scan(first) => scan(values, first),
+        Step::Scan(first) => scan_one_page(values, first),
         Step::Bytes => count(values.bytes()),
         Step::Limits { .. } => Frame::OK,
     }
@@ -222,7 +224,7 @@ fn listed_key_bytes(key: &str) -> usize {
 /// Returns one page of a scan. The map has no stable order to resume from, so each page iterates
 /// over all keys and selects those in a range of slots. A large map has more keys per page, to
 /// limit the number of pages.
-fn scan(values: &Values, first: u16) -> Frame {
+fn scan_one_page(values: &Values, first: u16) -> Frame {
     let pages = (values.len() / KEYS_PER_SCAN_PAGE).clamp(1, SCAN_PAGES_MAX) as u16;
     let mut end = first.saturating_add(SLOTS / pages);
     let in_slots = |slots: Range<u16>| values.keys().filter(move |key| slots.contains(&slot(key)));
@@ -245,7 +247,7 @@ mod tests {
     use super::*;
     use crate::{Kv, StateMachine, kv::Command};
 
-    fn execute_one(values: &mut Values, step: Step) -> Frame {
+    fn execute_single_step(values: &mut Values, step: Step) -> Frame {
         let text = Steps { place: String::new(), steps: vec![step] }.execute(values);
         Frame::read(&mut text.as_str()).expect("an answer")
     }
@@ -281,14 +283,14 @@ mod tests {
             let before = values.clone();
             let command = Command::Steps(Steps { place: k(), steps: vec![step.clone()] });
             let (is_read, answer) = (Kv::is_read(&command), format!("{step:?}"));
-            execute_one(&mut values, step);
+            execute_single_step(&mut values, step);
             assert_eq!(values == before, is_read, "{answer}");
         }
         let steps = vec![Step::Get(k()), set("k", "2", Condition::Always, false)];
         assert!(!Steps { place: k(), steps }.is_read(), "one of the steps is a write");
     }
 
-    fn execute_all(values: &mut Values, steps: Vec<Step>) -> Vec<Frame> {
+    fn execute_steps_and_decode(values: &mut Values, steps: Vec<Step>) -> Vec<Frame> {
         let text = Steps { place: String::new(), steps }.execute(values);
         let mut rest = text.as_str();
         iter::from_fn(|| Frame::read(&mut rest)).collect()
@@ -313,7 +315,8 @@ mod tests {
         ];
         let before = [Step::Limits { is_pipelined: false }, Step::Get(k())];
         let after = [Step::Append(k(), half.clone()), Step::Part(k(), 0, 0), Step::Length(k())];
-        let answers = execute_all(&mut values, [&before[..], &refused, &after].concat());
+        let answers =
+            execute_steps_and_decode(&mut values, [&before[..], &refused, &after].concat());
         let expected = [
             vec![Frame::bulk(&half)],
             vec![Frame::Error(REPLY_TOO_LARGE.into()); refused.len()],
@@ -340,7 +343,7 @@ mod tests {
             vec![Step::Get(k()); 20],
             vec![Step::Take(k())],
         ];
-        let answers = execute_all(&mut values, steps.concat());
+        let answers = execute_steps_and_decode(&mut values, steps.concat());
         assert!(
             answers[1] == Frame::Bulk(half.repeat(2)),
             "a single value must be readable even if it exceeds the reply limit"
@@ -359,8 +362,11 @@ mod tests {
             ];
             [write.to_vec(), vec![Step::Get("k".into()); reads]].concat()
         };
-        assert_eq!((execute_all(values, steps(100)), values.len()), (vec![Frame::postponed()], 0));
-        assert_eq!((execute_all(values, steps(10)).len(), values.len()), (11, 1));
+        assert_eq!(
+            (execute_steps_and_decode(values, steps(100)), values.len()),
+            (vec![Frame::postponed()], 0)
+        );
+        assert_eq!((execute_steps_and_decode(values, steps(10)).len(), values.len()), (11, 1));
     }
 
     #[test]
@@ -369,56 +375,67 @@ mod tests {
         for tag in ["{a}", "{b}"] {
             values.insert(&(tag.to_owned() + &"k".repeat(REPLY_BYTES_MAX / 2)), "");
         }
-        assert!(execute_one(values, Step::Keys) == Frame::Error(REPLY_TOO_LARGE.into()));
-        let Frame::Array(page) = execute_one(values, Step::Scan(0)) else { panic!("no list") };
+        assert!(execute_single_step(values, Step::Keys) == Frame::Error(REPLY_TOO_LARGE.into()));
+        let Frame::Array(page) = execute_single_step(values, Step::Scan(0)) else {
+            panic!("no list")
+        };
         assert!(page.len() == 2 && page[0] == Frame::Integer((SLOTS / 2).into()));
     }
 
     #[test]
     fn a_key_with_an_empty_value_exists_until_it_is_deleted() {
         let values = &mut Values::default();
-        assert_eq!(execute_one(values, Step::Get("k".into())), Frame::Null);
-        assert_eq!(execute_one(values, set("k", "", Condition::Always, false)), Frame::OK);
-        assert_eq!(execute_one(values, Step::Get("k".into())), Frame::bulk(""));
+        assert_eq!(execute_single_step(values, Step::Get("k".into())), Frame::Null);
+        assert_eq!(execute_single_step(values, set("k", "", Condition::Always, false)), Frame::OK);
+        assert_eq!(execute_single_step(values, Step::Get("k".into())), Frame::bulk(""));
         assert_eq!(
-            execute_one(values, Step::Count(vec!["k".into(), "k".into(), "j".into()])),
+            execute_single_step(values, Step::Count(vec!["k".into(), "k".into(), "j".into()])),
             Frame::Integer(2)
         );
         assert_eq!(
-            execute_one(values, Step::Delete(vec!["k".into(), "k".into()])),
+            execute_single_step(values, Step::Delete(vec!["k".into(), "k".into()])),
             Frame::Integer(1)
         );
-        assert_eq!(execute_one(values, Step::Size), Frame::Integer(0));
+        assert_eq!(execute_single_step(values, Step::Size), Frame::Integer(0));
     }
 
     #[test]
     fn a_conditional_set_checks_all_keys_and_returns_the_old_value_even_if_it_fails() {
         let values = &mut Values::default();
-        assert_eq!(execute_one(values, set("k", "1", Condition::Present, false)), Frame::Null);
-        assert_eq!(execute_one(values, set("k", "1", Condition::New, true)), Frame::Null);
-        assert_eq!(execute_one(values, set("k", "2", Condition::New, true)), Frame::bulk("1"));
-        assert_eq!(execute_one(values, set("k", "3", Condition::Present, true)), Frame::bulk("1"));
-        let pairs = vec![("j".into(), "9".into()), ("k".into(), "9".into())];
         assert_eq!(
-            execute_one(values, Step::Set { pairs, only: Condition::New, give_old: false }),
+            execute_single_step(values, set("k", "1", Condition::Present, false)),
             Frame::Null
         );
-        assert_eq!(execute_one(values, Step::Keys), Frame::Array(vec![Frame::bulk("k")]));
-        assert_eq!(execute_one(values, Step::Take("k".into())), Frame::bulk("3"));
+        assert_eq!(execute_single_step(values, set("k", "1", Condition::New, true)), Frame::Null);
+        assert_eq!(
+            execute_single_step(values, set("k", "2", Condition::New, true)),
+            Frame::bulk("1")
+        );
+        assert_eq!(
+            execute_single_step(values, set("k", "3", Condition::Present, true)),
+            Frame::bulk("1")
+        );
+        let pairs = vec![("j".into(), "9".into()), ("k".into(), "9".into())];
+        assert_eq!(
+            execute_single_step(values, Step::Set { pairs, only: Condition::New, give_old: false }),
+            Frame::Null
+        );
+        assert_eq!(execute_single_step(values, Step::Keys), Frame::Array(vec![Frame::bulk("k")]));
+        assert_eq!(execute_single_step(values, Step::Take("k".into())), Frame::bulk("3"));
     }
 
     #[test]
     fn integers_are_parsed_as_in_redis() {
         let values = &mut Values::default();
-        assert_eq!(execute_one(values, Step::Add("n".into(), -3)), Frame::Integer(-3));
+        assert_eq!(execute_single_step(values, Step::Add("n".into(), -3)), Frame::Integer(-3));
         assert_eq!(
-            execute_one(values, Step::Add("n".into(), i64::MIN)),
+            execute_single_step(values, Step::Add("n".into(), i64::MIN)),
             Frame::Error(OVERFLOW_ERROR.into())
         );
         for wrong in ["", "01", "+1", " 1", "1.0", "9223372036854775808"] {
-            execute_one(values, set("n", wrong, Condition::Always, false));
+            execute_single_step(values, set("n", wrong, Condition::Always, false));
             assert_eq!(
-                execute_one(values, Step::Add("n".into(), 1)),
+                execute_single_step(values, Step::Add("n".into(), 1)),
                 Frame::Error(NOT_AN_INTEGER_ERROR.into()),
                 "{wrong:?}"
             );
@@ -484,7 +501,7 @@ mod tests {
         }
         let (mut next, mut found, mut pages) = (0, 0, 0);
         loop {
-            let Frame::Array(page) = execute_one(values, Step::Scan(next)) else {
+            let Frame::Array(page) = execute_single_step(values, Step::Scan(next)) else {
                 panic!("no list")
             };
             let [Frame::Integer(cursor), keys @ ..] = &page[..] else {
@@ -507,20 +524,24 @@ mod tests {
         for step in 0..3000 {
             let more = ["é", "x", "日", "\0"][step % 4].as_bytes();
             bytes += more.len();
-            let appended = execute_one(values, Step::Append("k".into(), text::from_bytes(more)));
+            let appended =
+                execute_single_step(values, Step::Append("k".into(), text::from_bytes(more)));
             assert_eq!(appended, Frame::Integer(bytes as i64));
         }
-        assert_eq!(execute_one(values, Step::Length("k".into())), Frame::Integer(bytes as i64));
+        assert_eq!(
+            execute_single_step(values, Step::Length("k".into())),
+            Frame::Integer(bytes as i64)
+        );
     }
 
     #[test]
     fn ranges_are_counted_in_bytes_from_either_end() {
         let values = &mut Values::default();
-        execute_one(
+        execute_single_step(
             values,
             set("k", &text::from_bytes("Grüße".as_bytes()), Condition::Always, false),
         );
-        assert_eq!(execute_one(values, Step::Length("k".into())), Frame::Integer(7));
+        assert_eq!(execute_single_step(values, Step::Length("k".into())), Frame::Integer(7));
         for (first, last, expected) in [
             (0, -1, "Grüße"),
             (0, 1, "Gr"),
@@ -534,7 +555,7 @@ mod tests {
             (6, i64::MAX, "e"),
             (i64::MIN, i64::MIN, "G"),
         ] {
-            let answer = execute_one(values, Step::Part("k".into(), first, last));
+            let answer = execute_single_step(values, Step::Part("k".into(), first, last));
             assert_eq!(
                 answer,
                 Frame::Bulk(text::from_bytes(expected.as_bytes())),

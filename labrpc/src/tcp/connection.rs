@@ -60,7 +60,7 @@ const PLACEHOLDER_TARPC_TIMEOUT: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// A connection is replaced if it stays silent for this long while a call is waiting. The peer may
 /// have lost power, or TCP may still be backing off after a partition has healed.
-const SILENCE_MAX: Duration = Duration::from_secs(2);
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A client connection. Clones share it.
 #[derive(Clone)]
@@ -99,12 +99,12 @@ impl Connection {
     }
 
     /// Returns whether a call has had no reply, and no large message has made progress, for longer
-    /// than `SILENCE_MAX`.
+    /// than `SILENCE_TIMEOUT`.
     pub(super) fn is_dead(&self) -> bool {
         let last_activity_after =
             |since: Instant| self.progress.time().map_or(since, |progress| progress.max(since));
         self.lock_silent_since()
-            .is_some_and(|since| last_activity_after(since).elapsed() > SILENCE_MAX)
+            .is_some_and(|since| last_activity_after(since).elapsed() > SILENCE_TIMEOUT)
     }
 
     pub(super) async fn call(&self, service: &str, request: Bytes) -> Result<Bytes, RpcError> {
@@ -184,7 +184,7 @@ mod tests {
     impl Connection {
         /// Makes the connection look as if it had been silent for a long time.
         pub(in crate::tcp) fn fall_silent(&self) {
-            *self.lock_silent_since() = Instant::now().checked_sub(2 * SILENCE_MAX);
+            *self.lock_silent_since() = Instant::now().checked_sub(2 * SILENCE_TIMEOUT);
         }
     }
 
@@ -227,7 +227,7 @@ mod tests {
         let connection = Connection::with_stream(Box::new(ours));
         tokio::spawn(async move { serve_requests(Box::new(theirs), "us", &echo_server()).await });
         assert_eq!(call(&connection).await, Some("x".into()));
-        tokio::time::sleep(2 * SILENCE_MAX).await;
+        tokio::time::sleep(2 * SILENCE_TIMEOUT).await;
         assert!(!connection.is_dead(), "an idle connection is not dead");
     }
 
@@ -241,7 +241,7 @@ mod tests {
     }
 
     /// Connects to `server` over a slow link.
-    fn slow_connection(server: Arc<Server>) -> Connection {
+    fn connect_over_slow_link(server: Arc<Server>) -> Connection {
         let [(ours, near), (far, theirs)] = [(); 2].map(|()| duplex(16 << 10));
         let ((near_in, near_out), (far_in, far_out)) = (split(near), split(far));
         tokio::spawn(copy_slowly(near_in, far_out));
@@ -255,13 +255,13 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_slow_transfer_does_not_time_out() {
         let (start, request) = (Instant::now(), Bytes::from(vec![7; 12 << 20]));
-        let connection = slow_connection(echo_server());
+        let connection = connect_over_slow_link(echo_server());
         let answer = idle_timeout(SECOND / 2, connection.call("Echo", request.clone())).await;
         assert_eq!(answer.expect("the transfer makes progress").ok(), Some(request.clone()));
         assert!(start.elapsed() >= 24 * SECOND && !connection.is_dead(), "{:?}", start.elapsed());
         let silent =
             Server::new().with(Service::elsewhere(|_, _| Box::pin(std::future::pending())));
-        let (start, connection) = (Instant::now(), slow_connection(silent.into()));
+        let (start, connection) = (Instant::now(), connect_over_slow_link(silent.into()));
         assert!(idle_timeout(SECOND / 2, connection.call("Echo", request)).await.is_none());
         assert!((12 * SECOND..14 * SECOND).contains(&start.elapsed()), "{:?}", start.elapsed());
     }
@@ -269,8 +269,10 @@ mod tests {
     /// Two concurrent large requests must each arrive intact.
     #[tokio::test(start_paused = true)]
     async fn large_requests_are_not_mixed() {
-        let (connection, requests) =
-            (slow_connection(echo_server()), [1, 2].map(|byte| Bytes::from(vec![byte; 3 << 20])));
+        let (connection, requests) = (
+            connect_over_slow_link(echo_server()),
+            [1, 2].map(|byte| Bytes::from(vec![byte; 3 << 20])),
+        );
         let [first, second] =
             requests.each_ref().map(|request| connection.call("Echo", request.clone()));
         let answers = tokio::join!(first, second);

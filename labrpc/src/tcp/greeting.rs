@@ -56,14 +56,14 @@ pub(super) async fn exchange_greetings(wire: &mut Box<dyn Wire>, us: &Party) -> 
         let line = format!("{GREETING_PREFIX}{PROTOCOL} {} {}\n", us.cluster, us.name);
         wire.write_all(line.as_bytes()).await?;
         wire.flush().await?;
-        read_line(wire).await
+        read_greeting_line(wire).await
     };
     let silent = |_| io::Error::new(ErrorKind::TimedOut, "the peer sent no greeting in time");
     let line = tokio::time::timeout(GREETING_MAX, both).await.map_err(silent)??;
     parse_greeting(&line, us)
 }
 
-async fn read_line(wire: &mut Box<dyn Wire>) -> io::Result<String> {
+async fn read_greeting_line(wire: &mut Box<dyn Wire>) -> io::Result<String> {
     let mut line = Vec::new();
     loop {
         match wire.read_u8().await? {

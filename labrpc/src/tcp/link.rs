@@ -103,7 +103,7 @@ impl ServerConnections {
         if lane.not_before.is_some_and(|time| Instant::now() < time) {
             return None;
         }
-        match self.connect().await {
+        match self.connect_and_check_name().await {
             Ok(wire) => {
                 if lane.failures > 0 {
                     tracing::info!("{} is reachable again", self.server_name());
@@ -131,7 +131,9 @@ impl ServerConnections {
         lane.connection.clone()
     }
 
-    async fn connect(&self) -> io::Result<Box<dyn Wire>> {
+    /// Opens a connection and exchanges greetings. Fails if a name is expected and the server has a
+    /// different name.
+    async fn connect_and_check_name(&self) -> io::Result<Box<dyn Wire>> {
         let mut wire = self.us.open_connection(&self.address).await?;
         let found = greeting::exchange_greetings(&mut wire, &self.us).await?;
         match &self.name {

@@ -50,11 +50,11 @@ impl Tls {
     /// match the certificate.
     pub fn load(folder: &Path) -> io::Result<Tls> {
         let mut roots = RootCertStore::empty();
-        for certificate in certificates(&folder.join(AUTHORITY_FILE))? {
+        for certificate in read_certificates(&folder.join(AUTHORITY_FILE))? {
             roots.add(certificate).map_err(io::Error::other)?;
         }
         let roots = Arc::new(roots);
-        let own = certificates(&folder.join(CERTIFICATE_FILE))?;
+        let own = read_certificates(&folder.join(CERTIFICATE_FILE))?;
         let key = folder.join(KEY_FILE);
         let key = PrivateKeyDer::from_pem_file(&key)
             .map_err(|error| unreadable_file_error(&key, &error))?;
@@ -79,6 +79,7 @@ impl Tls {
         Ok(Tls { acceptor: Arc::new(server).into(), connector: Arc::new(client).into() })
     }
 
+    /// Performs the server's side of the TLS handshake, with a timeout.
     pub(super) async fn accept(&self, stream: impl Wire + 'static) -> io::Result<Box<dyn Wire>> {
         Ok(Box::new(timeout(GREETING_MAX, self.acceptor.accept(stream)).await??))
     }
@@ -101,7 +102,8 @@ fn certificate_host_name(address: &str) -> Result<ServerName<'static>, InvalidDn
     host.to_owned().try_into()
 }
 
-fn certificates(path: &PathBuf) -> io::Result<Vec<CertificateDer<'static>>> {
+/// Reads all certificates from a PEM file.
+fn read_certificates(path: &PathBuf) -> io::Result<Vec<CertificateDer<'static>>> {
     let read = CertificateDer::pem_file_iter(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
     read.map_err(|error| unreadable_file_error(path, &error))
 }

@@ -84,7 +84,7 @@ mod tests {
     #[test]
     fn the_oldest_files_are_merged_first() {
         let folder = tempfile::tempdir().unwrap();
-        let place = JobPaths::of(folder.path(), HEADER.job);
+        let place = JobPaths::for_job(folder.path(), HEADER.job);
         std::fs::create_dir(place.private_directory()).unwrap();
         let values = Values::from_iter(["1"]);
         let source = |map| {

@@ -185,7 +185,7 @@ enum Event {
     Pass(u64),
 }
 
-fn events() -> impl Strategy<Value = Vec<Event>> {
+fn any_event_sequence() -> impl Strategy<Value = Vec<Event>> {
     let event = prop_oneof![
         6 => (0..6_u64).prop_map(Event::Ask),
         4 => any::<prop::sample::Index>().prop_map(Event::Finish),
@@ -206,7 +206,7 @@ struct Model {
 }
 
 impl Model {
-    fn step(&mut self, event: &Event) {
+    fn apply_event(&mut self, event: &Event) {
         match event {
             Event::Ask(worker) => self.request_task_and_check(*worker),
             Event::Finish(index) if !self.running.is_empty() => {
@@ -259,11 +259,11 @@ proptest! {
 
     /// The rules hold for any sequence of events, and one reliable worker can then finish the job.
     #[test]
-    fn the_scheduler_matches_the_model_and_the_job_finishes(maps in 0..6_u32, reduces in 1..5_u32, timeout in 10..60_u64, events in events()) {
+    fn the_scheduler_matches_the_model_and_the_job_finishes(maps in 0..6_u32, reduces in 1..5_u32, timeout in 10..60_u64, events in any_event_sequence()) {
         let settings = Settings { timeout: seconds(timeout), ..Settings::default() };
         let job = Scheduler::new(maps, reduces, settings);
         let mut model = Model { job, maps, now: Duration::ZERO, running: Vec::new(), done: BTreeSet::new() };
-        events.iter().for_each(|event| model.step(event));
+        events.iter().for_each(|event| model.apply_event(event));
         for _ in 0..=(maps + reduces) {
             model.now += seconds(61);
             model.running.clear();

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use tarpc::context;
 
 use super::{
-    State,
+    RealServerState,
     pieces::{LargeReply, LargeRequest},
 };
 use crate::{
@@ -28,7 +28,7 @@ const NO_SEQUENCE_NUMBER: u64 = u64::MAX;
 
 /// The backend for storage that is on a disk, or that may be replaced.
 #[derive(Debug)]
-pub(crate) struct DurableBackend(pub(crate) State);
+pub(crate) struct DurableBackend(pub(crate) RealServerState);
 
 impl Backend for DurableBackend {
     fn send(&self, shared: Arc<Shared>, message: Message) {
@@ -71,12 +71,15 @@ impl Backend for DurableBackend {
         }
     }
 
+    /// Returns the role that reports should show while this server is not a full member of its
+    /// group yet.
     #[cfg(feature = "disk")]
     fn special_role(&self) -> Option<&'static str> {
-        self.0.rejoining.as_ref()?.role()
+        self.0.rejoining.as_ref()?.non_member_role()
     }
 
-    fn real_server(&self) -> &State {
+    /// Returns the state of the features that only real servers use.
+    fn real_server(&self) -> &RealServerState {
         &self.0
     }
 }
@@ -111,7 +114,7 @@ impl Shared {
     async fn save_snapshot(self: Arc<Self>, index: Index, snapshot: Bytes) {
         let Status { first_index, last_applied, .. } = self.lock().core.status();
         // Ignore an older snapshot, which would replace the newest one in the disk's queue.
-        let newest = &self.real_server().in_flight.newest_snapshot;
+        let newest = &self.real_server_state().in_flight.newest_snapshot;
         if !(first_index..=last_applied).contains(&index)
             || newest.fetch_max(index, Ordering::AcqRel) >= index
         {
@@ -198,7 +201,7 @@ impl Shared {
     /// a dead peer is not sent the whole payload again and again.
     async fn try_begin_large_request(self: &Arc<Self>, to: ServerId, seq: u64, term: Term) -> bool {
         let heartbeat = self.heartbeat(term);
-        if self.real_server().in_flight.large[to].swap(seq + 1, Ordering::AcqRel) != 0 {
+        if self.real_server_state().in_flight.large[to].swap(seq + 1, Ordering::AcqRel) != 0 {
             let request = Request::AppendEntries(heartbeat);
             self.clone().send(Message { to, seq: NO_SEQUENCE_NUMBER, request }).await;
             return false;
@@ -217,7 +220,7 @@ impl Shared {
     /// meantime, so this returns the sequence number of the latest repetition, for which the core
     /// expects a reply.
     fn finish_large_request(&self, to: ServerId) -> u64 {
-        self.real_server().in_flight.large[to].swap(0, Ordering::AcqRel) - 1
+        self.real_server_state().in_flight.large[to].swap(0, Ordering::AcqRel) - 1
     }
 
     /// Returns a heartbeat that any log accepts, because its `prev_log_index` is 0.

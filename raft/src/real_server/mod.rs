@@ -43,7 +43,7 @@ use crate::{Persister, RaftEnd, ServerId, node::Shared};
 
 /// The state that a real server has in addition to that of the labs.
 #[derive(Debug)]
-pub(crate) struct State {
+pub(crate) struct RealServerState {
     reads: read_index::PendingReads,
     in_flight: durable::InFlightWork,
     pieces: pieces::PieceTransferState,
@@ -51,10 +51,10 @@ pub(crate) struct State {
     rejoining: Option<rejoin::RejoinState>,
 }
 
-impl State {
+impl RealServerState {
     #[cfg_attr(not(feature = "disk"), expect(unused_variables))]
-    pub(crate) fn new(peers: &[RaftEnd], persister: &Persister, me: ServerId) -> State {
-        State {
+    pub(crate) fn new(peers: &[RaftEnd], persister: &Persister, me: ServerId) -> RealServerState {
+        RealServerState {
             reads: read_index::PendingReads::default(),
             in_flight: durable::InFlightWork::new(peers.len()),
             pieces: pieces::PieceTransferState::new(peers),
@@ -73,7 +73,7 @@ impl State {
 }
 
 impl Shared {
-    fn real_server(&self) -> &State {
+    fn real_server_state(&self) -> &RealServerState {
         self.backend.real_server()
     }
 }

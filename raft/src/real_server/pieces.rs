@@ -176,7 +176,7 @@ impl Shared {
                 done: end == payload.len(),
             };
             *piece.request.payload() = payload.slice(start..end);
-            match self.real_server().pieces.ends[to].take(context::current(), piece).await {
+            match self.real_server_state().pieces.ends[to].take(context::current(), piece).await {
                 Ok(PieceReply::All(reply)) => return Ok(reply),
                 Ok(PieceReply::Part(next)) => start = payload.len().min(next as usize),
                 // The peer may not offer the piece service, so send the whole request.
@@ -198,12 +198,12 @@ impl Shared {
 
     async fn receive_piece(self: &Arc<Self>, piece: Piece) -> PieceReply {
         #[cfg(feature = "disk")]
-        if let Some(rejoining) = &self.real_server().rejoining
+        if let Some(rejoining) = &self.real_server_state().rejoining
             && !rejoining.wait_until_allowed_to_follow_leader().await
         {
             return PieceReply::Part(0);
         }
-        let mut incoming = self.real_server().pieces.incoming.lock().await;
+        let mut incoming = self.real_server_state().pieces.incoming.lock().await;
         let request = piece.request.clone();
         let early_reply = self
             .step(|core, now| request.needs_no_payload(core).then(|| request.apply_to(core, now)));

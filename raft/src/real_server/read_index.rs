@@ -44,8 +44,13 @@ impl Raft {
     pub async fn read_index(&self) -> Option<Index> {
         let (sender, answer) = oneshot::channel();
         let is_confirming = {
-            let mut waiting =
-                self.shared.real_server().reads.0.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut waiting = self
+                .shared
+                .real_server_state()
+                .reads
+                .0
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner);
             waiting.reads.push(sender);
             mem::replace(&mut waiting.is_confirming, true)
         };
@@ -62,7 +67,7 @@ impl Shared {
         loop {
             let reads = {
                 let mut waiting =
-                    self.real_server().reads.0.lock().unwrap_or_else(PoisonError::into_inner);
+                    self.real_server_state().reads.0.lock().unwrap_or_else(PoisonError::into_inner);
                 waiting.is_confirming = !waiting.reads.is_empty();
                 mem::take(&mut waiting.reads)
             };

@@ -121,13 +121,13 @@ impl RejoinState {
         })
     }
 
-    fn recovery(&self) -> MutexGuard<'_, Recovery> {
+    fn lock_recovery(&self) -> MutexGuard<'_, Recovery> {
         self.recovery.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the role to report for a server that is not a full member yet.
-    pub(super) fn role(&self) -> Option<&'static str> {
-        let recovery = self.recovery();
+    pub(super) fn non_member_role(&self) -> Option<&'static str> {
+        let recovery = self.lock_recovery();
         match recovery.membership_record().membership {
             Membership::Member => None,
             _ if recovery.majority_has_lost_data() => Some("lost"),
@@ -140,7 +140,7 @@ impl RejoinState {
     async fn wait_for<T>(&self, condition: impl Fn(&Recovery) -> Option<T>) -> T {
         let mut changed = self.changed.subscribe();
         loop {
-            if let Some(found) = condition(&self.recovery()) {
+            if let Some(found) = condition(&self.lock_recovery()) {
                 return found;
             }
             changed.changed().await.expect("`self` has the sender");
@@ -163,7 +163,7 @@ impl Shared {
     /// Starts the task that asks the other servers for their state, unless the storage never loses
     /// data.
     pub(super) fn start_polling_peers(self: Arc<Self>) {
-        if self.real_server().rejoining.is_some() {
+        if self.real_server_state().rejoining.is_some() {
             tokio::spawn(self.poll_peers_forever());
         }
     }
@@ -171,10 +171,10 @@ impl Shared {
     /// Keeps a server from standing for election before the recovery rule allows it.
     pub(super) fn postpone_election_while_rejoining(&self) {
         if self
-            .real_server()
+            .real_server_state()
             .rejoining
             .as_ref()
-            .is_some_and(|rejoining| !rejoining.recovery().may_campaign())
+            .is_some_and(|rejoining| !rejoining.lock_recovery().may_campaign())
         {
             let now = self.now();
             self.lock().core.reset_election_timer(now);
@@ -184,17 +184,17 @@ impl Shared {
     /// Returns whether Raft's requests may be sent to `server`. If it is not yet known to belong to
     /// this group, asks that server first.
     pub(super) async fn is_in_group(self: &Arc<Self>, server: ServerId) -> bool {
-        let Some(rejoining) = &self.real_server().rejoining else { return true };
-        if !rejoining.recovery().may_send_to(server) {
+        let Some(rejoining) = &self.real_server_state().rejoining else { return true };
+        if !rejoining.lock_recovery().may_send_to(server) {
             self.clone().ask_peer_for_state(server).await;
         }
-        rejoining.recovery().may_send_to(server)
+        rejoining.lock_recovery().may_send_to(server)
     }
 
     /// Applies the recovery rule and asks the peers for their state at intervals, until the server
     /// is killed.
     async fn poll_peers_forever(self: Arc<Self>) {
-        let Some(rejoining) = &self.real_server().rejoining else { return };
+        let Some(rejoining) = &self.real_server_state().rejoining else { return };
         let (mut last_asked, mut recorded_saves) = (None::<Instant>, 0);
         // Ask the peers for their state without a pause in the first rounds, so that a restart is
         // as fast as possible.
@@ -202,7 +202,7 @@ impl Shared {
         while !self.is_killed() {
             let has_saved = self.advance_recovery_and_save(rejoining).await;
             let (round, may_campaign, record) = {
-                let recovery = rejoining.recovery();
+                let recovery = rejoining.lock_recovery();
                 (recovery.round(), recovery.may_campaign(), recovery.membership_record())
             };
             if has_saved {
@@ -229,7 +229,7 @@ impl Shared {
                 }
             }
             (last_asked, asked_round) = (Some(Instant::now()), round);
-            let unanswered = rejoining.recovery().peers_yet_to_answer();
+            let unanswered = rejoining.lock_recovery().peers_yet_to_answer();
             for server in unanswered {
                 tokio::spawn(self.clone().ask_peer_for_state(server));
             }
@@ -244,13 +244,13 @@ impl Shared {
 
     /// Asks `server` for its state, and passes the answer or the failure to the recovery rule.
     async fn ask_peer_for_state(self: Arc<Self>, server: ServerId) {
-        let Some(rejoining) = &self.real_server().rejoining else { return };
+        let Some(rejoining) = &self.real_server_state().rejoining else { return };
         let (round, question) = {
-            let recovery = rejoining.recovery();
+            let recovery = rejoining.lock_recovery();
             (recovery.round(), recovery.state_request())
         };
         let no_answer = || {
-            rejoining.recovery().record_failed_call(server);
+            rejoining.lock_recovery().record_failed_call(server);
             rejoining.answered.notify_one();
         };
         let mut call = pin!(rejoining.peers[server].rejoin(context::current(), question));
@@ -273,7 +273,7 @@ impl Shared {
     /// record was saved.
     async fn advance_recovery_and_save(self: &Arc<Self>, rejoining: &RejoinState) -> bool {
         self.update_recovery(rejoining, Recovery::advance);
-        let Some(record) = rejoining.recovery().unsaved_record() else { return false };
+        let Some(record) = rejoining.lock_recovery().unsaved_record() else { return false };
         self.persister.flushed().await;
         self.persister.save_note(record.encode().into()).await;
         self.update_recovery(rejoining, |recovery, _, _| recovery.mark_record_saved(record));
@@ -287,7 +287,7 @@ impl Shared {
         change: impl FnOnce(&mut Recovery, &mut Core, Time),
     ) {
         self.handle_reply(|core, now| {
-            let mut recovery = rejoining.recovery();
+            let mut recovery = rejoining.lock_recovery();
             let (membership, was_lost) =
                 (recovery.membership_record().membership, recovery.majority_has_lost_data());
             change(&mut recovery, core, now);
@@ -360,14 +360,18 @@ impl Raft {
     /// Waits until this server finds that its peers belong to another group, which may never
     /// happen. The program should then exit.
     pub async fn mismatch(&self) -> Mismatch {
-        let Some(rejoining) = &self.shared.real_server().rejoining else { return pending().await };
+        let Some(rejoining) = &self.shared.real_server_state().rejoining else {
+            return pending().await;
+        };
         rejoining.wait_for(Recovery::group_mismatch_error).await
     }
 
     /// Waits until the group has been founded, and returns its random id. Never returns if the
     /// storage is not [replaceable](Persister::replaceable).
     pub async fn group_id(&self) -> u64 {
-        let Some(rejoining) = &self.shared.real_server().rejoining else { return pending().await };
+        let Some(rejoining) = &self.shared.real_server_state().rejoining else {
+            return pending().await;
+        };
         let founded = |record: Record| {
             record.identity.group.filter(|_| record.membership.knows_group_has_formed())
         };
@@ -403,11 +407,11 @@ impl Raft {
         &self,
         request: &RaftServiceRequest,
     ) -> Option<RaftServiceResponse> {
-        let rejoining = self.shared.real_server().rejoining.as_ref()?;
+        let rejoining = self.shared.real_server_state().rejoining.as_ref()?;
         let follows = rejoining.wait_until_allowed_to_follow_leader().await;
         match request {
             RaftServiceRequest::RequestVote { args }
-                if !rejoining.recovery().may_vote_for(args) =>
+                if !rejoining.lock_recovery().may_vote_for(args) =>
             {
                 Some(RaftServiceResponse::RequestVote(RequestVoteReply {
                     term: 0,
@@ -428,8 +432,8 @@ impl Raft {
 
 impl RejoinService for Raft {
     async fn rejoin(self, _: context::Context, question: Question) -> Answer {
-        let answer = self.shared.step(|core, _| match &self.shared.real_server().rejoining {
-            Some(rejoining) => rejoining.recovery().answer_state_request(&question, core),
+        let answer = self.shared.step(|core, _| match &self.shared.real_server_state().rejoining {
+            Some(rejoining) => rejoining.lock_recovery().answer_state_request(&question, core),
             None => {
                 let record = Record::new(Membership::Member, core.servers);
                 Answer {

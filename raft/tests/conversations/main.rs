@@ -15,10 +15,11 @@ use raft::{
     state::{Core, Saved},
 };
 
-const SERVERS: usize = 3;
+const SERVER_COUNT: usize = 3;
 /// Longer than any election timeout or heartbeat interval.
 const TIME_STEP: Duration = Duration::from_secs(1);
 
+/// A group of servers that the test drives step by step, and the transcript of their messages.
 struct Group {
     servers: Vec<Core>,
     now: Time,
@@ -29,8 +30,8 @@ struct Group {
 
 impl Group {
     fn new() -> Self {
-        let server = |me| Core::new(me, SERVERS, Saved::default(), 1, Time::ZERO);
-        let servers = (0..SERVERS).map(server).collect();
+        let server = |me| Core::new(me, SERVER_COUNT, Saved::default(), 1, Time::ZERO);
+        let servers = (0..SERVER_COUNT).map(server).collect();
         Group { servers, now: Time::ZERO, cut_off: Vec::new(), text: String::new() }
     }
 

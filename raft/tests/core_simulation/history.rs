@@ -44,8 +44,9 @@ impl History {
         History { seen: vec![(0, 0); servers], ..History::default() }
     }
 
-    /// Checks all properties after an event on server `me`.
-    pub(crate) fn check(&mut self, servers: &[Server], me: ServerId) {
+    /// Checks all safety properties after an event on server `me`, and records any new leader or
+    /// committed entries.
+    pub(crate) fn check_safety_properties(&mut self, servers: &[Server], me: ServerId) {
         let server = &servers[me];
         let Some((core, status)) = server.core_and_status_if_running() else { return };
         let mut news = false;

@@ -21,7 +21,7 @@ fn simulate(servers: usize, faults: &Faults) -> EventCounts {
     for seed in SEEDS {
         println!("{servers} servers, seed {seed}");
         let mut simulation = Simulation::new(servers, seed);
-        simulation.run(faults, Duration::from_secs(10));
+        simulation.run_for(faults, Duration::from_secs(10));
         simulation.run_without_faults_until_all_agree();
         total.add(simulation.event_counts());
     }
@@ -73,9 +73,9 @@ fn the_leader_never_changes_if_there_are_no_faults() {
     for seed in SEEDS {
         println!("seed {seed}");
         let mut simulation = Simulation::new(5, seed);
-        simulation.run(&Faults::NONE, Duration::from_secs(3));
+        simulation.run_for(&Faults::NONE, Duration::from_secs(3));
         let elections = simulation.event_counts().elections;
-        simulation.run(&Faults::NONE, Duration::from_secs(10));
+        simulation.run_for(&Faults::NONE, Duration::from_secs(10));
         assert_eq!(
             simulation.event_counts().elections,
             elections,

@@ -22,7 +22,7 @@ const VOTER: usize = 2;
 
 /// Returns server `me` of three, in `term`. `log` lists the terms of its entries, of which the
 /// first `dropped` are in a snapshot.
-fn server(me: usize, term: Term, log: &[Term], dropped: usize) -> Core {
+fn server_with_log(me: usize, term: Term, log: &[Term], dropped: usize) -> Core {
     let last_included_term = if dropped == 0 { 0 } else { log[dropped - 1] };
     let head = Head {
         current_term: term,
@@ -37,8 +37,8 @@ fn server(me: usize, term: Term, log: &[Term], dropped: usize) -> Core {
 }
 
 /// Returns the leader of `term`, elected by the third server, which takes no further part.
-fn leader(term: Term, log: &[Term], dropped: usize) -> Core {
-    let mut leader = server(LEADER, term - 1, log, dropped);
+fn leader_with_log(term: Term, log: &[Term], dropped: usize) -> Core {
+    let mut leader = server_with_log(LEADER, term - 1, log, dropped);
     leader.tick(NOW);
     drop(leader.take_ready(NOW));
     leader.request_vote_reply(VOTER, term, RequestVoteReply { term, vote_granted: true }, NOW);
@@ -129,9 +129,12 @@ fn the_followers_of_figure_7_catch_up_with_few_rejections() {
         (&[1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3], 1),
     ];
     for (log, expected) in followers {
-        let mut leader = leader(8, &[1, 1, 1, 4, 4, 5, 5, 6, 6, 6], 0);
+        let mut leader = leader_with_log(8, &[1, 1, 1, 4, 4, 5, 5, 6, 6, 6], 0);
         assert_eq!(
-            count_rejections_while_replicating(&mut leader, &mut server(FOLLOWER, 7, log, 0)),
+            count_rejections_while_replicating(
+                &mut leader,
+                &mut server_with_log(FOLLOWER, 7, log, 0)
+            ),
             expected,
             "{log:?}"
         );
@@ -145,8 +148,8 @@ fn logs_with_alternating_terms_need_one_rejection_per_term() {
     let [odd, even] = [1, 2]
         .map(|first| (first..=40).step_by(2).flat_map(|term| [term; 50]).collect::<Vec<Term>>());
     let rejected = count_rejections_while_replicating(
-        &mut leader(41, &even, 0),
-        &mut server(FOLLOWER, 40, &odd, 0),
+        &mut leader_with_log(41, &even, 0),
+        &mut server_with_log(FOLLOWER, 40, &odd, 0),
     );
     assert_eq!(rejected, 20);
 }
@@ -164,8 +167,10 @@ fn at_most_one_rejection_per_conflicting_term() {
             .min(count_conflicting_terms(&theirs, common.len()) + 1);
         let term = 1 + ours.iter().chain(&theirs).max().copied().unwrap_or(1);
         let mut dropped = || if rng.random() { 0 } else { rng.random_range(0..=common.len()) };
-        let (mut leader, mut follower) =
-            (leader(term + 1, &ours, dropped()), server(FOLLOWER, term, &theirs, dropped()));
+        let (mut leader, mut follower) = (
+            leader_with_log(term + 1, &ours, dropped()),
+            server_with_log(FOLLOWER, term, &theirs, dropped()),
+        );
         let rejected = count_rejections_while_replicating(&mut leader, &mut follower);
         assert!(
             rejected <= most,

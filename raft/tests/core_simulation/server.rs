@@ -74,9 +74,9 @@ impl Server {
             return Vec::new();
         }
         if let Some(persist) = ready.persist {
-            save(&mut self.disk, persist);
+            save_to_disk(&mut self.disk, persist);
         }
-        self.assert_saved();
+        self.assert_disk_matches_core();
         if crash == Some(CrashPoint::BeforeSending) {
             self.crash();
             return Vec::new();
@@ -84,7 +84,7 @@ impl Server {
         ready.messages
     }
 
-    fn assert_saved(&self) {
+    fn assert_disk_matches_core(&self) {
         let Some((core, status)) = self.core_and_status_if_running() else { return };
         let (head, log) = (&self.disk.head, core.log());
         assert_eq!(
@@ -113,7 +113,7 @@ impl Server {
     }
 
     /// Applies at most `count_max` messages. Returns true if one of them was a snapshot.
-    pub(crate) fn apply(&mut self, count_max: usize) -> bool {
+    pub(crate) fn apply_committed(&mut self, count_max: usize) -> bool {
         let Some(core) = &mut self.core else { return false };
         let mut was_reset = false;
         for message in core.take_committed(count_max) {
@@ -152,7 +152,7 @@ impl Server {
 }
 
 /// Applies a change to the simulated disk.
-fn save(disk: &mut Saved, persist: Persist) {
+fn save_to_disk(disk: &mut Saved, persist: Persist) {
     let Persist { head, from, entries, snapshot } = persist;
     let kept = head.last_included_index + 1..from;
     let numbered = (disk.head.last_included_index + 1..).zip(std::mem::take(&mut disk.entries));

@@ -131,8 +131,8 @@ impl Simulation {
         self.history.count
     }
 
-    /// Runs the simulation for this long with these faults.
-    pub(crate) fn run(&mut self, faults: &Faults, time: Duration) {
+    /// Runs the simulation for the duration `time`, and injects `faults`.
+    pub(crate) fn run_for(&mut self, faults: &Faults, time: Duration) {
         let end = self.now + time;
         let mut events_left = 1_000_000;
         while self.now < end {
@@ -151,15 +151,15 @@ impl Simulation {
                 self.start_server(me);
             }
         }
-        self.run(&Faults::NONE, Duration::from_secs(5));
+        self.run_for(&Faults::NONE, Duration::from_secs(5));
         let committed_before = self.event_counts().commits;
-        self.run(&Faults::NONE, Duration::from_secs(1));
+        self.run_for(&Faults::NONE, Duration::from_secs(1));
         assert!(
             self.event_counts().commits > committed_before,
             "no new entry was committed after the faults had ended"
         );
         self.events.retain(|_, event| !matches!(event, Event::Client));
-        self.run(&Faults::NONE, Duration::from_secs(4));
+        self.run_for(&Faults::NONE, Duration::from_secs(4));
         for (me, server) in self.servers.iter().enumerate() {
             assert_eq!(
                 server.last_applied_index() as usize,
@@ -250,7 +250,7 @@ impl Simulation {
         self.save_and_send(me, faults);
         if self.rng.random() {
             let count_max = self.rng.random_range(1..10);
-            self.history.count.installs += usize::from(self.servers[me].apply(count_max));
+            self.history.count.installs += usize::from(self.servers[me].apply_committed(count_max));
             if self.occurs_with_probability(50) {
                 let but = self.rng.random_range(0..4);
                 self.servers[me].snapshot(but);
@@ -269,7 +269,7 @@ impl Simulation {
             if self.rng.random() { CrashPoint::BeforeSaving } else { CrashPoint::BeforeSending }
         });
         let messages = self.servers[me].save_and_take_messages(self.now, crash);
-        self.history.check(&self.servers, me);
+        self.history.check_safety_properties(&self.servers, me);
         let incarnation = self.servers[me].incarnation;
         for message in messages {
             self.send_message(faults, Event::Request { from: me, incarnation, message });

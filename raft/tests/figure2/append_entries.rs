@@ -8,14 +8,14 @@ use raft::{
 
 use super::helpers::*;
 
-fn receive(server: &mut Core, args: AppendEntriesArgs) -> AppendEntriesReply {
+fn deliver_append_entries(server: &mut Core, args: AppendEntriesArgs) -> AppendEntriesReply {
     server.append_entries(args, Time::ZERO)
 }
 
 /// Returns the conflict that the server's refusal reports, as (index, term).
 fn reported_conflict(server: &mut Core, args: AppendEntriesArgs) -> (u64, u64) {
     let Conflict { conflict_index, conflict_term } =
-        receive(server, args).conflict.expect("a refusal");
+        deliver_append_entries(server, args).conflict.expect("a refusal");
     (conflict_index, conflict_term)
 }
 
@@ -37,7 +37,7 @@ fn a_request_carries_the_leaders_id_and_the_position_of_its_entries() {
 fn the_reply_carries_the_current_term() {
     let mut server = follower(5, &[]);
     for (asked, answered) in [(4, 5), (5, 5), (6, 6)] {
-        assert_eq!(receive(&mut server, heartbeat(asked, (0, 0), 0)).term, answered);
+        assert_eq!(deliver_append_entries(&mut server, heartbeat(asked, (0, 0), 0)).term, answered);
     }
 }
 
@@ -46,7 +46,7 @@ fn the_reply_carries_the_current_term() {
 fn success_means_that_the_logs_agree() {
     let mut server = follower(5, &[1, 3]);
     for prev in [(0, 0), (1, 1), (2, 3)] {
-        assert!(receive(&mut server, heartbeat(5, prev, 0)).success, "{prev:?}");
+        assert!(deliver_append_entries(&mut server, heartbeat(5, prev, 0)).success, "{prev:?}");
     }
 }
 
@@ -56,7 +56,7 @@ fn success_means_that_the_logs_agree() {
 #[test]
 fn step_1_an_older_leader_is_refused() {
     let mut server = follower(5, &[1, 1]);
-    let reply = receive(&mut server, append_request(4, (1, 1), &[4, 4], 3));
+    let reply = deliver_append_entries(&mut server, append_request(4, (1, 1), &[4, 4], 3));
     assert_eq!(reply, AppendEntriesReply { term: 5, success: false, conflict: None });
     assert_eq!((log_terms(&server), server.status().commit_index), (vec![1, 1], 0));
 }
@@ -65,7 +65,7 @@ fn step_1_an_older_leader_is_refused() {
 #[test]
 fn step_2_a_follower_refuses_a_request_if_its_log_is_too_short() {
     let mut server = follower(5, &[1, 3]);
-    assert!(!receive(&mut server, append_request(5, (3, 3), &[5], 4)).success);
+    assert!(!deliver_append_entries(&mut server, append_request(5, (3, 3), &[5], 4)).success);
     assert_eq!((log_terms(&server), server.status().commit_index), (vec![1, 3], 0));
 }
 
@@ -74,7 +74,10 @@ fn step_2_a_follower_refuses_a_request_if_its_log_is_too_short() {
 fn step_2_a_follower_refuses_a_request_if_prev_log_term_differs() {
     for prev_log_term in [2, 4] {
         let mut server = follower(5, &[1, 3]);
-        assert!(!receive(&mut server, append_request(5, (2, prev_log_term), &[5], 3)).success);
+        assert!(
+            !deliver_append_entries(&mut server, append_request(5, (2, prev_log_term), &[5], 3))
+                .success
+        );
         assert_eq!((log_terms(&server), server.status().commit_index), (vec![1, 3], 0));
     }
 }
@@ -83,7 +86,7 @@ fn step_2_a_follower_refuses_a_request_if_prev_log_term_differs() {
 #[test]
 fn step_2_a_heartbeat_can_be_refused() {
     let mut server = follower(5, &[1, 3]);
-    assert!(!receive(&mut server, heartbeat(5, (2, 4), 2)).success);
+    assert!(!deliver_append_entries(&mut server, heartbeat(5, (2, 4), 2)).success);
     assert_eq!(
         server.status().commit_index,
         0,
@@ -95,7 +98,7 @@ fn step_2_a_heartbeat_can_be_refused() {
 #[test]
 fn step_2_prev_log_term_is_compared_with_the_last_term_of_the_snapshot() {
     let mut server = follower_with_snapshot(5, (9, 3), &[]);
-    assert!(receive(&mut server, append_request(5, (9, 3), &[5], 0)).success);
+    assert!(deliver_append_entries(&mut server, append_request(5, (9, 3), &[5], 0)).success);
     assert_eq!(log_terms(&server), [5]);
 }
 
@@ -104,7 +107,9 @@ fn step_2_prev_log_term_is_compared_with_the_last_term_of_the_snapshot() {
 #[test]
 fn step_2_a_follower_treats_entries_in_its_snapshot_as_matching() {
     let mut server = follower_with_snapshot(5, (3, 1), &[3]);
-    assert!(receive(&mut server, append_request(5, (1, 1), &[1, 1, 3, 5], 0)).success);
+    assert!(
+        deliver_append_entries(&mut server, append_request(5, (1, 1), &[1, 1, 3, 5], 0)).success
+    );
     assert_eq!(server.log().entry(5).unwrap().command, command(5, 5));
     assert_eq!(log_terms(&server), [3, 5]);
 }
@@ -113,7 +118,7 @@ fn step_2_a_follower_treats_entries_in_its_snapshot_as_matching() {
 #[test]
 fn step_2_a_request_inside_the_snapshot_changes_nothing() {
     let mut server = follower_with_snapshot(5, (3, 1), &[3]);
-    assert!(receive(&mut server, append_request(5, (1, 1), &[1], 3)).success);
+    assert!(deliver_append_entries(&mut server, append_request(5, (1, 1), &[1], 3)).success);
     assert_eq!(
         (log_terms(&server), server.status().commit_index, server.status().last_index),
         (vec![3], 3, 4)
@@ -124,7 +129,7 @@ fn step_2_a_request_inside_the_snapshot_changes_nothing() {
 #[test]
 fn step_3_conflicting_entries_are_deleted() {
     let mut server = follower(5, &[1, 1, 2, 2, 2]);
-    assert!(receive(&mut server, append_request(5, (1, 1), &[1, 3], 0)).success);
+    assert!(deliver_append_entries(&mut server, append_request(5, (1, 1), &[1, 3], 0)).success);
     assert_eq!(log_terms(&server), [1, 1, 3]);
 }
 
@@ -133,8 +138,8 @@ fn step_3_conflicting_entries_are_deleted() {
 #[test]
 fn step_3_a_late_request_deletes_nothing() {
     let mut server = follower(5, &[1, 1, 5, 5]);
-    assert!(receive(&mut server, append_request(5, (1, 1), &[1, 5], 0)).success);
-    assert!(receive(&mut server, heartbeat(5, (1, 1), 0)).success);
+    assert!(deliver_append_entries(&mut server, append_request(5, (1, 1), &[1, 5], 0)).success);
+    assert!(deliver_append_entries(&mut server, heartbeat(5, (1, 1), 0)).success);
     assert_eq!(log_terms(&server), [1, 1, 5, 5]);
 }
 
@@ -142,7 +147,7 @@ fn step_3_a_late_request_deletes_nothing() {
 #[test]
 fn step_4_new_entries_are_appended() {
     let mut server = follower(5, &[1]);
-    assert!(receive(&mut server, append_request(5, (1, 1), &[2, 5], 0)).success);
+    assert!(deliver_append_entries(&mut server, append_request(5, (1, 1), &[2, 5], 0)).success);
     assert_eq!(log_terms(&server), [1, 2, 5]);
     assert_eq!(server.log().entry(3).unwrap().command, command(3, 5));
 }
@@ -152,7 +157,9 @@ fn step_4_new_entries_are_appended() {
 fn step_4_known_entries_are_not_appended_again() {
     let mut server = follower(5, &[1, 2]);
     for _ in 0..2 {
-        assert!(receive(&mut server, append_request(5, (0, 0), &[1, 2, 5], 0)).success);
+        assert!(
+            deliver_append_entries(&mut server, append_request(5, (0, 0), &[1, 2, 5], 0)).success
+        );
         assert_eq!(log_terms(&server), [1, 2, 5]);
     }
 }
@@ -161,7 +168,7 @@ fn step_4_known_entries_are_not_appended_again() {
 #[test]
 fn step_5_the_leaders_commit_index_is_adopted() {
     let mut server = follower(5, &[1, 1]);
-    receive(&mut server, append_request(5, (2, 1), &[5, 5], 3));
+    deliver_append_entries(&mut server, append_request(5, (2, 1), &[5, 5], 3));
     assert_eq!(server.status().commit_index, 3);
 }
 
@@ -170,7 +177,7 @@ fn step_5_the_leaders_commit_index_is_adopted() {
 #[test]
 fn step_5_nothing_after_the_last_new_entry_is_committed() {
     let mut server = follower(5, &[1, 1, 1, 1]);
-    receive(&mut server, append_request(5, (1, 1), &[1], 4));
+    deliver_append_entries(&mut server, append_request(5, (1, 1), &[1], 4));
     assert_eq!(server.status().commit_index, 2);
 }
 
@@ -178,7 +185,7 @@ fn step_5_nothing_after_the_last_new_entry_is_committed() {
 #[test]
 fn step_5_a_heartbeat_commits_only_up_to_prev_log_index() {
     let mut server = follower(5, &[1, 1, 1, 1]);
-    receive(&mut server, heartbeat(5, (3, 1), 4));
+    deliver_append_entries(&mut server, heartbeat(5, (3, 1), 4));
     assert_eq!(server.status().commit_index, 3);
 }
 
@@ -211,7 +218,7 @@ fn a_refusal_reports_an_entry_with_a_term_below_prev_log_term() {
 #[test]
 fn a_refusal_never_points_before_the_commit_index() {
     let mut server = with_all_committed(follower(4, &[1, 4]));
-    receive(&mut server, append_request(4, (2, 4), &[4, 4], 2));
+    deliver_append_entries(&mut server, append_request(4, (2, 4), &[4, 4], 2));
     assert_eq!(reported_conflict(&mut server, heartbeat(7, (4, 6), 2)), (4, 4));
     let mut server = with_all_committed(follower_with_snapshot(6, (9, 3), &[5]));
     assert_eq!(reported_conflict(&mut server, heartbeat(7, (12, 5), 9)), (10, 5));

@@ -132,7 +132,7 @@ fn commands_are_batched_while_a_request_is_in_flight() {
     let first = take_request_to(&mut leader, 1, ELECTION_TIME);
     leader.start(command(2, 2));
     leader.start(command(3, 2));
-    assert_eq!(receivers(&take_requests(&mut leader, ELECTION_TIME)), []);
+    assert_eq!(sorted_receivers(&take_requests(&mut leader, ELECTION_TIME)), []);
     deliver_success(&mut leader, &first, ELECTION_TIME);
     assert_eq!(
         append_args_of(&take_request_to(&mut leader, 1, ELECTION_TIME)).entries,
@@ -174,7 +174,10 @@ fn the_loss_of_an_older_request_triggers_no_resend() {
     let old = take_request_to(&mut leader, 1, ELECTION_TIME);
     drop(take_requests(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL));
     leader.no_answer(1, old.seq, 2);
-    assert_eq!(receivers(&take_requests(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL)), []);
+    assert_eq!(
+        sorted_receivers(&take_requests(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL)),
+        []
+    );
 }
 
 /// §5.3, arguments: a request carries as many entries as fit within the size limit, but at least

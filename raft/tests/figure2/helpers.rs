@@ -15,8 +15,9 @@ use raft::{
 
 /// The server under test.
 pub(crate) const ME: ServerId = 0;
-/// The number of servers. A majority is three.
-pub(crate) const SERVERS: usize = 5;
+/// The instant at which the tests hold their first election. By then, every election timer that was
+/// started at time zero has expired.
+pub(crate) const SERVER_COUNT: usize = 5;
 /// A time at which every election timer started at time zero has expired.
 pub(crate) const ELECTION_TIME: Time = Duration::from_secs(1);
 /// A time after every election timeout that started at `ELECTION_TIME`.
@@ -55,7 +56,7 @@ pub(crate) fn follower_with_snapshot(
     let snapshot = if index == 0 { Bytes::new() } else { service_state_at(index) };
     Core::new(
         ME,
-        SERVERS,
+        SERVER_COUNT,
         Saved { head, entries: entries(index + 1, log), snapshot },
         1,
         Time::ZERO,
@@ -78,15 +79,17 @@ pub(crate) fn candidate(term: Term, log: &[Term]) -> Core {
 /// The leader of `term`, elected at `ELECTION_TIME` by servers 1 and 2. Its first heartbeats are
 /// due.
 pub(crate) fn leader(term: Term, log: &[Term]) -> Core {
-    make_leader(follower(term - 1, log))
+    win_election(follower(term - 1, log))
 }
 
 /// A leader that holds a snapshot up to `snapshot`, and these entries after it.
 pub(crate) fn leader_with_snapshot(term: Term, snapshot: (Index, Term), log: &[Term]) -> Core {
-    make_leader(follower_with_snapshot(term - 1, snapshot, log))
+    win_election(follower_with_snapshot(term - 1, snapshot, log))
 }
 
-fn make_leader(mut server: Core) -> Core {
+/// Makes the server start an election at `ELECTION_TIME`, and win it with the votes of servers 1
+/// and 2.
+fn win_election(mut server: Core) -> Core {
     server.tick(ELECTION_TIME);
     drop(server.take_ready(ELECTION_TIME));
     let term = server.status().term;
@@ -260,8 +263,8 @@ pub(crate) fn log_terms(server: &Core) -> Vec<Term> {
         .collect()
 }
 
-/// The peers that these messages go to, in order.
-pub(crate) fn receivers(messages: &[Message]) -> Vec<ServerId> {
+/// Returns the IDs of the peers that these messages go to, in ascending order.
+pub(crate) fn sorted_receivers(messages: &[Message]) -> Vec<ServerId> {
     let mut receivers: Vec<_> = messages.iter().map(|message| message.to).collect();
     receivers.sort_unstable();
     receivers
@@ -284,7 +287,7 @@ pub(crate) fn restart(saved: Persist) -> Core {
     let Persist { head, entries, snapshot, .. } = saved;
     Core::new(
         ME,
-        SERVERS,
+        SERVER_COUNT,
         Saved { head, entries, snapshot: snapshot.unwrap_or_default() },
         1,
         Time::ZERO,

@@ -10,7 +10,7 @@ use raft::{
 
 use super::helpers::*;
 
-fn receive(server: &mut Core, args: InstallSnapshotArgs) -> InstallSnapshotReply {
+fn deliver_install_snapshot(server: &mut Core, args: InstallSnapshotArgs) -> InstallSnapshotReply {
     server.install_snapshot(args, Time::ZERO)
 }
 
@@ -26,7 +26,10 @@ fn snapshot_apply_message(index: Index, term: Term) -> ApplyMsg {
 fn the_reply_carries_the_current_term() {
     let mut server = follower(5, &[]);
     for (asked, answered) in [(4, 5), (5, 5), (6, 6)] {
-        assert_eq!(receive(&mut server, snapshot_request(asked, (asked, 4))).term, answered);
+        assert_eq!(
+            deliver_install_snapshot(&mut server, snapshot_request(asked, (asked, 4))).term,
+            answered
+        );
     }
 }
 
@@ -36,7 +39,7 @@ fn the_reply_carries_the_current_term() {
 #[test]
 fn step_1_an_older_leader_is_refused() {
     let mut server = follower(5, &[1]);
-    receive(&mut server, snapshot_request(4, (3, 3)));
+    deliver_install_snapshot(&mut server, snapshot_request(4, (3, 3)));
     assert_eq!((log_terms(&server), server.status().first_index), (vec![1], 1));
     assert_eq!(
         (take_changes_to_save(&mut server), take_apply_messages(&mut server)),
@@ -49,7 +52,7 @@ fn step_1_an_older_leader_is_refused() {
 #[test]
 fn steps_2_to_4_a_single_request_installs_the_whole_snapshot() {
     let mut server = follower(5, &[]);
-    receive(&mut server, snapshot_request(5, (3, 3)));
+    deliver_install_snapshot(&mut server, snapshot_request(5, (3, 3)));
     assert_eq!(take_changes_to_save(&mut server).unwrap().snapshot, Some(service_state_at(3)));
 }
 
@@ -57,7 +60,7 @@ fn steps_2_to_4_a_single_request_installs_the_whole_snapshot() {
 #[test]
 fn step_5_the_snapshot_is_saved_with_the_log() {
     let mut server = follower(5, &[1, 1, 2]);
-    receive(&mut server, snapshot_request(5, (2, 1)));
+    deliver_install_snapshot(&mut server, snapshot_request(5, (2, 1)));
     let saved = take_changes_to_save(&mut server).unwrap();
     let head =
         Head { current_term: 5, voted_for: None, last_included_index: 2, last_included_term: 1 };
@@ -68,7 +71,7 @@ fn step_5_the_snapshot_is_saved_with_the_log() {
 #[test]
 fn step_5_an_older_snapshot_is_discarded() {
     let mut server = follower_with_snapshot(5, (2, 1), &[1]);
-    receive(&mut server, snapshot_request(5, (7, 4)));
+    deliver_install_snapshot(&mut server, snapshot_request(5, (7, 4)));
     assert_eq!((server.status().first_index, server.status().last_term), (8, 4));
     assert_eq!(take_changes_to_save(&mut server).unwrap().snapshot, Some(service_state_at(7)));
 }
@@ -80,7 +83,7 @@ fn step_5_a_late_snapshot_is_ignored() {
     let mut server = follower_with_snapshot(5, (4, 2), &[3, 3, 3]);
     server.append_entries(heartbeat(5, (6, 3), 6), Time::ZERO);
     for last in [(2, 1), (4, 2), (5, 3), (6, 3)] {
-        receive(&mut server, snapshot_request(5, last));
+        deliver_install_snapshot(&mut server, snapshot_request(5, last));
         assert_eq!(
             (log_terms(&server), server.status().commit_index),
             (vec![3, 3, 3], 6),
@@ -98,7 +101,7 @@ fn step_5_a_late_snapshot_is_ignored() {
 #[test]
 fn step_6_the_entries_after_the_snapshot_are_kept() {
     let mut server = follower(5, &[1, 1, 2, 3]);
-    receive(&mut server, snapshot_request(5, (2, 1)));
+    deliver_install_snapshot(&mut server, snapshot_request(5, (2, 1)));
     assert_eq!((log_terms(&server), server.status().first_index), (vec![2, 3], 3));
     assert_eq!(server.log().entry(4).unwrap().command, command(4, 3));
     assert_eq!(
@@ -113,7 +116,7 @@ fn step_6_the_entries_after_the_snapshot_are_kept() {
 #[test]
 fn step_6_entries_are_kept_after_a_second_snapshot() {
     let mut server = follower_with_snapshot(5, (2, 1), &[1, 2, 3]);
-    receive(&mut server, snapshot_request(5, (4, 2)));
+    deliver_install_snapshot(&mut server, snapshot_request(5, (4, 2)));
     assert_eq!((log_terms(&server), server.status().first_index), (vec![3], 5));
 }
 
@@ -122,7 +125,7 @@ fn step_6_entries_are_kept_after_a_second_snapshot() {
 #[test]
 fn step_7_a_log_that_differs_is_discarded() {
     let mut server = follower(5, &[1, 1, 2, 3]);
-    receive(&mut server, snapshot_request(5, (2, 4)));
+    deliver_install_snapshot(&mut server, snapshot_request(5, (2, 4)));
     assert_eq!(
         (log_terms(&server), server.status().first_index, server.status().last_index),
         (vec![], 3, 2)
@@ -135,7 +138,7 @@ fn step_7_a_log_that_differs_is_discarded() {
 #[test]
 fn step_7_a_log_that_is_too_short_is_discarded() {
     let mut server = follower(5, &[1, 1, 2, 3]);
-    receive(&mut server, snapshot_request(5, (7, 4)));
+    deliver_install_snapshot(&mut server, snapshot_request(5, (7, 4)));
     assert_eq!(
         (log_terms(&server), server.status().first_index, server.status().last_index),
         (vec![], 8, 7)
@@ -147,7 +150,7 @@ fn step_7_a_log_that_is_too_short_is_discarded() {
 #[test]
 fn step_8_the_state_machine_is_reset_from_the_snapshot() {
     let mut server = follower(5, &[]);
-    receive(&mut server, snapshot_request(5, (7, 4)));
+    deliver_install_snapshot(&mut server, snapshot_request(5, (7, 4)));
     assert!(server.take_ready(ELECTION_TIME).committed);
     assert_eq!(take_apply_messages(&mut server), [snapshot_apply_message(7, 4)]);
     assert_eq!((server.status().commit_index, server.status().last_applied), (7, 7));
@@ -161,7 +164,7 @@ fn step_8_the_state_machine_is_reset_from_the_snapshot() {
 fn step_8_later_commands_are_applied_after_the_snapshot() {
     let mut server = follower(5, &[1, 1, 2, 2]);
     server.append_entries(heartbeat(5, (4, 2), 2), Time::ZERO);
-    receive(&mut server, snapshot_request(5, (3, 2)));
+    deliver_install_snapshot(&mut server, snapshot_request(5, (3, 2)));
     server.append_entries(append_request(5, (3, 2), &[2, 5], 5), Time::ZERO);
     assert_eq!(
         take_apply_messages(&mut server),
@@ -173,8 +176,8 @@ fn step_8_later_commands_are_applied_after_the_snapshot() {
 #[test]
 fn step_8_the_service_sees_the_newest_snapshot() {
     let mut server = follower(5, &[]);
-    receive(&mut server, snapshot_request(5, (3, 2)));
-    receive(&mut server, snapshot_request(5, (7, 4)));
+    deliver_install_snapshot(&mut server, snapshot_request(5, (3, 2)));
+    deliver_install_snapshot(&mut server, snapshot_request(5, (7, 4)));
     assert_eq!(take_apply_messages(&mut server), [snapshot_apply_message(7, 4)]);
 }
 
@@ -183,7 +186,7 @@ fn step_8_the_service_sees_the_newest_snapshot() {
 #[test]
 fn a_snapshot_survives_a_crash() {
     let mut server = follower(5, &[1, 1]);
-    receive(&mut server, snapshot_request(5, (7, 4)));
+    deliver_install_snapshot(&mut server, snapshot_request(5, (7, 4)));
     let mut server = restart(take_changes_to_save(&mut server).unwrap());
     assert_eq!((server.status().commit_index, server.status().last_applied), (7, 7));
     assert_eq!(take_apply_messages(&mut server), []);
@@ -261,7 +264,7 @@ fn a_snapshot_of_unapplied_entries_is_ignored() {
 fn a_pending_snapshot_from_the_leader_is_not_replaced() {
     let mut server = with_all_committed(follower(5, &[1, 2, 3]));
     take_apply_messages(&mut server);
-    receive(&mut server, snapshot_request(5, (9, 4)));
+    deliver_install_snapshot(&mut server, snapshot_request(5, (9, 4)));
     server.snapshot(3, service_state_at(3));
     assert_eq!(server.status().first_index, 10);
     assert_eq!(take_apply_messages(&mut server), [snapshot_apply_message(9, 4)]);

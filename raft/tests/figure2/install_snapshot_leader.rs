@@ -155,7 +155,7 @@ fn taking_a_snapshot_does_not_disturb_replication() {
     leader.snapshot(1, service_state_at(1));
     leader.start(command(2, 5));
     let messages = take_requests(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL);
-    assert_eq!(receivers(&messages), [1, 2, 3, 4]);
+    assert_eq!(sorted_receivers(&messages), [1, 2, 3, 4]);
     for message in &messages {
         match message.to {
             1 | 2 => assert_eq!(append_args_of(message).prev_log_index, 1),

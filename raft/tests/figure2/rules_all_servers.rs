@@ -172,7 +172,10 @@ fn a_deposed_leader_stops_acting_as_leader() {
     messages.iter().for_each(|message| deliver_success(&mut server, message, ELECTION_TIME));
     assert_eq!((server.state(), server.status().commit_index), ((6, false), 0));
     assert_eq!(server.start(command(3, 6)), None);
-    assert_eq!(receivers(&take_requests(&mut server, SECOND_ELECTION_TIME)), [] as [ServerId; 0]);
+    assert_eq!(
+        sorted_receivers(&take_requests(&mut server, SECOND_ELECTION_TIME)),
+        [] as [ServerId; 0]
+    );
 }
 
 /// §5.1: a refusal with a newer term makes the leader step down instead of retrying with earlier
@@ -186,5 +189,8 @@ fn a_deposed_leader_does_not_retry_with_earlier_entries() {
     let Request::AppendEntries(args) = &heartbeat.request else { panic!("{heartbeat:?}") };
     server.append_entries_reply(1, args.sent(heartbeat.seq), reply, ELECTION_TIME);
     assert_follower_in(&server, 6);
-    assert_eq!(receivers(&take_requests(&mut server, SECOND_ELECTION_TIME)), [] as [ServerId; 0]);
+    assert_eq!(
+        sorted_receivers(&take_requests(&mut server, SECOND_ELECTION_TIME)),
+        [] as [ServerId; 0]
+    );
 }

@@ -55,7 +55,7 @@ fn a_candidate_resets_its_timer() {
 #[test]
 fn a_candidate_requests_votes_from_all_other_servers() {
     let messages = take_requests(&mut new_candidate(), ELECTION_TIME);
-    assert_eq!(receivers(&messages), [1, 2, 3, 4]);
+    assert_eq!(sorted_receivers(&messages), [1, 2, 3, 4]);
     assert!(
         messages
             .iter()
@@ -100,7 +100,7 @@ fn a_vote_of_an_older_term_does_not_count() {
 fn votes_after_the_candidacy_has_ended_do_not_count() {
     let mut server = candidate(5, &[]);
     server.append_entries(heartbeat(5, (0, 0), 0), ELECTION_TIME);
-    for voter in 1..SERVERS {
+    for voter in 1..SERVER_COUNT {
         server.request_vote_reply(voter, 5, granted_vote(5), ELECTION_TIME);
     }
     assert_eq!(server.status().role, "follower");
@@ -184,7 +184,7 @@ fn an_election_without_a_winner_is_followed_by_another() {
     server.request_vote_reply(1, 5, granted_vote(5), ELECTION_TIME);
     server.tick(SECOND_ELECTION_TIME);
     assert_eq!((server.status().role, server.status().term), ("candidate", 6));
-    assert_eq!(receivers(&take_requests(&mut server, SECOND_ELECTION_TIME)), [1, 2, 3, 4]);
+    assert_eq!(sorted_receivers(&take_requests(&mut server, SECOND_ELECTION_TIME)), [1, 2, 3, 4]);
     server.request_vote_reply(2, 6, granted_vote(6), SECOND_ELECTION_TIME);
     assert_eq!(
         server.status().role,

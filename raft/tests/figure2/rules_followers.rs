@@ -51,7 +51,7 @@ fn a_follower_that_hears_nothing_becomes_a_candidate() {
 /// §5.2: election timeouts are chosen at random within the range, so that split votes are rare.
 #[test]
 fn election_timeouts_are_random() {
-    let server = |seed| Core::new(ME, SERVERS, Saved::default(), seed, ELECTION_TIME);
+    let server = |seed| Core::new(ME, SERVER_COUNT, Saved::default(), seed, ELECTION_TIME);
     let timeouts: BTreeSet<_> =
         (0..100).map(|seed| server(seed).next_deadline() - ELECTION_TIME).collect();
     assert!(timeouts.len() > 90, "too many equal election timeouts among {timeouts:?}");

@@ -15,7 +15,7 @@ fn a_new_leader_sends_heartbeats_at_once() {
     let mut leader = leader(5, &[1, 2]);
     assert_eq!(leader.next_deadline(), ELECTION_TIME);
     let messages = take_requests(&mut leader, ELECTION_TIME);
-    assert_eq!(receivers(&messages), [1, 2, 3, 4]);
+    assert_eq!(sorted_receivers(&messages), [1, 2, 3, 4]);
     assert!(messages.iter().all(|message| append_args_of(message).entries.is_empty()));
     assert!(messages.iter().all(|message| append_args_of(message).term == 5));
 }
@@ -27,9 +27,12 @@ fn heartbeats_are_repeated() {
     for beat in 1..10 {
         let due = ELECTION_TIME + beat * HEARTBEAT_INTERVAL;
         assert_eq!(leader.next_deadline(), due);
-        assert_eq!(receivers(&take_requests(&mut leader, due - ONE_MICROSECOND)), NO_RECEIVERS);
+        assert_eq!(
+            sorted_receivers(&take_requests(&mut leader, due - ONE_MICROSECOND)),
+            NO_RECEIVERS
+        );
         let messages = take_requests(&mut leader, due);
-        assert_eq!(receivers(&messages), [1, 2, 3, 4]);
+        assert_eq!(sorted_receivers(&messages), [1, 2, 3, 4]);
         messages.iter().for_each(|message| deliver_success(&mut leader, message, due));
     }
 }
@@ -40,7 +43,10 @@ fn heartbeats_do_not_wait_for_answers() {
     let mut leader = leader(5, &[]);
     for beat in 0..10 {
         assert_eq!(
-            receivers(&take_requests(&mut leader, ELECTION_TIME + beat * HEARTBEAT_INTERVAL)),
+            sorted_receivers(&take_requests(
+                &mut leader,
+                ELECTION_TIME + beat * HEARTBEAT_INTERVAL
+            )),
             [1, 2, 3, 4]
         );
     }
@@ -52,9 +58,9 @@ fn a_request_with_entries_counts_as_a_heartbeat() {
     let mut leader = established_leader(5, &[]);
     leader.start(command(1, 5));
     let later = ELECTION_TIME + HEARTBEAT_INTERVAL / 2;
-    assert_eq!(receivers(&take_requests(&mut leader, later)), [1, 2, 3, 4]);
+    assert_eq!(sorted_receivers(&take_requests(&mut leader, later)), [1, 2, 3, 4]);
     assert_eq!(
-        receivers(&take_requests(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL)),
+        sorted_receivers(&take_requests(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL)),
         NO_RECEIVERS
     );
     assert_eq!(leader.next_deadline(), later + HEARTBEAT_INTERVAL);
@@ -126,7 +132,7 @@ fn a_follower_is_sent_what_it_lacks() {
     let mut leader = established_leader(5, &[1]);
     leader.start(command(2, 5));
     let messages = take_requests(&mut leader, ELECTION_TIME + ONE_MICROSECOND);
-    assert_eq!(receivers(&messages), [1, 2, 3, 4]);
+    assert_eq!(sorted_receivers(&messages), [1, 2, 3, 4]);
     assert!(messages.iter().all(|message| append_args_of(message).entries == entries(2, &[5])));
 }
 
@@ -138,7 +144,7 @@ fn the_leader_sends_only_heartbeats_to_an_up_to_date_follower() {
     for message in take_requests(&mut leader, ELECTION_TIME) {
         deliver_success(&mut leader, &message, ELECTION_TIME);
     }
-    assert_eq!(receivers(&take_requests(&mut leader, ELECTION_TIME)), NO_RECEIVERS);
+    assert_eq!(sorted_receivers(&take_requests(&mut leader, ELECTION_TIME)), NO_RECEIVERS);
 }
 
 /// §5.3: a success advances `next_index` and `match_index` for that follower only.

@@ -125,7 +125,7 @@ fn an_idle_leader_announces_a_commit_soon() {
     assert_eq!(leader.next_deadline(), soon);
     assert!(take_requests(&mut leader, soon - Time::from_micros(1)).is_empty());
     let messages = take_requests(&mut leader, soon);
-    assert_eq!(receivers(&messages), [1, 2, 3, 4]);
+    assert_eq!(sorted_receivers(&messages), [1, 2, 3, 4]);
     for message in &messages {
         assert_eq!(
             (append_args_of(message).leader_commit, append_args_of(message).entries.len()),

@@ -6,7 +6,7 @@ use super::helpers::*;
 
 /// A server on its very first start.
 fn new_server() -> Core {
-    Core::new(ME, SERVERS, raft::state::Saved::default(), 1, Time::ZERO)
+    Core::new(ME, SERVER_COUNT, raft::state::Saved::default(), 1, Time::ZERO)
 }
 
 // --- Persistent state on all servers ---
@@ -119,7 +119,7 @@ fn the_leader_saves_its_entries_before_it_sends_them() {
     let ready = leader.take_ready(ELECTION_TIME);
     let saved = ready.persist.unwrap();
     assert_eq!((saved.from, saved.entries), (2, entries(2, &[2])));
-    assert_eq!(receivers(&ready.messages), [1, 2, 3, 4]);
+    assert_eq!(sorted_receivers(&ready.messages), [1, 2, 3, 4]);
 }
 
 /// §5.3, persistent state: two changes between two saves are saved as one, from the lower index on.

@@ -13,7 +13,7 @@ use raft::Persister;
 use shardctrler::{Config, Gid, ShardCtrlerServer};
 use shardkv::{Clerk, MakeEnd, Place, ShardKvServer, Status};
 
-const SERVERS: usize = 3;
+const SERVERS_PER_GROUP: usize = 3;
 
 pub(crate) struct Cluster {
     ends: Arc<EndpointFactory>,
@@ -39,9 +39,10 @@ impl EndpointFactory {
 
     /// Returns a new endpoint for each server of the group whose names start with `prefix`.
     fn endpoints_for_group(&self, prefix: &str) -> Vec<End> {
-        (0..SERVERS).map(|i| self.endpoint_for(&format!("{prefix}{i}"))).collect()
+        (0..SERVERS_PER_GROUP).map(|i| self.endpoint_for(&format!("{prefix}{i}"))).collect()
     }
 
+    /// Returns the lab's `make_end` function, which creates an endpoint for a server's name.
     fn make_end(self: &Arc<Self>) -> MakeEnd {
         let ends = self.clone();
         Arc::new(move |server| ends.endpoint_for(server))
@@ -75,8 +76,10 @@ impl Cluster {
     pub(crate) fn start(groups: usize, latency: Latency) -> Cluster {
         let ends =
             Arc::new(EndpointFactory { net: Network::new(1, latency), count: AtomicU64::new(0) });
-        let controller = (0..SERVERS).map(|me| ends.start_controller(me)).collect();
-        let group = |gid: usize| (0..SERVERS).map(|me| ends.start_server(gid as Gid, me)).collect();
+        let controller = (0..SERVERS_PER_GROUP).map(|me| ends.start_controller(me)).collect();
+        let group = |gid: usize| {
+            (0..SERVERS_PER_GROUP).map(|me| ends.start_server(gid as Gid, me)).collect()
+        };
         Cluster { groups: (1..=groups).map(group).collect(), ends: ends.clone(), controller }
     }
 
@@ -92,7 +95,7 @@ impl Cluster {
 
     /// Adds a group through the controller, and returns the new configuration.
     pub(crate) async fn join(&self, gid: Gid) -> Config {
-        let servers = (0..SERVERS).map(|i| format!("{gid}-{i}")).collect();
+        let servers = (0..SERVERS_PER_GROUP).map(|i| format!("{gid}-{i}")).collect();
         self.controller_clerk()
             .join([(gid, servers)].into())
             .await

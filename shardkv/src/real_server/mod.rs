@@ -166,6 +166,7 @@ impl Store for ShardStore {
         clerk.submit(command).await
     }
 
+    /// Converts a client's key, which belongs to `slot`, to the key that the service stores.
     fn key(&self, key: String, slot: u16) -> String {
         stored_key(&key, slot)
     }

@@ -17,7 +17,7 @@ pub(crate) fn config(num: u64, shards: [Gid; N_SHARDS]) -> Config {
 /// A key of shard 0, and one of shard 1.
 pub(crate) const KEYS: [&str; 2] = ["2", "3"];
 
-pub(crate) fn append(client: u64, serial: u64, key: &str, value: &str) -> Command {
+pub(crate) fn append_command(client: u64, serial: u64, key: &str, value: &str) -> Command {
     let command = kv::Command::Append { key: key.into(), value: value.into() };
     Command::Client(Request { client, serial, command })
 }
@@ -33,7 +33,7 @@ pub(crate) fn get(group: &mut ShardKv, key: &str) -> Option<String> {
 }
 
 /// Returns what a server of the group would reply to `pull`.
-pub(crate) fn pull(group: &ShardKv, id: HandOver) -> Option<Bytes> {
+pub(crate) fn pull_reply(group: &ShardKv, id: HandOver) -> Option<Bytes> {
     match group.departures().get(&id)? {
         Departure::Ready(contents) => {
             Some(SHARD.encode(&**contents).expect("a shard can be encoded").into())

@@ -193,10 +193,10 @@ fn kill_leaders(group: &mut Group, mut programs: Vec<ClientProgram>, own: Option
     let mut faults = Vec::new();
     programs.iter_mut().for_each(ClientProgram::wait_for_progress);
     for kills in 1.. {
-        let leader = group.leader();
+        let leader = group.wait_for_leader();
         let since = Instant::now();
         group.servers[leader].kill();
-        group.leader();
+        group.wait_for_leader();
         group.restart(leader);
         faults.extend(own.is_none_or(|own| own == leader).then(|| (since, Instant::now())));
         programs.iter_mut().for_each(ClientProgram::wait_for_progress);
@@ -204,7 +204,7 @@ fn kill_leaders(group: &mut Group, mut programs: Vec<ClientProgram>, own: Option
             break;
         }
         if kills % KILLS_BETWEEN_PAUSES == 0 {
-            let follower = (group.leader() + 1) % group.servers.len();
+            let follower = (group.wait_for_leader() + 1) % group.servers.len();
             let since = Instant::now();
             group.servers[follower].signal("STOP");
             thread::sleep(FOLLOWER_PAUSE);

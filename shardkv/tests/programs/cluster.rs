@@ -27,7 +27,7 @@ impl Cluster {
         if let Ok(Some(status)) = self.0.try_wait() {
             return status.success();
         }
-        signal("TERM", u64::from(self.0.id()));
+        send_signal("TERM", u64::from(self.0.id()));
         self.0.wait().is_ok_and(|status| status.success())
     }
 }
@@ -38,7 +38,7 @@ impl Drop for Cluster {
     }
 }
 
-fn signal(signal: &str, pid: u64) {
+fn send_signal(signal: &str, pid: u64) {
     let status = Command::new("kill").args([format!("-{signal}"), pid.to_string()]).status();
     assert!(status.is_ok_and(|status| status.success()), "{signal}");
 }
@@ -57,7 +57,10 @@ fn a_cluster_can_be_stopped_and_restarted() {
     // The put needed only one of the groups; the other may still be electing its first leader.
     let status = wait_until_healthy(&["--controller", &controller, "--json"]);
     let servers: Vec<Value> = serde_json::from_str(&status).expect("valid JSON");
-    signal("KILL", servers.iter().find_map(|server| server["pid"].as_u64()).expect("one answers"));
+    send_signal(
+        "KILL",
+        servers.iter().find_map(|server| server["pid"].as_u64()).expect("one answers"),
+    );
     ask(&["append", "k", "w"]);
     assert!(cluster.stop());
     let mut cluster = Cluster::start(&host, &data, &[]);

@@ -167,10 +167,11 @@ impl Group {
         let (host, servers) = (host.into(), Vec::new());
         let mut group =
             Group { program, arguments, host, first_port, folders, _folder: None, servers };
-        group.servers = (0..3).map(|id| Server::start(&mut group.command(id))).collect();
+        group.servers = (0..3).map(|id| Server::start(&mut group.server_command(id))).collect();
         group
     }
 
+    /// Returns the addresses of the three servers as one string, separated by commas.
     pub(crate) fn addresses(&self) -> String {
         (0..3)
             .map(|id| format!("{}:{}", self.host, self.first_port + id))
@@ -178,7 +179,8 @@ impl Group {
             .join(",")
     }
 
-    pub(crate) fn command(&self, id: u16) -> Command {
+    /// Returns the command that starts server `id`.
+    pub(crate) fn server_command(&self, id: u16) -> Command {
         let mut command = command_for_program(self.program);
         command.args(["--id", &id.to_string(), "--peers", &self.addresses()]);
         command.args(["--data", &self.folders[usize::from(id)]]);
@@ -218,7 +220,7 @@ impl Group {
     }
 
     /// Waits for a leader, and returns its index.
-    pub(crate) fn leader(&self) -> usize {
+    pub(crate) fn wait_for_leader(&self) -> usize {
         let mut pid = None;
         wait_until("the group has a leader", || {
             let output = kvctl(&["--servers", &self.addresses(), "--json", "status"]);
@@ -236,16 +238,17 @@ impl Group {
 
     /// Kills the leader, and returns its index.
     pub(crate) fn kill_leader(&mut self) -> usize {
-        let leader = self.leader();
+        let leader = self.wait_for_leader();
         self.servers[leader].kill();
         leader
     }
 
     pub(crate) fn restart(&mut self, id: usize) {
-        self.servers[id] = Server::start(&mut self.command(id as u16));
+        self.servers[id] = Server::start(&mut self.server_command(id as u16));
     }
 }
 
+/// Runs `kvctl` with these arguments, and returns its exit status and output, even if it fails.
 pub(crate) fn kvctl(arguments: &[&str]) -> Output {
     command_for_program("kvctl").args(arguments).output().expect("the program starts")
 }

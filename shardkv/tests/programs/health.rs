@@ -31,7 +31,7 @@ fn the_status_command_fails_if_a_server_is_down_or_cannot_catch_up() {
     let target = ["--servers", &*addresses];
     kvctl_output(&[&target[..], &["put", "k", "v"]].concat());
     group.wait_until_healthy();
-    let id = (group.leader() + 1) % 3;
+    let id = (group.wait_for_leader() + 1) % 3;
     group.servers[id].kill();
     let address = addresses.split(',').nth(id).expect("three of them");
     let (_, problem, code) = run_kvctl_status(&target);

@@ -28,8 +28,10 @@ fn command_for_server_0(peers: &str, directory: &Path) -> Command {
     server
 }
 
+/// Asserts that a server exits with status 1 and the `expected` message, and changes no file in
+/// `directory`.
 #[track_caller]
-fn assert_refused(peers: &str, directory: &Path, expected: &str) {
+fn assert_server_refuses_directory(peers: &str, directory: &Path, expected: &str) {
     let before = read_all_files(directory);
     // Occupy the server's port, so that a server that does not detect the mismatch fails instead of
     // running forever.
@@ -48,7 +50,11 @@ fn assert_refused(peers: &str, directory: &Path, expected: &str) {
 fn the_directory_of_another_group_with_the_same_name_is_refused() {
     let (other, mut group) =
         (group_with_server_0_stopped("foreign"), group_with_server_0_stopped("own"));
-    assert_refused(&group.addresses(), other.folder(0), "belongs to the group with id");
+    assert_server_refuses_directory(
+        &group.addresses(),
+        other.folder(0),
+        "belongs to the group with id",
+    );
     // If the peers start later, the server detects the mismatch while it is running.
     (1..3).for_each(|id| group.servers[id].kill());
     let mut foreign = Server::start(&mut command_for_server_0(&group.addresses(), other.folder(0)));
@@ -62,9 +68,13 @@ fn a_peer_list_of_the_wrong_length_is_refused() {
     let group = group_with_server_0_stopped("value");
     let addresses = group.addresses();
     let (two, _) = addresses.rsplit_once(',').expect("three addresses");
-    assert_refused(two, group.folder(0), "a group of 3 servers, but the list of peers has 2");
+    assert_server_refuses_directory(
+        two,
+        group.folder(0),
+        "a group of 3 servers, but the list of peers has 2",
+    );
     let empty = tempfile::tempdir().expect("a directory");
-    assert_refused(two, empty.path(), "a group of 3 servers, but the list has 2");
+    assert_server_refuses_directory(two, empty.path(), "a group of 3 servers, but the list has 2");
 }
 
 #[test]

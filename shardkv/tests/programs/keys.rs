@@ -89,7 +89,7 @@ fn the_previous_master_is_reported_during_an_election() {
         7000,
         &["--elsewhere", "moved"],
     );
-    let leader = group.leader();
+    let leader = group.wait_for_leader();
     let (address, left) = (group.redis_address(leader as u16), (leader + 1) % 3);
     let mut client = connect(&group.redis_address(left as u16));
     let mut masters = || {
@@ -115,7 +115,7 @@ fn a_write_fails_before_the_client_times_out_if_there_is_no_majority() {
     let group =
         Group::start_with_default_write_timeout("kvserver", &random_loopback_host(), 7000, &[]);
     kvctl_output(&["--servers", &group.addresses(), "put", "other", "1"]);
-    let leader = group.leader();
+    let leader = group.wait_for_leader();
     let mut client = connect(&group.redis_address(leader as u16));
     // The timeout of redis-rb, which is the shortest among the common clients. It is not set on the
     // socket, because a read with a timeout can be interrupted by the signal that reports a stopped

@@ -20,7 +20,7 @@ fn connect(group: &Group, id: usize) -> Connection {
 
 /// Returns the leader's term.
 fn leader_term(group: &Group) -> u64 {
-    group.leader();
+    group.wait_for_leader();
     let lines = kvctl(&["--servers", &group.addresses(), "--json", "status"]).stdout;
     let lines: Vec<Value> = serde_json::from_slice(&lines).expect("valid JSON");
     let leader =
@@ -30,7 +30,7 @@ fn leader_term(group: &Group) -> u64 {
 
 /// Returns the size of the leader's data directory, which must not contain a snapshot yet.
 fn log_bytes(group: &Group) -> u64 {
-    let leader = group.leader();
+    let leader = group.wait_for_leader();
     assert!(!group.has_snapshot(leader), "the log has already been compacted");
     let files = fs::read_dir(group.folder(leader)).expect("it has data");
     files.map(|file| file.and_then(|file| file.metadata()).expect("a file").len()).sum()
@@ -70,11 +70,11 @@ fn a_large_value_is_appended_to_the_log_once_and_causes_no_election() {
 /// `PING` must be answered after each piece.
 #[test]
 fn a_long_command_may_arrive_in_many_pieces() {
-    const KEYS: usize = 100_000;
+    const KEY_COUNT: usize = 100_000;
     let group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
-    let id = group.leader();
+    let id = group.wait_for_leader();
     let mut command = redis::cmd("MSET");
-    for key in 0..KEYS {
+    for key in 0..KEY_COUNT {
         command.arg(key).arg("v");
     }
     let mut slow =
@@ -88,7 +88,7 @@ fn a_long_command_may_arrive_in_many_pieces() {
     let mut answer = [0; 5];
     slow.read_exact(&mut answer).expect("the server answers");
     assert_eq!(&answer, b"+OK\r\n");
-    assert_eq!(redis::cmd("DBSIZE").query(&mut other), Ok(KEYS));
+    assert_eq!(redis::cmd("DBSIZE").query(&mut other), Ok(KEY_COUNT));
 }
 
 /// Only the current keys and values count towards the size limit. After a deletion, every server
@@ -123,17 +123,17 @@ fn a_full_store_has_room_again_when_something_is_deleted() {
 /// values.
 #[test]
 fn short_commands_cannot_ask_for_unlimited_memory() {
-    const READS: usize = 300;
+    const READ_COUNT: usize = 300;
     let group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
-    let leader = group.leader();
+    let leader = group.wait_for_leader();
     let mut client = connect(&group, leader);
     let value = "v".repeat(1 << 20);
     let () = client.set("k", &value).expect("the write succeeds");
-    let refusal = client.mget::<_, ()>(vec!["k"; READS]).expect_err("the reply is too large");
+    let refusal = client.mget::<_, ()>(vec!["k"; READ_COUNT]).expect_err("the reply is too large");
     assert!(refusal.to_string().contains("reply would exceed"), "{refusal}");
     let (mut transaction, mut pipeline) = (redis::pipe(), redis::pipe());
     transaction.atomic().set("a", "b");
-    for _ in 0..READS {
+    for _ in 0..READ_COUNT {
         transaction.get("k");
         pipeline.get("k");
     }
@@ -142,11 +142,14 @@ fn short_commands_cannot_ask_for_unlimited_memory() {
     assert!(refusal.to_string().contains("reply would exceed"), "{refusal}");
     let values: Vec<String> =
         pipeline.getset("k", "new").get("k").query(&mut client).expect("each one fits");
-    assert!(values[..=READS].iter().all(|found| *found == value) && values[READS + 1] == "new");
+    assert!(
+        values[..=READ_COUNT].iter().all(|found| *found == value)
+            && values[READ_COUNT + 1] == "new"
+    );
     if let Ok(status) = fs::read_to_string(format!("/proc/{}/status", group.servers[leader].pid()))
     {
         let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB"));
         let kilobytes: usize = peak.expect("Linux reports it").trim().parse().expect("a number");
-        assert!(kilobytes << 10 < READS * value.len(), "{kilobytes} kB");
+        assert!(kilobytes << 10 < READ_COUNT * value.len(), "{kilobytes} kB");
     }
 }

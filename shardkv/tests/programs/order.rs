@@ -14,7 +14,7 @@ fn commands_keep_their_order_when_the_leader_changes() {
     let group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let numbers: Vec<String> = (0..100).map(|number| format!("{number},")).collect();
     for key in 0..3 {
-        let leader = group.leader();
+        let leader = group.wait_for_leader();
         let [mut client, mut other] = [leader, (leader + 1) % 3].map(|server| {
             let client =
                 redis::Client::open(format!("redis://{}", group.redis_address(server as u16)));

@@ -15,22 +15,22 @@ use crate::harness::{Group, random_loopback_host};
 const CONVERSATIONS: &str = include_str!("redis_comparison.txt");
 
 /// A Redis server process, which is killed when this value is dropped.
-struct Redis(Child);
+struct RedisProcess(Child);
 
-impl Redis {
-    /// Returns `None` if Redis is not installed. Debian's `redis-tools` contains the server under
-    /// the name `redis-check-rdb`.
-    fn start(host: &str) -> Option<Redis> {
+impl RedisProcess {
+    /// Starts a Redis server on `host`. Returns `None` if Redis is not installed. Debian's
+    /// `redis-tools` contains the server under the name `redis-check-rdb`.
+    fn start(host: &str) -> Option<RedisProcess> {
         let start = |program| {
             let mut command = Command::new(program);
             command.arg0("redis-server").args(["--bind", host, "--port", "6379", "--save", ""]);
             command.current_dir("/").stdout(Stdio::null()).spawn().ok()
         };
-        start("redis-server").or_else(|| start("redis-check-rdb")).map(Redis)
+        start("redis-server").or_else(|| start("redis-check-rdb")).map(RedisProcess)
     }
 }
 
-impl Drop for Redis {
+impl Drop for RedisProcess {
     fn drop(&mut self) {
         self.0.kill().ok();
         self.0.wait().ok();
@@ -38,7 +38,7 @@ impl Drop for Redis {
 }
 
 /// Sends the commands, and returns the lines of the replies. Errors are reduced to their codes.
-fn reply_lines(address: &str, conversation: &str) -> Vec<String> {
+fn send_and_read_replies(address: &str, conversation: &str) -> Vec<String> {
     let mut stream = loop {
         if let Ok(stream) = TcpStream::connect(address) {
             break stream;
@@ -63,7 +63,7 @@ fn reply_lines(address: &str, conversation: &str) -> Vec<String> {
 #[test]
 fn the_server_gives_the_same_replies_as_redis() {
     let host = random_loopback_host();
-    let Some(_redis) = Redis::start(&host) else {
+    let Some(_redis) = RedisProcess::start(&host) else {
         eprintln!("skipped: there is no redis-server");
         return;
     };
@@ -71,7 +71,7 @@ fn the_server_gives_the_same_replies_as_redis() {
     for conversation in CONVERSATIONS.split("\n\n") {
         let conversation = format!("{}\n", conversation.trim_end_matches('\n'));
         let [expected, found] = [format!("{host}:6379"), group.redis_address(0)]
-            .map(|address| reply_lines(&address, &conversation));
+            .map(|address| send_and_read_replies(&address, &conversation));
         assert_eq!(found, expected, "{conversation}");
     }
 }

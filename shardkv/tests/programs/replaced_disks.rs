@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 
 use crate::harness::{Group, Server, kvctl, kvctl_output, random_loopback_host};
 
-fn copy(from: &Path, to: &Path) {
+fn copy_directory(from: &Path, to: &Path) {
     fs::create_dir_all(to).expect("the write succeeds");
     for file in fs::read_dir(from).expect("it exists") {
         let file = file.expect("it exists");
@@ -21,9 +21,10 @@ fn a_server_with_an_empty_or_outdated_disk_catches_up() {
     let addresses = group.addresses();
     let put = |key: &str| kvctl_output(&["--servers", &addresses, "put", key, "value"]);
     put("first");
-    let (follower, backup) = ((group.leader() + 1) % 3, tempfile::tempdir().expect("a folder"));
+    let (follower, backup) =
+        ((group.wait_for_leader() + 1) % 3, tempfile::tempdir().expect("a folder"));
     let folder = group.folder(follower).to_owned();
-    copy(&folder, backup.path());
+    copy_directory(&folder, backup.path());
     for (is_empty, message) in
         [(true, "has lost its data"), (false, "may be older than what this server had")]
     {
@@ -31,7 +32,7 @@ fn a_server_with_an_empty_or_outdated_disk_catches_up() {
         group.servers[follower].kill();
         fs::remove_dir_all(&folder).expect("it exists");
         if !is_empty {
-            copy(backup.path(), &folder);
+            copy_directory(backup.path(), &folder);
         }
         group.restart(follower);
         group.servers[follower].wait_for_log(message);
@@ -50,7 +51,7 @@ fn a_server_that_has_lost_its_data_does_not_vote() {
     let mut group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let addresses = group.addresses();
     kvctl_output(&["--servers", &addresses, "put", "key", "before"]);
-    let leader = group.leader();
+    let leader = group.wait_for_leader();
     let [wiped, stopped] = [1, 2].map(|k| (leader + k) % 3);
     group.servers[stopped].kill();
     kvctl_output(&["--servers", &addresses, "put", "key", "acknowledged"]);
@@ -74,7 +75,7 @@ fn the_remaining_copy_is_used_when_the_operator_accepts_the_loss() {
     let mut group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let addresses = group.addresses();
     kvctl_output(&["--servers", &addresses, "put", "key", "value"]);
-    let intact = group.leader();
+    let intact = group.wait_for_leader();
     let wiped = [1, 2].map(|k| (intact + k) % 3);
     for server in wiped {
         group.servers[server].kill();
@@ -113,14 +114,14 @@ fn a_server_with_a_restored_or_truncated_log_waits_for_all_its_peers() {
         group.wait_until_healthy();
         group.servers[2].kill();
         group.servers[0].signal("STOP");
-        copy(&folder, backup.path());
+        copy_directory(&folder, backup.path());
         group.servers[0].signal("CONT");
         kvctl_output(&["--servers", &addresses, "put", "key", "acknowledged"]);
         group.servers[0].terminate();
         group.servers[1].kill();
         if is_restored {
             fs::remove_dir_all(&folder).expect("it exists");
-            copy(backup.path(), &folder);
+            copy_directory(backup.path(), &folder);
         } else {
             let log = folder.join("log-00000001");
             let bytes = fs::read(&log).expect("it exists");
@@ -131,7 +132,7 @@ fn a_server_with_a_restored_or_truncated_log_waits_for_all_its_peers() {
             fs::write(&log, &bytes[..value]).expect("the write succeeds");
         }
         group.servers[0] =
-            Server::start(group.command(0).args(is_restored.then_some("--restored")));
+            Server::start(group.server_command(0).args(is_restored.then_some("--restored")));
         group.restart(2);
         let answer = kvctl(&["--servers", &addresses, "--timeout", "3", "get", "key"]);
         assert!(!answer.status.success(), "{}", String::from_utf8_lossy(&answer.stdout));

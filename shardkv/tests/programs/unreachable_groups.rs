@@ -52,8 +52,10 @@ impl ShardedCluster {
         kvctl_output(&[&["--controller", &self.controller.addresses()], args].concat())
     }
 
+    /// Runs `kvctl`, and asserts that it exits with status `code` and that its error message
+    /// contains `why`.
     #[track_caller]
-    fn assert_refused(&self, args: &[&str], code: i32, why: &str) {
+    fn assert_kvctl_fails(&self, args: &[&str], code: i32, why: &str) {
         let output = kvctl(&[&["--controller", &self.controller.addresses()], args].concat());
         let text = String::from_utf8_lossy(&output.stderr);
         assert!(text.contains(why) && output.status.code() == Some(code), "{args:?}: {text}");
@@ -86,10 +88,10 @@ fn only_a_group_that_answers_gets_shards() {
     let lab = ShardedCluster::start();
     let (controller, first) = (lab.controller.addresses(), lab.first.addresses());
     let dead_address = format!("{}:1", lab.host);
-    lab.assert_refused(&["join", "3", "nonsense"], 2, "nonsense");
-    lab.assert_refused(&["join", "3", &first], 2, "group-1-0, not a server of group 3");
-    lab.assert_refused(&["join", "3", &controller], 2, "controller-0, not a server of group 3");
-    lab.assert_refused(
+    lab.assert_kvctl_fails(&["join", "3", "nonsense"], 2, "nonsense");
+    lab.assert_kvctl_fails(&["join", "3", &first], 2, "group-1-0, not a server of group 3");
+    lab.assert_kvctl_fails(&["join", "3", &controller], 2, "controller-0, not a server of group 3");
+    lab.assert_kvctl_fails(
         &["join", "3", &dead_address, "--timeout", "1"],
         1,
         &format!("{dead_address}: Connection refused"),
@@ -104,8 +106,8 @@ fn only_a_group_that_answers_gets_shards() {
     assert!(join.wait().is_ok_and(|status| status.success()));
     lab.assert_all_keys_readable();
     second.servers[1..].iter_mut().for_each(Server::kill);
-    lab.assert_refused(&["leave", "1", "--timeout", "1"], 1, "group 2 gets no shards");
-    lab.assert_refused(&["move", "0", "2", "--timeout", "1"], 1, "group 2 gets no shards");
+    lab.assert_kvctl_fails(&["leave", "1", "--timeout", "1"], 1, "group 2 gets no shards");
+    lab.assert_kvctl_fails(&["move", "0", "2", "--timeout", "1"], 1, "group 2 gets no shards");
 }
 
 /// Shards that were assigned to a group with an invalid or dead address are recovered with their
@@ -124,9 +126,9 @@ fn shards_come_back_from_a_group_that_never_answered() {
     wait_until("group 4 is reported", || {
         lab.status().contains("for group 4, which does not answer")
     });
-    let follower = (lab.first.leader() + 1) % 3;
+    let follower = (lab.first.wait_for_leader() + 1) % 3;
     lab.first.servers[follower].kill();
-    lab.assert_refused(&["leave", "1", "--abandon"], 2, "group 1 answers");
+    lab.assert_kvctl_fails(&["leave", "1", "--abandon"], 2, "group 1 answers");
     lab.run_kvctl(&["leave", "4", "--abandon"]);
     lab.assert_all_keys_readable();
     wait_until("all servers have forgotten group 4", || !lab.status().contains("group 4"));

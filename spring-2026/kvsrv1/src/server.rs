@@ -36,14 +36,14 @@ impl KvServer {
         }))
     }
 
-    fn store(&self) -> MutexGuard<'_, Store> {
+    fn lock_store(&self) -> MutexGuard<'_, Store> {
         self.store.lock().expect("no handler panics while it holds the lock")
     }
 }
 
 impl KvService for KvServer {
     async fn get(self, _: Context, key: String) -> Result<(String, Version), Error> {
-        self.store().get(&key)
+        self.lock_store().get(&key)
     }
 
     async fn put(
@@ -53,6 +53,6 @@ impl KvService for KvServer {
         value: String,
         version: Version,
     ) -> Result<(), Error> {
-        self.store().put(key, value, version)
+        self.lock_store().put(key, value, version)
     }
 }

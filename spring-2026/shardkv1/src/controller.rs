@@ -47,13 +47,13 @@ impl ShardCtrler {
 
     /// Returns the latest configuration whose shards have all been moved.
     pub async fn query(&mut self) -> ShardConfig {
-        self.read().await.0.current
+        self.read_record().await.0.current
     }
 
     /// Completes the configuration change that is in progress, if there is one, because the
     /// controller that started it may have crashed.
     pub async fn init_controller(&mut self) {
-        if let (Record { current, next: Some(next) }, version) = self.read().await {
+        if let (Record { current, next: Some(next) }, version) = self.read_record().await {
             self.complete_config_change(&current, next, version).await;
         }
     }
@@ -62,7 +62,7 @@ impl ShardCtrler {
     /// has become current. That may be the proposal of another controller, so callers use
     /// [`query`](Self::query) to find out.
     pub async fn change_config_to(&mut self, new: ShardConfig) {
-        let (record, version) = self.read().await;
+        let (record, version) = self.read_record().await;
         if record.next.is_none() && record.current.num + 1 == new.num {
             self.try_write(&Record { next: Some(new), ..record }, version).await;
         }
@@ -101,10 +101,14 @@ impl ShardCtrler {
         version: Version,
     ) -> Result<(), ChangeAlreadyCompleted> {
         let num = to.num;
-        let frozen = self.send(from, shard, Command::Freeze { shard, num }, version).await?;
+        let frozen = self
+            .submit_to_shard_owner(from, shard, Command::Freeze { shard, num }, version)
+            .await?;
         if let Output::Frozen(store) = frozen {
-            self.send(to, shard, Command::Install { shard, num, store }, version).await?;
-            self.send(from, shard, Command::Delete { shard, num }, version).await?;
+            self.submit_to_shard_owner(to, shard, Command::Install { shard, num, store }, version)
+                .await?;
+            self.submit_to_shard_owner(from, shard, Command::Delete { shard, num }, version)
+                .await?;
         }
         Ok(())
     }
@@ -114,7 +118,7 @@ impl ShardCtrler {
     /// A group that does not answer may be down for a while, or it may have left for good because
     /// another controller has completed the change. In the second case, the record has a new
     /// version.
-    async fn send(
+    async fn submit_to_shard_owner(
         &mut self,
         config: &ShardConfig,
         shard: usize,
@@ -128,7 +132,7 @@ impl ShardCtrler {
             if let Some(output) = group.try_submit(&mut request).await {
                 return Ok(output);
             }
-            if self.read().await.1 != version {
+            if self.read_record().await.1 != version {
                 return Err(ChangeAlreadyCompleted);
             }
             sleep(RETRY_PAUSE).await;
@@ -136,7 +140,7 @@ impl ShardCtrler {
     }
 
     /// Returns the record and its version. Before `init_config`, the record is empty.
-    async fn read(&mut self) -> (Record, Version) {
+    async fn read_record(&mut self) -> (Record, Version) {
         let Ok((text, version)) = self.storage.get(RECORD_KEY).await else {
             return (Record::default(), 0);
         };

@@ -18,6 +18,7 @@ pub(crate) struct Shard {
     state: State,
 }
 
+/// Whether a shard is absent from this group, is being served, or is frozen for a move.
 #[derive(Default, Serialize, Deserialize)]
 enum State {
     /// The shard is at another group.

@@ -155,7 +155,7 @@ fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, NotTex
 /// Fails if the file cannot be read, is too large ([`io::ErrorKind::FileTooLarge`]), or is not text
 /// ([`io::ErrorKind::InvalidData`]). The message does not name the file.
 pub fn read(path: &Path, bytes_max: u64) -> io::Result<String> {
-    read_from(open(path, bytes_max)?, bytes_max)
+    read_from(open_with_size_limit(path, bytes_max)?, bytes_max)
 }
 
 /// Reads a text file whose writer may have been killed. Returns UTF-8 without a byte order mark, in
@@ -164,7 +164,7 @@ pub fn read(path: &Path, bytes_max: u64) -> io::Result<String> {
 /// # Errors
 /// Fails like [`read`], except that the contents are validated only if they are marked as UTF-16.
 pub fn read_damaged(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
-    let mut bytes = read_limited_bytes(open(path, bytes_max)?, bytes_max)?;
+    let mut bytes = read_limited_bytes(open_with_size_limit(path, bytes_max)?, bytes_max)?;
     let (encoding, mark) = Encoding::of(&bytes);
     if encoding != Encoding::Utf8 {
         return decode_file_text(bytes).map(String::into_bytes);
@@ -176,7 +176,7 @@ pub fn read_damaged(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-fn open(path: &Path, bytes_max: u64) -> io::Result<File> {
+fn open_with_size_limit(path: &Path, bytes_max: u64) -> io::Result<File> {
     let file = File::open(path)?;
     let is_too_large = file.metadata()?.len() > bytes_max;
     if is_too_large { Err(too_large_error(bytes_max)) } else { Ok(file) }
@@ -228,7 +228,7 @@ fn too_large_error(bytes_max: u64) -> io::Error {
 mod tests {
     use super::*;
 
-    const TEXT: &str = "eins, zwei\r\n世界 🦀\n";
+    const SAMPLE_TEXT: &str = "eins, zwei\r\n世界 🦀\n";
 
     /// Encodes `text` as UTF-16 with a byte order mark. `bytes` selects the byte order.
     fn encode_utf16_with_mark(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
@@ -237,23 +237,23 @@ mod tests {
 
     #[test]
     fn the_byte_order_mark_selects_the_encoding() {
-        let marked = ["\u{FEFF}".as_bytes(), TEXT.as_bytes()].concat();
+        let marked = ["\u{FEFF}".as_bytes(), SAMPLE_TEXT.as_bytes()].concat();
         for bytes in [
-            TEXT.as_bytes().to_vec(),
+            SAMPLE_TEXT.as_bytes().to_vec(),
             marked,
-            encode_utf16_with_mark(TEXT, u16::to_le_bytes),
-            encode_utf16_with_mark(TEXT, u16::to_be_bytes),
+            encode_utf16_with_mark(SAMPLE_TEXT, u16::to_le_bytes),
+            encode_utf16_with_mark(SAMPLE_TEXT, u16::to_be_bytes),
         ] {
-            assert_eq!(decode(&bytes).unwrap(), TEXT, "{bytes:?}");
-            assert_eq!(read_from(&bytes[..], 100).unwrap(), TEXT);
+            assert_eq!(decode(&bytes).unwrap(), SAMPLE_TEXT, "{bytes:?}");
+            assert_eq!(read_from(&bytes[..], 100).unwrap(), SAMPLE_TEXT);
         }
         assert_eq!(decode(b"").unwrap(), "");
     }
 
     #[test]
     fn a_part_is_decoded_like_the_whole_file() {
-        let bytes = &encode_utf16_with_mark(TEXT, u16::to_le_bytes)[2..];
-        assert_eq!(decode_part(Encoding::Utf16Le, &bytes[12..]).unwrap(), TEXT[6..]);
+        let bytes = &encode_utf16_with_mark(SAMPLE_TEXT, u16::to_le_bytes)[2..];
+        assert_eq!(decode_part(Encoding::Utf16Le, &bytes[12..]).unwrap(), SAMPLE_TEXT[6..]);
         // In the middle of a file, these bytes are not a byte order mark.
         assert!(decode_part(Encoding::Utf8, b"\xFF\xFEa").is_err());
     }
@@ -294,7 +294,10 @@ mod tests {
         };
         assert_eq!(read(b"\xEF\xBB\xBFa\ncaf\xe9\nb").unwrap(), b"a\ncaf\xe9\nb");
         assert_eq!(read(b"a\rcaf\xe9\rb").unwrap(), b"a\ncaf\xe9\nb");
-        assert_eq!(read(&encode_utf16_with_mark(TEXT, u16::to_le_bytes)).unwrap(), TEXT.as_bytes());
+        assert_eq!(
+            read(&encode_utf16_with_mark(SAMPLE_TEXT, u16::to_le_bytes)).unwrap(),
+            SAMPLE_TEXT.as_bytes()
+        );
         assert!(read(&[b'x'; 101]).is_err());
         std::fs::remove_file(path).unwrap();
     }

@@ -40,35 +40,36 @@ pub enum ApplyMsg {
 
 /// Creates an apply channel of capacity 0.
 pub fn apply_channel() -> (ApplySender, ApplyReceiver) {
-    let shared = Arc::new(Shared::default());
+    let shared = Arc::new(SharedChannel::default());
     (ApplySender { shared: shared.clone() }, ApplyReceiver { shared })
 }
 
 /// Raft's side of the apply channel. Only one task may use it at a time.
 #[derive(Debug)]
 pub struct ApplySender {
-    shared: Arc<Shared>,
+    shared: Arc<SharedChannel>,
 }
 
 /// The service's side of the apply channel. Only one task may use it.
 #[derive(Debug)]
 pub struct ApplyReceiver {
-    shared: Arc<Shared>,
+    shared: Arc<SharedChannel>,
 }
 
 /// The channel is closed: the message was not delivered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Closed;
 
+/// The part of an apply channel that its sender and its receiver share.
 #[derive(Debug, Default)]
-struct Shared {
-    state: Mutex<State>,
+struct SharedChannel {
+    state: Mutex<ChannelState>,
     arrived: Notify,
     taken: Notify,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct ChannelState {
     /// The messages that the sender has offered and the receiver has not taken yet.
     offered: VecDeque<ApplyMsg>,
     closed: bool,
@@ -78,8 +79,8 @@ struct State {
     turns: u64,
 }
 
-impl Shared {
-    fn lock(&self) -> MutexGuard<'_, State> {
+impl SharedChannel {
+    fn lock(&self) -> MutexGuard<'_, ChannelState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -181,7 +182,7 @@ impl ApplySender {
 }
 
 /// Withdraws the offer when its sender stops waiting. This has no effect after a completed send.
-struct WithdrawOnDrop<'a>(&'a Shared);
+struct WithdrawOnDrop<'a>(&'a SharedChannel);
 
 impl Drop for WithdrawOnDrop<'_> {
     fn drop(&mut self) {

@@ -233,7 +233,7 @@ impl Persister {
     pub async fn flushed(&self) {
         #[cfg(feature = "disk")]
         if let Some(disk) = &self.disk {
-            disk.flushed().await;
+            disk.wait_until_flushed().await;
         }
     }
 

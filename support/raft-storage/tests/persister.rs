@@ -280,14 +280,14 @@ fn no_reader_sees_half_a_change() {
 
 /// A simple model of the persister, with its records in a map.
 #[derive(Debug, Default)]
-struct Model {
+struct PersisterModel {
     head: Vec<u8>,
     records: BTreeMap<u64, Vec<u8>>,
     next: u64,
     snapshot: Bytes,
 }
 
-impl Model {
+impl PersisterModel {
     /// Returns a valid random change, which keeps some of the stored records or none.
     fn random_change(&self, rng: &mut SmallRng) -> Change {
         let first = self.records.keys().next().copied().unwrap_or(self.next);
@@ -318,8 +318,14 @@ impl Model {
         self.snapshot = change.snapshot.unwrap_or(std::mem::take(&mut self.snapshot));
     }
 
-    fn save_whole(&mut self, state: Vec<u8>, snapshot: Option<Vec<u8>>) {
-        *self = Model { head: state, snapshot: self.snapshot.clone(), ..Model::default() };
+    /// Replaces the Raft state with a single byte string, and replaces the snapshot if one is
+    /// given.
+    fn save_whole_state(&mut self, state: Vec<u8>, snapshot: Option<Vec<u8>>) {
+        *self = PersisterModel {
+            head: state,
+            snapshot: self.snapshot.clone(),
+            ..PersisterModel::default()
+        };
         if let Some(snapshot) = snapshot {
             self.snapshot = snapshot.into();
         }
@@ -356,18 +362,18 @@ fn storage_agrees_with_the_model() {
     for seed in 0..200 {
         println!("seed {seed}");
         let mut rng = SmallRng::seed_from_u64(seed);
-        let (mut model, mut persister) = (Model::default(), Persister::new());
+        let (mut model, mut persister) = (PersisterModel::default(), Persister::new());
         for _ in 0..100 {
             match rng.random_range(0..20) {
                 0 => {
                     let state = random_bytes(&mut rng);
                     persister.save_raft_state(&state);
-                    model.save_whole(state, None);
+                    model.save_whole_state(state, None);
                 }
                 1 => {
                     let (state, snapshot) = (random_bytes(&mut rng), random_bytes(&mut rng));
                     persister.save_state_and_snapshot(&state, &snapshot);
-                    model.save_whole(state, Some(snapshot));
+                    model.save_whole_state(state, Some(snapshot));
                 }
                 2 => {
                     let copy = persister.copy();

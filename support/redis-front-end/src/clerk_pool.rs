@@ -170,6 +170,8 @@ mod tests {
         term: AtomicU64,
     }
 
+    /// The batches that the test's store has executed, each with the number of the clerk that
+    /// submitted it.
     type ExecutedBatches = Arc<Mutex<Vec<(i64, Batch)>>>;
 
     impl Store for StoreWithNumberedClerks {
@@ -207,7 +209,7 @@ mod tests {
         }
     }
 
-    fn write_batch(key: &str) -> Batch {
+    fn batch_with_one_write(key: &str) -> Batch {
         Batch { routing_key: key.into(), steps: vec![Step::Take(key.into())] }
     }
 
@@ -234,7 +236,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_timed_out_write_blocks_its_shard_until_a_no_op_is_executed() {
         let (store, clerks) = (StoreWithNumberedClerks::default(), Arc::default());
-        let execute_write = |shard, key| execute(&store, &clerks, (shard, None), write_batch(key));
+        let execute_write =
+            |shard, key| execute(&store, &clerks, (shard, None), batch_with_one_write(key));
         assert_eq!(execute_write(0, "wait").await, Err(OUTCOME_UNKNOWN_ERROR.into()));
         assert_eq!(execute_write(0, "k").await, Err(NOT_EXECUTED_ERROR.into()));
         assert_eq!(execute_write(1, "k").await, Ok(1));
@@ -243,7 +246,7 @@ mod tests {
         let no_op = Batch::no_op("wait");
         assert_eq!(
             *store.executed.lock().expect("not poisoned"),
-            [(1, write_batch("k")), (0, no_op), (0, write_batch("k"))]
+            [(1, batch_with_one_write("k")), (0, no_op), (0, batch_with_one_write("k"))]
         );
     }
 
@@ -253,7 +256,7 @@ mod tests {
         let (store, clerks) = (StoreWithNumberedClerks::default(), Arc::default());
         let read = Batch { routing_key: "wait".into(), steps: vec![Step::Get("wait".into())] };
         assert_eq!(execute(&store, &clerks, (0, None), read).await, Err(NOT_EXECUTED_ERROR.into()));
-        assert_eq!(execute(&store, &clerks, (0, None), write_batch("k")).await, Ok(0));
+        assert_eq!(execute(&store, &clerks, (0, None), batch_with_one_write("k")).await, Ok(0));
     }
 
     /// Pipelined commands keep their order only if their clerks try this server first, so a clerk
@@ -267,7 +270,7 @@ mod tests {
                 &store,
                 &clerks,
                 (0, term.map(|term| (0, term, &retry_order))),
-                write_batch("k"),
+                batch_with_one_write("k"),
             )
         };
         // The term has ended by the time the reply arrives.

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 
 use crate::{
     Command, ErrorReply, Frame, GlobalCommand, ReplyFormat, Step,
-    encode::Version,
+    encode::ProtocolVersion,
     limits::{ARGUMENTS_MAX, COMMAND_BYTES_MAX, TRANSACTION_TOO_LARGE},
     text,
 };
@@ -16,7 +16,7 @@ pub(crate) const REDIS_VERSION: &str = "7.0.0";
 pub(crate) struct Client {
     id: i64,
     name: String,
-    pub(crate) version: Version,
+    pub(crate) version: ProtocolVersion,
     /// Whether the client has sent `QUIT`.
     pub(crate) has_quit: bool,
     /// Whether the client has sent `READONLY`, so that its reads are not redirected.
@@ -59,7 +59,7 @@ impl Client {
         Client {
             id,
             name: String::new(),
-            version: Version::Two,
+            version: ProtocolVersion::Two,
             has_quit: false,
             reads_anywhere: false,
             transaction: None,
@@ -67,7 +67,7 @@ impl Client {
     }
 
     /// Updates the connection's state for a command, and returns the work that remains.
-    pub(crate) fn handle(&mut self, parsed: Result<Command, ErrorReply>) -> CommandAction {
+    pub(crate) fn handle_command(&mut self, parsed: Result<Command, ErrorReply>) -> CommandAction {
         let task = match parsed {
             Ok(Command::Connection(name, args)) => self.handle_connection_command(name, &args),
             Ok(Command::Data(step, format)) => Ok(CommandAction::Data(step, format)),
@@ -102,7 +102,7 @@ impl Client {
     pub(crate) fn queue(&mut self, mut command: QueuedCommand) -> Frame {
         let transaction = self.transaction.get_or_insert_default();
         let (bytes, arguments) = match &mut command {
-            QueuedCommand::Data(step, _) => (step.argument_bytes(), step.keys().len()),
+            QueuedCommand::Data(step, _) => (step.argument_bytes(), step.keys_mut().len()),
             QueuedCommand::Immediate(answer) => (answer.size(), 1),
         };
         transaction.bytes += bytes;
@@ -184,8 +184,8 @@ impl Client {
         let mut rest = args;
         if let [number, options @ ..] = rest {
             version = match number.as_str() {
-                "2" => Version::Two,
-                "3" => Version::Three,
+                "2" => ProtocolVersion::Two,
+                "3" => ProtocolVersion::Three,
                 other if text::number(other.as_bytes()).is_none() => {
                     return Err("ERR Protocol version is not an integer or out of range".into());
                 }
@@ -211,7 +211,7 @@ impl Client {
         Ok(Frame::map([
             ("server", Frame::bulk("redis")),
             ("version", Frame::bulk(REDIS_VERSION)),
-            ("proto", Frame::Integer(if version == Version::Three { 3 } else { 2 })),
+            ("proto", Frame::Integer(if version == ProtocolVersion::Three { 3 } else { 2 })),
             ("id", Frame::Integer(self.id)),
             ("mode", Frame::bulk("cluster")),
             ("role", Frame::bulk("master")),
@@ -233,14 +233,14 @@ mod tests {
     use super::*;
     use crate::parse;
 
-    fn send(client: &mut Client, line: &str) -> CommandAction {
+    fn handle_command_line(client: &mut Client, line: &str) -> CommandAction {
         let args: Vec<bytes::Bytes> = line.split(' ').map(|arg| arg.to_owned().into()).collect();
-        client.handle(parse(&args))
+        client.handle_command(parse(&args))
     }
 
     #[track_caller]
     fn assert_reply(client: &mut Client, line: &str, expected: &str) {
-        let CommandAction::Reply(answer) = send(client, line) else {
+        let CommandAction::Reply(answer) = handle_command_line(client, line) else {
             panic!("{line} has no immediate reply")
         };
         assert!(format!("{answer:?}").contains(expected), "{line}: {answer:?}");
@@ -260,7 +260,7 @@ mod tests {
         assert_reply(client, "PING", "QUEUED");
         assert_reply(client, "MULTI", "can not be nested");
         assert!(
-            matches!(send(client, "EXEC"), CommandAction::Transaction(commands) if commands.len() == 1)
+            matches!(handle_command_line(client, "EXEC"), CommandAction::Transaction(commands) if commands.len() == 1)
         );
         assert_reply(client, "MULTI", "OK");
         assert_reply(client, "DISCARD", "OK");
@@ -289,11 +289,11 @@ mod tests {
         assert_reply(client, "HELLO 3 AUTH me secret", "no passwords");
         assert_reply(client, "CLIENT GETNAME", "Null");
         assert_reply(client, "CLIENT SETNAME é", "cannot contain");
-        assert_eq!(client.version, Version::Two);
+        assert_eq!(client.version, ProtocolVersion::Two);
         assert_reply(client, "HELLO 3 SETNAME me", "Bulk(\"proto\"), Integer(3)");
         assert_reply(client, "CLIENT GETNAME", "me");
         assert_reply(client, "HELLO", "Bulk(\"proto\"), Integer(3)");
-        assert_eq!(client.version, Version::Three);
+        assert_eq!(client.version, ProtocolVersion::Three);
         assert_reply(client, "CLIENT SETNAME you", "OK");
         assert_reply(client, "HELLO 2", "Bulk(\"proto\"), Integer(2)");
         assert_reply(client, "CLIENT GETNAME", "you");

@@ -188,7 +188,7 @@ mod tests {
         assert_eq!(split_address("kv-0.example:6379"), Some(("kv-0.example".into(), 6379)));
     }
 
-    fn server(name: &str, role: &str) -> NodeStatus {
+    fn server_status(name: &str, role: &str) -> NodeStatus {
         NodeStatus::for_test(name, role, "10.0.0.7:6379")
     }
 
@@ -197,7 +197,7 @@ mod tests {
     fn a_group_without_a_leader_is_reported_as_failed() {
         let groups =
             [(0..=9999, "leader"), (10000..=SLOTS - 1, "follower")].map(|(slots, role)| {
-                let servers = vec![server("a", role), server("b", "down")];
+                let servers = vec![server_status("a", role), server_status("b", "down")];
                 Group { slots: vec![slots], servers }
             });
         let Frame::Bulk(answer) = cluster_info_reply(&groups) else {
@@ -219,7 +219,7 @@ mod tests {
     #[test]
     fn cluster_nodes_assigns_slots_only_to_the_leader() {
         let group = |servers: [(&str, &str); 3]| {
-            let servers = servers.map(|(name, role)| server(name, role)).into();
+            let servers = servers.map(|(name, role)| server_status(name, role)).into();
             Group { slots: vec![0..=99], servers }
         };
         // During an election, the previous leader is reported as the master.

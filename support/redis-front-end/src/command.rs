@@ -77,9 +77,9 @@ pub fn parse(args: &[Bytes]) -> Result<Command, ErrorReply> {
         return Err("ERR empty command".into());
     };
     let name = text::from_bytes(name).to_ascii_lowercase();
-    let spec = command_table::find(&name).ok_or_else(|| unknown_command(&name))?;
+    let spec = command_table::find(&name).ok_or_else(|| unknown_command_error(&name))?;
     if !spec.accepts_argument_count(args.len()) {
-        return Err(wrong_arity(&name));
+        return Err(wrong_argument_count_error(&name));
     }
     let text = |arg: &Bytes| text::from_bytes(arg);
     match (spec.name, arguments) {
@@ -117,11 +117,11 @@ pub fn parse(args: &[Bytes]) -> Result<Command, ErrorReply> {
     }
 }
 
-fn wrong_arity(name: &str) -> ErrorReply {
+fn wrong_argument_count_error(name: &str) -> ErrorReply {
     ErrorReply(format!("ERR wrong number of arguments for '{name}' command"))
 }
 
-fn unknown_command(name: &str) -> ErrorReply {
+fn unknown_command_error(name: &str) -> ErrorReply {
     let reason = match name {
         "watch" => "use SET with NX, XX or GET, or INCR",
         "expire" | "pexpire" | "expireat" | "pexpireat" | "setex" | "psetex" | "getex" => {
@@ -150,7 +150,9 @@ fn parse_data_command(name: &str, arguments: &[Bytes]) -> Result<(Step, ReplyFor
             ));
         }
         ("mset", _) => {
-            let (pairs, []) = arguments.as_chunks() else { return Err(wrong_arity(name)) };
+            let (pairs, []) = arguments.as_chunks() else {
+                return Err(wrong_argument_count_error(name));
+            };
             step_for_set_command(
                 pairs.iter().map(|[key, value]| (text(key), text(value))).collect(),
                 Condition::Always,
@@ -175,7 +177,7 @@ fn parse_data_command(name: &str, arguments: &[Bytes]) -> Result<(Step, ReplyFor
         ("persist", _) => return Ok((Step::Count(all()), ReplyFormat::Zero)),
         ("ttl" | "pttl", _) => return Ok((Step::Count(all()), ReplyFormat::TimeToLive)),
         ("type", _) => return Ok((Step::Count(all()), ReplyFormat::TypeName)),
-        _ => return Err(wrong_arity(name)),
+        _ => return Err(wrong_argument_count_error(name)),
     };
     Ok((step, ReplyFormat::Unchanged))
 }

@@ -147,6 +147,7 @@ impl CommandSpec {
         Frame::Array(name.into_iter().chain(key_positions).chain(rest).collect())
     }
 
+    /// Returns this command's name and its entry in the reply to `COMMAND DOCS`.
     fn documentation(&self) -> (Frame, Frame) {
         let fields = [("summary", self.summary), ("since", "1.0.0"), ("group", self.group)];
         (Frame::bulk(self.name), Frame::map(fields.map(|(name, value)| (name, Frame::bulk(value)))))
@@ -206,7 +207,8 @@ fn getkeys_reply(spec: Option<&CommandSpec>, args: &[Bytes]) -> Result<Frame, Er
 mod tests {
     use super::*;
 
-    fn command(line: &str) -> Result<Frame, ErrorReply> {
+    /// Answers a `COMMAND` query whose arguments are the words of `line`.
+    fn answer_query_line(line: &str) -> Result<Frame, ErrorReply> {
         answer_command_query(
             &line
                 .split_whitespace()
@@ -219,11 +221,14 @@ mod tests {
     fn getkeys_finds_the_keys_among_the_arguments() {
         let keys =
             |keys: &[&str]| Ok(Frame::Array(keys.iter().map(|key| Frame::bulk(*key)).collect()));
-        assert_eq!(command("getkeys SET k v NX"), keys(&["k"]));
-        assert_eq!(command("getkeys mset a 1 b 2"), keys(&["a", "b"]));
-        assert_eq!(command("getkeys del a b c"), keys(&["a", "b", "c"]));
-        assert!(command("getkeys ping").is_err_and(|args| args.0.contains("no key arguments")));
-        assert!(command("getkeys").is_err());
+        assert_eq!(answer_query_line("getkeys SET k v NX"), keys(&["k"]));
+        assert_eq!(answer_query_line("getkeys mset a 1 b 2"), keys(&["a", "b"]));
+        assert_eq!(answer_query_line("getkeys del a b c"), keys(&["a", "b", "c"]));
+        assert!(
+            answer_query_line("getkeys ping")
+                .is_err_and(|args| args.0.contains("no key arguments"))
+        );
+        assert!(answer_query_line("getkeys").is_err());
     }
 
     /// A write that counted as a read would bypass the log, and never reach the other servers.

@@ -19,7 +19,7 @@ use crate::{
     Frame, Store, block_if_large,
     client::Client,
     dispatcher::{CommandFuture, Dispatcher, LocalOrderingKey, PostponedCommand, Reply},
-    encode::{self, Version},
+    encode::{self, ProtocolVersion},
     reader::CommandReader,
     retry_order::RetryOrder,
 };
@@ -38,7 +38,7 @@ struct Pipeline<'a, S: Store, W> {
     dispatcher: &'a Dispatcher<S>,
     writer: WriteHalf<W>,
     output: BytesMut,
-    replies: Vec<(ReplyInProgress<'a>, Version, Option<PostponedCommand<'a>>)>,
+    replies: Vec<(ReplyInProgress<'a>, ProtocolVersion, Option<PostponedCommand<'a>>)>,
     retry_order: &'a RetryOrder,
     /// The slots that have commands in flight, and how those commands are ordered.
     slots: HashMap<u16, LocalOrderingKey>,
@@ -104,7 +104,7 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
         &mut self,
         reader: &mut CommandReader<ReadHalf<W>>,
         slots: Vec<(u16, LocalOrderingKey)>,
-        (reply, version): (Reply<'a>, Version),
+        (reply, version): (Reply<'a>, ProtocolVersion),
     ) -> io::Result<()> {
         // Two writes to one slot keep their order if this server appends both to its own log. If
         // they are forwarded, or if one of them is a read, one could overtake the other.

@@ -21,7 +21,7 @@ use crate::{
     clerk_pool::{ClerkPool, NOT_EXECUTED_ERROR},
     client::{Client, CommandAction, QueuedCommand},
     cluster,
-    limits::LARGE_BYTES,
+    limits::LARGE_DATA_THRESHOLD_BYTES,
     parse,
     retry_order::RetryOrder,
 };
@@ -112,7 +112,7 @@ impl<S: Store> Dispatcher<S> {
         since: Instant,
         is_pipelined: bool,
     ) -> (Vec<(u16, LocalOrderingKey)>, Reply<'a>) {
-        let task = client.handle(parse(args));
+        let task = client.handle_command(parse(args));
         let arrival = (since, client.reads_anywhere);
         match task {
             CommandAction::Reply(answer) => (Vec::new(), Reply::Ready(answer)),
@@ -175,7 +175,7 @@ impl<S: Store> Dispatcher<S> {
         to_reply: impl FnOnce(vec::IntoIter<Frame>) -> Frame + Clone + Send + 'a,
     ) -> (Vec<(u16, LocalOrderingKey)>, Reply<'a>) {
         let is_read = steps.iter().all(Step::is_read);
-        if !is_pipelined || !is_read && steps.iter().all(|step| step.values_returned() == 0) {
+        if !is_pipelined || !is_read && steps.iter().all(|step| step.returned_value_count() == 0) {
             return self.begin_steps(steps, arrival, retry_order, false, to_reply);
         }
         let (mut slots, first) =
@@ -214,7 +214,7 @@ impl<S: Store> Dispatcher<S> {
             return (Vec::new(), Reply::Ready(to_reply(Vec::new().into_iter())));
         }
         let is_read = steps.iter().all(Step::is_read);
-        let new_bytes = steps.iter().map(Step::new_bytes).sum();
+        let new_bytes = steps.iter().map(Step::added_bytes_max).sum();
         let deadline = match arrival {
             (since, _) if is_read => self.read_deadline(since),
             (since, _) => {
@@ -232,19 +232,20 @@ impl<S: Store> Dispatcher<S> {
             Err(error_reply) => return (Vec::new(), error_reply),
         };
         let slot = slots[0];
-        for key in steps.iter_mut().flat_map(Step::keys) {
+        for key in steps.iter_mut().flat_map(Step::keys_mut) {
             *key = self.store.stored_key(mem::take(key), slot);
         }
         let routing_key = steps
             .iter_mut()
-            .flat_map(Step::keys)
+            .flat_map(Step::keys_mut)
             .next()
             .map_or_else(String::new, |key| key.clone());
         if is_pipelined || !is_read {
             steps.insert(0, Step::Limits { is_pipelined });
         }
         let batch = Batch { routing_key, steps };
-        let appends_on_first_poll = S::TRIES_LOCAL_FIRST && !seems_full && new_bytes < LARGE_BYTES;
+        let appends_on_first_poll =
+            S::TRIES_LOCAL_FIRST && !seems_full && new_bytes < LARGE_DATA_THRESHOLD_BYTES;
         let local_order = leader_term.filter(|_| appends_on_first_poll).map(|term| (term, is_read));
         let reply = Reply::Pending(Box::pin(async move {
             if seems_full {
@@ -281,7 +282,7 @@ impl<S: Store> Dispatcher<S> {
         (since, reads_anywhere): (Instant, bool),
     ) -> Result<Route, Reply<'_>> {
         let slots: Vec<u16> =
-            steps.iter_mut().flat_map(Step::keys).map(|key| cluster::slot(key)).collect();
+            steps.iter_mut().flat_map(Step::keys_mut).map(|key| cluster::slot(key)).collect();
         let first = slots[0];
         if S::IS_SHARDED && slots.iter().any(|slot| *slot != first) {
             let message = "CROSSSLOT Keys in request don't hash to the same slot";

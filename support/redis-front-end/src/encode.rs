@@ -8,7 +8,7 @@ use crate::{Frame, text};
 
 /// The protocol version that a client has chosen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Version {
+pub(crate) enum ProtocolVersion {
     #[default]
     Two,
     /// RESP 3 has its own types for null and for maps.
@@ -16,7 +16,7 @@ pub(crate) enum Version {
 }
 
 /// Appends an encoded reply to `out`.
-pub(crate) fn write(frame: &Frame, version: Version, out: &mut BytesMut) {
+pub(crate) fn write(frame: &Frame, version: ProtocolVersion, out: &mut BytesMut) {
     let mut line = |kind: char, rest: &dyn Display| {
         write!(out, "{kind}{rest}\r\n").expect("writing to memory cannot fail");
     };
@@ -24,7 +24,7 @@ pub(crate) fn write(frame: &Frame, version: Version, out: &mut BytesMut) {
         Frame::Simple(word) => line('+', word),
         Frame::Error(text) => line('-', &text.replace(['\r', '\n'], " ")),
         Frame::Integer(number) => line(':', number),
-        Frame::Null if version == Version::Three => line('_', &""),
+        Frame::Null if version == ProtocolVersion::Three => line('_', &""),
         Frame::Null => line('$', &-1),
         Frame::Bulk(text) => {
             let bytes = text::to_bytes(text);
@@ -37,7 +37,7 @@ pub(crate) fn write(frame: &Frame, version: Version, out: &mut BytesMut) {
             frames.iter().for_each(|part| write(part, version, out));
         }
         Frame::Map(fields) => {
-            let (kind, count) = if version == Version::Three { ('%', 1) } else { ('*', 2) };
+            let (kind, count) = if version == ProtocolVersion::Three { ('%', 1) } else { ('*', 2) };
             line(kind, &(fields.len() * count));
             fields
                 .iter()
@@ -55,7 +55,7 @@ mod tests {
     #[test]
     fn an_error_is_one_line() {
         let mut out = BytesMut::new();
-        write(&Frame::Error("ERR no \r\n+OK".into()), Version::Two, &mut out);
+        write(&Frame::Error("ERR no \r\n+OK".into()), ProtocolVersion::Two, &mut out);
         assert_eq!(&out[..], b"-ERR no   +OK\r\n");
     }
 
@@ -64,8 +64,8 @@ mod tests {
         let sample =
             Frame::map([("ü", Frame::Null), ("n", Frame::Array(vec![Frame::Integer(-1)]))]);
         for (version, expected) in [
-            (Version::Two, "*4\r\n$1\r\n\u{fc}\r\n$-1\r\n$1\r\nn\r\n*1\r\n:-1\r\n"),
-            (Version::Three, "%2\r\n$1\r\n\u{fc}\r\n_\r\n$1\r\nn\r\n*1\r\n:-1\r\n"),
+            (ProtocolVersion::Two, "*4\r\n$1\r\n\u{fc}\r\n$-1\r\n$1\r\nn\r\n*1\r\n:-1\r\n"),
+            (ProtocolVersion::Three, "%2\r\n$1\r\n\u{fc}\r\n_\r\n$1\r\nn\r\n*1\r\n:-1\r\n"),
         ] {
             let mut out = BytesMut::new();
             write(&sample, version, &mut out);

@@ -4,7 +4,7 @@
 use std::fmt::{self, Write};
 
 /// The text that marks the result of a postponed batch. See `Frame::postponed`.
-const POSTPONED: &str = "POSTPONED";
+const POSTPONED_MARKER: &str = "POSTPONED";
 
 /// A reply, or a part of one. Its strings hold bytes as described in [`text`](crate::text).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,11 +33,11 @@ impl Frame {
     /// in its `Step::Limits`. The command is tried again after the earlier replies have been sent,
     /// so this result never reaches a client.
     pub fn postponed() -> Frame {
-        Frame::Error(POSTPONED.into())
+        Frame::Error(POSTPONED_MARKER.into())
     }
 
     pub(crate) fn is_postponed(&self) -> bool {
-        matches!(self, Frame::Error(text) if text == POSTPONED)
+        matches!(self, Frame::Error(text) if text == POSTPONED_MARKER)
     }
 
     /// Creates a bulk string.

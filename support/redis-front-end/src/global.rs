@@ -105,6 +105,7 @@ impl<S: Store> Dispatcher<S> {
         .await
     }
 
+    /// Executes a read-only step on one shard, and returns its result.
     async fn read_shard(
         &self,
         (shard, routing_key): (usize, String),

@@ -58,7 +58,7 @@ pub const TOO_MANY_CLIENTS: &str = "-ERR max number of clients reached\r\n";
 /// Calls `work`, which processes `bytes` bytes. If that is enough data to keep the thread busy for
 /// a while, the runtime first moves this thread's other tasks to another thread.
 pub fn block_if_large<T>(bytes: usize, work: impl FnOnce() -> T) -> T {
-    if bytes < limits::LARGE_BYTES
+    if bytes < limits::LARGE_DATA_THRESHOLD_BYTES
         || Handle::current().runtime_flavor() != RuntimeFlavor::MultiThread
     {
         return work();

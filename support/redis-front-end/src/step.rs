@@ -96,8 +96,8 @@ impl Step {
         }
     }
 
-    /// Returns the keys that the step accesses.
-    pub(crate) fn keys(&mut self) -> Vec<&mut String> {
+    /// Returns mutable references to the keys that the step accesses.
+    pub(crate) fn keys_mut(&mut self) -> Vec<&mut String> {
         match self {
             Step::Get(key) | Step::Append(key, _) | Step::Add(key, _) => vec![key],
             Step::Take(key) | Step::Part(key, ..) | Step::Length(key) => vec![key],
@@ -112,7 +112,7 @@ impl Step {
     }
 
     /// Returns how many bytes of keys and values the step can add to the store.
-    pub fn new_bytes(&self) -> usize {
+    pub fn added_bytes_max(&self) -> usize {
         match self {
             Step::Set { pairs, .. } => {
                 pairs.iter().map(|(key, value)| key.len() + value.len()).sum()
@@ -131,11 +131,11 @@ impl Step {
             Step::Append(_, value) => bytes(value),
             _ => 0,
         };
-        values + self.keys().into_iter().map(|key| bytes(key)).sum::<usize>()
+        values + self.keys_mut().into_iter().map(|key| bytes(key)).sum::<usize>()
     }
 
     /// Returns how many stored values the step's result contains.
-    pub fn values_returned(&self) -> usize {
+    pub fn returned_value_count(&self) -> usize {
         match self {
             Step::Get(_) | Step::Take(_) | Step::Part(..) | Step::Set { give_old: true, .. } => 1,
             Step::GetAll(keys) => keys.len(),

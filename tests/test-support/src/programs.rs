@@ -11,13 +11,13 @@ use runner::{build, suites};
 use xtask::cargo;
 
 /// Builds all programs, and returns the folder in which cargo has put them.
-pub fn programs_folder() -> &'static Path {
+pub fn build_programs_once() -> &'static Path {
     static FOLDER: OnceLock<PathBuf> = OnceLock::new();
     FOLDER.get_or_init(build_all_programs)
 }
 
 fn build_all_programs() -> PathBuf {
-    let programs = build::programs_needed_by_suites(suites::all_crates().chain([
+    let programs = build::programs_needed_by_suites(suites::all_suite_crates().chain([
         "own-suite",
         "lab",
         "lab-watch",
@@ -29,7 +29,9 @@ fn build_all_programs() -> PathBuf {
         "lab-hand-in",
     ]));
     let mut command = cargo::command();
-    command.args(build::cargo_build_arguments(&programs)).args(["--quiet", cargo::JSON_MESSAGES]);
+    command
+        .args(build::cargo_build_arguments(&programs))
+        .args(["--quiet", cargo::JSON_MESSAGES_FLAG]);
     // The test's working directory may be outside the workspace.
     command.current_dir(env!("CARGO_MANIFEST_DIR"));
     let output = command.stderr(Stdio::inherit()).output().expect("cargo can be started");
@@ -40,10 +42,10 @@ fn build_all_programs() -> PathBuf {
 
 /// Returns the path of `lab`.
 pub fn lab_program_path() -> PathBuf {
-    programs_folder().join("lab")
+    build_programs_once().join("lab")
 }
 
 /// Returns the tests of all suites, in the course's order.
 pub fn all_test_cases() -> Vec<TestCase> {
-    suites::tests_in_suites(&suites::load_from_folder(programs_folder()))
+    suites::tests_in_suites(&suites::load_from_folder(build_programs_once()))
 }

@@ -122,12 +122,12 @@ impl BrowserPage {
 
     /// Sends a command and waits for its result.
     fn call_devtools(&mut self, method: &str, parameters: Value) -> Value {
-        self.send(method, parameters);
+        self.send_devtools_command(method, parameters);
         self.wait_for_result(method)
     }
 
-    /// Sends a command.
-    fn send(&mut self, method: &str, parameters: Value) {
+    /// Sends a DevTools command to the browser, without waiting for its result.
+    fn send_devtools_command(&mut self, method: &str, parameters: Value) {
         self.last += 1;
         let mut call = json!({ "id": self.last, "method": method, "params": parameters });
         if let Some(session) = &self.session {
@@ -157,15 +157,15 @@ impl BrowserPage {
         self.call_devtools("Emulation.setEmulatedMedia", json!({ "features": features }));
     }
 
-    /// Emulates a missing network, and a CPU that is `slower` times slower.
-    pub fn throttle(&mut self, is_offline: bool, slower: u32) {
+    /// Emulates a CPU that is `slower` times slower, and a missing network if `is_offline` is true.
+    pub fn emulate_network_and_cpu(&mut self, is_offline: bool, slower: u32) {
         let none = json!({ "offline": is_offline, "latency": 0, "downloadThroughput": -1, "uploadThroughput": -1 });
         self.call_devtools("Network.emulateNetworkConditions", none);
         self.call_devtools("Emulation.setCPUThrottlingRate", json!({ "rate": slower }));
     }
 
     /// Presses a key, given by its JavaScript name, such as `Tab`, `Enter` or `u`.
-    pub fn press(&mut self, key: &str) {
+    pub fn press_key(&mut self, key: &str) {
         let text = match key {
             "Enter" => "\r",
             _ if key.chars().count() == 1 => key,
@@ -186,7 +186,7 @@ impl BrowserPage {
 
     /// Types a text.
     pub fn type_text(&mut self, text: &str) {
-        text.chars().for_each(|key| self.press(&key.to_string()));
+        text.chars().for_each(|key| self.press_key(&key.to_string()));
     }
 
     /// Drags the mouse from one position in the window to another.
@@ -209,7 +209,7 @@ impl BrowserPage {
         let steps = [("Start", points(0)), ("Move", points(1)), ("End", json!([]))];
         for (step, points) in steps {
             let how = json!({ "type": format!("touch{step}"), "touchPoints": points });
-            self.send("Input.dispatchTouchEvent", how);
+            self.send_devtools_command("Input.dispatchTouchEvent", how);
         }
         // Do not wait between the steps of a tap, or a busy machine would turn it into a long
         // press.

@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 use linearizability::{Budget, Caption, Model, Operation, Report, Verdict, check, write_html};
 use runner::{
     exit::{FAILED, HARNESS_FAULT, PASSED},
-    output::line,
+    output::print_line,
 };
 
 use super::{
@@ -70,19 +70,19 @@ fn print_verdict<W: Translator>(
     let size = format!("{} operations on {} keys", history.len(), report.parts.len());
     let code = match report.verdict {
         Verdict::Ok => {
-            line(&format!("linearizable: {size}"))?;
+            print_line(&format!("linearizable: {size}"))?;
             PASSED
         }
         Verdict::Illegal => {
-            line(&format!("not linearizable: {size}"))?;
+            print_line(&format!("not linearizable: {size}"))?;
             for text in explain_violation::<W>(model, history, lines, report) {
-                line(&text)?;
+                print_line(&text)?;
             }
             FAILED
         }
         Verdict::Unknown => {
             let limit = report.stopped_by.map_or_else(String::new, |limit| format!(": {limit}"));
-            line(&format!("undecided: {size}{limit}"))?;
+            print_line(&format!("undecided: {size}{limit}"))?;
             HARNESS_FAULT
         }
     };
@@ -90,7 +90,7 @@ fn print_verdict<W: Translator>(
         let caption = Caption::titled(&args.history.display().to_string());
         let history: Vec<_> = history.iter().cloned().zip(notes).map(with_note).collect();
         write_html(page, &ModelWithNotes(model), &history, report, &[], &caption)?;
-        line(&format!("page: {}", page.display()))?;
+        print_line(&format!("page: {}", page.display()))?;
     }
     Ok(code)
 }

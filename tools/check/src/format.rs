@@ -35,7 +35,7 @@ pub(crate) fn detect(text: &str) -> Result<Format> {
         return Ok(Format::JepsenEdn);
     }
     if !first.starts_with('{') {
-        bail!("{}. {SUPPORTED_FORMATS_HINT}", describe_unsupported(text));
+        bail!("{}. {SUPPORTED_FORMATS_HINT}", describe_unsupported_format(text));
     }
     match (is_json_event(first), element) {
         (Some(true), _) | (None, Some(_)) => Ok(Format::JepsenJson),
@@ -83,7 +83,8 @@ pub(crate) fn describe_unreadable(path: &Path, error: &io::Error) -> String {
     error.to_string()
 }
 
-fn describe_unsupported(text: &str) -> String {
+/// Returns an error message that says which unsupported format `text` seems to have.
+fn describe_unsupported_format(text: &str) -> String {
     let mut lines = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
     if lines
         .clone()

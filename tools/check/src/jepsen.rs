@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use anyhow::{Context, Result, anyhow, bail};
-use runner::output::note;
+use runner::output::print_note;
 use serde_json::value::RawValue;
 
 use super::{
@@ -39,7 +39,7 @@ pub(crate) fn read(text: &str, format: Format, options: Options) -> Result<Vec<H
     } else {
         for_each_json_value(text, add)?;
     }
-    history.finish()
+    history.into_history_lines()
 }
 
 /// Calls `each` with the line number and the value of every event in `text`, which is a sequence
@@ -78,13 +78,14 @@ impl Event {
         self.0.remove(name)
     }
 
-    fn require(&mut self, name: &str) -> Result<Json> {
+    /// Removes and returns the field `name`, or fails if it is missing.
+    fn take_required_field(&mut self, name: &str) -> Result<Json> {
         self.take(name).ok_or_else(|| anyhow!("missing field `{name}`"))
     }
 
     /// Removes the required field `name`, and returns its value as a lower-case keyword.
     fn take_keyword(&mut self, name: &str) -> Result<String> {
-        Ok(normalize_keyword(&self.require(name)?.into_unquoted_string()))
+        Ok(normalize_keyword(&self.take_required_field(name)?.into_unquoted_string()))
     }
 }
 
@@ -94,7 +95,7 @@ fn normalize_keyword(keyword: &str) -> String {
 }
 
 /// An operation as Jepsen recorded it. Its values may still be pairs `[key value]`.
-struct Call {
+struct RecordedOperation {
     /// The operation, with the value of its invocation.
     line: HistoryLine,
     /// The value of the completion event, if that event has the type `ok`.
@@ -104,7 +105,7 @@ struct Call {
 /// Pairs invocations with their completions.
 struct HistoryBuilder {
     options: Options,
-    calls: Vec<Call>,
+    calls: Vec<RecordedOperation>,
     /// For each process that awaits a completion, the index of its call.
     running: HashMap<usize, usize>,
     events: u64,
@@ -123,7 +124,7 @@ impl HistoryBuilder {
         let position = self.events;
         self.events += 1;
         let mut event = Event::new(event)?;
-        let (kind, process) = (event.take_keyword("type")?, event.require("process")?);
+        let (kind, process) = (event.take_keyword("type")?, event.take_required_field("process")?);
         let Some(process) = process.as_integer::<usize>() else {
             if kind == "info"
                 || normalize_keyword(&process.clone().into_unquoted_string()) == "nemesis"
@@ -134,7 +135,7 @@ impl HistoryBuilder {
         };
         self.check_order(event.take("index").and_then(|index| index.as_integer()))?;
         let outcome = match kind.as_str() {
-            "invoke" => return self.invoke(number, position, process, event),
+            "invoke" => return self.record_invocation(number, position, process, event),
             "ok" => Outcome::Done,
             "fail" => Outcome::NotDone { by_ok_field: false },
             "info" => Outcome::Unknown,
@@ -149,7 +150,7 @@ impl HistoryBuilder {
                 }
             };
         };
-        let Call { line, result } = &mut self.calls[index];
+        let RecordedOperation { line, result } = &mut self.calls[index];
         let op = event.take_keyword("f")?;
         if op != line.op {
             bail!(
@@ -183,7 +184,13 @@ impl HistoryBuilder {
     }
 
     /// Records the invocation of an operation. `number` is its line, and `call` is its time stamp.
-    fn invoke(&mut self, number: usize, call: u64, process: usize, mut event: Event) -> Result<()> {
+    fn record_invocation(
+        &mut self,
+        number: usize,
+        call: u64,
+        process: usize,
+        mut event: Event,
+    ) -> Result<()> {
         if let Some(earlier) = self.running.insert(process, self.calls.len()) {
             bail!(
                 "process {process} invokes an operation before it has completed the one in line {}",
@@ -213,27 +220,29 @@ impl HistoryBuilder {
             ret: None,
             extra_fields: Vec::new(),
         };
-        self.calls.push(Call { line, result: None });
+        self.calls.push(RecordedOperation { line, result: None });
         Ok(())
     }
 
-    fn finish(self) -> Result<Vec<HistoryLine>> {
+    /// Converts all operations to lines of our own format. If the options do not say whether the
+    /// values are pairs `[key value]`, this is detected first.
+    fn into_history_lines(self) -> Result<Vec<HistoryLine>> {
         if self.calls.is_empty() {
-            note("note: the history contains no client operations");
+            print_note("note: the history contains no client operations");
         }
         let independent = self.options.independent.unwrap_or_else(|| {
             let detected = !self.has_key_field
                 && !self.calls.is_empty()
-                && self.calls.iter().all(Call::has_key);
+                && self.calls.iter().all(RecordedOperation::has_key);
             if detected {
-                note(
+                print_note(
                     "note: the field `value` of each event is read as a pair [key value]; \
                      `--independent=false` turns this off",
                 );
             }
             detected
         });
-        let finish = |call: Call| {
+        let finish = |call: RecordedOperation| {
             let number = call.line.number;
             call.into_line(independent).with_context(|| format!("line {number}"))
         };
@@ -241,7 +250,7 @@ impl HistoryBuilder {
     }
 }
 
-impl Call {
+impl RecordedOperation {
     /// Returns whether the invocation has the shape `[key value]`, or `[key [old new]]` for a cas.
     fn has_key(&self) -> bool {
         let pair = self.line.value.as_ref().and_then(Json::as_pair);
@@ -251,14 +260,14 @@ impl Call {
     /// Converts the call to a line of our own format. If `independent` is set, the values are pairs
     /// `[key value]`, and the key is split off.
     fn into_line(self, independent: bool) -> Result<HistoryLine> {
-        let Call { mut line, mut result } = self;
+        let RecordedOperation { mut line, mut result } = self;
         let is_read = line.canonical_op_name() == "read";
         if independent {
-            let (key, argument) = split_key(line.value.take().unwrap_or(Json::Null))?;
+            let (key, argument) = split_key_value_pair(line.value.take().unwrap_or(Json::Null))?;
             // The value in a write's completion is ignored, unless the invocation has no value.
             result = match result
                 .filter(|_| is_read || argument == Json::Null)
-                .map(split_key)
+                .map(split_key_value_pair)
                 .transpose()?
             {
                 Some((other, _)) if other != key => {
@@ -276,7 +285,7 @@ impl Call {
     }
 }
 
-fn split_key(value: Json) -> Result<(Json, Json)> {
+fn split_key_value_pair(value: Json) -> Result<(Json, Json)> {
     match value.as_pair() {
         Some([key, value]) => Ok((key.clone(), value.clone())),
         None => Err(anyhow!("with independent keys, `value` must be [key value], not {value}")),

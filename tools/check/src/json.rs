@@ -153,7 +153,7 @@ impl fmt::Display for Number {
     /// Formats the number canonically. Two texts are equal if and only if the numbers are.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         /// A number that would need more zeros than this is written with an exponent.
-        const ZEROS_MAX: i64 = 30;
+        const ZEROS_WITHOUT_EXPONENT_MAX: i64 = 30;
         let Number { is_negative, digits, exponent } = self;
         if *is_negative {
             f.write_str("-")?;
@@ -161,12 +161,12 @@ impl fmt::Display for Number {
         let whole = digits.len() as i64 + exponent;
         match exponent {
             _ if digits.is_empty() => f.write_str("0"),
-            0..=ZEROS_MAX => write!(f, "{digits}{:0<1$}", "", *exponent as usize),
+            0..=ZEROS_WITHOUT_EXPONENT_MAX => write!(f, "{digits}{:0<1$}", "", *exponent as usize),
             _ if *exponent < 0 && whole > 0 => {
                 let (whole, fraction) = digits.split_at(whole as usize);
                 write!(f, "{whole}.{fraction}")
             }
-            _ if *exponent < 0 && whole > -ZEROS_MAX => {
+            _ if *exponent < 0 && whole > -ZEROS_WITHOUT_EXPONENT_MAX => {
                 write!(f, "0.{:0<1$}{digits}", "", -whole as usize)
             }
             _ => write!(f, "{digits}e{exponent}"),

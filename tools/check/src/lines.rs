@@ -183,7 +183,7 @@ fn parse_integer_field<T: TryFrom<i128>>(name: &str, value: &RawValue) -> Result
 mod tests {
     use super::*;
 
-    fn line(text: &str) -> Result<HistoryLine> {
+    fn parse_example_line(text: &str) -> Result<HistoryLine> {
         read_line(7, text)
     }
 
@@ -219,11 +219,12 @@ mod tests {
             (r#"{"type":"invoke","client":1,"op":"get","call":3,"return":5}"#, "share one line"),
             ("[]", "must be a JSON object"),
         ] {
-            let error = line(text).expect_err(text).to_string();
+            let error = parse_example_line(text).expect_err(text).to_string();
             assert!(error.contains(expected), "{text}: {error}");
         }
-        let fine = line(r#"{"client":1,"op":"get","call":3,"return":null,"node":"n1"}"#)
-            .expect("a fine line");
+        let fine =
+            parse_example_line(r#"{"client":1,"op":"get","call":3,"return":null,"node":"n1"}"#)
+                .expect("a fine line");
         let node = ("node".to_owned(), "\"n1\"".to_owned());
         assert_eq!((fine.number, fine.ret, &fine.extra_fields[..]), (7, None, &[node][..]));
     }
@@ -243,7 +244,8 @@ mod tests {
             (r#""return":null,"ok":false"#, Outcome::Unknown),
         ] {
             let line =
-                line(&format!(r#"{{"Client":1,"op":"Put","call":3,{fields}}}"#)).expect(fields);
+                parse_example_line(&format!(r#"{{"Client":1,"op":"Put","call":3,{fields}}}"#))
+                    .expect(fields);
             assert_eq!((line.outcome, line.op.as_str()), (outcome, "put"), "{fields}");
             assert_eq!(line.ret.is_none(), outcome == Outcome::Unknown, "{fields}");
         }

@@ -30,8 +30,8 @@ use std::{io, process::ExitCode};
 
 use anyhow::{Error, Result, anyhow, bail};
 use runner::{
-    exit::USAGE,
-    output::{note, report_io_error},
+    exit::USAGE_ERROR,
+    output::{print_note, report_io_error},
     replace::{HISTORY_PAGE_MARKER, check_may_overwrite},
 };
 
@@ -59,14 +59,14 @@ fn run(args: &CheckArgs) -> u8 {
     if let Some(error) =
         args.out.as_ref().and_then(|page| check_may_overwrite(page, HISTORY_PAGE_MARKER).err())
     {
-        note(&format!("error: {error}"));
-        return USAGE;
+        print_note(&format!("error: {error}"));
+        return USAGE_ERROR;
     }
     match check_file(args) {
         Ok(written) => written.unwrap_or_else(|error| report_io_error(&error)),
         Err(error) => {
-            note(&format!("error: {}: {error:#}", args.history.display()));
-            USAGE
+            print_note(&format!("error: {}: {error:#}", args.history.display()));
+            USAGE_ERROR
         }
     }
 }
@@ -114,7 +114,9 @@ fn check_operations(args: &CheckArgs, text: &str) -> CheckResult {
 
 /// Prints a note that `model` was chosen automatically, and returns the model.
 fn announce_chosen_model(model: ModelKind) -> ModelKind {
-    note(&format!("note: using `--model {model}`, chosen from the operations in the history"));
+    print_note(&format!(
+        "note: using `--model {model}`, chosen from the operations in the history"
+    ));
     model
 }
 

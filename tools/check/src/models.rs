@@ -171,7 +171,8 @@ impl Translator for RegisterTranslator {
     }
 }
 
-/// Registers with compare-and-set. Values, including `null`, are numbered in order of appearance.
+/// Translates lines for registers with compare-and-set. Values, including `null`, are numbered in
+/// order of appearance.
 pub(crate) struct CasTranslator {
     numbers: HashMap<String, i64>,
 }
@@ -292,10 +293,13 @@ impl Model for CasModel {
         Some(&input.key)
     }
 
+    /// Returns whether this operation with this answer never changes the register.
     fn only_reads(&self, input: &CasInput, output: &RegisterOutput) -> bool {
         RegisterModel.only_reads(&input.what, output)
     }
 
+    /// Returns whether this operation is legal in every state and always leads to the same state,
+    /// as an overwrite does.
     fn forgets(&self, input: &CasInput, output: &RegisterOutput) -> bool {
         RegisterModel.forgets(&input.what, output)
     }

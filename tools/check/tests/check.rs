@@ -5,8 +5,8 @@ use std::{fs, process::Output};
 use test_support::{LabRunner, text_in_each_encoding};
 
 /// Runs `lab check` on a file that contains `history`. Returns the exit code, the standard output,
-/// the standard error, and the `Lab` whose temporary folder holds the files.
-fn check(
+/// the standard error, and the `LabRunner` whose temporary folder holds the files.
+fn run_lab_check(
     history: impl AsRef<[u8]>,
     arguments: &[&str],
 ) -> (Option<i32>, String, String, LabRunner) {
@@ -43,7 +43,7 @@ fn a_linearizable_history_is_reported() {
 {"client":4,"op":"get","key":"k","value":null,"call":2,"return":null}
 {"client":4,"op":"get","key":"other","value":null,"call":2,"return":3}
 {"client":4,"op":"get","key":"k","value":"x","call":5,"return":7}"#;
-    let (code, printed, complaints, _) = check(initial_writes_followed_by(gets), &[]);
+    let (code, printed, complaints, _) = run_lab_check(initial_writes_followed_by(gets), &[]);
     assert_eq!((code, complaints.as_str()), (Some(0), ""), "{printed}");
     assert_contains_all(&printed, &["linearizable: 5 operations on 2 keys"]);
 }
@@ -71,7 +71,8 @@ fn versioned_puts_are_checked() {
         (r#""return":4"#, new, 2, "line 3: missing field `version`"),
         (r#""version":1,"result":"Fine","return":4"#, new, 2, "`result` must be OK"),
     ] {
-        let (code, stdout, stderr, _) = check(history(second_put, read), &["--model=versioned"]);
+        let (code, stdout, stderr, _) =
+            run_lab_check(history(second_put, read), &["--model=versioned"]);
         assert_eq!(code, Some(status), "{second_put}, {read}: {stdout}{stderr}");
         assert_contains_all(&(stdout + &stderr), &[message]);
     }
@@ -83,7 +84,8 @@ fn versioned_puts_are_checked() {
 fn a_wrong_answer_is_reported_and_shown_on_the_page() {
     let stale =
         r#"{"client":3,"op":"get","key":"k","value":"","call":9,"return":12,"trace":"a<b"}"#;
-    let (code, printed, _, lab) = check(initial_writes_followed_by(stale), &["--out", "page.html"]);
+    let (code, printed, _, lab) =
+        run_lab_check(initial_writes_followed_by(stale), &["--out", "page.html"]);
     assert_eq!(code, Some(1), "{printed}");
     assert_contains_all(
         &printed,
@@ -121,14 +123,14 @@ fn malformed_lines_are_reported_with_their_line_numbers() {
             ["line 3: ", "returned at 8, before"],
         ),
     ] {
-        let (code, printed, complaints, _) = check(initial_writes_followed_by(line), &[]);
+        let (code, printed, complaints, _) = run_lab_check(initial_writes_followed_by(line), &[]);
         assert_eq!((code, printed.as_str()), (Some(2), ""), "{line}: {complaints}");
         assert_contains_all(&complaints, &words);
     }
-    let (code, _, complaints, _) = check("", &["--model", "queue"]);
+    let (code, _, complaints, _) = run_lab_check("", &["--model", "queue"]);
     assert_eq!(code, Some(2));
     assert_contains_all(&complaints, &["queue", "kv, register, cas, bank"]);
-    let (code, _, complaints, _) = check("\n", &[]);
+    let (code, _, complaints, _) = run_lab_check("\n", &[]);
     assert_eq!(code, Some(2), "an empty file must not pass");
     assert_contains_all(&complaints, &["the history contains no operations"]);
     let absent = LabRunner::new().run(&["check", "absent.jsonl"]);
@@ -147,7 +149,7 @@ fn the_register_models_check_reads_writes_and_cas_operations() {
 {"client":1,"op":"write","value":{"n":5},"call":3,"return":4}
 {"client":1,"op":"read","value":{"n":5},"call":5,"return":6}"#;
     for model in ["register", "cas"] {
-        let (code, printed, complaints, _) = check(history, &["--model", model]);
+        let (code, printed, complaints, _) = run_lab_check(history, &["--model", model]);
         assert_eq!(code, Some(0), "{model}: {printed}{complaints}");
     }
     let cas = r#"{"client":1,"op":"write","value":1,"call":1,"return":2}
@@ -155,10 +157,10 @@ fn the_register_models_check_reads_writes_and_cas_operations() {
 {"client":1,"op":"cas","value":[1,2],"ok":true,"call":5,"return":6}
 {"client":2,"op":"cas","value":[2,9],"call":5,"return":null}
 {"client":1,"op":"read","value":2,"call":7,"return":8}"#;
-    let (code, printed, complaints, _) = check(cas, &["--model", "cas"]);
+    let (code, printed, complaints, _) = run_lab_check(cas, &["--model", "cas"]);
     assert_eq!(code, Some(0), "{printed}{complaints}");
     let stale = format!("{cas}\n{}", r#"{"client":1,"op":"read","value":1,"call":9,"return":10}"#);
-    let (code, printed, _, _) = check(&stale, &["--model", "cas"]);
+    let (code, printed, _, _) = run_lab_check(&stale, &["--model", "cas"]);
     assert_eq!(code, Some(1));
     assert_contains_all(
         &printed,
@@ -180,7 +182,8 @@ fn a_history_with_many_concurrent_operations_gets_a_verdict() {
         let others: Vec<_> =
             (1..=40).map(|n| format!(r#"{{"client":{n},"call":3,{}}}"#, operation(n))).collect();
         let history = [first, &others.join("\n"), read].join("\n");
-        let (code, printed, complaints, _) = check(history, &["--model", "cas", "--memory", "10"]);
+        let (code, printed, complaints, _) =
+            run_lab_check(history, &["--model", "cas", "--memory", "10"]);
         assert_eq!(code, Some(1), "{printed}{complaints}");
     }
 }
@@ -204,8 +207,9 @@ fn failed_writes_have_no_effect_and_unknown_writes_may_have_one() {
     ] {
         let write = format!(r#"{{"client":1,"op":"write","value":5,"call":1,{outcome}}}"#);
         for model in ["register", "cas"] {
-            let code =
-                |seen: &str| check(format!("{write}\n{}", read(seen, 3)), &["--model", model]).0;
+            let code = |seen: &str| {
+                run_lab_check(format!("{write}\n{}", read(seen, 3)), &["--model", model]).0
+            };
             assert_eq!(
                 (code("5"), code("null")),
                 (Some(code_if_seen), Some(code_if_not)),
@@ -213,7 +217,7 @@ fn failed_writes_have_no_effect_and_unknown_writes_may_have_one() {
             );
         }
     }
-    let (code, _, complaints, _) = check(
+    let (code, _, complaints, _) = run_lab_check(
         r#"{"client":1,"op":"read","value":5,"ok":false,"call":1,"return":2}"#,
         &["--model", "register"],
     );
@@ -239,7 +243,7 @@ fn numbers_are_compared_by_value() {
 {{"client":1,"op":"read","value":{read},"call":3,"return":4}}"#
         );
         for model in ["register", "cas"] {
-            let (found, printed, complaints, _) = check(&history, &["--model", model]);
+            let (found, printed, complaints, _) = run_lab_check(&history, &["--model", model]);
             assert_eq!(found, Some(code), "{model}: {written} and {read}: {printed}{complaints}");
         }
     }
@@ -254,13 +258,13 @@ fn the_file_encoding_does_not_change_the_verdict() {
     );
     let right = history.replace("\"y\"", "\"é\"");
     for (form, bytes) in text_in_each_encoding(&right) {
-        assert_eq!(check(bytes, &[]).0, Some(0), "{form}");
+        assert_eq!(run_lab_check(bytes, &[]).0, Some(0), "{form}");
     }
     for (form, bytes) in text_in_each_encoding(&history) {
-        assert_eq!(check(bytes, &[]).0, Some(1), "{form}");
+        assert_eq!(run_lab_check(bytes, &[]).0, Some(1), "{form}");
     }
     let latin = history.chars().map(|letter| letter as u8).collect::<Vec<_>>();
-    let (code, _, complaints, _) = check(latin, &[]);
+    let (code, _, complaints, _) = run_lab_check(latin, &[]);
     assert_eq!(code, Some(2));
     assert_contains_all(&complaints, &["line 3: byte 0xE9 is not UTF-8; save the file as UTF-8"]);
     let lab = LabRunner::new();
@@ -292,15 +296,15 @@ fn transfers_between_bank_accounts_are_checked() {
         (r#"{"a":85,"b":10}"#, 1),
         (r#"{"a":140,"b":-40}"#, 1),
     ] {
-        let (found, printed, complaints, _) = check(history(last), &["--model", "bank"]);
+        let (found, printed, complaints, _) = run_lab_check(history(last), &["--model", "bank"]);
         assert_eq!(found, Some(code), "{last}: {printed}{complaints}");
     }
-    let (_, printed, _, _) = check(history(r#"{"a":85,"b":10}"#), &["--model", "bank"]);
+    let (_, printed, _, _) = run_lab_check(history(r#"{"a":85,"b":10}"#), &["--model", "bank"]);
     assert_contains_all(
         &printed,
         &["line 4, client 2, called at 4, returned at 8: read() -> {a: 85, b: 10}"],
     );
-    let (code, _, complaints, _) = check(history("5"), &["--model", "bank"]);
+    let (code, _, complaints, _) = run_lab_check(history("5"), &["--model", "bank"]);
     assert_eq!(code, Some(2));
     assert_contains_all(
         &complaints,
@@ -319,7 +323,8 @@ fn an_undecided_history_reports_the_limit_that_was_reached() {
     lines.push(
         r#"{"client":50,"op":"read","value":"never written","call":200,"return":201}"#.to_owned(),
     );
-    let (code, printed, _, _) = check(lines.join("\n"), &["--model", "cas", "--memory", "1"]);
+    let (code, printed, _, _) =
+        run_lab_check(lines.join("\n"), &["--model", "cas", "--memory", "1"]);
     assert_eq!(code, Some(5), "{printed}");
     assert_contains_all(
         &printed,
@@ -335,6 +340,6 @@ fn the_help_contains_a_valid_example_line() {
     assert_contains_all(&text, &["--model", "--out", "Exit codes: 0 linearizable, 1 not"]);
     let example =
         text.lines().map(str::trim).find(|line| line.starts_with('{')).expect("an example");
-    let (code, printed, complaints, _) = check(example, &[]);
+    let (code, printed, complaints, _) = run_lab_check(example, &[]);
     assert_eq!(code, Some(0), "{printed}{complaints}");
 }

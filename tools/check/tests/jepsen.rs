@@ -4,9 +4,10 @@ use std::{fs, process::Command};
 
 use test_support::text_in_each_encoding;
 
-/// Checks `history`, and asserts the exit code and that the output contains all of `expected`.
+/// Runs `lab check` on `history`, and asserts the exit code and that the output contains all of
+/// `expected`.
 #[track_caller]
-fn check(history: impl AsRef<[u8]>, options: &[&str], code: i32, expected: &[&str]) {
+fn assert_check_result(history: impl AsRef<[u8]>, options: &[&str], code: i32, expected: &[&str]) {
     check_with_file_name("history", history, options, code, expected);
 }
 
@@ -42,12 +43,14 @@ fn expand_to_edn(events: &str) -> String {
     events.split('|').map(expand).collect()
 }
 
-const WRITE_7: &str = "0 invoke write 7 | 0 ok write 7";
+/// The two events of a successful write of the value 7 by process 0.
+const EVENTS_OF_WRITING_7: &str = "0 invoke write 7 | 0 ok write 7";
 
 #[test]
 fn every_layout_and_encoding_gives_the_same_verdict() {
     for (seen, code) in [(7, 0), (8, 1)] {
-        let edn = expand_to_edn(&format!("{WRITE_7} | 1 invoke read nil | 1 ok read {seen}"));
+        let edn =
+            expand_to_edn(&format!("{EVENTS_OF_WRITING_7} | 1 invoke read nil | 1 ok read {seen}"));
         let json = format!(
             r#"{{"type":"invoke","f":"write","value":7,"process":0,"time":10}}
 {{"type":"ok","f":"write","value":7,"process":0,"time":20}}
@@ -64,7 +67,12 @@ fn every_layout_and_encoding_gives_the_same_verdict() {
             json,
         ];
         for (_, bytes) in layouts.iter().flat_map(|layout| text_in_each_encoding(layout)) {
-            check(bytes, &[], code, &["linearizable: 2 operations", "using `--model register`"]);
+            assert_check_result(
+                bytes,
+                &[],
+                code,
+                &["linearizable: 2 operations", "using `--model register`"],
+            );
         }
     }
 }
@@ -73,9 +81,9 @@ fn every_layout_and_encoding_gives_the_same_verdict() {
 fn the_report_names_the_line_of_the_answer() {
     let history = format!(
         "; a comment\n\n{}",
-        expand_to_edn(&format!("{WRITE_7} | 3 invoke read nil | 3 ok read nil"))
+        expand_to_edn(&format!("{EVENTS_OF_WRITING_7} | 3 invoke read nil | 3 ok read nil"))
     );
-    check(
+    assert_check_result(
         history,
         &["--model", "cas", "--out", "page.html"],
         1,
@@ -84,7 +92,7 @@ fn the_report_names_the_line_of_the_answer() {
     let json = r#"[{"type":"invoke","f":"read","process":3},
 
         {"type":"ok","f":"read","value":1,"process":3}]"#;
-    check(json, &[], 1, &["line 3, client 3, called at 0, returned at 1"]);
+    assert_check_result(json, &[], 1, &["line 3, client 3, called at 0, returned at 1"]);
 }
 
 #[test]
@@ -96,7 +104,7 @@ fn failed_operations_have_no_effect_but_unfinished_operations_may_take_effect() 
         ("", 0, 0),
     ] {
         for (seen, code) in [("7", code_if_seen), ("nil", code_if_not)] {
-            check(
+            assert_check_result(
                 expand_to_edn(&format!(
                     "0 invoke write 7 {end} | 1 invoke read nil | 1 ok read {seen}"
                 )),
@@ -106,8 +114,10 @@ fn failed_operations_have_no_effect_but_unfinished_operations_may_take_effect() 
             );
         }
     }
-    check(
-        expand_to_edn(&format!("{WRITE_7} | 1 invoke read 3 | 1 fail read 3 | 1 invoke read 4")),
+    assert_check_result(
+        expand_to_edn(&format!(
+            "{EVENTS_OF_WRITING_7} | 1 invoke read 3 | 1 fail read 3 | 1 invoke read 4"
+        )),
         &[],
         0,
         &[],
@@ -116,8 +126,8 @@ fn failed_operations_have_no_effect_but_unfinished_operations_may_take_effect() 
 
 #[test]
 fn a_failed_cas_does_not_constrain_the_register_value() {
-    check(
-        expand_to_edn(&format!("{WRITE_7} | 1 invoke cas [7 8] | 1 fail cas [7 8]")),
+    assert_check_result(
+        expand_to_edn(&format!("{EVENTS_OF_WRITING_7} | 1 invoke cas [7 8] | 1 fail cas [7 8]")),
         &[],
         0,
         &["--model cas"],
@@ -128,8 +138,8 @@ fn a_failed_cas_does_not_constrain_the_register_value() {
 {{"client":2,"op":"cas","value":[7,8],{outcome},"error":"no leader","call":3,"return":4}}"#
         )
     };
-    check(ours(r#""type":"fail""#), &["--model", "cas"], 0, &[]);
-    check(
+    assert_check_result(ours(r#""type":"fail""#), &["--model", "cas"], 0, &[]);
+    assert_check_result(
         ours(r#""ok":false"#),
         &["--model", "cas"],
         1,
@@ -141,44 +151,54 @@ fn a_failed_cas_does_not_constrain_the_register_value() {
 fn nemesis_events_are_ignored() {
     let nemesis =
         r#":nemesis info start [:isolated {"n1" #{"n2" "n3"}}] | :nemesis invoke stop 1.5"#;
-    check(
+    assert_check_result(
         expand_to_edn(&format!("0 invoke write 7 | {nemesis} | 0 ok write 7")),
         &[],
         0,
         &["1 operations"],
     );
-    check(expand_to_edn(nemesis), &[], 0, &["no client operations"]);
+    assert_check_result(expand_to_edn(nemesis), &[], 0, &["no client operations"]);
 }
 
 #[test]
 fn registers_start_as_nil_or_with_the_initial_value() {
     let claim = "0 invoke cas [nil 1] | 0 ok cas [nil 1]";
-    check(
+    assert_check_result(
         expand_to_edn(&format!("{claim} | 0 invoke write nil | 0 ok write nil | {claim}")),
         &[],
         0,
         &[],
     );
-    check(expand_to_edn(&format!("{claim} | {claim}")), &[], 1, &[]);
+    assert_check_result(expand_to_edn(&format!("{claim} | {claim}")), &[], 1, &[]);
     let zero = expand_to_edn("0 invoke read nil | 0 ok read 0");
-    check(&zero, &[], 1, &["--initial"]);
-    check(&zero, &["--initial", "0"], 0, &[]);
-    check(expand_to_edn("0 invoke read nil | 0 ok read nil"), &["--initial", "0"], 1, &[]);
-    check(&zero, &["--initial", "zero"], 2, &["expected JSON"]);
+    assert_check_result(&zero, &[], 1, &["--initial"]);
+    assert_check_result(&zero, &["--initial", "0"], 0, &[]);
+    assert_check_result(
+        expand_to_edn("0 invoke read nil | 0 ok read nil"),
+        &["--initial", "0"],
+        1,
+        &[],
+    );
+    assert_check_result(&zero, &["--initial", "zero"], 2, &["expected JSON"]);
 }
 
 #[test]
 fn independent_keys_are_checked_separately() {
     let start = "0 invoke write [1 5] | 0 ok write [1 5] | 0 invoke cas [1 [5 6]] | 0 ok cas [1 [5 6]] \
                  | 1 invoke read [2 nil]";
-    check(
+    assert_check_result(
         expand_to_edn(&format!("{start} | 1 ok read [2 nil]")),
         &[],
         0,
         &["3 operations on 2 keys", "[key value]"],
     );
-    check(expand_to_edn(&format!("{start} | 1 ok read [2 6]")), &[], 1, &["read('2') -> 6"]);
-    check(
+    assert_check_result(
+        expand_to_edn(&format!("{start} | 1 ok read [2 6]")),
+        &[],
+        1,
+        &["read('2') -> 6"],
+    );
+    assert_check_result(
         expand_to_edn(&format!("{start} | 1 ok read [1 6]")),
         &[],
         2,
@@ -191,15 +211,15 @@ fn independent_keys_are_checked_separately() {
 #[test]
 fn a_pair_is_either_one_value_or_a_key_with_a_value() {
     let write = "0 invoke write [1 5] | 0 ok write [1 5]";
-    check(
+    assert_check_result(
         expand_to_edn(&format!("{write} | 0 invoke read nil | 0 ok read [1 5]")),
         &[],
         0,
         &["on 1 keys"],
     );
     let ambiguous = expand_to_edn(&format!("{write} | 0 invoke read [2 nil] | 0 ok read [2 nil]"));
-    check(&ambiguous, &[], 0, &["on 2 keys"]);
-    check(&ambiguous, &["--independent=false"], 1, &["on 1 keys"]);
+    assert_check_result(&ambiguous, &[], 0, &["on 2 keys"]);
+    assert_check_result(&ambiguous, &["--independent=false"], 1, &["on 1 keys"]);
 }
 
 #[test]
@@ -209,7 +229,7 @@ fn keys_are_read_from_the_key_field_of_each_event() {
         let history = expand_to_edn(&format!(
             r#"{writes} | 1 invoke get nil :key "{key}" | 1 ok get "{seen}""#
         ));
-        check(history, &[], code, &["--model kv"]);
+        assert_check_result(history, &[], code, &["--model kv"]);
     }
 }
 
@@ -220,22 +240,27 @@ fn a_history_with_transfers_selects_the_bank_model() {
     let read = |balances: &str| format!("1 invoke read nil | 1 ok read {balances}");
     for (balances, code) in [("{0 7N, 1 3.0M}", 0), ("{0 7, 1 0}", 1)] {
         let history = format!("{transfer} | {}", read(balances));
-        check(
+        assert_check_result(
             expand_to_edn(&format!("{} | {history}", read("{0 10, 1 0}"))),
             &[],
             code,
             &["--model bank"],
         );
-        check(expand_to_edn(&history), &["--initial", r#"{"0":10}"#], code, &[]);
+        assert_check_result(expand_to_edn(&history), &["--initial", r#"{"0":10}"#], code, &[]);
     }
 }
 
 #[test]
 fn a_model_that_fits_is_chosen_or_suggested() {
     let ours = r#"{"client":1,"op":"cas","value":[null,7],"call":1,"return":2}"#;
-    check(ours, &[], 0, &["using `--model cas`"]);
-    check(ours, &["--model", "register"], 2, &["try `--model cas`"]);
-    check(expand_to_edn(WRITE_7), &["--model", "kv"], 2, &["try `--model register`"]);
+    assert_check_result(ours, &[], 0, &["using `--model cas`"]);
+    assert_check_result(ours, &["--model", "register"], 2, &["try `--model cas`"]);
+    assert_check_result(
+        expand_to_edn(EVENTS_OF_WRITING_7),
+        &["--model", "kv"],
+        2,
+        &["try `--model register`"],
+    );
 }
 
 #[test]
@@ -269,12 +294,15 @@ fn the_error_for_an_invalid_history_gives_the_line_number() {
         (expand_to_edn("0 invoke add 1"), "line 1: no model supports the operation `add`"),
         (expand_to_edn("0 invoke write 7 | 0 ok write [7}"), "line 2: unmatched `}`"),
         (
-            expand_to_edn(WRITE_7) + "{:type :inv",
+            expand_to_edn(EVENTS_OF_WRITING_7) + "{:type :inv",
             "line 3: the EDN event that starts here is incomplete",
         ),
-        (format!("[{}", expand_to_edn(WRITE_7)), "the file ends before the closing `]`"),
         (
-            format!("[{0}][{0}]", expand_to_edn(WRITE_7)),
+            format!("[{}", expand_to_edn(EVENTS_OF_WRITING_7)),
+            "the file ends before the closing `]`",
+        ),
+        (
+            format!("[{0}][{0}]", expand_to_edn(EVENTS_OF_WRITING_7)),
             "line 3: the file continues after the closing `]`",
         ),
         (
@@ -287,7 +315,7 @@ fn the_error_for_an_invalid_history_gives_the_line_number() {
         ),
         ("[]".to_owned(), "the history contains no operations"),
     ] {
-        check(history, &[], 2, &[message]);
+        assert_check_result(history, &[], 2, &[message]);
     }
 }
 
@@ -304,7 +332,7 @@ fn the_error_for_an_unsupported_format_names_that_format() {
         ("\nhello", "line 2: unknown format"),
         (r#"{"name":"not a history"}"#, "missing field `client`"),
     ] {
-        check(history, &[], 2, &[name, HELP_REFERENCE]);
+        assert_check_result(history, &[], 2, &[name, HELP_REFERENCE]);
     }
     check_with_file_name(
         "test.jepsen",

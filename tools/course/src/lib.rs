@@ -108,7 +108,8 @@ const LAB_DEFAULTS: Lab = Lab {
     reference_uses: &[],
 };
 
-/// The foundation that all labs share, which has the tests of `labgob`, `labrpc` and the simulator.
+/// The entry for the code that all labs share. It is not a lab of the course, but has the tests of
+/// `labgob`, `labrpc` and the simulator.
 pub const FOUNDATION: Lab = Lab {
     title: "RPC, encoding and the simulator",
     parts: &["labrpc", "labgob", "sim"],
@@ -288,14 +289,14 @@ impl Lab {
 
     /// Returns whether `name` selects `part`, which is one of this lab's parts. A part is selected
     /// by its own name, in any letter case, and in the default edition also by its lab's number.
-    pub fn selects(&self, name: &str, part: &str) -> bool {
+    pub fn name_selects_part(&self, name: &str, part: &str) -> bool {
         let has_number = self.edition == Edition::default() && self.number > 0;
         part.eq_ignore_ascii_case(name) || (has_number && name == self.number.to_string())
     }
 
     /// Returns whether `name` selects any part of this lab.
     pub fn has_part_selected_by(&self, name: &str) -> bool {
-        self.parts.iter().any(|part| self.selects(name, part))
+        self.parts.iter().any(|part| self.name_selects_part(name, part))
     }
 
     /// Returns the labs that this one builds on, directly or indirectly, in the course's order.
@@ -323,7 +324,7 @@ pub fn is_my_test(name: &str) -> bool {
 }
 
 /// Returns the foundation, followed by the labs of all editions.
-pub fn all() -> impl Iterator<Item = &'static Lab> {
+pub fn foundation_and_labs() -> impl Iterator<Item = &'static Lab> {
     std::iter::once(&FOUNDATION).chain(&LABS)
 }
 
@@ -340,7 +341,8 @@ pub fn lab_of_part(part: &str) -> &'static Lab {
 /// Returns the lab whose solution or suite is this crate. If the editions share the crate, returns
 /// the lab of the default edition.
 pub fn lab_of_crate(name: &str) -> Option<&'static Lab> {
-    all().find(|lab| lab.suite == name || (lab.solution == name && !name.is_empty()))
+    foundation_and_labs()
+        .find(|lab| lab.suite == name || (lab.solution == name && !name.is_empty()))
 }
 
 /// Returns the part whose tests are run by `target`, which is a target in the course's own
@@ -387,8 +389,12 @@ mod tests {
 
     #[test]
     fn a_lab_number_selects_only_labs_of_2022() {
-        let named =
-            |name| all().filter(|lab| lab.has_part_selected_by(name)).map(|lab| lab.name).collect();
+        let named = |name| {
+            foundation_and_labs()
+                .filter(|lab| lab.has_part_selected_by(name))
+                .map(|lab| lab.name)
+                .collect()
+        };
         let labs: [Vec<_>; 5] = ["2", "4", "5", "0", "LOCK1"].map(named);
         assert_eq!(labs, [&["2"][..], &["4A", "4B"], &[], &[], &["kvsrv1"]]);
     }

@@ -29,7 +29,7 @@ use super::{
 };
 
 /// The maximum number of lines of compiler output shown to the student.
-const LINES_MAX: usize = 200;
+const COMPILER_OUTPUT_LINES_MAX: usize = 200;
 const LINE_BYTES_MAX: usize = 1000;
 /// The memory limit of each build process. The largest lab crate needs half a gigabyte of memory,
 /// and its build writes files of a few megabytes.
@@ -50,7 +50,7 @@ const MISSING_RESOURCE_MESSAGES: [(&str, BuildResource); 4] = [
 const ACCESS_DENIED_MESSAGES: [&str; 2] =
     ["Permission denied (os error", "Read-only file system (os error"];
 /// The signals that Cargo reports when the compiler hits a limit, with explanations for students.
-const LIMIT_SIGNALS: [(&str, &str); 4] = [
+const LIMIT_SIGNAL_EXPLANATIONS: [(&str, &str); 4] = [
     (
         "SIGXFSZ",
         "the compiler's output exceeded the file size limit; is there a huge `static` or `const`?",
@@ -86,7 +86,7 @@ pub(super) enum BuildResource {
 
 impl BuildResource {
     /// Describes what is missing and how to fix it.
-    pub(super) fn describe(self, output: &str, scratch: &ScratchWorkspace) -> String {
+    pub(super) fn describe_shortage(self, output: &str, scratch: &ScratchWorkspace) -> String {
         let (what, fix) = match self {
             BuildResource::Room => ("disk space", format!("rm -r {}", scratch.target.display())),
             BuildResource::Access => (
@@ -160,7 +160,7 @@ impl Builder<'_> {
         drop(group);
         let messages = messages?;
         Ok(if status?.success() {
-            Ok(executables(&messages))
+            Ok(built_executable_paths(&messages))
         } else {
             Err(classify_build_failure(&messages, &errors_text?))
         })
@@ -303,7 +303,7 @@ async fn read_cargo_messages(stdout: Option<ChildStdout>) -> io::Result<Vec<Valu
         let Ok(message) = serde_json::from_slice::<Value>(&line) else { continue };
         if message["reason"] == "compiler-artifact" && message["fresh"] == false {
             compiled += 1;
-            bar.show(compiled, String::new());
+            bar.set_progress(compiled, String::new());
         }
         messages.push(message);
     }
@@ -320,7 +320,8 @@ async fn read_stderr(stderr: Option<ChildStderr>) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-fn executables(messages: &[Value]) -> Vec<PathBuf> {
+/// Returns the paths of the executables that Cargo's JSON messages report.
+fn built_executable_paths(messages: &[Value]) -> Vec<PathBuf> {
     messages
         .iter()
         .filter_map(|message| message["executable"].as_str().map(PathBuf::from))
@@ -354,7 +355,7 @@ fn classify_build_failure(messages: &[Value], stderr: &str) -> BuildError {
     if !errors.is_empty() {
         return BuildError::Broken(truncate_compiler_output(&errors));
     }
-    let beyond = LIMIT_SIGNALS.iter().find(|(signal, _)| stderr.contains(signal));
+    let beyond = LIMIT_SIGNAL_EXPLANATIONS.iter().find(|(signal, _)| stderr.contains(signal));
     BuildError::Broken(
         beyond.map_or_else(String::new, |(_, why)| format!("{why}\n\n"))
             + &truncate_compiler_output(stderr),
@@ -377,7 +378,8 @@ pub(super) fn first_error(output: &str) -> &str {
 /// Truncates compiler output to a readable length.
 fn truncate_compiler_output(text: &str) -> String {
     let count = text.lines().count();
-    let kept = if count <= LINES_MAX { count } else { LINES_MAX - 1 };
+    let kept =
+        if count <= COMPILER_OUTPUT_LINES_MAX { count } else { COMPILER_OUTPUT_LINES_MAX - 1 };
     let mut short: String = text
         .lines()
         .take(kept)
@@ -416,7 +418,7 @@ mod tests {
         assert_eq!(truncate_compiler_output("a\nb\n"), "a\nb\n");
         assert!(truncate_compiler_output(&"x".repeat(50 << 20)).len() < 2 * LINE_BYTES_MAX);
         let long = truncate_compiler_output(&"x\n".repeat(1000));
-        assert_eq!(long.lines().count(), LINES_MAX);
+        assert_eq!(long.lines().count(), COMPILER_OUTPUT_LINES_MAX);
         assert!(long.ends_with("… 801 more lines\n"), "{long}");
     }
 

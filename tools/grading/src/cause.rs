@@ -38,7 +38,8 @@ const SHRINK_SECONDS_PER_TEST: u64 = 10;
 /// The time limit for shrinking all failures of a submission together.
 const SHRINK_SECONDS_PER_SUBMISSION: u64 = 30;
 const LINE_BYTES_MAX: usize = 1 << 10;
-const LINES_MAX: usize = 50;
+/// The maximum number of lines in the explanation of a failure's cause.
+const CAUSE_LINES_MAX: usize = 50;
 /// The size limit of the shrinking program's output.
 const SHRINKER_OUTPUT_BYTES_MAX: u64 = 1 << 20;
 /// The size limit of the shrunk run's trace. Most traces are smaller than a hundredth of this
@@ -125,7 +126,7 @@ impl Grader {
         Ok(cause
             .lines()
             .map(|line| shorten(line, PartToKeep::Start(LINE_BYTES_MAX)))
-            .take(LINES_MAX)
+            .take(CAUSE_LINES_MAX)
             .collect())
     }
 }
@@ -192,14 +193,14 @@ async fn shrink(
 
 /// Extracts the faults and the summary of events from the shrinking program's output. Returns no
 /// lines if there is only one, which would just repeat the failure, or if there are more than
-/// `LINES_MAX`, because time ran out before the run was small.
+/// `CAUSE_LINES_MAX`, because time ran out before the run was small.
 fn cause_lines_from_shrinker_output(output: &Value) -> Vec<String> {
     let found = &output["found"];
     let lines_of =
         |field: &str| found[field].as_array().into_iter().flatten().filter_map(Value::as_str);
     let lines: Vec<&str> =
-        lines_of("decisions").chain(lines_of("story")).take(LINES_MAX + 1).collect();
-    let is_worth_reading = (2..=LINES_MAX).contains(&lines.len());
+        lines_of("decisions").chain(lines_of("story")).take(CAUSE_LINES_MAX + 1).collect();
+    let is_worth_reading = (2..=CAUSE_LINES_MAX).contains(&lines.len());
     lines
         .into_iter()
         .filter(|_| is_worth_reading)
@@ -223,7 +224,7 @@ mod tests {
                 [""; 0]
             );
         }
-        for length in [1, LINES_MAX + 1] {
+        for length in [1, CAUSE_LINES_MAX + 1] {
             let output =
                 serde_json::json!({ "found": { "story": vec!["5 s  broken: no leader"; length] } });
             assert_eq!(

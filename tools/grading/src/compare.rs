@@ -171,7 +171,7 @@ mod tests {
     use super::*;
     use crate::{
         report::{tests::grade_with_mixed_results, write_all},
-        result::Build,
+        result::BuildOutcome,
     };
 
     /// Writes the reports of the example grade, modified by `change`, into a temporary folder.
@@ -216,7 +216,7 @@ mod tests {
         let old = write_example_reports(|grade| drop(grade.tests.remove(0)));
         let new = write_example_reports(|grade| {
             grade.tests.pop();
-            grade.build = Build::Failed("error: no\nmore".to_owned());
+            grade.build = BuildOutcome::Failed("error: no\nmore".to_owned());
         });
         let (text, _) = compare_folders(&old, &new);
         assert!(text.contains("; build done -> failed: error: no\n"), "{text}");

@@ -10,7 +10,7 @@ use handout::Lab;
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
-use super::{cores, policy::Policy, result::Grade};
+use super::{cpu_core_count, policy::Policy, result::Grade};
 
 /// The log of grading times, relative to the workspace. It has one line per submission.
 const TIMING_LOG_FILE: &str = "target/gradings.jsonl";
@@ -78,7 +78,7 @@ pub(super) fn format_time_estimates(workspace: &Path, policy: &Policy) -> String
             .filter(|one| one.labs == labs)
             .take(RECENT_SUBMISSIONS_MAX)
             .collect();
-        format_time_estimate(labs, &last, runs_per_submission(policy, labs), cores())
+        format_time_estimate(labs, &last, runs_per_submission(policy, labs), cpu_core_count())
     });
     rows.collect()
 }

@@ -25,7 +25,7 @@ impl Grader {
         let all = async {
             for test in tests {
                 let slot = self.take_run_slot();
-                let run = self.run(&test, test.seeds[0], slot, RunMode::Shared).await;
+                let run = self.perform_run(&test, test.seeds[0], slot, RunMode::Shared).await;
                 self.release_run_slot(slot);
                 let Some(failure) = run.failure.filter(|failure| !is_inconclusive(failure)) else {
                     continue;

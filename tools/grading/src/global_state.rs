@@ -13,7 +13,7 @@ const GLOBAL_VARIABLE_KEYWORDS: [&str; 2] = ["static", "thread_local"];
 /// Library modules and functions through which safe Rust can reach other state that outlives a
 /// server: files, other processes, connections, the working directory, panic hooks, and event
 /// subscribers.
-const STATEFUL_PATHS: [&str; 11] = [
+const STATEFUL_LIBRARY_ITEMS: [&str; 11] = [
     "fs",
     "process",
     "net",
@@ -43,7 +43,7 @@ pub(super) fn find_global_state(files: &Files, pristine: &Files) -> Option<Strin
             };
             let is_global_state = |(at, text): (usize, &str)| {
                 GLOBAL_VARIABLE_KEYWORDS.contains(&text)
-                    || STATEFUL_PATHS.contains(&text) && is_path(at)
+                    || STATEFUL_LIBRARY_ITEMS.contains(&text) && is_path(at)
             };
             let found = (0..tokens.len()).find(|&at| is_global_state((at, &tokens[at].text)))?;
             Some(format!("{}:{}: `{}`", path.display(), tokens[found].line, tokens[found].text))
@@ -107,10 +107,10 @@ mod tests {
     /// and wait longer for grading than others.
     #[test]
     fn the_reference_raft_has_no_global_state() {
-        let root = handout::find().expect("the tests run in the workspace");
+        let root = handout::find_workspace_root().expect("the tests run in the workspace");
         let student_files = super::super::student_files::StudentFileRules::load();
         let pristine = super::super::scratch::read_original_files(&root).expect("it can be read");
-        let is_students = |path: &Path| student_files.includes(Lab::RAFT, path);
+        let is_students = |path: &Path| student_files.may_be_student_work(Lab::RAFT, path);
         let mut files: Files = pristine.into_iter().filter(|(path, _)| is_students(path)).collect();
         handout::remove_real_servers(&mut files, Path::new("raft")).expect("valid Rust");
         assert!(files.len() > 10);

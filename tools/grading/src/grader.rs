@@ -132,7 +132,7 @@ impl Grader {
         let all = tests.try_for_each_concurrent(self.jobs, async |index| {
             self.grade_test(index, sheet).await?;
             done.set(done.get() + 1);
-            bar.show(
+            bar.set_progress(
                 done.get(),
                 format!("{} points", format_points(sheet.borrow().grade.totals().points)),
             );
@@ -206,7 +206,7 @@ impl Grader {
             }
         }
         self.release_run_slot(slot);
-        sheet.borrow_mut().write()
+        sheet.borrow_mut().write_reports()
     }
 
     /// Takes a slot number that no concurrent run is using. It selects the run's UID.
@@ -248,12 +248,12 @@ impl Grader {
             unreachable!("every run has at least one mode")
         };
         for mode in before {
-            let run = self.run(planned, planned.seeds[index], slot, *mode).await;
+            let run = self.perform_run(planned, planned.seeds[index], slot, *mode).await;
             if run.failure.is_some() {
                 return run;
             }
         }
-        let run = self.run(planned, planned.seeds[index], slot, *last).await;
+        let run = self.perform_run(planned, planned.seeds[index], slot, *last).await;
         if *last == RunMode::Isolated
             && self.can_fall_back_to_unisolated_runs()
             && failed_to_start_thread(&run)
@@ -261,7 +261,7 @@ impl Grader {
             // An isolated server is limited to one thread. That is our limitation, not the
             // student's bug.
             self.has_threads.set(true);
-            return self.run(planned, planned.seeds[index], slot, RunMode::Shared).await;
+            return self.perform_run(planned, planned.seeds[index], slot, RunMode::Shared).await;
         }
         run
     }
@@ -274,7 +274,7 @@ impl Grader {
 
     /// Performs one run. For a bounded scenario (a search of all schedules up to a number of
     /// faults), searches with each number of faults, fewest first.
-    pub(super) async fn run(
+    pub(super) async fn perform_run(
         &self,
         planned: &PlannedTest,
         seed: Seed,

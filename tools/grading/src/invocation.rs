@@ -14,14 +14,15 @@ use protocol::course::Edition;
 use runner::{
     exit::{FAILED, HARNESS_FAULT, PASSED},
     machine::MachineResource,
-    output::{line, note},
-    signals::Signals,
+    output::{print_line, print_note},
+    signals::TerminationSignals,
 };
 use tempfile::TempDir;
 use tokio::sync::oneshot;
 
 use crate::{
-    DEFAULT_BUILD_CACHE, all_test_cases, cores, duration, files, global_state,
+    DEFAULT_BUILD_CACHE, all_test_cases, cpu_core_count, create_runtime, duration, files,
+    global_state,
     grader::Grader,
     hidden_seeds_from_env,
     isolation::Isolation,
@@ -30,8 +31,7 @@ use crate::{
     own_lines,
     policy::Policy,
     report,
-    result::{Build, Grade, Version},
-    runtime,
+    result::{BuildOutcome, Grade, GradingVersion},
     sandbox::ISOLATION_NOTE_PREFIX,
     score_sheet::ScoreSheet,
     scratch,
@@ -118,7 +118,7 @@ fn prepare_output_folder(out: &Path) -> Result<()> {
 impl<'a> Invocation<'a> {
     /// Validates the options. An error says what is wrong with them.
     pub(super) fn new(options: &'a Options) -> Result<Self> {
-        let workspace = options.workspace.clone().or_else(handout::find).context(
+        let workspace = options.workspace.clone().or_else(handout::find_workspace_root).context(
             "the workspace has moved since `lab` was built; give the workspace's folder with --workspace DIR",
         )?;
         if !workspace.join("labrpc/Cargo.toml").is_file() {
@@ -168,7 +168,7 @@ impl<'a> Invocation<'a> {
             return Err(io::Error::other(why));
         }
         if let Err(reason) = taken {
-            grade.build = Build::Refused(format!("{reason:#}"));
+            grade.build = BuildOutcome::Refused(format!("{reason:#}"));
             return sheet.finish().and_then(|()| self.print_result(&sheet.grade));
         }
         grade.own_lines = own_lines::student_line_hashes(&submission.files, &pristine);
@@ -189,11 +189,11 @@ impl<'a> Invocation<'a> {
         grade.notes.extend(
             missing.iter().map(|&lab| format!("{}: {absent}", source_folder(lab).display())),
         );
-        sheet.write()?;
+        sheet.write_reports()?;
         let grader = self.create_grader(there, &submission.files, &pristine, &mut sheet.grade)?;
         let sheet = RefCell::new(sheet);
         if let Some(code) = grade_until_interrupted(&grader, &sheet, options.tied)? {
-            return sheet.borrow_mut().write().map(|()| code);
+            return sheet.borrow_mut().write_reports().map(|()| code);
         }
         let grade = sheet.into_inner().grade;
         // Record no times in a handout's workspace, which belongs to the student.
@@ -206,7 +206,7 @@ impl<'a> Invocation<'a> {
     /// Creates the score sheet, with the policy's tests for these labs, none of which has run yet.
     fn new_score_sheet(&self, labs: &[Lab], pristine: &Files) -> ScoreSheet {
         let isolate = format!("{:?}", self.options.isolate);
-        let version = Version {
+        let version = GradingVersion {
             tests: files::version_hash(
                 pristine.iter().filter(|(path, _)| !self.student_files.is_student_file(path)),
             ),
@@ -238,8 +238,12 @@ impl<'a> Invocation<'a> {
         let can_isolate = labs.iter().any(|lab| lab.edition() == Edition::default());
         let cache =
             options.cache.clone().unwrap_or_else(|| self.workspace.join(DEFAULT_BUILD_CACHE));
-        let mut grader =
-            Grader::new(cache, files, labs, options.jobs.map_or_else(cores, NonZero::get))?;
+        let mut grader = Grader::new(
+            cache,
+            files,
+            labs,
+            options.jobs.map_or_else(cpu_core_count, NonZero::get),
+        )?;
         (grader.build_limit, grader.total_limit) = (self.policy.build, self.policy.total);
         grader.has_no_deadline = options.tied;
         if options.isolate != IsolationSetting::Never && can_isolate {
@@ -266,23 +270,23 @@ impl<'a> Invocation<'a> {
                 .notes
                 .iter()
                 .filter(|text| text.starts_with(ISOLATION_NOTE_PREFIX))
-                .for_each(|gap| note(gap));
+                .for_each(|gap| print_note(gap));
         }
         match &grade.build {
-            Build::Refused(reason) => note(&format!("refused: {reason}")),
-            Build::Failed(_) => note("the submission does not compile"),
-            Build::Unfinished | Build::Done => {}
+            BuildOutcome::Refused(reason) => print_note(&format!("refused: {reason}")),
+            BuildOutcome::Failed(_) => print_note("the submission does not compile"),
+            BuildOutcome::Unfinished | BuildOutcome::Done => {}
         }
         let totals = grade.totals();
         let (points, most, percent) =
             (totals.points, totals.points_max, totals.share_of_points() * 100.0);
-        line(&format!(
+        print_line(&format!(
             "points: {points} of {most} ({percent:.1} %); reports: {}",
             self.out.display()
         ))?;
         if let Some((lost, fault)) = grade.ungraded_points_and_reason() {
             let why = fault.lines().collect::<Vec<_>>().join("; ");
-            note(&format!("ungraded: tests worth {lost} points must be run again: {why}"));
+            print_note(&format!("ungraded: tests worth {lost} points must be run again: {why}"));
             return Ok(HARNESS_FAULT);
         }
         Ok(if self.options.fail_under.is_some_and(|least| percent < least) {
@@ -300,9 +304,9 @@ fn grade_until_interrupted(
     sheet: &RefCell<ScoreSheet>,
     tied: bool,
 ) -> io::Result<Option<u8>> {
-    let runtime = runtime()?;
+    let runtime = create_runtime()?;
     let code = runtime.block_on(async {
-        let mut signals = Signals::new()?;
+        let mut signals = TerminationSignals::new()?;
         tokio::select! {
             code = signals.next() => Ok(Some(code)),
             () = wait_for_end_of_input(), if tied => Ok(Some(PARENT_GONE_EXIT_CODE)),

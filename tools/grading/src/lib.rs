@@ -58,7 +58,8 @@ use std::{env, ffi::OsString, io, num::NonZero, path::Path, thread};
 
 use anyhow::{Context, Result, anyhow};
 pub use batch::{
-    ACCEPT_HELP, AcceptOptions, HELP as BATCH_HELP, Options as BatchOptions, accept, grade_all,
+    ACCEPT_HELP, AcceptOptions, HELP as BATCH_HELP, Options as BatchOptions, grade_all,
+    record_manual_points,
 };
 pub use compare::{HELP as COMPARE_HELP, Options as CompareOptions, compare};
 pub use hand_in::{HELP as HAND_IN_HELP, Options as HandInOptions, hand_in};
@@ -69,8 +70,8 @@ pub use step::{HELP as STEP_HELP, Options as StepOptions, run_grade_step};
 use handout::{Files, Lab, PublicGradingRules};
 use protocol::{TestCase, course};
 use runner::{
-    exit::{PASSED, USAGE},
-    output::{line, note},
+    exit::{PASSED, USAGE_ERROR},
+    output::{print_line, print_note},
     suites,
 };
 use tokio::runtime::{Builder, Runtime};
@@ -100,7 +101,7 @@ const DEFAULT_BUILD_CACHE: &str = "target/grade";
 /// If a report cannot be written, or a system operation fails.
 pub fn grade(options: &Options) -> io::Result<u8> {
     if options.print_policy {
-        return line(policy::DEFAULT_POLICY_TOML.trim_end()).map(|()| PASSED);
+        return print_line(policy::DEFAULT_POLICY_TOML.trim_end()).map(|()| PASSED);
     }
     let Some(file) = &options.check_policy else {
         return Invocation::new(options).map_or_else(report_usage_error, |order| order.run());
@@ -108,9 +109,11 @@ pub fn grade(options: &Options) -> io::Result<u8> {
     let policy = hidden_seeds_from_env()
         .and_then(|hidden| Policy::read(Some(file), hidden, &suites::cases(), &[]));
     policy.map_or_else(report_usage_error, |policy| {
-        let duration =
-            duration::format_time_estimates(&handout::find().unwrap_or_default(), &policy);
-        line((policy.overview() + &duration).trim_end()).map(|()| PASSED)
+        let duration = duration::format_time_estimates(
+            &handout::find_workspace_root().unwrap_or_default(),
+            &policy,
+        );
+        print_line((policy.overview() + &duration).trim_end()).map(|()| PASSED)
     })
 }
 
@@ -138,17 +141,17 @@ pub fn prepare(submission: &Path, workspace: &Path) -> io::Result<PreparedSubmis
 
 /// Prints what is wrong with a command line, and returns the exit code.
 fn report_usage_error(problem: anyhow::Error) -> io::Result<u8> {
-    note(&format!("error: {problem:#}"));
-    Ok(USAGE)
+    print_note(&format!("error: {problem:#}"));
+    Ok(USAGE_ERROR)
 }
 
 /// Creates a single-threaded runtime, because a sandbox helper is killed when the thread that
 /// started it exits.
-fn runtime() -> io::Result<Runtime> {
+fn create_runtime() -> io::Result<Runtime> {
     Builder::new_current_thread().enable_all().build()
 }
 
-fn cores() -> usize {
+fn cpu_core_count() -> usize {
     thread::available_parallelism().map_or(1, NonZero::get)
 }
 
@@ -167,8 +170,8 @@ fn hidden_seeds_from_env() -> Result<Option<String>> {
 /// # Errors
 /// Fails if the policy is invalid.
 pub fn rules_for_students(policy: &Path, lab: Lab) -> Result<PublicGradingRules> {
-    let workspace =
-        handout::find().context("no workspace was found; run this command inside the workspace")?;
+    let workspace = handout::find_workspace_root()
+        .context("no workspace was found; run this command inside the workspace")?;
     let all = all_test_cases(&workspace)?;
     Ok(Policy::read(Some(policy), hidden_seeds_from_env()?, &all, &[lab])?
         .rules_for_handout(lab, &all))
@@ -180,7 +183,7 @@ fn all_test_cases(workspace: &Path) -> Result<Vec<TestCase>> {
     let is_built = |name: &str| suites::all().iter().any(|suite| suite.name == name);
     let is_missing =
         |lab: &&course::Lab| workspace.join(lab.suite_folder).is_dir() && !is_built(lab.suite);
-    match course::all().find(is_missing) {
+    match course::foundation_and_labs().find(is_missing) {
         Some(course::Lab { suite, .. }) => Err(anyhow!(
             "{suite} must be built before its tests can be listed: run `cargo build --workspace --bins`"
         )),

@@ -22,7 +22,7 @@ enum Command {
 fn main() -> ExitCode {
     // If started as the sandbox helper, enter it before any other setup.
     grading::run_sandbox_helper_if_requested();
-    machine::explain_panics();
+    machine::install_resource_shortage_panic_hook();
     let Command::HandIn(options) = usage::parse::<Cli>(Cli::command()).command;
     grading::hand_in(&options).unwrap_or_else(|error| report_io_error(&error)).into()
 }

@@ -45,7 +45,7 @@ pub(super) fn overlay(
     rules: &StudentFileRules,
 ) -> io::Result<Files> {
     let mut files = pristine.clone();
-    files.retain(|path, _| !labs.iter().any(|&lab| rules.includes(lab, path)));
+    files.retain(|path, _| !labs.iter().any(|&lab| rules.may_be_student_work(lab, path)));
     files.extend(submitted.clone());
     let mut with_own_design = Vec::new();
     for lab in labs.iter().map(|lab| lab.first_lab_with_same_solution()) {
@@ -117,7 +117,7 @@ fn add_old_mapreduce_paths(files: &mut Files, pristine: &Files) {
 fn add_old_raft_paths(files: &mut Files, submitted: &Files) {
     let sources = source_files_of_lab(submitted, Lab::RAFT).map(|(_, bytes)| &**bytes);
     let in_src = old_layouts::is_from_oldest_handout(sources);
-    for (name, text) in old_layouts::re_exports(in_src) {
+    for (name, text) in old_layouts::storage_re_export_files(in_src) {
         files.insert(Path::new(Lab::RAFT.folder()).join(name), text.into());
     }
 }
@@ -169,8 +169,8 @@ mod tests {
     use crate::scratch::read_original_files;
 
     /// Returns the root folder of this workspace, and its original files.
-    fn workspace() -> (PathBuf, Files) {
-        let root = handout::find().expect("the tests run in the workspace");
+    fn workspace_root_and_files() -> (PathBuf, Files) {
+        let root = handout::find_workspace_root().expect("the tests run in the workspace");
         let files = read_original_files(&root).expect("the workspace is readable");
         (root, files)
     }
@@ -179,7 +179,7 @@ mod tests {
     fn overlay_of_handout((root, pristine): &(PathBuf, Files), scope: HandoutScope) -> Files {
         let (lab, rules) = (scope.lab(), StudentFileRules::load());
         let handout = Handout::lab_folder_only(root, &scope).expect("the handout can be made");
-        let sources = handout.files().filter(|(path, _)| rules.includes(lab, path));
+        let sources = handout.files().filter(|(path, _)| rules.may_be_student_work(lab, path));
         let submitted = sources.map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect();
         overlay(pristine, &[lab], &submitted, &rules).expect("the manifests are valid")
     }
@@ -188,7 +188,7 @@ mod tests {
     /// absence must not turn the white-box tests off.
     #[test]
     fn white_box_tests_run_for_guided_submissions_only() {
-        let workspace = workspace();
+        let workspace = workspace_root_and_files();
         for lab in Lab::ALL.into_iter().filter(|lab| !lab.course_table_entry().known_to.is_empty())
         {
             let runs_white_box_tests = |scope| {
@@ -205,19 +205,19 @@ mod tests {
     /// The reference `kvraft1` gets its `Rsm` from `kvraft`. A student must write it.
     #[test]
     fn a_student_solution_of_kvraft1_cannot_use_the_kvraft_crate() {
-        let (workspace, rules) = (workspace(), StudentFileRules::load());
+        let (workspace, rules) = (workspace_root_and_files(), StudentFileRules::load());
         let lab = Lab::named("kvraft1").expect("the lab exists");
         let has_kvraft = |files: &Files| !files[Path::new("kvraft/src/rsm.rs")].is_empty();
         assert!(!has_kvraft(&overlay_of_handout(&workspace, HandoutScope::blank(lab))));
         let mut reference = workspace.1.clone();
-        reference.retain(|path, _| rules.includes(lab, path));
+        reference.retain(|path, _| rules.may_be_student_work(lab, path));
         let built = overlay(&workspace.1, &[lab], &reference, &rules);
         assert!(has_kvraft(&built.expect("the manifests are valid")));
     }
 
     #[test]
     fn submitted_applications_of_lab_1_are_replaced_by_the_provided_ones() {
-        let workspace = workspace();
+        let workspace = workspace_root_and_files();
         let built = overlay_of_handout(&workspace, HandoutScope::blank(Lab::MAPREDUCE));
         let ours = &workspace.1[Path::new("mapreduce/src/given/apps/timing.rs")];
         for path in ["mapreduce/src/given/apps/timing.rs", "mapreduce/given/apps/timing.rs"] {

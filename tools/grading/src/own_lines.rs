@@ -121,7 +121,7 @@ mod tests {
     /// both handouts with original lines added.
     #[test]
     fn copies_of_our_solutions_are_recognized() {
-        let root = handout::find().expect("the tests run in the workspace");
+        let root = handout::find_workspace_root().expect("the tests run in the workspace");
         let pristine = crate::scratch::read_original_files(&root).expect("it can be read");
         let of_lab = |files: &Files, from: &str| -> Files {
             let moved =

@@ -4,13 +4,13 @@
 use std::{cell::RefCell, io, path::Path, time::Duration};
 
 use protocol::course::MY_TESTS_SUITE;
-use runner::{build, output::note};
+use runner::{build, output::print_note};
 
 use super::{
     build::{BuildError, Builder, first_error},
     grader::Grader,
     isolation,
-    result::Build,
+    result::BuildOutcome,
     score_sheet::ScoreSheet,
     scratch::ScratchWorkspace,
     submission::REFERENCE_USED_NOTE,
@@ -32,7 +32,9 @@ impl Grader {
         let differs = scratch.sync_workspace(&self.files)?;
         let is_new = scratch.is_new();
         if is_new {
-            note("building the tests, which takes a few minutes the first time on this machine");
+            print_note(
+                "building the tests, which takes a few minutes the first time on this machine",
+            );
         }
         let mut wanted =
             build::programs_needed_by_suites(self.labs.iter().map(|lab| lab.suite_crate_name()));
@@ -56,11 +58,13 @@ impl Grader {
                     self.restart_clock()?;
                 }
                 self.is_typical.set(differs && !is_new);
-                sheet.grade.build = Build::Done;
-                return sheet.write().map(|()| true);
+                sheet.grade.build = BuildOutcome::Done;
+                return sheet.write_reports().map(|()| true);
             }
             Err(BuildError::Lacking(need, output)) => {
-                return sheet.abort_grading(&need.describe(&output, &scratch)).map(|()| false);
+                return sheet
+                    .abort_grading(&need.describe_shortage(&output, &scratch))
+                    .map(|()| false);
             }
             Err(BuildError::Broken(errors)) => errors,
             Err(BuildError::TimedOut(limit)) => {
@@ -82,7 +86,7 @@ impl Grader {
                 )
             })
             .collect();
-        sheet.grade.build = Build::Failed(ours + &errors);
+        sheet.grade.build = BuildOutcome::Failed(ours + &errors);
         sheet.finish().map(|()| false)
     }
 

@@ -16,9 +16,9 @@ pub(super) struct Grade {
     pub(super) submission: String,
     /// Identifies the tests and the policy. The same version and submission give the same points.
     #[serde(default)]
-    pub(super) version: Version,
+    pub(super) version: GradingVersion,
     /// The outcome of the build.
-    pub(super) build: Build,
+    pub(super) build: BuildOutcome,
     /// Notes for the reader, for example about ignored edits to protected files, or links that were
     /// not followed.
     pub(super) notes: Vec<String>,
@@ -50,7 +50,7 @@ pub(super) struct Grade {
 
 /// Short hashes of everything besides the submission that determines the points.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Version {
+pub(super) struct GradingVersion {
     /// The hash of all files that are not the student's: tests, framework, manifests, earlier labs.
     pub(super) tests: String,
     /// The hash of the policy's text and the `--isolate` setting.
@@ -60,7 +60,7 @@ pub(super) struct Version {
 /// The outcome of building the submission.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Build {
+pub(super) enum BuildOutcome {
     /// The submission is still being built, or grading was interrupted during the build.
     #[default]
     Unfinished,
@@ -206,7 +206,7 @@ impl Grade {
     }
 }
 
-impl Build {
+impl BuildOutcome {
     /// Returns the state as one word, for tables.
     pub(super) fn state_name(&self) -> &'static str {
         match self {

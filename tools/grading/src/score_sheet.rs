@@ -13,7 +13,8 @@ use super::{
     policy::{PlannedTest, Policy, Seed},
     report,
     result::{
-        Grade, LeaderboardEntry, RunGrade, Status, TestGrade, Version, Visibility, is_inconclusive,
+        Grade, GradingVersion, LeaderboardEntry, RunGrade, Status, TestGrade, Visibility,
+        is_inconclusive,
     },
     text::{PartToKeep, shorten},
 };
@@ -42,7 +43,7 @@ impl ScoreSheet {
     /// Creates a sheet that lists every test as not run.
     pub(super) fn new(
         submission: String,
-        version: Version,
+        version: GradingVersion,
         policy: &Policy,
         tests: Vec<PlannedTest>,
         out: &Path,
@@ -69,7 +70,7 @@ impl ScoreSheet {
     }
 
     /// Writes all reports from the current state of the grade.
-    pub(super) fn write(&mut self) -> io::Result<()> {
+    pub(super) fn write_reports(&mut self) -> io::Result<()> {
         self.grade.wall_seconds = self.started.elapsed().as_secs_f64();
         report::write_all(&self.grade, &self.out)
     }
@@ -164,7 +165,7 @@ impl ScoreSheet {
         if self.leaderboard && complete && !self.grade.tests.is_empty() {
             self.grade.leaderboard = leaderboard_entries(&self.grade);
         }
-        self.write()
+        self.write_reports()
     }
 }
 

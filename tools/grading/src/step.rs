@@ -19,7 +19,7 @@ use super::{
     files::read_report,
     report::{
         CLASSROOM_JSON,
-        classroom::{Classroom, Outcome, Part},
+        classroom::{ClassroomReport, Outcome, Part},
     },
     report_usage_error,
 };
@@ -75,7 +75,7 @@ pub fn run_grade_step(options: &Options) -> io::Result<u8> {
 /// Finds the requested part in the results that `lab grade` wrote to `out`.
 fn read_part_result(out: &Path, name: &str) -> Result<Part> {
     let file = out.join(CLASSROOM_JSON);
-    let classroom: Classroom =
+    let classroom: ClassroomReport =
         read_report(&file, &format!("; run `lab grade … --out {}` first", shell::quote_path(out)))?;
     let names: Vec<String> = classroom.parts.iter().map(|part| part.part.clone()).collect();
     let found = classroom.parts.into_iter().find(|part| part.part == name);
@@ -87,7 +87,7 @@ fn read_part_result(out: &Path, name: &str) -> Result<Part> {
 /// Formats the verdict and points of each test in the part, followed by the part's total.
 fn format_part_result(part: &Part) -> String {
     let mut text = String::new();
-    for test in part.tests().unwrap_or_default() {
+    for test in part.decode_tests().unwrap_or_default() {
         let word = match test.status {
             Outcome::Pass => "passed",
             Outcome::Fail => "FAILED",
@@ -103,7 +103,7 @@ fn format_part_result(part: &Part) -> String {
 mod tests {
     use std::fs;
 
-    use runner::exit::USAGE;
+    use runner::exit::USAGE_ERROR;
 
     use super::*;
     use crate::report::{tests::grade_with_mixed_results, write_all};
@@ -146,6 +146,9 @@ mod tests {
         );
         fs::write(folder.path().join(CLASSROOM_JSON), "{").expect("written");
         assert!(complaint("2A").contains("is not a valid report of `lab grade`"));
-        assert_eq!(run_grade_step(&options(folder.path(), "2A", None)).expect("no output"), USAGE);
+        assert_eq!(
+            run_grade_step(&options(folder.path(), "2A", None)).expect("no output"),
+            USAGE_ERROR
+        );
     }
 }

@@ -38,7 +38,7 @@ impl StudentFileRules {
     }
 
     /// Returns whether a file may be a student's work for this lab.
-    pub(super) fn includes(&self, lab: Lab, file: &Path) -> bool {
+    pub(super) fn may_be_student_work(&self, lab: Lab, file: &Path) -> bool {
         file.starts_with(source_folder(lab))
             && file.extension().is_some_and(|extension| extension == "rs")
             && self.enclosing_provided_path(file).is_none()
@@ -46,7 +46,7 @@ impl StudentFileRules {
 
     /// Returns whether a file may be a student's work for any lab.
     pub(super) fn is_student_file(&self, file: &Path) -> bool {
-        Lab::ALL.iter().any(|&lab| self.includes(lab, file))
+        Lab::ALL.iter().any(|&lab| self.may_be_student_work(lab, file))
     }
 
     /// Returns the file or folder provided by the course that `file` belongs to, if there is one.
@@ -70,12 +70,15 @@ mod tests {
     fn only_rust_files_in_src_are_graded() {
         let rules = StudentFileRules::load();
         for lab in Lab::ALL {
-            let includes = |name: &str| rules.includes(lab, &Path::new(lab.folder()).join(name));
+            let includes =
+                |name: &str| rules.may_be_student_work(lab, &Path::new(lab.folder()).join(name));
             assert!(includes("src/lib.rs") && includes("src/deep/er.rs"));
             for other in ["build.rs", "Cargo.toml", "src/notes.txt", "tests/x.rs"] {
                 assert!(!includes(other), "{other}");
             }
-            assert!(!rules.includes(lab, Path::new("tests/framework/simulator/src/lib.rs")));
+            assert!(
+                !rules.may_be_student_work(lab, Path::new("tests/framework/simulator/src/lib.rs"))
+            );
         }
         // The tests of Lab 1 take their measurements through these MapReduce applications, so a
         // student's version of them must not be used.

@@ -39,7 +39,7 @@ impl Totals {
                 Status::NotRun | Status::Ungraded => all.not_run += 1,
             }
         }
-        Self { points: round(all.points), points_max: round(all.points_max), ..all }
+        Self { points: round_points(all.points), points_max: round_points(all.points_max), ..all }
     }
 
     /// Returns the share of the points that were earned, from 0 to 1.
@@ -62,6 +62,6 @@ pub(crate) fn parts<T: ScoredTest>(tests: &[T]) -> impl Iterator<Item = Part<'_,
 }
 
 /// Rounds to a millionth, so that twenty points shared by six tests add up to twenty again.
-pub(crate) fn round(points: f64) -> f64 {
+pub(crate) fn round_points(points: f64) -> f64 {
     (points * 1e6).round() / 1e6
 }

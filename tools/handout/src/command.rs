@@ -7,8 +7,8 @@ use std::{
 
 use clap::Args;
 use runner::{
-    exit::{PASSED, USAGE},
-    output::note,
+    exit::{PASSED, USAGE_ERROR},
+    output::print_note,
 };
 
 use crate::{Error, HandoutScope, HandoutStyle, KvraftKind, Lab, PublicGradingRules};
@@ -69,8 +69,8 @@ pub fn hand_out(options: &Options, rules: Option<&PublicGradingRules>) -> io::Re
     match options.scope().and_then(|scope| crate::hand_out(&scope, rules, &options.dir)) {
         Ok(message) => io::stdout().write_all(message.as_bytes()).map(|()| PASSED),
         Err(error) => {
-            note(&format!("error: {error}"));
-            Ok(USAGE)
+            print_note(&format!("error: {error}"));
+            Ok(USAGE_ERROR)
         }
     }
 }

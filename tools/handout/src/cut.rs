@@ -12,7 +12,7 @@ use syn::{
 use crate::{
     edits::Edits,
     mark::{self, BodyReplacement, LabComment},
-    modules::{GatedItems, Module, is_cfg_requiring_one_of},
+    modules::{GatedItemCollector, Module, is_cfg_requiring_one_of},
     scope::HandoutScope,
 };
 
@@ -73,7 +73,7 @@ pub(crate) fn stub_out_solution(
         return Err(syn::Error::new(Span::call_site(), problem));
     }
     let is_test = |attribute: &Attribute| is_cfg_requiring_one_of(attribute, &["test"]);
-    let tests = GatedItems::find_in_file(&file, &is_test);
+    let tests = GatedItemCollector::find_in_file(&file, &is_test);
     let inline = tests.items.iter().map(|range| text[range.clone()].to_owned());
     let mut texts = inline.chain(tests.modules.iter().map(module_text));
     // If the file's unit tests use a function that was removed because it is marked as `helper`,
@@ -189,11 +189,14 @@ fn format_todo_call(message: &str, indentation: &str) -> String {
     }
     let inner = format!("{indentation}    ");
     // Put real line breaks into the message, because a failing test prints it.
-    let wrapped = wrap(&literal, WIDTH_MAX - inner.len() - 4).join(&format!("\\n\\\n{inner} "));
+    let wrapped =
+        wrap_words(&literal, WIDTH_MAX - inner.len() - 4).join(&format!("\\n\\\n{inner} "));
     format!("todo!(\n{inner}{wrapped}\n{indentation})")
 }
 
-fn wrap(text: &str, width: usize) -> Vec<String> {
+/// Breaks `text` at spaces into lines of at most `width` characters. A longer word gets a line of
+/// its own.
+fn wrap_words(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
         let line = lines.last_mut().expect("lines is never empty");

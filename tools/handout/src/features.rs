@@ -22,7 +22,11 @@ use crate::{
 
 /// Removes the code that needs one of `features` from all files below a folder.
 /// [`TEST_PSEUDO_FEATURE`] also counts as a feature.
-pub(crate) fn remove(files: &mut Files, folder: &Path, features: &[&str]) -> Result<(), Error> {
+pub(crate) fn remove_feature_gated_code(
+    files: &mut Files,
+    folder: &Path,
+    features: &[&str],
+) -> Result<(), Error> {
     let is_source =
         |path: &&PathBuf| path.starts_with(folder) && path.extension().is_some_and(|e| e == "rs");
     for path in files.keys().filter(is_source).cloned().collect::<Vec<_>>() {

@@ -65,7 +65,7 @@ pub use manifest::lab_of_handout;
 pub use real_servers::remove_from_sources as remove_real_servers;
 pub use rules::{POLICY_FILE, PublicGradingRules};
 pub use scope::{HandoutScope, HandoutStyle, KvraftKind};
-pub use workspace::{Files, enclosing_workspace, find, is_handout};
+pub use workspace::{Files, enclosing_workspace, find_workspace_root, is_handout};
 
 use cut::StubbedFile;
 use links::OmittedContent;
@@ -88,7 +88,7 @@ impl Handout {
     /// # Errors
     /// Fails if the folder is not the reference, or no function is marked for a requested part.
     pub fn new(workspace: &Path, scope: &HandoutScope) -> Result<Handout, Error> {
-        let mut handout = Self::without_solution(workspace, scope, |_| true)?;
+        let mut handout = Self::read_without_solution(workspace, scope, |_| true)?;
         handout.adapt_workspace_files(scope)?;
         handout.remove_dead_references(workspace, scope)?;
         let has_stub = |part: &&str| handout.stubs.iter().any(|(_, stub)| stub.part == **part);
@@ -107,12 +107,12 @@ impl Handout {
     /// # Errors
     /// Fails if `workspace` is not the reference.
     pub fn lab_folder_only(workspace: &Path, scope: &HandoutScope) -> Result<Handout, Error> {
-        Self::without_solution(workspace, scope, |path| path.starts_with(scope.lab().folder()))
+        Self::read_without_solution(workspace, scope, |path| path.starts_with(scope.lab().folder()))
     }
 
     /// Reads the reference's files that `is_wanted` selects, and removes the code that students
     /// write.
-    fn without_solution(
+    fn read_without_solution(
         workspace: &Path,
         scope: &HandoutScope,
         is_wanted: impl Fn(&Path) -> bool,
@@ -125,7 +125,11 @@ impl Handout {
         files.retain(|path, _| is_wanted(path));
         real_servers::remove(&mut files)?;
         for tool in CRATES_NEEDING_REFERENCE_SOLUTIONS {
-            features::remove(&mut files, Path::new(tool), &[features::TEST_PSEUDO_FEATURE])?;
+            features::remove_feature_gated_code(
+                &mut files,
+                Path::new(tool),
+                &[features::TEST_PSEUDO_FEATURE],
+            )?;
         }
         let mut handout = Handout { files, stubs: Vec::new(), removed: Vec::new() };
         if scope.style() == HandoutStyle::Blank {
@@ -133,7 +137,7 @@ impl Handout {
         } else {
             handout.stub_out_student_code(scope)?;
         }
-        if scope.kvraft() == KvraftKind::Course {
+        if scope.kvraft_kind() == KvraftKind::Course {
             plain_kvraft::replace_with_plain_kvraft(&mut handout.files, workspace, scope)?;
         }
         Ok(handout)
@@ -182,7 +186,7 @@ impl Handout {
         let is_solution =
             |path: &&PathBuf| path.extension() == Some(OsStr::new("rs")) && path.starts_with(&src);
         for path in self.files.keys().filter(is_solution).cloned().collect::<Vec<_>>() {
-            let Some(text) = self.text(&path)? else { continue };
+            let Some(text) = self.file_text(&path)? else { continue };
             let cut = cut::stub_out_solution(&text, scope, &|module| {
                 workspace::module_text(&self.files, &path, module)
             });
@@ -201,7 +205,7 @@ impl Handout {
     /// Adapts the manifests, the lock file and the example tests, and generates `README.md` and
     /// `HANDOUT.md`.
     fn adapt_workspace_files(&mut self, scope: &HandoutScope) -> Result<(), Error> {
-        let Some(root) = self.text(Path::new("Cargo.toml"))? else { return Ok(()) };
+        let Some(root) = self.file_text(Path::new("Cargo.toml"))? else { return Ok(()) };
         let omitted = manifest::omitted_crates(&root, scope)
             .map_err(|error| Error::Invalid("Cargo.toml".into(), error.to_string()))?;
         self.edit_toml("Cargo.toml", |root| manifest::adapt_workspace(root, scope, &omitted))?;
@@ -213,7 +217,7 @@ impl Handout {
         let has_own_design = |lab| {
             scope.style() == HandoutStyle::Blank
                 && lab == scope.lab().first_lab_with_same_solution()
-                || scope.kvraft() == KvraftKind::Course && lab == Lab::KVRAFT
+                || scope.kvraft_kind() == KvraftKind::Course && lab == Lab::KVRAFT
         };
         remove_examples(&mut self.files, |lab| scope.contains(lab), has_own_design);
         self.files.insert("README.md".into(), pages::readme(scope).into());
@@ -247,7 +251,7 @@ impl Handout {
         };
         let names = scope.omitted_test_target_suffixes();
         for path in self.files.keys().filter(is_page).cloned().collect::<Vec<_>>() {
-            let Some(text) = self.text(&path)? else { continue };
+            let Some(text) = self.file_text(&path)? else { continue };
             let text = pages::adapt_page_to_scope(&text, scope);
             let is_present = |named: &Path| self.files.keys().any(|path| path.starts_with(named));
             // Ignore `target`, because a handout must not depend on whether the reference was
@@ -283,7 +287,7 @@ impl Handout {
     }
 
     /// Returns the text of one of the handout's files, or `None` if the handout has no such file.
-    fn text(&self, path: &Path) -> Result<Option<String>, Error> {
+    fn file_text(&self, path: &Path) -> Result<Option<String>, Error> {
         let Some(bytes) = self.files.get(path) else { return Ok(None) };
         let text = String::from_utf8(bytes.clone());
         text.map(Some).map_err(|error| Error::Invalid(path.to_path_buf(), error.to_string()))
@@ -336,7 +340,7 @@ pub fn hand_out(
     dir: &Path,
 ) -> Result<String, Error> {
     check_destination(dir)?;
-    let reference = find().ok_or(Error::NoWorkspace)?;
+    let reference = find_workspace_root().ok_or(Error::NoWorkspace)?;
     let mut handout = Handout::new(&reference, scope)?;
     rules.into_iter().for_each(|rules| handout.add_rules(rules));
     handout.write(dir)?;

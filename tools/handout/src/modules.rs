@@ -28,16 +28,16 @@ pub(crate) fn is_cfg_requiring_one_of(attribute: &Attribute, conditions: &[&str]
 
 /// Collects the items of a file that have an attribute that `is_gate` accepts, such as
 /// `#[cfg(test)]`.
-pub(crate) struct GatedItems<'a> {
+pub(crate) struct GatedItemCollector<'a> {
     is_gate: &'a dyn Fn(&Attribute) -> bool,
     pub(crate) items: Vec<Range<usize>>,
     /// The modules among the items whose code is in another file.
     pub(crate) modules: Vec<Module>,
 }
 
-impl<'a> GatedItems<'a> {
+impl<'a> GatedItemCollector<'a> {
     pub(crate) fn find_in_file(file: &File, is_gate: &'a dyn Fn(&Attribute) -> bool) -> Self {
-        let mut gated = GatedItems { is_gate, items: Vec::new(), modules: Vec::new() };
+        let mut gated = GatedItemCollector { is_gate, items: Vec::new(), modules: Vec::new() };
         gated.visit_file(file);
         gated
     }
@@ -52,7 +52,7 @@ impl<'a> GatedItems<'a> {
     }
 }
 
-impl<'ast> Visit<'ast> for GatedItems<'_> {
+impl<'ast> Visit<'ast> for GatedItemCollector<'_> {
     fn visit_item(&mut self, item: &'ast Item) {
         if !self.record_if_gated(attributes_of(item), item) {
             return visit::visit_item(self, item);

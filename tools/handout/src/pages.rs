@@ -73,13 +73,16 @@ pub(crate) fn adapt_page_to_scope(text: &str, scope: &HandoutScope) -> String {
 /// Returns `HANDOUT.md`, with the commands and all functions that are left to be written.
 pub(crate) fn render_task_page(scope: &HandoutScope, stubs: &[(&Path, &Stub)]) -> String {
     let (lab, first) = (scope.lab(), scope.parts()[0]);
-    let mut steps =
-        if scope.style() == HandoutStyle::Blank { BLANK_INSTRUCTIONS } else { GUIDED_INSTRUCTIONS }
-            .to_owned();
+    let mut steps = if scope.style() == HandoutStyle::Blank {
+        BLANK_HANDOUT_INSTRUCTIONS
+    } else {
+        GUIDED_INSTRUCTIONS
+    }
+    .to_owned();
     if lab.has_guided_style() || lab.first_lab_with_same_solution() != lab {
         steps += if scope.style() == HandoutStyle::Blank { INTERFACE_FILE_PARAGRAPH } else { "" };
     }
-    if scope.kvraft() == KvraftKind::Course {
+    if scope.kvraft_kind() == KvraftKind::Course {
         steps += PLAIN_KVRAFT_PARAGRAPH;
     }
     let mut page = format!("# Your task: {lab}\n{steps}\n```\n");
@@ -110,13 +113,16 @@ pub(crate) fn render_task_page(scope: &HandoutScope, stubs: &[(&Path, &Stub)]) -
     page
 }
 
+/// The instructions on the task page of a guided handout, in which the student fills in function
+/// bodies.
 const GUIDED_INSTRUCTIONS: &str = "
 Read the lab page, [TASK_PAGE](TASK_PAGE), and then write the functions that are listed below. Each
 of them already has its signature and documentation, and a `todo!` that says what it must do. The
 tests use only the interface on the lab page, so you may delete the rest if you prefer another design.
 ";
 
-const BLANK_INSTRUCTIONS: &str = "
+/// The instructions on the task page of a blank handout, in which the student designs the solution.
+const BLANK_HANDOUT_INSTRUCTIONS: &str = "
 1. Read the lab page, [TASK_PAGE](TASK_PAGE). It describes the task, its rules, and the interface that the tests use.
 2. Answer the questions in [FOLDER/STRUCTURE.md](FOLDER/STRUCTURE.md) on paper. The design is the harder half of the lab.
 3. Write your solution in `FOLDER/src`. The code there compiles, but does nothing yet.

@@ -40,7 +40,7 @@ pub(crate) fn remove(files: &mut Files) -> Result<(), Error> {
 /// # Errors
 /// Fails if one of the files is not valid Rust.
 pub fn remove_from_sources(files: &mut Files, folder: &Path) -> Result<(), Error> {
-    features::remove(files, folder, &REAL_SERVER_FEATURES)
+    features::remove_feature_gated_code(files, folder, &REAL_SERVER_FEATURES)
 }
 
 fn has_server_feature(features: &dyn TableLike) -> bool {

@@ -103,7 +103,7 @@ impl HandoutScope {
     }
 
     /// Returns which solution of Lab 3 the handout contains.
-    pub fn kvraft(&self) -> KvraftKind {
+    pub fn kvraft_kind(&self) -> KvraftKind {
         self.kvraft
     }
 

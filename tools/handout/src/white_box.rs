@@ -29,7 +29,7 @@ fn disable_in_suite(files: &mut Files, suite: &Path) {
 pub(crate) fn remove(files: &mut Files, lab: Lab) -> Result<(), Error> {
     let suite = Path::new(lab.course_table_entry().suite_folder);
     disable_in_suite(files, suite);
-    features::remove(files, suite, &WHITE_BOX_FEATURES)
+    features::remove_feature_gated_code(files, suite, &WHITE_BOX_FEATURES)
 }
 
 /// Returns the source files that every solution from a guided handout of `lab` has. These are the
@@ -44,6 +44,6 @@ pub fn guided_handout_source_files(workspace: &Files, lab: Lab) -> Result<Vec<Pa
         path.starts_with(folder.join("src")) || *path == folder.join("Cargo.toml")
     });
     real_servers::remove(&mut files)?;
-    features::remove(&mut files, folder, &[features::TEST_PSEUDO_FEATURE])?;
+    features::remove_feature_gated_code(&mut files, folder, &[features::TEST_PSEUDO_FEATURE])?;
     Ok(files.into_keys().filter(|path| path.starts_with(folder.join("src"))).collect())
 }

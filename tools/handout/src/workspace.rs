@@ -30,7 +30,8 @@ const GENERAL_WORKSPACE_FILES: &[&str] = &[
 
 /// The entries of a crate's folder that are handed out. Anything else, including anything added
 /// later, concerns the reference: other solutions, tests of the framework, and maintainers' tools.
-const CRATE_ENTRIES: [&str; 5] = ["Cargo.toml", "README.md", "benches", "examples", "src"];
+const HANDED_OUT_CRATE_ENTRIES: [&str; 5] =
+    ["Cargo.toml", "README.md", "benches", "examples", "src"];
 
 /// The folder of the in-memory log that replaces Raft in `make test-3A RAFT=stand-in`.
 const IN_MEMORY_LOG_FOLDER: &str = "tests/solutions/stand-in-raft";
@@ -62,7 +63,7 @@ pub type Files = BTreeMap<PathBuf, Vec<u8>>;
 
 /// Returns the workspace that this command was built from. If that no longer exists, returns the
 /// one that contains the current folder.
-pub fn find() -> Option<PathBuf> {
+pub fn find_workspace_root() -> Option<PathBuf> {
     let built_from =
         Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().find(|folder| is_workspace(folder));
     built_from.map(Path::to_path_buf).or_else(enclosing_workspace)
@@ -96,7 +97,7 @@ pub(crate) fn read(workspace: &Path, scope: &HandoutScope) -> io::Result<Files> 
     for folder in scope.folders() {
         let own_tests =
             (!CRATES_WITH_OMITTED_TESTS.contains(&folder)).then_some(CRATE_TESTS_FOLDER);
-        for name in CRATE_ENTRIES.into_iter().chain(own_tests) {
+        for name in HANDED_OUT_CRATE_ENTRIES.into_iter().chain(own_tests) {
             read_all(workspace, Path::new(folder).join(name), &mut files)?;
         }
     }

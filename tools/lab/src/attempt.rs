@@ -4,23 +4,23 @@
 use protocol::{Clock, TraceMode};
 use runner::child::SectionEventCallback;
 
-use super::{determinism, plan::Job, replay, report::Outcome, session::JobContext};
+use super::{determinism, plan::Job, replay, report::JobOutcome, session::JobContext};
 
 /// Executes `job`, and repeats the run if that is needed to check determinism or to record a trace.
 pub(crate) async fn execute_job(
     session: &JobContext,
     job: &Job,
     live: Option<&SectionEventCallback>,
-) -> Outcome {
+) -> JobOutcome {
     // Runs on the real clock always differ, so only runs on the virtual clock can be compared.
-    let comparable = job.case.clock(session.plan.clock) == Clock::Virtual;
+    let comparable = job.case.effective_clock(session.plan.clock) == Clock::Virtual;
     if let Some(scratch) = session.scratch.as_ref().filter(|_| comparable) {
         let outcome = determinism::run_twice_and_compare(session, job, scratch.path(), live).await;
         session.hangs.record_if_hung(job, &outcome.record);
         return outcome;
     }
     let mode = session.plan.trace.clone().map_or(TraceMode::Off, TraceMode::File);
-    let mut outcome = Outcome::from(session.run(job, mode, live).await);
+    let mut outcome = JobOutcome::from(session.run(job, mode, live).await);
     let hangs = session.hangs.record_if_hung(job, &outcome.record);
     match &session.plan.trace {
         Some(file) => outcome.trace = Some(file.clone()),

@@ -16,16 +16,16 @@ use runner::{select, suites};
 use trace::{Trace, history::diagnose};
 
 use super::{
-    cli::Format,
+    cli::OutputFormat,
     failure::diagnosis_text,
     plan::{Job, Plan},
-    report::Outcome,
+    report::JobOutcome,
 };
 
 /// Returns the quick extra tests to run after the tests of `plan`. The list is empty unless `plan`
 /// runs each test once, with text output and without options for debugging.
 pub(super) fn quick_extra_tests(plan: &Plan) -> Vec<TestCase> {
-    let asked_plainly = plan.format == Format::Text
+    let asked_plainly = plan.format == OutputFormat::Text
         && plan.runs == NonZeroU64::MIN
         && plan.clock == Clock::Virtual
         && !plan.check_determinism
@@ -98,7 +98,7 @@ struct ExtraTestFailure {
 
 impl ExtraTestResults {
     /// Records a finished run of an extra test. Only the first failure of each test is kept.
-    pub(super) fn add(&mut self, job: &Job, outcome: Outcome) {
+    pub(super) fn add(&mut self, job: &Job, outcome: JobOutcome) {
         let name = job.case.name;
         self.tried.insert(name);
         if let Some(why) = outcome.skip_reason() {
@@ -139,7 +139,7 @@ impl ExtraTestResults {
     /// Returns the summary of the extra tests, which is printed before the totals. `is_green` is
     /// true if all official tests passed. In that case the summary is empty unless every extra test
     /// has finished a run, because the user may have interrupted the extra tests.
-    pub(super) fn report(mut self, plan: &Plan, is_green: bool) -> String {
+    pub(super) fn into_summary_text(mut self, plan: &Plan, is_green: bool) -> String {
         let (all, planned) = (self.tried.len(), plan.beyond.len());
         if planned == 0 || (is_green && all < planned) || (!is_green && self.failed.is_empty()) {
             return String::new();

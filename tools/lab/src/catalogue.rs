@@ -15,7 +15,7 @@ pub(super) fn list(args: &cli::ListArgs) -> io::Result<u8> {
         Err(unmatched) => return Ok(RequestError::Unmatched(unmatched).print()),
     };
     let text = match args.format {
-        cli::Format::Jsonl => format_as_json_lines(&cases),
+        cli::OutputFormat::Jsonl => format_as_json_lines(&cases),
         _ => format_as_table(&cases),
     };
     match io::stdout().write_all(text.as_bytes()) {
@@ -41,7 +41,7 @@ fn format_as_table(cases: &[TestCase]) -> String {
 
 /// One test in the output of `lab list --format jsonl`.
 #[derive(Serialize)]
-struct Line {
+struct TestListEntry {
     part: &'static str,
     name: &'static str,
     function: &'static str,
@@ -55,7 +55,7 @@ struct Line {
 fn format_as_json_lines(cases: &[TestCase]) -> String {
     let line = |case: &TestCase| {
         let (function, kind) = (case.function_name(), case.kind.name());
-        let line = Line {
+        let line = TestListEntry {
             part: case.part,
             name: case.name,
             function,

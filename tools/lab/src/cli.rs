@@ -23,7 +23,7 @@ use trace::TOPICS;
 use crate::subcommands;
 
 #[derive(Parser)]
-#[command(name = "lab", version, about = "Lists, runs and explains the tests of the labs", after_help = subcommands::help() + EXIT_CODES_HELP)]
+#[command(name = "lab", version, about = "Lists, runs and explains the tests of the labs", after_help = subcommands::subcommands_help_text() + EXIT_CODES_HELP)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -64,7 +64,7 @@ pub(super) enum Command {
 
 /// How results are written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(super) enum Format {
+pub(super) enum OutputFormat {
     /// Text for people; with one run per test, it looks like the output of the course's tests
     Text,
     /// One JSON object per line, for programs
@@ -110,8 +110,8 @@ pub(super) struct ListArgs {
     #[command(flatten)]
     pub(super) choice: TestSelectionArgs,
     /// Output format
-    #[arg(long, value_enum, ignore_case = true, default_value_t = Format::Text)]
-    pub(super) format: Format,
+    #[arg(long, value_enum, ignore_case = true, default_value_t = OutputFormat::Text)]
+    pub(super) format: OutputFormat,
 }
 
 /// The arguments of `lab hint`.
@@ -199,8 +199,8 @@ pub(super) struct TestArgs {
     #[arg(long, value_name = "FILE")]
     pub(super) schedule: Option<PathBuf>,
     /// Output format
-    #[arg(long, value_enum, ignore_case = true, default_value_t = Format::Text)]
-    pub(super) format: Format,
+    #[arg(long, value_enum, ignore_case = true, default_value_t = OutputFormat::Text)]
+    pub(super) format: OutputFormat,
     /// List the rules of the paper's Figure 2 that the servers obeyed, violated or never exercised
     #[arg(long, conflicts_with = "format")]
     pub(super) figure2: bool,

@@ -15,8 +15,8 @@ use std::{
 use protocol::{TestCase, shell};
 use runner::{
     build,
-    exit::{BUILD_FAILED, HARNESS_FAULT, PASSED, USAGE},
-    output::{line, note},
+    exit::{BUILD_FAILED, HARNESS_FAULT, PASSED, USAGE_ERROR},
+    output::{print_line, print_note},
     select::select,
     suites, workspace,
 };
@@ -33,14 +33,14 @@ const BREAKPOINTS: [&str; 2] = ["simulator::context::Sim::note_failure", "rust_p
 
 /// Replaces this process with the debugger. Returns only if no debugger is started.
 pub(super) fn debug(args: &cli::DebugArgs) -> io::Result<u8> {
-    let Some(root) = workspace::find() else {
-        note("error: the current folder is not inside a workspace of the labs");
-        return Ok(USAGE);
+    let Some(root) = workspace::find_root() else {
+        print_note("error: the current folder is not inside a workspace of the labs");
+        return Ok(USAGE_ERROR);
     };
     let wanted = args
         .test
         .as_deref()
-        .map_or_else(|| suites::all_crates().collect(), suites::crates_for_pattern);
+        .map_or_else(|| suites::all_suite_crates().collect(), suites::crates_for_pattern);
     let Some(folder) = build_for_debugging(&root, &build::programs_needed_by_suites(wanted))?
     else {
         return Ok(BUILD_FAILED);
@@ -48,7 +48,10 @@ pub(super) fn debug(args: &cli::DebugArgs) -> io::Result<u8> {
     let built = suites::load_from_folder(&folder);
     let Some(test) = &args.test else {
         for suite in &built {
-            line(&format!("{} debug TEST SEED", shell::quote_path(&folder.join(&suite.name))))?;
+            print_line(&format!(
+                "{} debug TEST SEED",
+                shell::quote_path(&folder.join(&suite.name))
+            ))?;
         }
         return Ok(PASSED);
     };
@@ -67,7 +70,7 @@ pub(super) fn debug(args: &cli::DebugArgs) -> io::Result<u8> {
     let program = folder.join(suite.map_or("", |suite| &suite.name));
     if args.build_only {
         let (part, name) = (case.part, case.name);
-        return line(&format!(
+        return print_line(&format!(
             "{} debug '{part}/{name}' {}",
             shell::quote_path(&program),
             args.seed
@@ -82,7 +85,7 @@ fn build_for_debugging(root: &Path, programs: &[&str]) -> io::Result<Option<Path
     let directories = build::query_cargo_directories(root)?;
     let debug_target_dir = directories.target_dir.join(DEBUGGER_TARGET_SUBFOLDER);
     if !debug_target_dir.exists() {
-        note("--- building for a debugger, which takes a minute or two the first time");
+        print_note("--- building for a debugger, which takes a minute or two the first time");
     }
     let building =
         build::build_for_debugger(root, programs, &directories.build_dir, &debug_target_dir);
@@ -93,11 +96,13 @@ fn build_for_debugging(root: &Path, programs: &[&str]) -> io::Result<Option<Path
 /// Returns only if no debugger can be started.
 fn exec_debugger(program: &Path, case: &TestCase, seed: u64, root: &Path) -> io::Result<u8> {
     let Some((debugger, is_lldb)) = find_debugger() else {
-        note("error: no debugger was found: neither gdb nor lldb can be started");
-        note("  fix: sudo apt-get install -y gdb (or name another debugger with DEBUGGER=program)");
+        print_note("error: no debugger was found: neither gdb nor lldb can be started");
+        print_note(
+            "  fix: sudo apt-get install -y gdb (or name another debugger with DEBUGGER=program)",
+        );
         return Ok(HARNESS_FAULT);
     };
-    note(&format!(
+    print_note(&format!(
         "--- {debugger}: type `run` to start; the debugger stops at your breakpoints, and where the test fails or panics"
     ));
     let mut command = Command::new(&debugger);

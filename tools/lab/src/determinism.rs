@@ -9,7 +9,7 @@ use std::{
 use protocol::{Failure, FailureKind, RunRecord, TraceMode};
 use runner::child::SectionEventCallback;
 
-use super::{plan::Job, replay::is_hang, report::Outcome, session::JobContext};
+use super::{plan::Job, replay::is_hang, report::JobOutcome, session::JobContext};
 
 /// Events longer than this are truncated in messages.
 const EVENT_CHARS_MAX: usize = 400;
@@ -24,11 +24,11 @@ pub(super) async fn run_twice_and_compare(
     job: &Job,
     scratch: &Path,
     live: Option<&SectionEventCallback>,
-) -> Outcome {
+) -> JobOutcome {
     let files = ["-1st", "-2nd"].map(|which| scratch.join(format!("{}{which}.jsonl", job.index)));
     let first = session.run(job, TraceMode::File(files[0].clone()), live).await;
     let second = session.run(job, TraceMode::File(files[1].clone()), None).await.record;
-    let mut outcome = Outcome::from(first);
+    let mut outcome = JobOutcome::from(first);
     let difference = describe_difference(&outcome.record, &second);
     if difference.is_some() || !outcome.passed() {
         outcome.trace = keep_trace_copy(session, job, &files[0], "", &mut outcome.notes);
@@ -58,7 +58,7 @@ fn keep_trace_copy(
     suffix: &str,
     notes: &mut Vec<String>,
 ) -> Option<PathBuf> {
-    let kept = session.traces.reserve(job, suffix).unwrap_or_else(|lost| {
+    let kept = session.traces.create_trace_file(job, suffix).unwrap_or_else(|lost| {
         notes.push(lost.to_string());
         None
     })?;

@@ -5,7 +5,7 @@ use std::{fs, path::PathBuf};
 
 use protocol::{Failure, FailureKind, shell};
 use runner::{
-    failure::{fail_line, format_failure_report, is_handout_todo_panic, name},
+    failure::{fail_line, failure_kind_name, format_failure_report, is_handout_todo_panic},
     output::indented,
     replace::check_may_overwrite,
 };
@@ -15,7 +15,7 @@ use trace::{
     truncate_with_ellipsis,
 };
 
-use super::{last_events, plan::Job, replay, report::Outcome};
+use super::{last_events, plan::Job, replay, report::JobOutcome};
 
 /// The number of lines that the report of a failure should not exceed.
 const REPORT_LINES_MAX: usize = 25;
@@ -23,7 +23,7 @@ const REPORT_LINES_MAX: usize = 25;
 const MESSAGE_LINES_MAX: usize = 7;
 /// The maximum number of characters in one line of a failure message. It is high because one line
 /// may hold a whole explanation.
-const MESSAGE_WIDTH: usize = 400;
+const MESSAGE_LINE_CHARS_MAX: usize = 400;
 /// The number of source lines that are shown with the diagnosis of a hang.
 const SOURCE_LOCATIONS_MAX: usize = 3;
 /// The column at which sentences are wrapped.
@@ -48,7 +48,7 @@ pub(super) struct Report {
 
 /// Builds the report of a failed run, and writes the full version to a file. Returns an empty
 /// report if the run passed.
-pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
+pub(super) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
     let notes: String = outcome.notes.iter().map(|note| indented(note, 4)).collect();
     let replay = format!("    replay: {}\n", replay_command_for_outcome(job, outcome));
     let events = outcome.trace.as_ref().map(|file| format!("    events: {}\n", file.display()));
@@ -114,7 +114,7 @@ pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
 /// Returns the commands that help with this failure, each with its label, the most useful first.
 fn suggested_commands(
     job: &Job,
-    outcome: &Outcome,
+    outcome: &JobOutcome,
     failure: &Failure,
     why: Option<String>,
     is_diagnosed: bool,
@@ -255,22 +255,22 @@ fn shortened_message(message: &str) -> String {
     }
     lines
         .iter()
-        .map(|line| truncate_with_ellipsis(line, MESSAGE_WIDTH))
+        .map(|line| truncate_with_ellipsis(line, MESSAGE_LINE_CHARS_MAX))
         .collect::<Vec<_>>()
         .join("\n")
 }
 
 /// Returns a one-line report, for use when there are too many failures.
-pub(super) fn one_line_report(job: &Job, outcome: &Outcome) -> String {
+pub(super) fn one_line_report(job: &Job, outcome: &JobOutcome) -> String {
     let failure = outcome.record.failure.as_ref();
     let first_line = failure.and_then(|failure| failure.message.lines().next()).unwrap_or_default();
-    let kind = failure.map_or("fault", |failure| name(failure.kind));
+    let kind = failure.map_or("fault", |failure| failure_kind_name(failure.kind));
     let seconds = failure.map_or(outcome.record.seconds, |failure| failure.seconds);
     format!("--- FAIL: {} ({seconds:.2}s) SEED={} {kind}: {first_line}\n", job.case.name, job.seed)
 }
 
 /// Returns the command that replays this run.
-pub(super) fn replay_command_for_outcome(job: &Job, outcome: &Outcome) -> String {
+pub(super) fn replay_command_for_outcome(job: &Job, outcome: &JobOutcome) -> String {
     let harness =
         outcome.record.failure.as_ref().is_some_and(|failure| failure.kind == FailureKind::Harness);
     replay::replay_command(job, outcome.record.clock, harness)

@@ -15,7 +15,7 @@ use super::{
     failure::replay_command_for_outcome,
     plan::{Job, Plan},
     progress, replay,
-    report::{Outcome, Reporter, Totals},
+    report::{JobOutcome, Reporter, Totals},
 };
 
 /// Accumulates the results of all runs for each rule.
@@ -67,7 +67,7 @@ impl RuleResults {
 
 impl<W: Write> Figure2Reporter<W> {
     pub(super) fn new(out: W, plan: &Plan) -> Self {
-        Self { out, bar: progress::bar(plan), rows: Vec::new(), unexplained: None }
+        Self { out, bar: progress::new_progress_bar(plan), rows: Vec::new(), unexplained: None }
     }
 }
 
@@ -79,7 +79,7 @@ impl<W: Write> Reporter for Figure2Reporter<W> {
     fn on_run_finished(
         &mut self,
         job: &Job,
-        mut outcome: Outcome,
+        mut outcome: JobOutcome,
         totals: &Totals,
     ) -> io::Result<()> {
         progress::advance(&self.bar, totals);

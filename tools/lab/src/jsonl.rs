@@ -11,7 +11,7 @@ use super::{
     confidence::failure_rate_upper_bound,
     plan::{Job, Plan},
     progress,
-    report::{Outcome, Reporter, Totals, print_closing_lines},
+    report::{JobOutcome, Reporter, Totals, print_closing_lines},
 };
 use crate::failure::replay_command_for_outcome;
 
@@ -67,7 +67,7 @@ struct Summary {
 
 impl<W: Write> JsonlReporter<W> {
     pub(super) fn new(out: W, plan: &Plan) -> Self {
-        Self { out, bar: progress::bar(plan), seed: plan.seed }
+        Self { out, bar: progress::new_progress_bar(plan), seed: plan.seed }
     }
 
     fn write(&mut self, line: &impl Serialize) -> io::Result<()> {
@@ -88,7 +88,7 @@ impl<W: Write> Reporter for JsonlReporter<W> {
     fn on_run_finished(
         &mut self,
         job: &Job,
-        mut outcome: Outcome,
+        mut outcome: JobOutcome,
         totals: &Totals,
     ) -> io::Result<()> {
         let passed = outcome.passed();

@@ -16,7 +16,7 @@ const EVENTS_PER_SERVER_MAX: usize = 10;
 const RECENT_RESTART_MICROS: u64 = 500_000;
 
 /// The number of lines shown of the history of the key that the failure is about.
-const HISTORY_LINES: usize = 30;
+const KEY_HISTORY_LINES_MAX: usize = 30;
 
 /// The maximum number of characters in a line.
 const LINE_CHARS_MAX: usize = 120;
@@ -56,7 +56,7 @@ pub(super) fn why_command_if_no_leader(trace: &Trace, file: &Path, report: &str)
 /// Formats the history of the key that the failure is about. Returns `None` if there is no such
 /// history, as in a run without shards.
 fn key_history(trace: &Trace) -> Option<String> {
-    let way = trace::history::history_before_failure(trace, HISTORY_LINES)?;
+    let way = trace::history::history_before_failure(trace, KEY_HISTORY_LINES_MAX)?;
     let cut = |line: &Line| {
         format!("      {}", line.format_with_time().trim_end())
             .chars()

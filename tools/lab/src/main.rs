@@ -62,19 +62,19 @@ use std::{io, process::ExitCode};
 use runner::output::report_io_error;
 
 fn main() -> ExitCode {
-    runner::machine::explain_panics();
+    runner::machine::install_resource_shortage_panic_hook();
     subcommands::exec_workspace_lab();
     subcommands::exec_external_subcommand();
     let code = match cli::parse() {
         cli::Command::List(args) => catalogue::list(&args),
         cli::Command::Logs(args) => logs::show(&args),
         cli::Command::Test(args) => run_test_command(args),
-        cli::Command::View(args) => view::view(&args),
-        cli::Command::Why(args) => why::show(&args),
+        cli::Command::View(args) => view::run_view_command(&args),
+        cli::Command::Why(args) => why::answer_question(&args),
         cli::Command::Hint(args) => hints::show(&args),
         cli::Command::Debug(args) => debug::debug(&args),
         cli::Command::Doctor => doctor::run_all_checks(),
-        cli::Command::Scenario(args) => scenario::show(&args),
+        cli::Command::Scenario(args) => scenario::run_or_list_scenarios(&args),
     };
     code.unwrap_or_else(|error| report_io_error(&error)).into()
 }

@@ -14,9 +14,9 @@ use runner::{
 
 use super::{
     plan::{Job, Plan},
-    report::{Outcome, Reporter, Totals},
+    report::{JobOutcome, Reporter, Totals},
 };
-use crate::failure::{Report, report};
+use crate::failure::{Report, build_and_save_report};
 
 /// The number of lines that the results of a part should not exceed, however many tests fail.
 const OUTPUT_LINES_MAX: usize = 120;
@@ -98,7 +98,7 @@ impl<W: Write> GoTestReporter<W> {
             self.package.failed |= !end.passed;
             self.package.is_played |= !end.skipped;
             self.current += 1;
-            self.end_package()?;
+            self.write_package_result_if_complete()?;
         }
         self.out.flush()
     }
@@ -132,9 +132,9 @@ impl<W: Write> GoTestReporter<W> {
 
     /// Writes the package's result line (`ok`, `FAIL` or `SKIP`) if the run just written was the
     /// last of its package.
-    fn end_package(&mut self) -> io::Result<()> {
-        let package = self.slots[self.current - 1].case.package();
-        if self.slots.get(self.current).is_some_and(|next| next.case.package() == package) {
+    fn write_package_result_if_complete(&mut self) -> io::Result<()> {
+        let package = self.slots[self.current - 1].case.go_package();
+        if self.slots.get(self.current).is_some_and(|next| next.case.go_package() == package) {
             return Ok(());
         }
         let PackageTotals { seconds, failed, is_played } = std::mem::take(&mut self.package);
@@ -176,11 +176,19 @@ impl<W: Write> Reporter for GoTestReporter<W> {
         self.write_ready_output()
     }
 
-    fn on_run_finished(&mut self, job: &Job, outcome: Outcome, _totals: &Totals) -> io::Result<()> {
+    fn on_run_finished(
+        &mut self,
+        job: &Job,
+        outcome: JobOutcome,
+        _totals: &Totals,
+    ) -> io::Result<()> {
         let (passed, seconds) = (outcome.passed(), outcome.record.seconds);
         let skipped = outcome.skip_reason().is_some();
-        let report = (!passed).then(|| report(job, &outcome));
-        let mut text = without_panics(&outcome.output.text(), outcome.record.failure.as_ref());
+        let report = (!passed).then(|| build_and_save_report(job, &outcome));
+        let mut text = without_duplicate_panic_messages(
+            &outcome.output.text(),
+            outcome.record.failure.as_ref(),
+        );
         // Print no `--- PASS` line for a skipped run, which has already printed that it was
         // skipped.
         if passed && !skipped {
@@ -213,7 +221,7 @@ impl<W: Write> Reporter for GoTestReporter<W> {
 
 /// Removes the failure's panic message from the run's output, because the report shows it. Also
 /// removes other servers' panics at the same source line.
-fn without_panics(printed: &str, failure: Option<&Failure>) -> String {
+fn without_duplicate_panic_messages(printed: &str, failure: Option<&Failure>) -> String {
     let Some(Failure { file, line, message, .. }) = failure else { return printed.to_owned() };
     let start = format!("panic at {file}:{line}: ");
     let printed = printed.replace(&format!("{start}{message}\n"), "");

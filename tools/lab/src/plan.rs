@@ -12,9 +12,9 @@ use std::{
 
 use protocol::{Clock, FaultSelection, RunSpec, TestCase, TestKind, TraceMode, schedule::Schedule};
 use runner::{
-    exit::{NOTHING_MATCHED, USAGE},
+    exit::{NOTHING_MATCHED, USAGE_ERROR},
     order::new_run_spec,
-    output::note,
+    output::print_note,
     replace::{TRACE_MARKER, check_may_overwrite},
     seed,
     select::SelectionError,
@@ -23,7 +23,7 @@ use runner::{
 
 use super::{
     beyond,
-    cli::{self, Format},
+    cli::{self, OutputFormat},
 };
 
 /// The reason why the request is refused before any test runs.
@@ -42,7 +42,7 @@ impl RequestError {
             Self::Unmatched(SelectionError::Nothing { .. } | SelectionError::Filtered { .. }) => {
                 NOTHING_MATCHED
             }
-            Self::Unmatched(SelectionError::BadExpression { .. }) | Self::Usage(_) => USAGE,
+            Self::Unmatched(SelectionError::BadExpression { .. }) | Self::Usage(_) => USAGE_ERROR,
         }
     }
 }
@@ -50,7 +50,7 @@ impl RequestError {
 impl RequestError {
     /// Prints why nothing was run, and returns the exit status.
     pub(super) fn print(&self) -> u8 {
-        note(&format!("error: {self}"));
+        print_note(&format!("error: {self}"));
         self.exit_code()
     }
 }
@@ -84,7 +84,7 @@ pub(super) struct Plan {
     /// The schedule file whose faults replace the random ones. The path is leaked, so that `Job`
     /// can be `Copy`.
     pub(super) schedule: Option<&'static Path>,
-    pub(super) format: Format,
+    pub(super) format: OutputFormat,
     /// If true, warnings fail official tests too.
     strict: bool,
     /// Extra tests that were not requested. Each is run once, and then with further seeds while
@@ -120,16 +120,16 @@ impl Plan {
             runs: args.runs,
             seed: args.seed.unwrap_or_else(seed::random),
             clock: args.clock,
-            jobs: args.jobs.unwrap_or_else(cores),
+            jobs: args.jobs.unwrap_or_else(cpu_core_count),
             timeout: args.timeout,
             trace: args.trace,
             check_determinism: args.check_determinism,
             strict: args.strict || args.figure2 || args.schedule.is_some(),
             schedule: args.schedule.map(|file| &*file.leak()),
-            format: if args.figure2 { Format::Figure2 } else { args.format },
+            format: if args.figure2 { OutputFormat::Figure2 } else { args.format },
             beyond: Vec::new(),
         };
-        plan.check()?;
+        plan.validate()?;
         plan.beyond = beyond::quick_extra_tests(&plan);
         Ok(plan)
     }
@@ -143,7 +143,7 @@ impl Plan {
     /// Returns the run at `index`. Every test runs once before any test runs with the next seed, so
     /// that a test that always fails shows up in the first minute of a long series of runs. The
     /// unrequested extra tests come last.
-    pub(super) fn job(&self, index: u64) -> Option<Job> {
+    pub(super) fn job_at(&self, index: u64) -> Option<Job> {
         let (tests, asked) = (self.cases.len() as u64, self.len());
         let (cases, place, round) = match index.checked_sub(asked) {
             None => (&self.cases, index % tests, index / tests),
@@ -182,7 +182,7 @@ impl Plan {
     /// Returns whether each test runs with many seeds and the results are written as text, without
     /// a determinism check. This is also called a soak run.
     pub(super) fn is_text_report_of_many_runs(&self) -> bool {
-        self.runs.get() > 1 && self.format == Format::Text && !self.check_determinism
+        self.runs.get() > 1 && self.format == OutputFormat::Text && !self.check_determinism
     }
 
     /// Returns the clock to name in the report: the real clock if all tests require it, and
@@ -218,7 +218,7 @@ impl Plan {
 
     /// Checks that the options fit together, that the schedule can be read, and that the trace can
     /// be written.
-    fn check(&self) -> Result<(), RequestError> {
+    fn validate(&self) -> Result<(), RequestError> {
         let refuse = |reason: &str| Err(RequestError::Usage(reason.to_owned()));
         if self.check_determinism && self.clock == Clock::Real {
             return refuse(
@@ -231,7 +231,7 @@ impl Plan {
                     "--schedule needs the virtual clock, because a run in real time cannot be controlled",
                 );
             }
-            if let Err(error) = Schedule::open(file) {
+            if let Err(error) = Schedule::read_from_file(file) {
                 return refuse(&format!("the schedule {} cannot be read: {error}", file.display()));
             }
         }
@@ -275,29 +275,30 @@ fn without_threaded_tests(mut cases: Vec<TestCase>) -> Vec<TestCase> {
 fn group_by_package(cases: Vec<TestCase>) -> Vec<TestCase> {
     let mut packages: Vec<&str> = Vec::new();
     for case in &cases {
-        if !packages.contains(&case.package()) {
-            packages.push(case.package());
+        if !packages.contains(&case.go_package()) {
+            packages.push(case.go_package());
         }
     }
     let mut cases = cases;
-    cases.sort_by_key(|case| packages.iter().position(|package| *package == case.package()));
+    cases.sort_by_key(|case| packages.iter().position(|package| *package == case.go_package()));
     cases
 }
 
 /// Returns the packages whose official tests are all among `cases`.
 fn fully_selected_packages(all: &[TestCase], cases: &[TestCase]) -> Vec<&'static str> {
     let is_missing = |package: &str| {
-        let mut official =
-            all.iter().filter(|case| case.package() == package && case.kind == TestKind::Official);
+        let mut official = all
+            .iter()
+            .filter(|case| case.go_package() == package && case.kind == TestKind::Official);
         official.any(|case| !cases.contains(case))
     };
-    let mut packages: Vec<_> = cases.iter().map(TestCase::package).collect();
+    let mut packages: Vec<_> = cases.iter().map(TestCase::go_package).collect();
     packages.dedup();
     packages.retain(|package| !is_missing(package));
     packages
 }
 
 /// Returns the number of CPU cores, or 1 if it is unknown.
-fn cores() -> NonZeroUsize {
+fn cpu_core_count() -> NonZeroUsize {
     thread::available_parallelism().unwrap_or(NonZeroUsize::MIN)
 }

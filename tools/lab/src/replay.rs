@@ -8,7 +8,7 @@ use protocol::{
 };
 use runner::{child::FinishedRun, failure::is_handout_todo_panic};
 
-use super::{determinism, hints, plan::Job, report::Outcome, session::JobContext, view};
+use super::{determinism, hints, plan::Job, report::JobOutcome, session::JobContext, view};
 
 /// Returns the `make` command that replays the run. If `twice` is true, the command also checks
 /// determinism.
@@ -95,11 +95,11 @@ pub(super) fn hint_command(case: &TestCase) -> Option<String> {
 pub(super) async fn rerun_failure_with_tracing(
     session: &JobContext,
     job: &Job,
-    outcome: &mut Outcome,
+    outcome: &mut JobOutcome,
 ) {
     let Some(failure) = &outcome.record.failure else { return };
     // On the real clock, a second run would be different.
-    if job.case.clock(session.plan.clock) == Clock::Real
+    if job.case.effective_clock(session.plan.clock) == Clock::Real
         || failure.kind.is_framework_or_machine_fault()
     {
         return;
@@ -109,7 +109,7 @@ pub(super) async fn rerun_failure_with_tracing(
     if failure.kind == FailureKind::Slow {
         return;
     }
-    let file = match session.traces.reserve(job, "") {
+    let file = match session.traces.create_trace_file(job, "") {
         Ok(Some(file)) => file,
         Ok(None) => return,
         // The trace file cannot be created. That is only a note, because the test's result does not

@@ -12,7 +12,7 @@ use runner::{
     child::{FinishedRun, SectionEvent},
     exit::{FAILED, HARNESS_FAULT, PASSED},
     failure::is_handout_todo_panic,
-    output::note,
+    output::print_note,
     source::Output,
 };
 
@@ -32,11 +32,11 @@ pub(super) enum WorkerEvent {
     /// A run was left out because its test has hung too often.
     LeftOut(Job),
     /// A run finished.
-    Finished(Job, Box<Outcome>),
+    Finished(Job, Box<JobOutcome>),
 }
 
 /// A finished run, including its repetitions.
-pub(super) struct Outcome {
+pub(super) struct JobOutcome {
     pub(super) record: RunRecord,
     /// What the run printed after its last [`Step`].
     pub(super) output: Output,
@@ -49,7 +49,7 @@ pub(super) struct Outcome {
     pub(super) fault: bool,
 }
 
-impl From<FinishedRun> for Outcome {
+impl From<FinishedRun> for JobOutcome {
     fn from(ended: FinishedRun) -> Self {
         Self {
             record: ended.record,
@@ -61,7 +61,7 @@ impl From<FinishedRun> for Outcome {
     }
 }
 
-impl Outcome {
+impl JobOutcome {
     pub(super) fn passed(&self) -> bool {
         self.record.failure.is_none() && !self.fault
     }
@@ -139,7 +139,8 @@ impl Totals {
         }
     }
 
-    pub(super) fn add(&mut self, job: &Job, outcome: &Outcome) {
+    /// Adds the result of a finished run to the totals.
+    pub(super) fn record_run(&mut self, job: &Job, outcome: &JobOutcome) {
         let passed = outcome.passed();
         // Compare positions in the plan, because the order in which runs finish depends on the
         // machine.
@@ -156,7 +157,7 @@ impl Totals {
         );
         self.is_unwritten |= outcome.record.failure.as_ref().is_some_and(is_handout_todo_panic);
         self.table.add(passed, &outcome.record);
-        self.warnings.add(job, outcome);
+        self.warnings.record_run(job, outcome);
         self.stop_timer_if_complete();
     }
 
@@ -265,12 +266,17 @@ pub(super) trait Reporter {
     /// Called when a run is left out. `totals` already includes it.
     fn on_run_left_out(&mut self, _totals: &Totals) {}
     /// Called when a run has finished. `totals` already includes it.
-    fn on_run_finished(&mut self, job: &Job, outcome: Outcome, totals: &Totals) -> io::Result<()>;
+    fn on_run_finished(
+        &mut self,
+        job: &Job,
+        outcome: JobOutcome,
+        totals: &Totals,
+    ) -> io::Result<()>;
     /// Called after the last run.
     fn on_all_runs_over(&mut self, totals: &Totals) -> io::Result<()>;
 }
 
 /// Prints the closing lines to standard error, for formats whose standard output is for programs.
 pub(crate) fn print_closing_lines(totals: &Totals) {
-    totals.closing_lines().lines().for_each(note);
+    totals.closing_lines().lines().for_each(print_note);
 }

@@ -4,7 +4,7 @@
 
 use std::{io, process::Stdio};
 
-use runner::{exit::FAILED, output::indented, signals::Signals};
+use runner::{exit::FAILED, output::indented, signals::TerminationSignals};
 use tokio::process::Command;
 
 use super::{plan::Job, subcommands};
@@ -17,7 +17,7 @@ const SHRINK_TIME_LIMIT_SECONDS: &str = "30";
 pub(super) async fn shrink_failed_run(
     job: &Job,
     jobs: usize,
-    signals: &mut Signals,
+    signals: &mut TerminationSignals,
 ) -> io::Result<String> {
     let program = subcommands::program_path("lab-search")?;
     if !program.is_file() {

@@ -12,7 +12,7 @@ use super::{
     confidence, failure,
     plan::{Job, Plan},
     progress,
-    report::{Outcome, Reporter, Totals},
+    report::{JobOutcome, Reporter, Totals},
 };
 
 /// How many failures are printed in full. Later failures get one line each, because they probably
@@ -29,7 +29,7 @@ pub(super) struct ManyRunsReporter<W> {
 
 impl<W: Write> ManyRunsReporter<W> {
     pub(super) fn new(out: W, plan: &Plan) -> Self {
-        Self { out, bar: progress::bar(plan) }
+        Self { out, bar: progress::new_progress_bar(plan) }
     }
 }
 
@@ -45,7 +45,12 @@ impl<W: Write> Reporter for ManyRunsReporter<W> {
         self.out.flush()
     }
 
-    fn on_run_finished(&mut self, job: &Job, outcome: Outcome, totals: &Totals) -> io::Result<()> {
+    fn on_run_finished(
+        &mut self,
+        job: &Job,
+        outcome: JobOutcome,
+        totals: &Totals,
+    ) -> io::Result<()> {
         progress::advance(&self.bar, totals);
         if outcome.passed() {
             return Ok(());
@@ -79,8 +84,8 @@ impl<W: Write> Reporter for ManyRunsReporter<W> {
 }
 
 /// Returns the end of a failed run's output, followed by its failure report.
-fn output_and_failure_report(job: &Job, outcome: Outcome) -> String {
-    let report = failure::report(job, &outcome).screen;
+fn output_and_failure_report(job: &Job, outcome: JobOutcome) -> String {
+    let report = failure::build_and_save_report(job, &outcome).screen;
     last_lines(&outcome.output.text()) + &report
 }
 

@@ -5,7 +5,7 @@ use std::{
     env, ffi::OsString, fs, io, os::unix::process::CommandExt, path::PathBuf, process::Command,
 };
 
-use runner::{build, exit::USAGE, output::note, suites, workspace};
+use runner::{build, exit::USAGE_ERROR, output::print_note, suites, workspace};
 
 /// Each subcommand and the program that implements it.
 const SUBCOMMAND_PROGRAMS: [(&str, &str); 14] = [
@@ -31,7 +31,7 @@ pub(crate) fn program_path(program: &str) -> io::Result<PathBuf> {
 }
 
 /// Returns the part of `lab --help` that lists the available subcommands.
-pub(crate) fn help() -> String {
+pub(crate) fn subcommands_help_text() -> String {
     let is_built = |program: &str| program_path(program).is_ok_and(|program| program.is_file());
     let subcommands: Vec<&str> = SUBCOMMAND_PROGRAMS
         .into_iter()
@@ -49,8 +49,8 @@ pub(crate) fn help() -> String {
 pub(crate) fn exec_workspace_lab() {
     let Some(built) = workspace_lab_executable() else { return };
     let error = Command::new(&built).args(env::args_os().skip(1)).exec();
-    note(&format!("error: {} cannot be started: {error}", built.display()));
-    std::process::exit(USAGE.into());
+    print_note(&format!("error: {} cannot be started: {error}", built.display()));
+    std::process::exit(USAGE_ERROR.into());
 }
 
 /// Returns the path of the workspace's `lab` if that program should run instead of this process.
@@ -68,13 +68,13 @@ fn workspace_lab_executable() -> Option<PathBuf> {
         return None;
     }
     let built =
-        build::query_cargo_directories(&workspace::find()?).ok()?.target_dir.join("debug/lab");
+        build::query_cargo_directories(&workspace::find_root()?).ok()?.target_dir.join("debug/lab");
     // If the workspace's `lab` is the running program, executing it again would loop forever.
     if built.canonicalize().is_ok_and(|built| built == program) {
         return None;
     }
     if !built.is_file() {
-        note(
+        print_note(
             "note: nothing is built in this workspace; `make test-2A` builds the programs that Lab 2A needs",
         );
     }
@@ -94,9 +94,9 @@ pub(crate) fn exec_external_subcommand() {
         Ok(program) => Command::new(program).args(env::args_os().skip(1)).exec(),
         Err(error) => error,
     };
-    note(&format!(
+    print_note(&format!(
         "error: `lab {subcommand}` needs the program {program}, which cannot be started: {error}"
     ));
-    note(&format!("  to build it: cargo build --workspace --bin {program}"));
-    std::process::exit(USAGE.into());
+    print_note(&format!("  to build it: cargo build --workspace --bin {program}"));
+    std::process::exit(USAGE_ERROR.into());
 }

@@ -43,7 +43,7 @@ impl TestStatistics {
     }
 
     /// Formats the smallest failing seeds, followed by the number of further failures.
-    fn failing_seeds(&self) -> String {
+    fn format_failing_seeds(&self) -> String {
         let mut text = self.seeds.iter().map(u64::to_string).collect::<Vec<_>>().join(" ");
         let more = self.failed.saturating_sub(self.seeds.len() as u64);
         if more > 0 {
@@ -74,7 +74,7 @@ impl TestStatistics {
             format_percentage(failure_rate_upper_bound(self.failed, self.passed + self.failed)),
             format!("{:.3}", self.wall_seconds_max),
             format!("{:.3}", self.clock_seconds_max),
-            self.failing_seeds(),
+            self.format_failing_seeds(),
         ]
     }
 }

@@ -37,7 +37,7 @@ impl TraceFileAllocator {
     /// Fails if the file cannot be created, for example because the folder belongs to another user
     /// or the disk is full.
     #[allow(deprecated, reason = "the successor of `fetch_update` needs Rust 1.95")]
-    pub(super) fn reserve(&self, job: &Job, suffix: &str) -> io::Result<Option<PathBuf>> {
+    pub(super) fn create_trace_file(&self, job: &Job, suffix: &str) -> io::Result<Option<PathBuf>> {
         let take = |left: usize| left.checked_sub(1);
         let is_first = self.first.fetch_min(job.index, Ordering::Relaxed) > job.index;
         if self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).is_err() && !is_first

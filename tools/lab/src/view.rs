@@ -7,7 +7,7 @@ use std::{
 };
 
 use runner::{
-    exit::{PASSED, USAGE},
+    exit::{PASSED, USAGE_ERROR},
     output,
     replace::{VIEW_PAGE_MARKER, check_may_overwrite},
 };
@@ -19,10 +19,10 @@ use super::cli;
 const DAMAGED_LINES_SHOWN_MAX: usize = 5;
 
 /// Runs `lab view FILE [--out FILE.html]`, and returns its exit status.
-pub(super) fn view(args: &cli::ViewArgs) -> io::Result<u8> {
+pub(super) fn run_view_command(args: &cli::ViewArgs) -> io::Result<u8> {
     Ok(write_requested_diagram(args).unwrap_or_else(|error| {
-        output::note(&format!("error: {error}"));
-        USAGE
+        output::print_note(&format!("error: {error}"));
+        USAGE_ERROR
     }))
 }
 
@@ -75,11 +75,11 @@ fn trace_to_show(args: &cli::ViewArgs) -> PathBuf {
     {
         return whole.clone();
     }
-    output::note(&format!(
+    output::print_note(&format!(
         "this run has been shrunk to fewer faults, and the page shows the smaller run from {}",
         small.display()
     ));
-    output::note("  to see the original run: make view FILE=… ARGS=--whole");
+    output::print_note("  to see the original run: make view FILE=… ARGS=--whole");
     small
 }
 
@@ -113,10 +113,10 @@ fn is_same_file(one: &Path, other: &Path) -> bool {
 /// incomplete.
 fn report_damaged_lines(file: &Path, trace: &Trace) {
     for (line, why) in trace.broken.iter().take(DAMAGED_LINES_SHOWN_MAX) {
-        output::note(&format!("note: {}, line {line}: {why}", file.display()));
+        output::print_note(&format!("note: {}, line {line}: {why}", file.display()));
     }
     if let count @ 1.. = trace.broken.len() {
-        output::note(&format!(
+        output::print_note(&format!(
             "note: {count} damaged lines are skipped; the rest of the trace is shown"
         ));
     }

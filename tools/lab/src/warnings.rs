@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use runner::words::SINGLE_RUN_WARNING_HEADING;
 
-use super::{plan::Job, replay, report::Outcome};
+use super::{plan::Job, replay, report::JobOutcome};
 
 /// The number of tests whose warning is printed. One bug usually shows in many tests.
 const TESTS_SHOWN_MAX: usize = 3;
@@ -31,7 +31,9 @@ struct Warning {
 }
 
 impl Warnings {
-    pub(super) fn add(&mut self, job: &Job, outcome: &Outcome) {
+    /// Records the warning of a finished run, if it has one. For each test, only the warning of the
+    /// earliest run in the plan is kept.
+    pub(super) fn record_run(&mut self, job: &Job, outcome: &JobOutcome) {
         let record = &outcome.record;
         if let Some(note) = &record.unchecked
             && self.unchecked.as_ref().is_none_or(|(index, _)| job.index < *index)

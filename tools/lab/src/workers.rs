@@ -13,8 +13,8 @@ use protocol::Clock;
 use runner::{
     child::SectionEventCallback,
     exit::{FAILED, PASSED},
-    output::note,
-    signals::Signals,
+    output::print_note,
+    signals::TerminationSignals,
 };
 use tokio::{runtime::Builder, sync::mpsc, task::JoinSet, time::Instant};
 
@@ -25,7 +25,7 @@ use super::{
     report::{Reporter, Totals, WorkerEvent},
     session::JobContext,
     smallest,
-    writers::reporter,
+    writers::new_reporter,
 };
 
 /// The capacity of the channel from the workers to the reporter. If nobody reads the report (as in
@@ -38,12 +38,12 @@ const THREADS_MAX: usize = 4;
 /// Executes all runs of `plan`, reports them, and returns the exit status.
 pub(super) fn run(plan: Plan) -> io::Result<u8> {
     if let Some(warning) = machine_limitation_warning(&plan) {
-        note(&format!("warning: {warning}"));
+        print_note(&format!("warning: {warning}"));
     }
     for suite in plan.suites() {
         if let Some(source) = suite.source_changed_since_build() {
             let (name, source) = (&suite.name, source.display());
-            note(&format!(
+            print_note(&format!(
                 "warning: {name} is older than {source}; to rebuild it: cargo build --workspace --bin {name}"
             ));
         }
@@ -67,13 +67,14 @@ fn machine_limitation_warning(plan: &Plan) -> Option<&'static str> {
     }
 }
 
+/// Starts the workers, reports the results of their runs, and returns the exit status.
 async fn run_plan(plan: Plan) -> io::Result<u8> {
     // Install the handlers before the first run, so that `collect_results` handles Ctrl-C and the
     // runs are ended too.
-    let mut signals = Signals::new()?;
+    let mut signals = TerminationSignals::new()?;
     let session = Arc::new(JobContext::new(plan)?);
     let mut totals = Totals::new(&session.plan);
-    let mut reporter = reporter(&session.plan);
+    let mut reporter = new_reporter(&session.plan);
     reporter.start(&session.plan)?;
     let (events, receiver) = mpsc::channel(EVENT_CHANNEL_CAPACITY);
     let mut workers = start_workers(&session, &events, reporter.needs_progress_events());
@@ -84,7 +85,7 @@ async fn run_plan(plan: Plan) -> io::Result<u8> {
     // Runs in progress are no longer needed. Dropping a run kills its process group.
     workers.shutdown().await;
     let beyond = collected?;
-    totals.beyond = beyond.report(&session.plan, totals.exit_code() == PASSED);
+    totals.beyond = beyond.into_summary_text(&session.plan, totals.exit_code() == PASSED);
     let first = totals
         .first
         .filter(|_| session.plan.is_text_report_of_many_runs() && totals.interrupted.is_none());
@@ -106,10 +107,10 @@ fn start_workers(
     let (plan, next) = (&session.plan, Arc::new(AtomicU64::new(0)));
     let worker = || Worker { session: Arc::clone(session), events: events.clone(), steps };
     let workers = (plan.jobs.get() as u64).min(plan.len());
-    let mut all: JoinSet<()> = (0..workers).map(|_| worker().work(Arc::clone(&next))).collect();
+    let mut all: JoinSet<()> = (0..workers).map(|_| worker().run_jobs(Arc::clone(&next))).collect();
     if plan.runs == NonZeroU64::MIN {
         let unlimited = (0..plan.len())
-            .filter_map(|index| plan.job(index))
+            .filter_map(|index| plan.job_at(index))
             .filter(|job| plan.ignores_job_limit(job));
         for job in unlimited {
             let worker = worker();
@@ -130,8 +131,8 @@ struct Worker {
 
 impl Worker {
     /// Executes jobs one after another, until none is left or the event channel is closed.
-    async fn work(self, next: Arc<AtomicU64>) {
-        while let Some(job) = self.session.plan.job(next.fetch_add(1, Ordering::Relaxed)) {
+    async fn run_jobs(self, next: Arc<AtomicU64>) {
+        while let Some(job) = self.session.plan.job_at(next.fetch_add(1, Ordering::Relaxed)) {
             if !self.session.plan.ignores_job_limit(&job) && !self.run(job).await {
                 break;
             }
@@ -174,7 +175,7 @@ fn section_event_forwarder(
 async fn collect_results(
     mut events: mpsc::Receiver<WorkerEvent>,
     plan: &Plan,
-    signals: &mut Signals,
+    signals: &mut TerminationSignals,
     reporter: &mut dyn Reporter,
     totals: &mut Totals,
 ) -> io::Result<ExtraTestResults> {
@@ -206,7 +207,7 @@ async fn collect_results(
                     reporter.on_run_left_out(totals);
                 }
                 Some(WorkerEvent::Finished(job, outcome)) if plan.is_requested(&job) => {
-                    totals.add(&job, &outcome);
+                    totals.record_run(&job, &outcome);
                     reporter.on_run_finished(&job, *outcome, totals)?;
                 }
                 Some(WorkerEvent::Finished(job, outcome)) => beyond.add(&job, *outcome),

@@ -44,7 +44,7 @@ fn run_part_with_unrunnable_tests(names: &[&str], part: &str) -> (Option<i32>, S
 fn run_part_with_edited_test_list(edits: &str, part: &str) -> (Option<i32>, String) {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let suite = folder.path().join("raft-suite");
-    let real = test_support::programs_folder().join("raft-suite");
+    let real = test_support::build_programs_once().join("raft-suite");
     let script = format!("#!/bin/sh\n'{}' \"$@\" | sed{edits}\n", real.display());
     fs::write(&suite, script).expect("it can be written");
     fs::set_permissions(&suite, fs::Permissions::from_mode(0o755)).expect("it is ours");

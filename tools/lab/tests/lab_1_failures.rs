@@ -29,7 +29,7 @@ fn run_wc_test_with_scripts(coordinator: &str, worker: &str) -> String {
     build_lab_1_programs();
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     for program in ["mapreduce-suite", "mrsequential"] {
-        fs::copy(test_support::programs_folder().join(program), folder.path().join(program))
+        fs::copy(test_support::build_programs_once().join(program), folder.path().join(program))
             .expect("it can be copied");
     }
     // The script writes its events to the journal file that `MR_JOURNAL` names.

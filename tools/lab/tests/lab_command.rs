@@ -89,7 +89,8 @@ fn an_installed_lab_executable_finds_the_tests_of_the_current_workspace() {
     fs::copy(test_support::lab_program_path(), &installed).expect("a program can be copied");
     let mut lab = Command::new(&installed);
     lab.args(["test", "TestCarelessCode", "--seed", "7"]).current_dir(env!("CARGO_MANIFEST_DIR"));
-    let target = test_support::programs_folder().parent().expect("programs are in target/debug");
+    let target =
+        test_support::build_programs_once().parent().expect("programs are in target/debug");
     let output = lab.env("CARGO_TARGET_DIR", target).output().expect("it can be started");
     assert_eq!(
         last_line(&output_to_string(&output.stdout)),
@@ -271,7 +272,7 @@ fn a_trace_that_cannot_be_written_is_reported_before_anything_runs() {
 fn a_trace_is_written_in_json_lines_format() {
     let lab = LabRunner::new();
     assert!(lab.run(&["test", "TestCarelessCode", "--trace", "trace.jsonl"]).status.success());
-    let lines = json_lines(
+    let lines = parse_json_lines(
         &fs::read_to_string(lab.folder.path().join("trace.jsonl")).expect("it was written"),
     );
     assert!(lines.len() > 1, "only {} events", lines.len());
@@ -316,7 +317,7 @@ fn an_unwritable_trace_causes_a_note_but_does_not_change_the_result() {
 }
 
 #[track_caller]
-fn json_lines(text: &str) -> Vec<Value> {
+fn parse_json_lines(text: &str) -> Vec<Value> {
     let parse =
         |line: &str| serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"));
     text.lines().map(parse).collect()
@@ -335,7 +336,7 @@ fn json_has_one_line_per_run_and_a_summary() {
         "--format",
         "jsonl",
     ];
-    let lines = json_lines(&run_lab_expecting_code(1, &arguments));
+    let lines = parse_json_lines(&run_lab_expecting_code(1, &arguments));
     let (summary, runs) = lines.split_last().expect("there is a summary");
     assert_eq!(runs.len(), 4);
     for run in runs {
@@ -434,7 +435,7 @@ fn lab_list_shows_extra_tests_but_no_fixtures() {
         &run_lab_expecting_code(0, &["list", "--extra"]),
         &["sim", "TestCarelessCode", "careless_code"],
     );
-    let lines = json_lines(&run_lab_expecting_code(0, &["list", "--format", "jsonl", "sim"]));
+    let lines = parse_json_lines(&run_lab_expecting_code(0, &["list", "--format", "jsonl", "sim"]));
     assert!(lines.iter().any(|line| line["name"] == "TestCarelessCode"), "{lines:?}");
     assert!(!run_lab_expecting_code(0, &["list", "--extra"]).contains("Fixture"));
 }
@@ -522,5 +523,5 @@ fn json_output_stays_valid_after_a_kill() {
     send_signal(Signal::SIGKILL, child.id());
     child.wait().expect("it ends");
     let rest: Vec<String> = lines.map_while(Result::ok).collect();
-    assert!(json_lines(&[first, rest].concat().join("\n")).len() >= 5);
+    assert!(parse_json_lines(&[first, rest].concat().join("\n")).len() >= 5);
 }

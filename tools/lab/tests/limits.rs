@@ -86,7 +86,8 @@ fn a_blocking_call_is_detected_without_the_proc_file_system() {
         ),
         ("TestFixtureSpin", "virtual time has stopped at 0.000 s: a loop that never waits"),
     ] {
-        let output = limited.run(":", &["test", fixture, "--timeout", "1", "--seed", "1"]);
+        let output =
+            limited.run_lab_with_limit(":", &["test", fixture, "--timeout", "1", "--seed", "1"]);
         assert_contains_all(&output_to_string(&output.stdout), &[why]);
     }
 }
@@ -150,7 +151,7 @@ impl UlimitFixture {
         let lab = LabRunner::new();
         let folder = lab.folder.path();
         for name in ["lab", "ground-suite"] {
-            fs::copy(test_support::programs_folder().join(name), folder.join(name))
+            fs::copy(test_support::build_programs_once().join(name), folder.join(name))
                 .expect("programs can be copied");
         }
         fs::set_permissions(folder, Permissions::from_mode(0o777)).expect("it is ours");
@@ -159,7 +160,7 @@ impl UlimitFixture {
     }
 
     /// Executes the shell command `limit`, and then `lab` with these arguments in the same shell.
-    fn run(&self, limit: &str, arguments: &[&str]) -> Output {
+    fn run_lab_with_limit(&self, limit: &str, arguments: &[&str]) -> Output {
         let script = format!("{limit}; exec \"$@\"");
         let mut command = Command::new("bash");
         command.args(["-c", &script, "bash"]).arg(&self.program).args(arguments);
@@ -173,8 +174,10 @@ impl UlimitFixture {
     fn assert_pass_or_reported_shortage(&self, limits: &[String], what: &str, fixes: [&str; 2]) {
         let mut blamed = 0;
         for limit in limits {
-            let output =
-                self.run(limit, &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"]);
+            let output = self.run_lab_with_limit(
+                limit,
+                &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"],
+            );
             let printed = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
             match output.status.code() {
                 Some(0) => {}
@@ -228,8 +231,10 @@ fn a_low_process_limit_is_reported_as_a_machine_problem() {
 #[test]
 fn a_low_memory_limit_is_reported_as_a_machine_problem() {
     let limited = UlimitFixture::new();
-    let output = limited
-        .run("ulimit -v 20000", &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"]);
+    let output = limited.run_lab_with_limit(
+        "ulimit -v 20000",
+        &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"],
+    );
     let printed = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
     assert_eq!(output.status.code(), Some(5), "{printed}");
     assert_contains_all(&printed, &["the machine lacks memory: "]);
@@ -268,7 +273,8 @@ fn an_oom_kill_is_reported_as_a_lack_of_memory() {
         return eprintln!("SKIPPED: no control group can be made here");
     };
     let enter = format!("echo $$ > '{}/cgroup.procs'", room.0.display());
-    let output = UlimitFixture::new().run(&enter, &["test", "TestFixtureHoard", "--seed", "1"]);
+    let output = UlimitFixture::new()
+        .run_lab_with_limit(&enter, &["test", "TestFixtureHoard", "--seed", "1"]);
     let printed = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
     assert_eq!(output.status.code(), Some(5), "{printed}");
     assert_contains_all(

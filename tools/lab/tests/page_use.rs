@@ -111,7 +111,7 @@ fn the_history_page_and_the_diagram_link_to_each_other() {
     );
     run_lab_expecting_code(1, &["test", "3A/TestFixtureStale3A", "--seed=1"]);
     // The page shows the same times as the trace.
-    let called = attribute(&body, "called");
+    let called = body_data_attribute(&body, "called");
     let shown = run_lab_logs(&lab, &trace, &["--list", "--topic=TEST"]);
     assert_contains_all(
         &shown,
@@ -122,7 +122,7 @@ fn the_history_page_and_the_diagram_link_to_each_other() {
         &[&format!("from {:.3} s to ", called.parse::<f64>().expect("microseconds") / 1e6)],
     );
     // The link must open an existing diagram at the same time in the run.
-    let link = attribute(&body, "link");
+    let link = body_data_attribute(&body, "link");
     let (name, fragment) = link.split_at(link.find('#').expect("a moment"));
     assert_eq!(name, "3A-TestFixtureStale3A-1.html");
     let script = "
@@ -145,7 +145,7 @@ fn the_history_page_and_the_diagram_link_to_each_other() {
             "not linearizable: client 1, get('k') -&gt; 'old'",
         ],
     );
-    let back = attribute(&body, "back");
+    let back = body_data_attribute(&body, "back");
     assert_eq!(back, format!("3A-TestFixtureStale3A-1-history.html#t={moment:.6}"));
     let script = "note('cursor', formatTime(view.cursor));";
     let Some(body) =
@@ -153,12 +153,13 @@ fn the_history_page_and_the_diagram_link_to_each_other() {
     else {
         return;
     };
-    let cursor: f64 = attribute(&body, "cursor").trim_end_matches(" s").parse().expect("seconds");
+    let cursor: f64 =
+        body_data_attribute(&body, "cursor").trim_end_matches(" s").parse().expect("seconds");
     assert!((cursor - moment).abs() < 0.01, "{cursor} is not {moment}");
 }
 
 /// Returns the value of the attribute `data-NAME` in the body's start tag.
-fn attribute(body: &str, name: &str) -> String {
+fn body_data_attribute(body: &str, name: &str) -> String {
     let begin = format!("data-{name}=\"");
     let at =
         body.find(&begin).unwrap_or_else(|| panic!("the script did not record {name}: {body}"))
@@ -238,8 +239,8 @@ fn two_minutes_of_failed_elections_are_folded_into_a_few_lines() {
         ],
     );
     assert_contains_all(&body, &["data-found=\"votes for 1\"", "data-line=\"7\""]);
-    let visible: u64 = attribute(&body, "visible").parse().expect("a number");
-    assert!(visible < 200 && attribute(&body, "folds") != "0", "{body}");
+    let visible: u64 = body_data_attribute(&body, "visible").parse().expect("a number");
+    assert!(visible < 200 && body_data_attribute(&body, "folds") != "0", "{body}");
 }
 
 /// The pages follow the system's dark mode, but print on one white sheet.
@@ -275,7 +276,7 @@ fn pages_support_dark_mode_and_have_a_white_background_when_printed() {
                     "data-fits=\"true\"",
                 ],
             );
-            assert!(shown.ends_with(&attribute(&body, "after")), "{body}");
+            assert!(shown.ends_with(&body_data_attribute(&body, "after")), "{body}");
         }
         let sheet = page.with_extension("pdf");
         let option = format!("--print-to-pdf={}", sheet.display());

@@ -20,7 +20,8 @@ fn find_source_location(file: &str, after: &str, code: &str) -> String {
 
 /// The source file of the simulator's fixtures (tests that fail on purpose).
 const SIMULATOR_FIXTURES_FILE: &str = "tests/suites/ground-suite/src/sim/fixtures.rs";
-const RAFT_FIXTURES: &str = "tests/suites/raft-suite/src/fixtures.rs";
+/// The source file of the Raft suite's fixtures (tests that fail on purpose).
+const RAFT_FIXTURES_FILE: &str = "tests/suites/raft-suite/src/fixtures.rs";
 /// The source file with the reference Raft's background tasks.
 const RAFT_NODE_FILE: &str = "raft/src/node.rs";
 
@@ -66,7 +67,8 @@ fn a_call_of_thread_sleep_is_reported_with_advice() {
 #[test]
 fn a_timeout_reports_the_lines_where_the_test_and_the_servers_wait() {
     let text = run_lab_expecting_code(1, &["test", "TestFixtureNoAnswer2A"]);
-    let test = find_source_location(RAFT_FIXTURES, "async fn test_never_ends_2a", "answer.await");
+    let test =
+        find_source_location(RAFT_FIXTURES_FILE, "async fn test_never_ends_2a", "answer.await");
     assert_contains_all(
         &text,
         &[

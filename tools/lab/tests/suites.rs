@@ -34,7 +34,7 @@ fn run_lab_with_suites_in(folder: &Path, arguments: &[&str]) -> Output {
 fn a_suite_that_is_older_than_its_source_causes_a_warning() {
     let folder = temporary_folder();
     let (program, source) = (folder.path().join("ground-suite"), folder.path().join("rules.rs"));
-    fs::copy(test_support::programs_folder().join("ground-suite"), &program)
+    fs::copy(test_support::build_programs_once().join("ground-suite"), &program)
         .expect("it can be copied");
     File::create(&source)
         .and_then(|file| file.set_modified(SystemTime::now() + Duration::from_secs(60)))
@@ -59,7 +59,7 @@ fn a_suite_that_is_older_than_its_source_causes_a_warning() {
 fn an_invalid_suite_only_causes_a_note() {
     let folder = temporary_folder();
     fs::copy(
-        test_support::programs_folder().join("ground-suite"),
+        test_support::build_programs_once().join("ground-suite"),
         folder.path().join("ground-suite"),
     )
     .expect("it can be copied");
@@ -117,7 +117,7 @@ fn an_external_subcommand_reports_its_missing_program() {
 #[test]
 fn a_suite_runs_one_test_in_its_own_process() {
     let run = |arguments: &[&str]| {
-        let suite = test_support::programs_folder().join("ground-suite");
+        let suite = test_support::build_programs_once().join("ground-suite");
         let output = Command::new(suite).args(arguments).output().expect("a suite can be started");
         (output.status.code(), output_to_string(&output.stdout), output_to_string(&output.stderr))
     };
@@ -184,7 +184,7 @@ fn the_debugger_is_started_with_the_test_and_seed() {
 fn the_build_only_option_prints_how_to_start_each_suite() {
     let folder = temporary_folder();
     let (cargo, suite) =
-        (folder.path().join("cargo"), test_support::programs_folder().join("ground-suite"));
+        (folder.path().join("cargo"), test_support::build_programs_once().join("ground-suite"));
     let metadata = format!("[ \"$1\" != metadata ] || exec '{}' \"$@\"", env!("CARGO"));
     write_shell_script(
         &cargo,

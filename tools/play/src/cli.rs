@@ -15,7 +15,7 @@ struct Cli {
 #[derive(Subcommand)]
 enum Command {
     /// Watch your servers in the browser, and inject faults by clicking
-    #[command(after_help = AFTER_HELP)]
+    #[command(after_help = PLAY_HELP_FOOTER)]
     Play(PlayArgs),
 }
 
@@ -53,7 +53,8 @@ pub(crate) fn parse() -> PlayArgs {
     args
 }
 
-const AFTER_HELP: &str = "\
+/// The end of `lab play --help`.
+const PLAY_HELP_FOOTER: &str = "\
 The page shows all servers and messages, and a timeline. Click a message or a server to choose a
 fault. The fault is added to the schedule on the page, and the run is repeated with that schedule.
 

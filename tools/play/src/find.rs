@@ -7,7 +7,7 @@ use bytes::Bytes;
 use futures::{FutureExt, Stream, StreamExt, channel::mpsc, future, stream};
 use hyper::body::Frame;
 use protocol::SearchStartPoint;
-use search::{Search, SearchOptions, cores};
+use search::{Search, SearchOptions, cpu_core_count};
 use serde::Serialize;
 
 use crate::program::{RunRequest, TestProgram, failure_message};
@@ -42,7 +42,9 @@ pub(crate) fn stream_fault_search(
         // A failed send can be ignored, because this future is dropped when the page stops
         // listening.
         let send = |update| drop(sender.unbounded_send(update));
-        let last = search(&program, &order, |text| send(SearchUpdate::Tried(text))).await;
+        let last =
+            search_for_failing_schedule(&program, &order, |text| send(SearchUpdate::Tried(text)))
+                .await;
         send(last.unwrap_or_else(|error| SearchUpdate::Failed(error.to_string())));
     };
     // The future yields no items itself, so all updates arrive through the channel, in order.
@@ -53,7 +55,9 @@ pub(crate) fn stream_fault_search(
     })
 }
 
-async fn search(
+/// Searches for faults that make the requested run fail, and returns the final update. Calls `send`
+/// with descriptions of what has been tried so far.
+async fn search_for_failing_schedule(
     program: &TestProgram,
     order: &RunRequest,
     send: impl Fn(String) + Send,
@@ -66,7 +70,7 @@ async fn search(
         seed: order.seed,
         time: SEARCH_TIME_LIMIT,
         unreduced: false,
-        jobs: cores(),
+        jobs: cpu_core_count(),
         start: Some(SearchStartPoint { schedule, at_ms: order.at_ms }),
     };
     let mut search = Search::new(&options, [(program.case, &program.suite)]);

@@ -23,8 +23,8 @@ impl RequestGuard {
         }
     }
 
-    /// Returns the address of the page.
-    pub(crate) fn address(&self) -> String {
+    /// Returns the URL of the page, which includes the secret.
+    pub(crate) fn page_url(&self) -> String {
         format!("http://{}/{}/", self.host, self.secret)
     }
 

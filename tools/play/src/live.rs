@@ -4,7 +4,7 @@ use std::{io, path::Path, sync::Arc};
 
 use ::watch::SourceWatcher;
 use protocol::shell::variables_for_make_command;
-use runner::{build, output::note, workspace};
+use runner::{build, output::print_note, workspace};
 use serde::Serialize;
 use tokio::{sync::watch, task::spawn_blocking};
 
@@ -53,17 +53,19 @@ impl ProgramRebuilder {
     /// workspace, or if a variable such as `RAFT=` selects another solution, which is built in a
     /// copy.
     pub(crate) async fn rebuild_on_every_save(&self) {
-        let Some(root) = workspace::find().filter(|_| variables_for_make_command().is_empty())
+        let Some(root) = workspace::find_root().filter(|_| variables_for_make_command().is_empty())
         else {
             return std::future::pending().await;
         };
-        if let Err(error) = self.watch(&root).await {
-            note(&format!("note: the page will not update when you save a file: {error}"));
+        if let Err(error) = self.rebuild_on_source_changes(&root).await {
+            print_note(&format!("note: the page will not update when you save a file: {error}"));
         }
         std::future::pending::<()>().await;
     }
 
-    async fn watch(&self, root: &Path) -> io::Result<()> {
+    /// Rebuilds the test program whenever a source file below `root` changes, and publishes the
+    /// build status.
+    async fn rebuild_on_source_changes(&self, root: &Path) -> io::Result<()> {
         // Scan the source folders on another thread, so that the scan does not delay the browser's
         // first request for the page.
         let below = root.to_owned();

@@ -39,13 +39,13 @@ use std::{io, process::ExitCode};
 
 use runner::{
     exit::{NOTHING_MATCHED, PASSED},
-    output::{line, note, report_io_error},
-    signals::Signals,
+    output::{print_line, print_note, report_io_error},
+    signals::TerminationSignals,
 };
 use tokio::runtime::Builder;
 
 fn main() -> ExitCode {
-    runner::machine::explain_panics();
+    runner::machine::install_resource_shortage_panic_hook();
     let code = play(&cli::parse());
     code.unwrap_or_else(|error| report_io_error(&error)).into()
 }
@@ -55,16 +55,16 @@ fn play(args: &cli::PlayArgs) -> io::Result<u8> {
     let first = match program::InitialRun::new(args) {
         Ok(first) => first,
         Err(refusal) => {
-            note(&format!("error: {}", refusal.why));
+            print_note(&format!("error: {}", refusal.why));
             return Ok(refusal.code);
         }
     };
     let Some(mut program) = program::TestProgram::find_for_test(&first.case) else {
-        note(&format!("error: no suite contains {}", first.case.name));
+        print_note(&format!("error: no suite contains {}", first.case.name));
         return Ok(NOTHING_MATCHED);
     };
     Builder::new_current_thread().enable_all().build()?.block_on(async {
-        let mut signals = Signals::new()?;
+        let mut signals = TerminationSignals::new()?;
         if first.has_random_faults {
             program.record_random_decisions(first.order.seed).await?;
         }
@@ -72,16 +72,16 @@ fn play(args: &cli::PlayArgs) -> io::Result<u8> {
             let faults = args.faults.unwrap_or(u8::from(!first.has_random_faults));
             return tokio::select! {
                 code = signals.next() => Ok(code),
-                saved = pages::save(&program, &first, faults.into(), file) => saved.map(|()| PASSED),
+                saved = pages::save_standalone_page(&program, &first, faults.into(), file) => saved.map(|()| PASSED),
             };
         }
         let server = server::Server::bind(args.port, program, first).await?;
-        let address = server.address();
+        let address = server.page_url();
         // Print only one line. A program that reads the address from a pipe may then close the
         // pipe, and writing a second line would terminate the server.
-        line(&address)?;
+        print_line(&address)?;
         if !args.no_browser {
-            note("  opening it in your browser; press Ctrl-C to quit");
+            print_note("  opening it in your browser; press Ctrl-C to quit");
             browser::open(&address);
         }
         tokio::select! {

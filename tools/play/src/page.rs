@@ -2,10 +2,10 @@
 
 use serde_json::json;
 
-use crate::program::{Answer, InitialRun};
+use crate::program::{InitialRun, RunResponse};
 
-const TEMPLATE: &str = include_str!("page/page.html");
-const STYLE: &str = include_str!("page/page.css");
+const HTML_TEMPLATE: &str = include_str!("page/page.html");
+const STYLE_SHEET: &str = include_str!("page/page.css");
 /// The page's scripts, in dependency order. In the page, they come after the diagram's scripts.
 const SCRIPTS: &str = concat!(
     include_str!("page/time.js"),
@@ -26,7 +26,7 @@ const SCRIPTS: &str = concat!(
 /// run that can be requested. See `pages`.
 pub(crate) fn render_page(
     first: &InitialRun,
-    answer: &Answer,
+    answer: &RunResponse,
     chance: usize,
     runs: &str,
 ) -> serde_json::Result<String> {
@@ -36,7 +36,7 @@ pub(crate) fn render_page(
         "outline": outline, "isSaved": !runs.is_empty(),
     });
     let play = play.to_string().replace('<', "\\u003c");
-    let style = format!("{}{STYLE}", trace::diagram::STYLE);
+    let style = format!("{}{STYLE_SHEET}", trace::diagram::STYLE);
     let script = format!("{}{SCRIPTS}", trace::diagram::SCRIPT);
     let parts = [
         ("/*STYLE*/", &*style),
@@ -45,11 +45,11 @@ pub(crate) fn render_page(
         ("/*SCRIPT*/", &script),
         ("/*RUNS*/", runs),
     ];
-    Ok(trace::diagram::fill_page_template(TEMPLATE, &parts))
+    Ok(trace::diagram::fill_page_template(HTML_TEMPLATE, &parts))
 }
 
 /// Returns the response that the page receives for a new schedule.
-pub(crate) fn run_response_json(answer: &Answer) -> serde_json::Result<String> {
+pub(crate) fn run_response_json(answer: &RunResponse) -> serde_json::Result<String> {
     let data = if answer.data.is_empty() { "null" } else { &answer.data };
     Ok(format!("{{\"answer\":{},\"data\":{data}}}", serde_json::to_string(answer)?))
 }

@@ -26,15 +26,15 @@ use std::{
 use base64::{Engine, engine::general_purpose::STANDARD};
 use flate2::{Compression, write::DeflateEncoder};
 use futures::{StreamExt, stream};
-use runner::{output::line, replace::check_may_overwrite};
-use search::cores;
+use runner::{output::print_line, replace::check_may_overwrite};
+use search::cpu_core_count;
 use serde_json::{Value, json};
 use trace::{Trace, diagram::Said};
 
 use crate::{
     faults::{Fault, faults_to_offer},
     page,
-    program::{Answer, InitialRun, RunRequest, TestProgram},
+    program::{InitialRun, RunRequest, RunResponse, TestProgram},
     steps::Step,
 };
 
@@ -68,7 +68,7 @@ const PLAY_PAGE_MARKER: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Play
 /// # Errors
 /// Fails if the schedule is invalid, a run cannot be executed, or the path holds something other
 /// than such a page.
-pub(crate) async fn save(
+pub(crate) async fn save_standalone_page(
     program: &TestProgram,
     first: &InitialRun,
     faults_max: usize,
@@ -82,7 +82,7 @@ pub(crate) async fn save(
     let order = RunRequest { faults: faults_max, ..first.order.clone() };
     let runs = execute_all_reachable_runs(program, &order, &first.outline).await?;
     fs::write(file, page::render_page(first, &answer, program.random_decision_count(), &runs)?)?;
-    line(&file.display().to_string())
+    print_line(&file.display().to_string())
 }
 
 /// Executes all runs that can follow this one, through the schedule's steps and with up to
@@ -120,7 +120,7 @@ pub(crate) async fn execute_all_reachable_runs(
             let order = RunRequest { schedule, ..order.clone() };
             async move { (program.run_and_return_trace(&order).await, order.schedule, added) }
         });
-        let mut done = stream::iter(asked.collect::<Vec<_>>()).buffered(cores());
+        let mut done = stream::iter(asked.collect::<Vec<_>>()).buffered(cpu_core_count());
         let (mut lines, mut differences) = (Vec::new(), Vec::new());
         while let Some((traced, schedule, added)) = done.next().await {
             let run = ExtendableRun::new(traced?, schedule, added, &mut said)?;
@@ -138,7 +138,7 @@ pub(crate) async fn execute_all_reachable_runs(
 
 impl<'a> ExtendableRun<'a> {
     fn new(
-        (answer, trace): (Answer, Trace),
+        (answer, trace): (RunResponse, Trace),
         schedule: String,
         added: ScheduleExtension<'a>,
         said: &mut Said,

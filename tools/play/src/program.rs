@@ -9,7 +9,7 @@ use protocol::{
 };
 use runner::{
     child,
-    exit::{NOTHING_MATCHED, USAGE},
+    exit::{NOTHING_MATCHED, USAGE_ERROR},
     order::new_run_spec,
     select::select,
     suites::{self, Suite},
@@ -65,7 +65,7 @@ pub(crate) struct RunRequest {
 
 /// The result of a run, which the server sends to the page in response to a `RunRequest`.
 #[derive(Debug, Default, Serialize)]
-pub(crate) struct Answer {
+pub(crate) struct RunResponse {
     /// The run's failure message, or `None` if it passed.
     failure: Option<String>,
     /// The lines of the schedule that had no effect in this run.
@@ -83,7 +83,7 @@ pub(crate) struct Answer {
 impl InitialRun {
     /// Finds the requested test and its initial schedule.
     pub(crate) fn new(args: &cli::PlayArgs) -> Result<InitialRun, StartupError> {
-        let usage = |why: String| StartupError { why, code: USAGE };
+        let usage = |why: String| StartupError { why, code: USAGE_ERROR };
         let all = suites::cases();
         let playground =
             all.iter().find(|case| case.name == format!("TestPlay{}", args.test.to_uppercase()));
@@ -210,20 +210,23 @@ impl TestProgram {
     }
 
     /// Executes a run from its beginning, following the requested schedule.
-    pub(crate) async fn run(&self, request: &RunRequest) -> io::Result<Answer> {
+    pub(crate) async fn run(&self, request: &RunRequest) -> io::Result<RunResponse> {
         if let Err(error) = Schedule::parse(&request.schedule) {
-            return Ok(Answer { error: Some((error.line, error.why)), ..Answer::default() });
+            return Ok(RunResponse {
+                error: Some((error.line, error.why)),
+                ..RunResponse::default()
+            });
         }
         let (answer, trace) = self.run_and_return_trace(request).await?;
-        Ok(Answer { data: trace::diagram::page_data_as_json(&trace, None)?, ..answer })
+        Ok(RunResponse { data: trace::diagram::page_data_as_json(&trace, None)?, ..answer })
     }
 
     /// Like `run` for a valid schedule, but returns the trace instead of filling in
-    /// [`Answer::data`].
+    /// [`RunResponse::data`].
     pub(crate) async fn run_and_return_trace(
         &self,
         request: &RunRequest,
-    ) -> io::Result<(Answer, Trace)> {
+    ) -> io::Result<(RunResponse, Trace)> {
         let (folder, begin) = (tempfile::tempdir()?, Instant::now());
         let schedule = folder.path().join("schedule");
         fs::write(&schedule, self.full_schedule(request))?;
@@ -234,7 +237,7 @@ impl TestProgram {
         let ended = child::run(self.suite.command().into(), &spec, None).await;
         let trace = reading.finish_reading().await?;
         let output = ended.output.text();
-        let answer = Answer {
+        let answer = RunResponse {
             failure: ended.record.failure.map(failure_message),
             never: output
                 .lines()

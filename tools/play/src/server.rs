@@ -67,9 +67,9 @@ impl Server {
         })
     }
 
-    /// Returns the address of the page.
-    pub(crate) fn address(&self) -> String {
-        self.shared.guard.address()
+    /// Returns the URL of the page.
+    pub(crate) fn page_url(&self) -> String {
+        self.shared.guard.page_url()
     }
 
     /// Serves requests until the future is dropped, which also cancels all requests in progress.
@@ -104,7 +104,7 @@ impl SharedServerState {
     async fn handle_request(&self, request: Request<Incoming>) -> HttpResponse {
         let path = request.uri().path().to_owned();
         let Some(route) = self.guard.authorize_and_strip_secret(&path, request.headers()) else {
-            return response(
+            return text_response(
                 StatusCode::FORBIDDEN,
                 "text/plain",
                 "This server answers only requests from the page of `lab play`.",
@@ -112,23 +112,23 @@ impl SharedServerState {
         };
         let answered = match (request.method(), route) {
             (&Method::GET, "") => self.serve_page().await,
-            (&Method::POST, "run") => self.run(request).await,
+            (&Method::POST, "run") => self.handle_run_request(request).await,
             (&Method::POST, "find") => self.serve_fault_search(request).await,
             (&Method::POST, "all-runs") => self.serve_all_runs(request).await,
             (&Method::POST, "test") => self.save_run_as_test(request).await,
             (&Method::GET, "code") => self.serve_build_status(request.uri().query()).await,
             _ => {
-                return response(StatusCode::NOT_FOUND, "text/plain", "Not found.");
+                return text_response(StatusCode::NOT_FOUND, "text/plain", "Not found.");
             }
         };
         answered.unwrap_or_else(|error| {
-            response(StatusCode::INTERNAL_SERVER_ERROR, "text/plain", error.to_string())
+            text_response(StatusCode::INTERNAL_SERVER_ERROR, "text/plain", error.to_string())
         })
     }
 
     async fn serve_page(&self) -> io::Result<HttpResponse> {
         let answer = self.live.program().run(&self.first.order).await?;
-        Ok(response(
+        Ok(text_response(
             StatusCode::OK,
             "text/html; charset=utf-8",
             page::render_page(
@@ -143,7 +143,7 @@ impl SharedServerState {
     /// Waits for the next build status and returns it.
     async fn serve_build_status(&self, after: Option<&str>) -> io::Result<HttpResponse> {
         let number = after.and_then(|after| after.parse().ok()).unwrap_or(0);
-        Ok(response(
+        Ok(text_response(
             StatusCode::OK,
             "application/json",
             serde_json::to_string(&self.live.wait_for_status_after(number).await)?,
@@ -153,13 +153,13 @@ impl SharedServerState {
     /// Saves the requested run as a test, and responds with the command that runs the test.
     async fn save_run_as_test(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
         let order = parse_run_request(request).await?;
-        let root = workspace::find().ok_or_else(|| {
+        let root = workspace::find_root().ok_or_else(|| {
             io::Error::other("there is no workspace of the labs in the current folder or above it")
         })?;
         let schedule = self.live.program().full_schedule(&order);
         let command =
             keep::save_run_as_test(&root, &self.first.case, order.seed, &schedule, &order.name)?;
-        Ok(response(StatusCode::OK, "text/plain", command))
+        Ok(text_response(StatusCode::OK, "text/plain", command))
     }
 
     /// Streams the search's updates, one per line. The page stops the search by closing the
@@ -178,12 +178,13 @@ impl SharedServerState {
             &Step::default(),
         )
         .await?;
-        Ok(response(StatusCode::OK, "text/plain", runs))
+        Ok(text_response(StatusCode::OK, "text/plain", runs))
     }
 
-    async fn run(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
+    /// Executes the run that the request describes, and responds with its result as JSON.
+    async fn handle_run_request(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
         let order = parse_run_request(request).await?;
-        Ok(response(
+        Ok(text_response(
             StatusCode::OK,
             "application/json",
             page::run_response_json(&self.live.program().run(&order).await?)?,
@@ -199,7 +200,8 @@ async fn parse_run_request(request: Request<Incoming>) -> io::Result<RunRequest>
     Ok(serde_json::from_slice(&body.to_bytes())?)
 }
 
-fn response(status: StatusCode, kind: &str, text: impl Into<Bytes>) -> HttpResponse {
+/// Builds a response with this status and body. `kind` is the content type.
+fn text_response(status: StatusCode, kind: &str, text: impl Into<Bytes>) -> HttpResponse {
     response_with_headers(status, kind, Full::new(text.into()))
 }
 

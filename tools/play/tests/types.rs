@@ -12,7 +12,7 @@ use std::{
 
 use test_support::output_to_string;
 
-const TYPESCRIPT: &str = "typescript@5.9.3";
+const TYPESCRIPT_NPM_PACKAGE: &str = "typescript@5.9.3";
 
 /// The folders of the scripts, which together form one program: first the diagram's scripts, then
 /// those of `lab play`.
@@ -20,7 +20,7 @@ const SCRIPT_FOLDERS: [&str; 2] = ["../../tests/framework/trace/src/diagram", "s
 
 #[test]
 fn the_scripts_pass_the_type_check() {
-    let Some(compiler) = typescript_compiler() else { return };
+    let Some(compiler) = find_or_install_typescript_compiler() else { return };
     let mut check = Command::new(compiler);
     check.args(["--noEmit", "--allowJs", "--checkJs", "--pretty", "false"]);
     check.args(["--target", "es2023", "--lib", "es2023,dom,dom.iterable"]);
@@ -41,15 +41,15 @@ fn the_scripts_pass_the_type_check() {
 
 /// Returns the path of the TypeScript compiler, which npm installs once into cargo's temporary
 /// folder for tests. Returns `None` if it cannot be installed.
-fn typescript_compiler() -> Option<PathBuf> {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(TYPESCRIPT);
+fn find_or_install_typescript_compiler() -> Option<PathBuf> {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(TYPESCRIPT_NPM_PACKAGE);
     let program = folder.join("node_modules/.bin/tsc");
     if program.exists() {
         return Some(program);
     }
     fs::create_dir_all(&folder).expect("cargo's temporary folder should be writable");
     let mut npm = Command::new("npm");
-    npm.args(["install", "--no-audit", "--no-fund", "--ignore-scripts", TYPESCRIPT])
+    npm.args(["install", "--no-audit", "--no-fund", "--ignore-scripts", TYPESCRIPT_NPM_PACKAGE])
         .current_dir(&folder);
     let missing = match npm.output() {
         Ok(output) if output.status.success() => return Some(program),
@@ -60,6 +60,7 @@ fn typescript_compiler() -> Option<PathBuf> {
     // exists.
     assert!(env::var_os("CI").is_none() || missing.contains("os error 2"), "{missing}");
     // The test runner would capture the output of `eprintln`.
-    writeln!(std::io::stderr(), "SKIPPED: no {TYPESCRIPT} from npm: {missing}").expect("stderr");
+    writeln!(std::io::stderr(), "SKIPPED: no {TYPESCRIPT_NPM_PACKAGE} from npm: {missing}")
+        .expect("stderr");
     None
 }

@@ -71,6 +71,7 @@ fn numbered_subfolders(of: &Path) -> Vec<std::path::PathBuf> {
         .collect()
 }
 
+/// Returns whether the thread with this folder in `/proc` is running or waiting for a CPU.
 fn is_runnable(thread: &Path) -> bool {
     read_process_stat(thread).is_some_and(|stat| stat.state == "R")
 }

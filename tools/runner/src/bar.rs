@@ -8,7 +8,7 @@ use std::{
 
 use indicatif::{HumanDuration, ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 
-use crate::output::note;
+use crate::output::print_note;
 
 /// The bar's template. indicatif and [`format_remaining_time`] fill in the braces, and `UNIT` names
 /// what is counted.
@@ -61,7 +61,7 @@ impl Bar {
     }
 
     /// Reports that `done` items are finished.
-    pub fn show(&self, done: u64, message: String) {
+    pub fn set_progress(&self, done: u64, message: String) {
         self.bar.set_position(done);
         let Some((unit, last)) = &self.text else { return self.bar.set_message(message) };
         let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
@@ -69,7 +69,7 @@ impl Bar {
             *last = Instant::now();
             let of = self.bar.length().map_or_else(String::new, |length| format!(" of {length}"));
             let message = if message.is_empty() { message } else { format!(", {message}") };
-            note(&format!(
+            print_note(&format!(
                 "{done}{of} {unit}{message}, after {}",
                 HumanDuration(self.bar.elapsed())
             ));

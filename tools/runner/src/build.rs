@@ -8,7 +8,7 @@ use std::{
 
 use protocol::course::lab_of_crate;
 use tokio::process::Command;
-use xtask::cargo::{JSON_MESSAGES, Metadata, last_executable};
+use xtask::cargo::{JSON_MESSAGES_FLAG, Metadata, last_executable};
 
 /// Returns the programs that these suites need: the suites themselves, and the programs they start.
 pub fn programs_needed_by_suites<'a>(suites: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
@@ -104,7 +104,7 @@ pub async fn build_quietly(
     programs: &[&str],
 ) -> io::Result<Result<PathBuf, CompileErrors>> {
     let mut command = cargo_command(root, &cargo_build_arguments(programs));
-    let output = command.arg(JSON_MESSAGES).output().await?;
+    let output = command.arg(JSON_MESSAGES_FLAG).output().await?;
     let errors = || CompileErrors(String::from_utf8_lossy(&output.stderr).into_owned());
     Ok(if output.status.success() {
         last_executable(&output.stdout)
@@ -120,7 +120,7 @@ pub async fn build_quietly(
 /// # Errors
 /// Fails if cargo cannot be started, or rejects a manifest.
 pub fn query_cargo_directories(root: &Path) -> io::Result<Metadata> {
-    Metadata::of(root)
+    Metadata::query_in_folder(root)
 }
 
 /// Returns a quiet cargo command that runs in `root` and is killed when dropped.
@@ -141,7 +141,7 @@ async fn build_and_return_folder(command: Command) -> io::Result<Option<PathBuf>
 /// Runs a build and returns the path of the last executable.
 async fn build_and_return_executable(mut command: Command) -> io::Result<Option<PathBuf>> {
     // The JSON messages give the paths of the executables. Errors are still rendered as text.
-    command.arg(JSON_MESSAGES);
+    command.arg(JSON_MESSAGES_FLAG);
     // Use `spawn`, because `output` would capture the errors instead of showing them.
     let child =
         command.stdout(Stdio::piped()).stderr(Stdio::inherit()).spawn().map_err(|error| {

@@ -47,7 +47,7 @@ pub fn run(program: &str, part: &str, identifier: &str) {
     let spec = new_run_spec(case, seed, clock, TraceMode::Off, None);
     let mut command = tokio::process::Command::new(program);
     // Run from the workspace root, as `make` does, because file names are relative to it.
-    command.current_dir(workspace::find().unwrap_or_else(|| Path::new(".").to_owned()));
+    command.current_dir(workspace::find_root().unwrap_or_else(|| Path::new(".").to_owned()));
     let runtime =
         Builder::new_current_thread().enable_all().build().expect("a runtime can be built");
     let ended = runtime.block_on(child::run(command, &spec, None));

@@ -21,7 +21,7 @@ use crate::{
     family::{self, ProcessGroup},
     machine::{oom_kill_count, peak_child_memory},
     source::{Output, StreamReader},
-    verdict::{Exit, ReceivedMessages, final_run_record, start_failure_record},
+    verdict::{ProcessExit, ReceivedMessages, final_run_record, start_failure_record},
 };
 
 /// A guard thread inside the run's process normally ends the run at its time limit. If that thread
@@ -66,7 +66,7 @@ pub async fn run(
 ) -> FinishedRun {
     let started = Instant::now();
     let killed = oom_kill_count();
-    let mut process = match Process::start(command, spec) {
+    let mut process = match RunProcess::start(command, spec) {
         Ok(process) => process,
         Err(error) => {
             return FinishedRun {
@@ -75,11 +75,11 @@ pub async fn run(
             };
         }
     };
-    let mut exit = process.watch(spec, live).await;
+    let mut exit = process.read_until_exit(spec, live).await;
     if exit.is_sigkill() && oom_kill_count() > killed {
-        exit = Exit::OutOfMemory(peak_child_memory());
+        exit = ProcessExit::OutOfMemory(peak_child_memory());
     }
-    let Process { inbox, output, .. } = process;
+    let RunProcess { inbox, output, .. } = process;
     FinishedRun {
         record: final_run_record(spec, inbox, &exit, &output.stderr.peek(), started.elapsed()),
         output,
@@ -87,7 +87,7 @@ pub async fn run(
 }
 
 /// The child process of a run, with its socket, its pipes and everything received from it so far.
-struct Process {
+struct RunProcess {
     child: Child,
     // Keep this socket open until the run ends, because if it closes, the child assumes that its
     // parent has died.
@@ -101,7 +101,7 @@ struct Process {
     group: ProcessGroup,
 }
 
-impl Process {
+impl RunProcess {
     fn start(mut command: Command, spec: &RunSpec) -> io::Result<Self> {
         let (mut ours, theirs) = net::UnixStream::pair()?;
         // A few hundred bytes fit into any socket buffer, so this cannot block, and the run need
@@ -140,7 +140,11 @@ impl Process {
     }
 
     /// Reads the process's messages and output until it exits or is killed.
-    async fn watch(&mut self, spec: &RunSpec, live: Option<&SectionEventCallback>) -> Exit {
+    async fn read_until_exit(
+        &mut self,
+        spec: &RunSpec,
+        live: Option<&SectionEventCallback>,
+    ) -> ProcessExit {
         let limit = Duration::from_secs_f64(spec.wall_limit_seconds) + KILL_DELAY_AFTER_TIME_LIMIT;
         let last = Instant::now() + limit * TIME_LIMIT_EXTENSION_FACTOR_MAX;
         let deadline = sleep(limit);
@@ -151,9 +155,9 @@ impl Process {
                 bytes = self.socket.next() => self.receive(&bytes, spec, live).await,
                 bytes = self.stdout.next() => self.output.stdout.push(&bytes),
                 bytes = self.stderr.next() => self.output.stderr.push(&bytes),
-                status = self.child.wait() => break Exit::Ended(status),
+                status = self.child.wait() => break ProcessExit::Ended(status),
                 () = &mut deadline => {
-                    let ProcessGroupActivity { is_runnable, used: now } = self.group.activity();
+                    let ProcessGroupActivity { is_runnable, used: now } = self.group.sample_activity();
                     // The process may be late only because it has not been given a CPU.
                     let is_starved = is_runnable && now.saturating_sub(*used.get_or_insert(now)) < EXIT_TIME_MAX;
                     if !is_starved || Instant::now() >= last {
@@ -162,8 +166,8 @@ impl Process {
                     deadline.as_mut().reset((Instant::now() + EXIT_TIME_MAX).min(last));
                 }
             }
-            if self.inbox.heartbeats() != heartbeats && !self.reported {
-                heartbeats = self.inbox.heartbeats();
+            if self.inbox.heartbeat_count() != heartbeats && !self.reported {
+                heartbeats = self.inbox.heartbeat_count();
                 deadline.as_mut().reset((Instant::now() + limit).min(last));
             }
             // After reporting its result, the process only has to exit, so shorten the deadline.
@@ -184,15 +188,15 @@ impl Process {
 
     /// Kills a process that has missed its deadline, unless it has already exited. Returns how it
     /// ended.
-    async fn kill_after_deadline(&mut self) -> Exit {
+    async fn kill_after_deadline(&mut self) -> ProcessExit {
         // The parent process itself may have been stalled, so check whether the run has already
         // exited.
         if let Ok(Some(status)) = self.child.try_wait() {
-            return Exit::Ended(Ok(status));
+            return ProcessExit::Ended(Ok(status));
         }
         self.group.kill();
         timeout(EXIT_TIME_MAX, self.child.wait()).await.ok();
-        Exit::Killed
+        ProcessExit::Killed
     }
 
     /// Parses bytes from the socket, and forwards each message together with the output before it.

@@ -5,7 +5,7 @@ pub const PASSED: u8 = 0;
 /// At least one run failed.
 pub const FAILED: u8 = 1;
 /// The command line was invalid.
-pub const USAGE: u8 = 2;
+pub const USAGE_ERROR: u8 = 2;
 /// The code under test does not build.
 pub const BUILD_FAILED: u8 = 3;
 /// No test matches the pattern.

@@ -65,7 +65,7 @@ fn format_failure_message(failure: &Failure) -> String {
 }
 
 /// Returns the name of a failure kind for text output. JSON uses different spellings.
-pub fn name(kind: FailureKind) -> &'static str {
+pub fn failure_kind_name(kind: FailureKind) -> &'static str {
     match kind {
         FailureKind::Check => "check",
         FailureKind::Panic => "panic",
@@ -107,5 +107,5 @@ fn describe_failure_kind(failure: &Failure) -> String {
             "the machine lacks a resource that every run needs, so this is not a verdict on your code"
         }
     };
-    format!("{} ({meaning})", name(failure.kind))
+    format!("{} ({meaning})", failure_kind_name(failure.kind))
 }

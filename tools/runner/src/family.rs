@@ -41,7 +41,7 @@ pub struct ProcessGroup(Option<Pid>);
 
 impl ProcessGroup {
     /// Samples the activity of the group's processes.
-    pub(crate) fn activity(&self) -> ProcessGroupActivity {
+    pub(crate) fn sample_activity(&self) -> ProcessGroupActivity {
         self.0.map(activity::process_group_activity).unwrap_or_default()
     }
 

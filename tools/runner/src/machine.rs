@@ -19,12 +19,12 @@ use nix::{
     unistd::geteuid,
 };
 
-use crate::{exit::HARNESS_FAULT, output::note};
+use crate::{exit::HARNESS_FAULT, output::print_note};
 
 /// The memory, in bytes, that the machine must provide to each process.
-pub(crate) const MEMORY_MIN: u64 = 1 << 30;
+pub(crate) const MEMORY_BYTES_MIN: u64 = 1 << 30;
 /// The free disk space, in bytes, that the machine must provide wherever runs create files.
-const DISK_MIN: u64 = 64 << 20;
+const FREE_DISK_BYTES_MIN: u64 = 64 << 20;
 
 /// A kind of resource that the machine can run out of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,7 +40,7 @@ pub enum MachineResource {
 }
 
 /// A resource limit that the system imposes on a process.
-pub struct Limit {
+pub struct ResourceLimit {
     lack: MachineResource,
     resource: Resource,
     /// The lowest value of this limit that is sufficient for every run.
@@ -54,16 +54,16 @@ pub struct Limit {
 /// All limits that runs depend on. A run keeps at most a few dozen files open, but Lab 1 and
 /// concurrent runs need more. The process limit also counts the user's other programs.
 #[rustfmt::skip]
-static LIMITS: &[Limit] = &[
-    Limit { lack: MachineResource::Files, resource: Resource::RLIMIT_NOFILE, needed: 256, proposed: Some(1024), options: ["-n", "nofile"] },
+static LIMITS: &[ResourceLimit] = &[
+    ResourceLimit { lack: MachineResource::Files, resource: Resource::RLIMIT_NOFILE, needed: 256, proposed: Some(1024), options: ["-n", "nofile"] },
     #[cfg(target_os = "linux")]
-    Limit { lack: MachineResource::Processes, resource: Resource::RLIMIT_NPROC, needed: 128, proposed: Some(1024), options: ["-u", "nproc"] },
-    Limit { lack: MachineResource::Memory, resource: Resource::RLIMIT_AS, needed: MEMORY_MIN, proposed: None, options: ["-v", "as"] },
-    Limit { lack: MachineResource::Memory, resource: Resource::RLIMIT_DATA, needed: MEMORY_MIN, proposed: None, options: ["-d", "data"] },
-    Limit { lack: MachineResource::Disk, resource: Resource::RLIMIT_FSIZE, needed: 64 << 20, proposed: None, options: ["-f", "fsize"] },
+    ResourceLimit { lack: MachineResource::Processes, resource: Resource::RLIMIT_NPROC, needed: 128, proposed: Some(1024), options: ["-u", "nproc"] },
+    ResourceLimit { lack: MachineResource::Memory, resource: Resource::RLIMIT_AS, needed: MEMORY_BYTES_MIN, proposed: None, options: ["-v", "as"] },
+    ResourceLimit { lack: MachineResource::Memory, resource: Resource::RLIMIT_DATA, needed: MEMORY_BYTES_MIN, proposed: None, options: ["-d", "data"] },
+    ResourceLimit { lack: MachineResource::Disk, resource: Resource::RLIMIT_FSIZE, needed: 64 << 20, proposed: None, options: ["-f", "fsize"] },
 ];
 
-impl Limit {
+impl ResourceLimit {
     /// Returns this process's soft limit, or `u64::MAX` if it is unlimited.
     pub fn current_soft_limit(&self) -> u64 {
         getrlimit(self.resource).map_or(u64::MAX, |(soft, _)| soft)
@@ -129,12 +129,12 @@ impl MachineResource {
     }
 
     /// Returns the limits on this resource.
-    pub fn limits(self) -> impl Iterator<Item = &'static Limit> {
+    pub fn limits(self) -> impl Iterator<Item = &'static ResourceLimit> {
         LIMITS.iter().filter(move |limit| limit.lack == self)
     }
 
     /// Returns a limit on this resource that is set lower than runs need, if there is one.
-    fn low_limit(self) -> Option<&'static Limit> {
+    fn insufficient_limit(self) -> Option<&'static ResourceLimit> {
         self.limits().find(|limit| limit.current_soft_limit() < limit.needed)
     }
 
@@ -144,7 +144,7 @@ impl MachineResource {
             // The process limit does not apply to root.
             Self::Processes if geteuid().is_root() => false,
             Self::Disk if folder_short_of_space().is_some() => true,
-            _ => self.low_limit().is_some(),
+            _ => self.insufficient_limit().is_some(),
         }
     }
 
@@ -161,7 +161,8 @@ impl MachineResource {
     /// Returns a command that fixes the shortage in the shell that started the tests.
     pub fn fix_command(self) -> String {
         // The limit on open files is per process, so raising it helps even if it is not low.
-        let limit = if self == Self::Files { self.limits().next() } else { self.low_limit() };
+        let limit =
+            if self == Self::Files { self.limits().next() } else { self.insufficient_limit() };
         if let Some(limit) = limit {
             let hard = getrlimit(limit.resource).map_or(u64::MAX, |(_, hard)| hard);
             return limit.command_to_raise_limit(hard, geteuid().is_root());
@@ -188,7 +189,7 @@ impl MachineResource {
 ///
 /// # Errors
 /// If the system does not report them.
-pub fn free_bytes(folder: &Path) -> io::Result<f64> {
+pub fn free_disk_bytes(folder: &Path) -> io::Result<f64> {
     let volume = statvfs(folder)?;
     // The integer types of these fields differ between systems.
     Ok(volume.blocks_available() as f64 * volume.fragment_size() as f64)
@@ -196,8 +197,9 @@ pub fn free_bytes(folder: &Path) -> io::Result<f64> {
 
 /// Returns the temporary folder or the current folder, if it is short of space.
 fn folder_short_of_space() -> Option<PathBuf> {
-    let has_no_room =
-        |folder: &PathBuf| free_bytes(folder).is_ok_and(|free| free < DISK_MIN as f64);
+    let has_no_room = |folder: &PathBuf| {
+        free_disk_bytes(folder).is_ok_and(|free| free < FREE_DISK_BYTES_MIN as f64)
+    };
     [env::temp_dir(), PathBuf::from(".")].into_iter().find(has_no_room)
 }
 
@@ -233,13 +235,13 @@ pub(crate) fn describe_shortage_in_output(text: &str, before_test_started: bool)
 
 /// Installs a panic hook that explains panics caused by a lack of resources, and exits with the
 /// code for a framework fault. For example, tokio panics if it cannot start its threads.
-pub fn explain_panics() {
+pub fn install_resource_shortage_panic_hook() {
     let usual = panic::take_hook();
     panic::set_hook(Box::new(move |info: &PanicHookInfo<'_>| {
         let text = info.payload_as_str().unwrap_or_default();
         match MachineResource::from_error_message(text) {
             Some(lack) => {
-                note(&format!("error: {}", lack.describe_with_fix(text)));
+                print_note(&format!("error: {}", lack.describe_with_fix(text)));
                 std::process::exit(HARNESS_FAULT.into());
             }
             None => usual(info),

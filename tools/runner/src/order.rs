@@ -29,7 +29,7 @@ pub fn new_run_spec(
     trace: TraceMode,
     wall_limit: Option<Duration>,
 ) -> RunSpec {
-    let clock = case.clock(clock);
+    let clock = case.effective_clock(clock);
     RunSpec {
         nonce: format!("{:032x}", rand::random::<u128>()),
         part: case.part.to_owned(),

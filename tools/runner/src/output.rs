@@ -11,12 +11,12 @@ use crate::{
 };
 
 /// Writes a line to standard error. Errors are ignored, because there is nowhere to report them.
-pub fn note(line: &str) {
+pub fn print_note(line: &str) {
     writeln!(io::stderr(), "{line}").ok();
 }
 
 /// Writes a line to standard output and flushes it.
-pub fn line(text: &str) -> io::Result<()> {
+pub fn print_line(text: &str) -> io::Result<()> {
     let mut out = io::stdout();
     writeln!(out, "{text}")?;
     out.flush()
@@ -49,7 +49,7 @@ pub fn report_io_error(error: &io::Error) -> u8 {
     if error.kind() == io::ErrorKind::BrokenPipe {
         return BROKEN_PIPE;
     }
-    note(&format!(
+    print_note(&format!(
         "error: {}",
         describe_resource_shortage(error).unwrap_or_else(|| error.to_string())
     ));

@@ -111,7 +111,7 @@ pub fn filter_by_name(
     if found.is_empty() {
         return Err(SelectionError::Filtered {
             expression: expression.to_owned(),
-            parts: parts(cases),
+            parts: part_names(cases),
         });
     }
     Ok(found.into_iter().map(|index| cases[index]).collect())
@@ -172,7 +172,7 @@ fn indices_where(all: &[TestCase], condition: impl Fn(&TestCase) -> bool) -> Vec
 /// Returns whether the test belongs to the part, lab or edition called `name`.
 fn belongs_to(case: &TestCase, name: &str) -> bool {
     let lab = course::lab_of_part(case.part);
-    lab.selects(name, case.part) || lab.edition.year() == name
+    lab.name_selects_part(name, case.part) || lab.edition.year() == name
 }
 
 /// Returns the indices of the tests of the part, lab or edition that `pattern` names.
@@ -233,12 +233,12 @@ fn no_match_error(all: &[TestCase], pattern: &str) -> SelectionError {
     SelectionError::Nothing {
         pattern: pattern.to_owned(),
         nearest: most_similar_names(all, name),
-        parts: parts(all),
+        parts: part_names(all),
     }
 }
 
 /// Returns the names of the parts that have tests, without duplicates.
-fn parts(all: &[TestCase]) -> Vec<String> {
+fn part_names(all: &[TestCase]) -> Vec<String> {
     let mut parts: Vec<String> = Vec::new();
     for case in all.iter().filter(|case| is_selected_with_its_part(case, true)) {
         if !parts.iter().any(|part| part == case.part) {
@@ -259,7 +259,7 @@ fn most_similar_names(all: &[TestCase], pattern: &str) -> Vec<String> {
         let (name, function) = (score(case.name), score(case.function_name()));
         if function.0 > name.0 { function } else { name }
     };
-    let parts = parts(all);
+    let parts = part_names(all);
     let mut scored: Vec<(f64, String)> =
         parts.iter().map(|part| score(part)).chain(cases().map(of_case)).collect();
     // The sort is stable, so equally similar names stay in the course's order.

@@ -5,13 +5,13 @@ use std::io;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 /// The signals that end a command: Ctrl-C, `kill`, and a terminal that was closed.
-pub struct Signals {
+pub struct TerminationSignals {
     interrupt: Signal,
     terminate: Signal,
     hang_up: Signal,
 }
 
-impl Signals {
+impl TerminationSignals {
     /// Installs handlers, so that these signals no longer kill the process.
     pub fn new() -> io::Result<Self> {
         Ok(Self {

@@ -7,7 +7,7 @@ use std::{
 
 /// Returns a source file that is newer than `program`, according to Cargo's dep-info file next to
 /// it.
-pub(crate) fn newer_source(program: &Path) -> Option<PathBuf> {
+pub(crate) fn source_file_newer_than(program: &Path) -> Option<PathBuf> {
     let built = fs::metadata(program).and_then(|file| file.modified()).ok()?;
     let list = fs::read_to_string(program.with_extension("d")).ok()?;
     let is_newer = |source: &PathBuf| {
@@ -70,8 +70,8 @@ mod tests {
         let now = SystemTime::now();
         date(&program, now);
         date(&source, now - Duration::from_secs(5));
-        assert_eq!(newer_source(&program), None);
+        assert_eq!(source_file_newer_than(&program), None);
         date(&source, now + Duration::from_secs(5));
-        assert_eq!(newer_source(&program), Some(source));
+        assert_eq!(source_file_newer_than(&program), Some(source));
     }
 }

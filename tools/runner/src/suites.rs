@@ -23,7 +23,7 @@ use protocol::{
 };
 use xtask::labs;
 
-use crate::{exit::HARNESS_FAULT, machine, output::note, stale, workspace};
+use crate::{exit::HARNESS_FAULT, machine, output::print_note, stale, workspace};
 
 /// The environment variable that names another folder of suites.
 const SUITES_VARIABLE: &str = "LAB_SUITES";
@@ -39,22 +39,25 @@ pub fn crates_for_pattern(pattern: &str) -> Vec<&'static str> {
     if is_my_test(pattern) {
         return vec![MY_TESTS_SUITE];
     }
-    crates_of(labs::needed_for_pattern(&workspace_root(), pattern))
+    suite_crates_of_labs(labs::needed_for_pattern(&workspace_root(), pattern))
 }
 
 /// Returns the crates with the tests of the current workspace, in the course's order.
-pub fn all_crates() -> impl Iterator<Item = &'static str> {
+pub fn all_suite_crates() -> impl Iterator<Item = &'static str> {
     let root = workspace_root();
-    crates_of(course::all().filter(|lab| lab.has_tests_in_workspace(&root))).into_iter()
+    suite_crates_of_labs(
+        course::foundation_and_labs().filter(|lab| lab.has_tests_in_workspace(&root)),
+    )
+    .into_iter()
 }
 
 /// Returns the current workspace, or else the one that this program was built from.
 fn workspace_root() -> PathBuf {
-    workspace::find().unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."))
+    workspace::find_root().unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."))
 }
 
 /// Returns the suites of these labs. A suite that the editions share is listed once.
-fn crates_of(labs: impl IntoIterator<Item = &'static Lab>) -> Vec<&'static str> {
+fn suite_crates_of_labs(labs: impl IntoIterator<Item = &'static Lab>) -> Vec<&'static str> {
     let mut crates = Vec::new();
     for lab in labs {
         if !crates.contains(&lab.suite) {
@@ -88,7 +91,7 @@ impl Suite {
     /// Returns a source file that was changed after the program was built, if any. The program then
     /// does not contain those changes.
     pub fn source_changed_since_build(&self) -> Option<PathBuf> {
-        stale::newer_source(&self.location)
+        stale::source_file_newer_than(&self.location)
     }
 }
 
@@ -116,7 +119,7 @@ impl OpenExecutable {
             && (opened.len(), opened.mtime()) != (current.len(), current.mtime())
         {
             NOTED.call_once(|| {
-                note("note: the tests were rebuilt; the remaining runs use the new code");
+                print_note("note: the tests were rebuilt; the remaining runs use the new code");
             });
         }
     }
@@ -171,29 +174,29 @@ pub fn set_suites_folder<'a>(
 
 /// Returns the suites in a folder. They are queried in parallel, as each takes a few milliseconds.
 pub fn load_from_folder(folder: &Path) -> Vec<Suite> {
-    let pending: Vec<_> = programs(folder)
+    let pending: Vec<_> = find_suite_programs(folder)
         .into_iter()
         .map(|location| (request_listing(&location), location))
         .collect();
     let suites = pending.into_iter().filter_map(|(pending, location)| {
         let suite = pending.and_then(|request| request.wait(&location));
-        suite.inspect_err(|error| report_unusable(&location, &error.to_string())).ok()
+        suite.inspect_err(|error| report_unusable_suite(&location, &error.to_string())).ok()
     });
     suites.collect()
 }
 
 /// Reports a suite that could not be queried. The others remain usable, unless the machine lacks
 /// the resources to start one, in which case the process exits.
-fn report_unusable(location: &Path, error: &str) {
-    note(&format!("note: {} cannot list its tests: {error}", location.display()));
+fn report_unusable_suite(location: &Path, error: &str) {
+    print_note(&format!("note: {} cannot list its tests: {error}", location.display()));
     if let Some(lack) = machine::describe_shortage_in_output(error, true) {
-        note(&format!("error: {lack}"));
+        print_note(&format!("error: {lack}"));
         std::process::exit(HARNESS_FAULT.into());
     }
 }
 
 /// Returns the files in `folder` whose names end in `-suite`, in the course's order.
-fn programs(folder: &Path) -> Vec<PathBuf> {
+fn find_suite_programs(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     let is_suite = |path: &PathBuf| {
         path.is_file()
@@ -201,34 +204,37 @@ fn programs(folder: &Path) -> Vec<PathBuf> {
     };
     let mut programs: Vec<PathBuf> = entries.map(|entry| entry.path()).filter(is_suite).collect();
     programs.sort_by_key(|path| {
-        let name = name(path);
-        (course::all().position(|lab| lab.suite == name).unwrap_or(usize::MAX), name)
+        let name = file_name_string(path);
+        (
+            course::foundation_and_labs().position(|lab| lab.suite == name).unwrap_or(usize::MAX),
+            name,
+        )
     });
     programs
 }
 
 /// Returns the file name of `path` as a string.
-fn name(path: &Path) -> String {
+fn file_name_string(path: &Path) -> String {
     path.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
 
 /// A running process that was asked to list its tests.
-struct PendingListing {
+struct TestListingProcess {
     image: OpenExecutable,
     child: std::process::Child,
 }
 
 /// Starts the suite at `location` with the argument that makes it list its tests.
-fn request_listing(location: &Path) -> io::Result<PendingListing> {
+fn request_listing(location: &Path) -> io::Result<TestListingProcess> {
     let image = OpenExecutable::open(location)?;
     let mut command = Command::new(&image.path);
     command.arg(LIST_ARGUMENT).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     // Disable backtraces, because any error output is joined into one line.
     command.env("RUST_BACKTRACE", "0");
-    Ok(PendingListing { image, child: command.spawn()? })
+    Ok(TestListingProcess { image, child: command.spawn()? })
 }
 
-impl PendingListing {
+impl TestListingProcess {
     /// Waits for the process to exit, and parses its list of tests.
     fn wait(self, location: &Path) -> io::Result<Suite> {
         let output = self.child.wait_with_output()?;
@@ -241,7 +247,7 @@ impl PendingListing {
         let listing = TestListing::from_json(&String::from_utf8_lossy(&output.stdout));
         let listing = listing.map_err(io::Error::other)?;
         Ok(Suite {
-            name: name(location),
+            name: file_name_string(location),
             listing,
             location: location.to_owned(),
             image: self.image,
@@ -262,6 +268,6 @@ mod tests {
         assert_eq!(crates_for_pattern("labrpc"), ["ground-suite"]);
         assert_eq!(crates_for_pattern("TestMine2B"), [MY_TESTS_SUITE]);
         assert_eq!(crates_for_pattern("raft1/3A"), ["raft-suite"]);
-        assert_eq!(crates_for_pattern("Test.*2B"), all_crates().collect::<Vec<_>>());
+        assert_eq!(crates_for_pattern("Test.*2B"), all_suite_crates().collect::<Vec<_>>());
     }
 }

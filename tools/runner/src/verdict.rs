@@ -4,13 +4,13 @@ use std::{io, os::unix::process::ExitStatusExt, process::ExitStatus, time::Durat
 
 use protocol::{Failure, FailureKind, JsonLine, RunMessage, RunRecord, RunSpec, Section};
 
-use crate::machine::{self, KILLED_FOR_MEMORY, MEMORY_MIN};
+use crate::machine::{self, KILLED_FOR_MEMORY, MEMORY_BYTES_MIN};
 
 /// Longest line a run may send. Without a limit, a broken run could fill our memory.
 const LINE_BYTES_MAX: usize = 16 << 20;
 
 /// How the process of a run ended.
-pub(crate) enum Exit {
+pub(crate) enum ProcessExit {
     /// It exited by itself, or was killed by a signal from another process.
     Ended(io::Result<ExitStatus>),
     /// The kernel's OOM killer killed the process. The value is the highest memory use, in bytes,
@@ -20,10 +20,10 @@ pub(crate) enum Exit {
     Killed,
 }
 
-impl Exit {
+impl ProcessExit {
     /// Returns whether another process or the kernel killed it with SIGKILL.
     pub(crate) fn is_sigkill(&self) -> bool {
-        matches!(self, Exit::Ended(Ok(status)) if status.signal() == Some(9))
+        matches!(self, ProcessExit::Ended(Ok(status)) if status.signal() == Some(9))
     }
 }
 
@@ -50,7 +50,7 @@ impl ReceivedMessages {
 
     /// Returns the number of heartbeats from the run's guard thread. They can be forged, because
     /// the code under test can write to any open file.
-    pub(crate) fn heartbeats(&self) -> u32 {
+    pub(crate) fn heartbeat_count(&self) -> u32 {
         self.heartbeats
     }
 
@@ -131,7 +131,7 @@ impl ReceivedMessages {
 pub(crate) fn final_run_record(
     spec: &RunSpec,
     inbox: ReceivedMessages,
-    exit: &Exit,
+    exit: &ProcessExit,
     printed: &str,
     wall: Duration,
 ) -> RunRecord {
@@ -156,7 +156,7 @@ pub(crate) fn final_run_record(
 fn verified_record(
     spec: &RunSpec,
     mut inbox: ReceivedMessages,
-    exit: &Exit,
+    exit: &ProcessExit,
     wall: Duration,
 ) -> RunRecord {
     let Some(record) = inbox.record.take() else {
@@ -164,15 +164,15 @@ fn verified_record(
         return inbox.into_failure_record(kind, message, spec, wall);
     };
     let problem = match exit {
-        Exit::Ended(Ok(status)) if status.success() => None,
-        Exit::Ended(Ok(status)) => {
+        ProcessExit::Ended(Ok(status)) if status.success() => None,
+        ProcessExit::Ended(Ok(status)) => {
             Some((FailureKind::Died, format!("its process ended with {status}")))
         }
-        Exit::Ended(Err(error)) => {
+        ProcessExit::Ended(Err(error)) => {
             Some((FailureKind::Harness, format!("its exit status could not be read: {error}")))
         }
-        Exit::OutOfMemory(held) => Some(classify_oom_kill(*held)),
-        Exit::Killed => {
+        ProcessExit::OutOfMemory(held) => Some(classify_oom_kill(*held)),
+        ProcessExit::Killed => {
             Some((FailureKind::Hang, "its process did not end and was killed".to_owned()))
         }
     };
@@ -188,18 +188,18 @@ fn verified_record(
 }
 
 /// Classifies a run that ended without reporting a result.
-fn failure_without_result(exit: &Exit, wall: Duration) -> (FailureKind, String) {
+fn failure_without_result(exit: &ProcessExit, wall: Duration) -> (FailureKind, String) {
     match exit {
-        Exit::Ended(Ok(status)) => (
+        ProcessExit::Ended(Ok(status)) => (
             FailureKind::Died,
             format!("the process ended with {status} without reporting a result"),
         ),
-        Exit::Ended(Err(error)) => (
+        ProcessExit::Ended(Err(error)) => (
             FailureKind::Harness,
             format!("the exit status of the process could not be read: {error}"),
         ),
-        Exit::OutOfMemory(held) => classify_oom_kill(*held),
-        Exit::Killed => (
+        ProcessExit::OutOfMemory(held) => classify_oom_kill(*held),
+        ProcessExit::Killed => (
             FailureKind::Hang,
             format!("no result after {:.1} s of wall time, process killed", wall.as_secs_f64()),
         ),
@@ -207,9 +207,9 @@ fn failure_without_result(exit: &Exit, wall: Duration) -> (FailureKind, String) 
 }
 
 /// Classifies an OOM kill, given the peak memory use `held` in bytes. The run is at fault if it
-/// used at least `MEMORY_MIN`. Otherwise the machine has too little memory.
+/// used at least `MEMORY_BYTES_MIN`. Otherwise the machine has too little memory.
 fn classify_oom_kill(held: u64) -> (FailureKind, String) {
-    let kind = if held < MEMORY_MIN { FailureKind::Machine } else { FailureKind::Died };
+    let kind = if held < MEMORY_BYTES_MIN { FailureKind::Machine } else { FailureKind::Died };
     (kind, format!("{KILLED_FOR_MEMORY}; the process was using up to {} MB", held >> 20))
 }
 
@@ -265,14 +265,14 @@ mod tests {
         }
     }
 
-    /// Returns the `Exit` of a process that ended with this raw wait status.
-    fn exit_with_raw_status(raw: i32) -> Exit {
-        Exit::Ended(Ok(ExitStatus::from_raw(raw)))
+    /// Returns the `ProcessExit` of a process that ended with this raw wait status.
+    fn exit_with_raw_status(raw: i32) -> ProcessExit {
+        ProcessExit::Ended(Ok(ExitStatus::from_raw(raw)))
     }
 
     /// Judges a run that sent `messages` and ended with `exit`. Returns the kind of its failure, or
     /// `None` if it passed.
-    fn verdict(messages: &[RunMessage], exit: &Exit) -> Option<FailureKind> {
+    fn failure_kind_of_run(messages: &[RunMessage], exit: &ProcessExit) -> Option<FailureKind> {
         let (spec, mut inbox) = (spec(), ReceivedMessages::default());
         for message in messages {
             inbox.receive(&message.to_line(), &spec);
@@ -289,20 +289,29 @@ mod tests {
 
     #[test]
     fn a_run_passes_only_if_it_reports_success_and_exits_cleanly() {
-        assert_eq!(verdict(&[result_message(|_| ())], &exit_with_raw_status(0)), None);
-        assert_eq!(verdict(&[], &exit_with_raw_status(0)), Some(FailureKind::Died));
+        assert_eq!(failure_kind_of_run(&[result_message(|_| ())], &exit_with_raw_status(0)), None);
+        assert_eq!(failure_kind_of_run(&[], &exit_with_raw_status(0)), Some(FailureKind::Died));
         assert_eq!(
-            verdict(&[result_message(|_| ())], &exit_with_raw_status(6)),
+            failure_kind_of_run(&[result_message(|_| ())], &exit_with_raw_status(6)),
             Some(FailureKind::Died)
         );
-        assert_eq!(verdict(&[result_message(|_| ())], &Exit::Killed), Some(FailureKind::Hang));
-        assert_eq!(verdict(&[], &Exit::Killed), Some(FailureKind::Hang));
+        assert_eq!(
+            failure_kind_of_run(&[result_message(|_| ())], &ProcessExit::Killed),
+            Some(FailureKind::Hang)
+        );
+        assert_eq!(failure_kind_of_run(&[], &ProcessExit::Killed), Some(FailureKind::Hang));
     }
 
     #[test]
     fn a_run_that_used_little_memory_is_not_blamed_for_an_oom_kill() {
-        assert_eq!(verdict(&[], &Exit::OutOfMemory(MEMORY_MIN / 4)), Some(FailureKind::Machine));
-        assert_eq!(verdict(&[], &Exit::OutOfMemory(MEMORY_MIN * 4)), Some(FailureKind::Died));
+        assert_eq!(
+            failure_kind_of_run(&[], &ProcessExit::OutOfMemory(MEMORY_BYTES_MIN / 4)),
+            Some(FailureKind::Machine)
+        );
+        assert_eq!(
+            failure_kind_of_run(&[], &ProcessExit::OutOfMemory(MEMORY_BYTES_MIN * 4)),
+            Some(FailureKind::Died)
+        );
     }
 
     #[test]
@@ -312,7 +321,10 @@ mod tests {
             result_message(|record| record.test = "TestY".into()),
             result_message(|record| record.seed = 8),
         ] {
-            assert_eq!(verdict(&[forgery], &exit_with_raw_status(0)), Some(FailureKind::Died));
+            assert_eq!(
+                failure_kind_of_run(&[forgery], &exit_with_raw_status(0)),
+                Some(FailureKind::Died)
+            );
         }
     }
 
@@ -327,10 +339,10 @@ mod tests {
             exit_with_raw_status(0),
             exit_with_raw_status(256),
             exit_with_raw_status(9),
-            Exit::Killed,
+            ProcessExit::Killed,
         ] {
             let failed = result_message(|record| record.failure.clone_from(&failure));
-            assert_eq!(verdict(&[failed], &exit), Some(FailureKind::Check));
+            assert_eq!(failure_kind_of_run(&[failed], &exit), Some(FailureKind::Check));
         }
     }
 

@@ -2,14 +2,14 @@
 
 use std::{io, time::Duration};
 
-use runner::output::line;
+use runner::output::print_line;
 use serde::Serialize;
 
 use crate::found::FailureReport;
 
 /// The result of `lab explore` or `lab shrink`.
 #[derive(Serialize)]
-pub(crate) struct Answer {
+pub(crate) struct CommandResult {
     /// The failure that was found, if any.
     pub(crate) found: Option<FailureReport>,
     /// The number of runs that the command executed.
@@ -20,14 +20,14 @@ pub(crate) struct Answer {
     pub(crate) sentence: String,
 }
 
-impl Answer {
+impl CommandResult {
     pub(crate) fn new(
         found: Option<FailureReport>,
         runs: u64,
         took: Duration,
         sentence: String,
     ) -> Self {
-        Answer { found, runs, seconds: took.as_secs_f64(), sentence }
+        CommandResult { found, runs, seconds: took.as_secs_f64(), sentence }
     }
 
     /// Prints the result.
@@ -36,9 +36,9 @@ impl Answer {
     /// Fails if standard output is closed.
     pub(crate) fn print(&self, as_json: bool) -> io::Result<()> {
         match &self.found {
-            _ if as_json => line(&serde_json::to_string(self)?),
-            Some(report) => line(&report.report(self.runs)),
-            None => line(&self.sentence),
+            _ if as_json => print_line(&serde_json::to_string(self)?),
+            Some(report) => print_line(&report.format_as_text(self.runs)),
+            None => print_line(&self.sentence),
         }
     }
 }

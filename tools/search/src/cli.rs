@@ -4,7 +4,7 @@ use std::{num::NonZeroUsize, time::Duration};
 
 use clap::{Args, CommandFactory, Parser, Subcommand};
 use runner::usage;
-use search::cores;
+use search::cpu_core_count;
 
 #[derive(Parser)]
 #[command(
@@ -76,13 +76,13 @@ pub(crate) struct ShrinkArgs {
 
 impl ExploreArgs {
     pub(crate) fn jobs(&self) -> usize {
-        self.jobs.map_or_else(cores, NonZeroUsize::get)
+        self.jobs.map_or_else(cpu_core_count, NonZeroUsize::get)
     }
 }
 
 impl ShrinkArgs {
     pub(crate) fn jobs(&self) -> usize {
-        self.jobs.map_or_else(cores, NonZeroUsize::get)
+        self.jobs.map_or_else(cpu_core_count, NonZeroUsize::get)
     }
 }
 

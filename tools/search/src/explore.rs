@@ -5,19 +5,19 @@ use std::{io, time::Instant};
 use protocol::{TestCase, TestKind};
 use runner::{
     exit::{FAILED, NOTHING_MATCHED, PASSED},
-    output::note,
+    output::print_note,
     suites,
 };
 use search::{Search, SearchOptions};
 
-use crate::{answer::Answer, cli, found::replay_and_save};
+use crate::{answer::CommandResult, cli, found::replay_and_save};
 
 /// Explores, reports, and returns the exit code.
 pub(crate) async fn explore(args: &cli::ExploreArgs) -> io::Result<u8> {
     let scenarios = matching_scenarios(&args.patterns);
     let name = args.patterns.join(" ");
     if scenarios.is_empty() {
-        note(&format!(
+        print_note(&format!(
             "error: there is no scenario to explore for `{name}`\n  the scenarios are: {}",
             all_scenario_names()
         ));
@@ -35,7 +35,7 @@ pub(crate) async fn explore(args: &cli::ExploreArgs) -> io::Result<u8> {
     let with_suites =
         scenarios.into_iter().filter_map(|case| Some((case, suites::suite_containing(&case)?)));
     let mut search = Search::new(&options, with_suites);
-    let found = search.search_all_levels(|text| note(&text)).await?;
+    let found = search.search_all_levels(|text| print_note(&text)).await?;
     let report = match &found {
         Some((case, found)) => Some(replay_and_save(case, args.seed, found, None).await?),
         None => None,
@@ -45,7 +45,7 @@ pub(crate) async fn explore(args: &cli::ExploreArgs) -> io::Result<u8> {
     } else {
         format!("{name}: {}", search.describe_tried_schedules())
     };
-    Answer::new(report, search.runs(), started.elapsed(), sentence).print(args.json)?;
+    CommandResult::new(report, search.run_count(), started.elapsed(), sentence).print(args.json)?;
     Ok(if found.is_some() { FAILED } else { PASSED })
 }
 

@@ -12,7 +12,7 @@ use protocol::{
 };
 use runner::{
     child::FinishedRun,
-    output::{format_with_commas, indented, note},
+    output::{format_with_commas, indented, print_note},
     select, suites,
 };
 use search::{FailingSchedule, TimeLimitOverrides};
@@ -150,14 +150,18 @@ fn back_up_if_edited(schedule: &Path, events: &Path) -> io::Result<()> {
         (1..).map(|number| schedule.with_extension(format!("edited-{number}.schedule")));
     let backup = names.find(|name| !name.exists()).unwrap_or_default();
     fs::rename(schedule, &backup)?;
-    note(&format!("note: {} was edited, and is now {}", schedule.display(), backup.display()));
+    print_note(&format!(
+        "note: {} was edited, and is now {}",
+        schedule.display(),
+        backup.display()
+    ));
     Ok(())
 }
 
 impl FailureReport {
     /// Formats the report as readable text. `runs` is the number of runs that were needed to find
     /// the schedule.
-    pub(crate) fn report(&self, runs: u64) -> String {
+    pub(crate) fn format_as_text(&self, runs: u64) -> String {
         let lines = |lines: &[String]| indented(&lines.join("\n"), 6);
         let decisions = match self.decisions.len() {
             0 => "no faults except those that the test itself injects".to_owned(),
@@ -314,7 +318,7 @@ mod tests {
             own_message: None,
             otherwise: None,
         };
-        let printed = report.report(900);
+        let printed = report.format_as_text(900);
         for part in [
             "time ran out, so some of these decisions may be unnecessary:",
             "… 4 more in the schedule",

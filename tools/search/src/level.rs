@@ -31,9 +31,10 @@ pub(crate) struct SearchLevel<'a> {
     pub(crate) time: Duration,
 }
 
-/// The result of one level.
+/// The result of one level of the search, which tries the schedules with one particular number of
+/// faults.
 #[derive(Debug, Default)]
-pub(crate) struct Outcome {
+pub(crate) struct LevelOutcome {
     pub(crate) tried: u64,
     /// Whether all schedules were tried, except those that were deliberately skipped.
     pub(crate) is_whole: bool,
@@ -51,12 +52,12 @@ impl SearchLevel<'_> {
     ///
     /// # Errors
     /// Fails if a search process cannot do its work, or if files cannot be written.
-    pub(crate) async fn search(self) -> io::Result<Outcome> {
+    pub(crate) async fn search(self) -> io::Result<LevelOutcome> {
         let folder = tempfile::tempdir()?;
         let started = Instant::now();
         if self.faults == 0 {
             let fault_free = self.run_without_faults(&folder.path().join("fault_free")).await?;
-            return Ok(Outcome { took: started.elapsed(), ..fault_free });
+            return Ok(LevelOutcome { took: started.elapsed(), ..fault_free });
         }
         let shares = self.options.jobs as u64;
         let order = |share: u64| SearchParameters {
@@ -72,7 +73,7 @@ impl SearchLevel<'_> {
         };
         let mut searches: FuturesUnordered<_> =
             (0..shares).map(|share| self.run_search_process(order(share))).collect();
-        let mut all = Outcome { is_whole: true, ..Outcome::default() };
+        let mut all = LevelOutcome { is_whole: true, ..LevelOutcome::default() };
         while let Some(share) = searches.next().await {
             let share = share?;
             all.tried += share.tried;
@@ -83,12 +84,12 @@ impl SearchLevel<'_> {
                 break;
             }
         }
-        Ok(Outcome { took: started.elapsed(), ..all })
+        Ok(LevelOutcome { took: started.elapsed(), ..all })
     }
 
     /// Executes the only schedule that has no additional faults. This is a normal test run, so its
     /// guard thread reports where it hangs.
-    async fn run_without_faults(&self, file: &Path) -> io::Result<Outcome> {
+    async fn run_without_faults(&self, file: &Path) -> io::Result<LevelOutcome> {
         fs::write(file, "")?;
         let ended = self
             .run(FaultSelection::Schedule(file.to_owned()), TimeLimitOverrides::default())
@@ -105,20 +106,26 @@ impl SearchLevel<'_> {
                     Some(format!("{}: {}", section.title, section.why_skipped()?))
                 });
                 let tried = u64::from(skipped.is_none());
-                Ok(Outcome { tried, is_whole: true, found, skipped, ..Outcome::default() })
+                Ok(LevelOutcome {
+                    tried,
+                    is_whole: true,
+                    found,
+                    skipped,
+                    ..LevelOutcome::default()
+                })
             }
         }
     }
 
     /// Runs one search process on its share of the schedules, and returns its outcome.
-    async fn run_search_process(&self, order: SearchParameters) -> io::Result<Outcome> {
+    async fn run_search_process(&self, order: SearchParameters) -> io::Result<LevelOutcome> {
         let report = order.report.clone();
         let limits = TimeLimitOverrides {
             wall: Some(self.time + EXIT_GRACE_PERIOD),
             ..TimeLimitOverrides::default()
         };
         let ended = self.run(FaultSelection::Search(order), limits).await;
-        let outcome = read(&report)?;
+        let outcome = read_search_report(&report)?;
         match ended.record.failure {
             Some(failure) if outcome.is_none() || failure.kind == FailureKind::Machine => {
                 Err(io::Error::other(format!("the search stopped early: {}", failure.message)))
@@ -133,12 +140,12 @@ impl SearchLevel<'_> {
 }
 
 /// Reads a process's report. Returns `None` if the process did not finish.
-fn read(report: &Path) -> io::Result<Option<Outcome>> {
+fn read_search_report(report: &Path) -> io::Result<Option<LevelOutcome>> {
     let text = match fs::read_to_string(report) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         text => text?,
     };
-    let (mut outcome, mut has_ended) = (Outcome::default(), false);
+    let (mut outcome, mut has_ended) = (LevelOutcome::default(), false);
     for line in text.lines() {
         match SearchReport::from_line(line.as_bytes())? {
             SearchReport::Found { schedule, failure } => {

@@ -131,7 +131,7 @@ impl<'a> Search<'a> {
     }
 
     /// Returns the number of runs so far.
-    pub fn runs(&self) -> u64 {
+    pub fn run_count(&self) -> u64 {
         self.levels.iter().map(|level| level.tried).sum()
     }
 

@@ -27,6 +27,6 @@ pub struct FailingSchedule {
 }
 
 /// Returns the number of processes that can run in parallel.
-pub fn cores() -> usize {
+pub fn cpu_core_count() -> usize {
     thread::available_parallelism().map_or(1, NonZeroUsize::get)
 }

@@ -26,18 +26,18 @@ mod summary;
 
 use std::{io, process::ExitCode};
 
-use runner::{output::report_io_error, signals::Signals};
+use runner::{output::report_io_error, signals::TerminationSignals};
 use tokio::runtime::Builder;
 
 fn main() -> ExitCode {
-    runner::machine::explain_panics();
+    runner::machine::install_resource_shortage_panic_hook();
     let code = run_command(&cli::parse());
     code.unwrap_or_else(|error| report_io_error(&error)).into()
 }
 
 fn run_command(command: &cli::Command) -> io::Result<u8> {
     Builder::new_current_thread().enable_all().build()?.block_on(async {
-        let mut signals = Signals::new()?;
+        let mut signals = TerminationSignals::new()?;
         tokio::select! {
             // When a signal arrives, the other future is dropped, which stops the processes that it
             // started.

@@ -13,10 +13,11 @@ pub(crate) fn failure_signature(failure: &Failure) -> String {
         .split_once("): ")
         .filter(|(invariant, _)| invariant.contains('§'))
         .map(|(invariant, _)| invariant);
-    format!("{:?} {}", failure.kind, without_numbers(invariant.unwrap_or(first)))
+    format!("{:?} {}", failure.kind, mask_numbers(invariant.unwrap_or(first)))
 }
 
-fn without_numbers(text: &str) -> String {
+/// Returns `text` with each sequence of digits replaced by one `#`.
+fn mask_numbers(text: &str) -> String {
     let mut shape = String::new();
     for c in text.chars() {
         let c = if c.is_ascii_digit() { '#' } else { c };

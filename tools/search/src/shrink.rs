@@ -13,15 +13,15 @@ use protocol::{
     schedule::{Decision, ListShrinker, Schedule, ScheduleAction},
 };
 use runner::{
-    exit::{FAILED, HARNESS_FAULT, NOTHING_MATCHED, PASSED, USAGE},
-    output::note,
+    exit::{FAILED, HARNESS_FAULT, NOTHING_MATCHED, PASSED, USAGE_ERROR},
+    output::print_note,
     select::select,
     suites,
 };
 use search::{FailingSchedule, TimeLimitOverrides};
 
 use crate::{
-    answer::Answer,
+    answer::CommandResult,
     cli,
     found::{replay_and_save, run, write_creating_folder},
     shape::failure_signature,
@@ -32,7 +32,7 @@ pub(crate) async fn shrink(args: &cli::ShrinkArgs) -> io::Result<u8> {
     let cases = match select(&suites::cases(), std::slice::from_ref(&args.test), true) {
         Ok(cases) => cases,
         Err(unmatched) => {
-            note(&format!("error: {unmatched}"));
+            print_note(&format!("error: {unmatched}"));
             return Ok(NOTHING_MATCHED);
         }
     };
@@ -40,16 +40,19 @@ pub(crate) async fn shrink(args: &cli::ShrinkArgs) -> io::Result<u8> {
         // Two labs may have a test of the same name.
         let names: Vec<String> =
             cases.iter().map(|case| format!("{}/{}", case.part, case.name)).collect();
-        note(&format!(
+        print_note(&format!(
             "error: only one test can be shrunk at a time, but `{}` matches {}",
             args.test,
             names.join(", ")
         ));
-        return Ok(USAGE);
+        return Ok(USAGE_ERROR);
     };
     if case.real_clock {
-        note(&format!("error: {} runs in real time, so its runs cannot be replayed", case.name));
-        return Ok(USAGE);
+        print_note(&format!(
+            "error: {} runs in real time, so its runs cannot be replayed",
+            case.name
+        ));
+        return Ok(USAGE_ERROR);
     }
     let (folder, started) = (tempfile::tempdir()?, Instant::now());
     let (recorded, events) = (folder.path().join("noted"), folder.path().join("events"));
@@ -57,14 +60,17 @@ pub(crate) async fn shrink(args: &cli::ShrinkArgs) -> io::Result<u8> {
         (FaultSelection::Noted(recorded.clone()), TraceMode::File(events.clone()));
     let first = run(&case, args.seed, recording, mode, TimeLimitOverrides::default()).await;
     let Some(failure) = first.record.failure else {
-        note(&format!("{} passes with SEED={}: there is nothing to shrink", case.name, args.seed));
+        print_note(&format!(
+            "{} passes with SEED={}: there is nothing to shrink",
+            case.name, args.seed
+        ));
         return Ok(PASSED);
     };
     if failure.kind.is_framework_or_machine_fault() {
-        note(&format!("error: {}", failure.message));
+        print_note(&format!("error: {}", failure.message));
         return Ok(HARNESS_FAULT);
     }
-    let recorded = Schedule::open(&recorded)?;
+    let recorded = Schedule::read_from_file(&recorded)?;
     let deadline = started + args.seconds;
     let shrinker = Shrinker::new(
         args,
@@ -75,7 +81,7 @@ pub(crate) async fn shrink(args: &cli::ShrinkArgs) -> io::Result<u8> {
     );
     let smallest = shrinker.smallest_failing_schedule(recorded.decisions()).await?;
     if smallest.is_none() && !shrinker.is_out_of_time() {
-        note(
+        print_note(
             "error: a replay with the same faults does not fail like the original run, so the code under test is not deterministic",
         );
         return Ok(HARNESS_FAULT);
@@ -87,7 +93,7 @@ pub(crate) async fn shrink(args: &cli::ShrinkArgs) -> io::Result<u8> {
         FailingSchedule { schedule: schedule.to_string(), failure: shrinker.failure.clone() };
     let mut report = replay_and_save(&case, args.seed, &found, traced).await?;
     report.is_unfinished = shrinker.is_unfinished.get();
-    Answer::new(Some(report), shrinker.runs.get(), started.elapsed(), String::new())
+    CommandResult::new(Some(report), shrinker.runs.get(), started.elapsed(), String::new())
         .print(args.json)?;
     Ok(FAILED)
 }
@@ -230,11 +236,12 @@ impl<'a> Shrinker<'a> {
     /// fault-free network do ten times as much work, and such a run is not a simpler example of the
     /// failure.
     fn candidate_time_limits(&self) -> TimeLimitOverrides {
-        const TIME_FACTOR: f64 = 1.5;
+        const TIME_LIMIT_MULTIPLIER: f64 = 1.5;
         const EXTRA_SECONDS: f64 = 5.0;
         let is_timeout =
             matches!(self.failure.kind, FailureKind::TimeLimit | FailureKind::Deadlock);
-        let seconds = (!is_timeout).then_some(self.failure.seconds * TIME_FACTOR + EXTRA_SECONDS);
+        let seconds =
+            (!is_timeout).then_some(self.failure.seconds * TIME_LIMIT_MULTIPLIER + EXTRA_SECONDS);
         let left = self.deadline.saturating_duration_since(Instant::now());
         // The first replay repeats the original run, and shows whether there is anything to shrink,
         // so it may use all of the remaining time.

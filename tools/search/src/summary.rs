@@ -7,8 +7,8 @@ use std::{
 
 use protocol::schedule::{Decision, Schedule, ScheduleAction};
 use trace::{
-    Event, EventKind, Messages, Sentence, Trace, Weight, format_micros_as_seconds, history,
-    paper_style_server_name,
+    Event, EventKind, Importance, Messages, SummarySentence, Trace, format_micros_as_seconds,
+    history, paper_style_server_name,
 };
 
 /// The maximum number of lines in a summary.
@@ -28,7 +28,7 @@ const SERVERS_PER_LINE_MAX: usize = 3;
 /// One line: an event, and the servers that do the same thing at that time.
 struct SummaryLine<'a> {
     event: &'a Event,
-    sentence: Sentence,
+    sentence: SummarySentence,
     servers: Vec<String>,
 }
 
@@ -40,7 +40,7 @@ pub(crate) fn summary(trace: &Trace) -> Vec<String> {
     let (mut texts, most) = match history::history_before_failure(trace, AFFECTED_KEY_LINES_MAX) {
         None => (Vec::new(), LINES_MAX),
         Some(way) => {
-            lines.retain(|line| line.sentence.weight >= Weight::Fault);
+            lines.retain(|line| line.sentence.weight >= Importance::Fault);
             (way.lines.into_iter().map(|line| (line.micros, line.text)).collect(), FAULT_LINES_MAX)
         }
     };
@@ -70,10 +70,10 @@ fn candidate_lines(trace: &Trace) -> Vec<SummaryLine<'_>> {
         trace.events.iter().position(|event| matches!(event.kind(), EventKind::Begins { .. }));
     let mut lines = Vec::new();
     for (place, event) in trace.events.iter().enumerate() {
-        if outages.changes_state(event)
+        if outages.apply_event(event)
             && Some(place) > begin
-            && let Some(sentence) =
-                describe_message_faults(&faults, &messages, event).or_else(|| event.sentence())
+            && let Some(sentence) = describe_message_faults(&faults, &messages, event)
+                .or_else(|| event.summary_sentence())
         {
             lines.push(SummaryLine {
                 event,
@@ -123,7 +123,7 @@ fn find_previous_in_series(earlier: &[SummaryLine<'_>], line: &SummaryLine<'_>) 
         0
     });
     let mut recent = recent.take_while(|(_, other)| {
-        other.sentence.is_series || other.sentence.weight <= Weight::Minor
+        other.sentence.is_series || other.sentence.weight <= Importance::Minor
     });
     let (place, _) = recent.find(|(_, other)| {
         other.servers == line.servers && other.event.name() == line.event.name()
@@ -139,9 +139,10 @@ struct Outages<'a> {
 }
 
 impl<'a> Outages<'a> {
-    /// Returns false for an event that changes nothing. Tests also connect servers that are already
-    /// connected, and disconnect servers that they crash.
-    fn changes_state(&mut self, event: &'a Event) -> bool {
+    /// Updates the sets of crashed and disconnected servers, and returns false if the event changes
+    /// nothing. That happens because tests also connect servers that are already connected, and
+    /// disconnect servers that they crash.
+    fn apply_event(&mut self, event: &'a Event) -> bool {
         let server = event.server();
         match event.kind() {
             EventKind::Crashes => _ = self.down.insert(server),
@@ -176,7 +177,7 @@ fn describe_message_faults(
     faults: &FaultsByMessage<'_>,
     messages: &Messages<'_>,
     event: &Event,
-) -> Option<Sentence> {
+) -> Option<SummarySentence> {
     let message = messages.message_of_event(event)?;
     let (about, answer) = match event.kind() {
         EventKind::Sends { .. } => (message.name(), ""),
@@ -191,7 +192,7 @@ fn describe_message_faults(
     let (method, [from, to]) =
         (camel_case(message.method), [message.from, message.to].map(paper_style_server_name));
     let text = format!("{answer}{method} from {from} to {to} {}", description.join(" and "));
-    Some(Sentence { text, plural: None, weight: Weight::Fault, is_series: false })
+    Some(SummarySentence { text, plural: None, weight: Importance::Fault, is_series: false })
 }
 
 /// Describes a lost, delayed or duplicated message. Returns `None` for any other decision.

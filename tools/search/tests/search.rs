@@ -12,7 +12,7 @@ use test_support::{
 
 /// Runs `lab`, checks its exit code, and returns everything that it printed.
 #[track_caller]
-fn output_of(lab: &LabRunner, code: i32, arguments: &[&str]) -> String {
+fn run_lab_expecting_code(lab: &LabRunner, code: i32, arguments: &[&str]) -> String {
     let output = lab.run(arguments);
     let printed = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
     assert_eq!(output.status.code(), Some(code), "lab {arguments:?}\n{printed}");
@@ -31,7 +31,7 @@ fn path_after_label(printed: &str, before: &str) -> String {
 #[test]
 fn a_failure_that_needs_one_fault_is_found_and_replayed() {
     let lab = LabRunner::new();
-    let report = output_of(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1"]);
+    let report = run_lab_expecting_code(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1"]);
     assert_contains_all(
         &report,
         &[
@@ -48,12 +48,15 @@ fn a_failure_that_needs_one_fault_is_found_and_replayed() {
         ],
     );
     let schedule = path_after_label(&report, "schedule: ");
-    let played =
-        output_of(&lab, 1, &["test", "TestWorldCounter", "--seed=1", "--schedule", &schedule]);
+    let played = run_lab_expecting_code(
+        &lab,
+        1,
+        &["test", "TestWorldCounter", "--seed=1", "--schedule", &schedule],
+    );
     assert_contains_all(&played, &["it counts 3", "SEED=1 ARGS='--schedule "]);
     let edited = "# mine\n";
     fs::write(&schedule, edited).expect("it can be written");
-    let again = output_of(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1"]);
+    let again = run_lab_expecting_code(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1"]);
     let (_, spared) = again.split_once("was edited, and is now ").expect("it says so");
     let spared = spared.lines().next().expect("a name");
     assert_eq!(fs::read_to_string(lab.folder.path().join(spared)).expect("it is there"), edited);
@@ -62,7 +65,8 @@ fn a_failure_that_needs_one_fault_is_found_and_replayed() {
         trace.lines().next().unwrap_or_default(),
         &["\"reply to add 1 from client to counter: lost\""],
     );
-    let json = output_of(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1", "--json"]);
+    let json =
+        run_lab_expecting_code(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1", "--json"]);
     assert_contains_all(
         &json,
         &["\"headline\":", "\"story\":[", "\"without_accidents\":", "\"sentence\":\"\""],
@@ -82,7 +86,7 @@ fn a_schedule_can_be_written_by_hand() {
         "# harmless\nadd 1 from client to counter: lost\nadd 9 from client to counter: lost\n",
     )
     .expect("it can be written");
-    let passed = output_of(&lab, 0, &play);
+    let passed = run_lab_expecting_code(&lab, 0, &play);
     assert_contains_all(
         &passed,
         &["this line of the schedule was never reached: add 9 from client to counter: lost"],
@@ -119,7 +123,7 @@ fn a_schedule_file_is_readable_in_every_text_encoding() {
         text_in_each_encoding("reply to add 1 from client to counter: Lost\n# that is all\n")
     {
         fs::write(&file, bytes).expect("it can be written");
-        let played = output_of(&lab, 1, &play);
+        let played = run_lab_expecting_code(&lab, 1, &play);
         assert!(
             played.contains("it counts 3") && !played.contains("of the schedule was never reached"),
             "{form}: {played}"
@@ -136,7 +140,7 @@ fn a_schedule_file_is_readable_in_every_text_encoding() {
 #[test]
 fn a_failure_that_needs_two_faults_is_found() {
     let lab = LabRunner::new();
-    let all = output_of(&lab, 0, &["explore", "TestWorldPatience", "--faults=1"]);
+    let all = run_lab_expecting_code(&lab, 0, &["explore", "TestWorldPatience", "--faults=1"]);
     // There are three calls with six faults each: a lost, late or duplicated (early or late)
     // request, and a lost or late reply.
     assert_contains_all(
@@ -145,7 +149,7 @@ fn a_failure_that_needs_two_faults_is_found() {
             "TestWorldPatience: all 19 schedules with at most 1 fault tried, none breaks an invariant",
         ],
     );
-    let report = output_of(&lab, 1, &["explore", "TestWorldPatience", "--faults=2"]);
+    let report = run_lab_expecting_code(&lab, 1, &["explore", "TestWorldPatience", "--faults=2"]);
     assert_contains_all(
         &report,
         &["2 decisions", "the first call was answered, but the second and third were not"],
@@ -156,7 +160,11 @@ fn a_failure_that_needs_two_faults_is_found() {
 /// a long outage.
 #[test]
 fn a_search_crashes_and_disconnects_servers() {
-    let all = output_of(&LabRunner::new(), 0, &["explore", "TestWorldServers", "--faults=1"]);
+    let all = run_lab_expecting_code(
+        &LabRunner::new(),
+        0,
+        &["explore", "TestWorldServers", "--faults=1"],
+    );
     assert_contains_all(
         &all,
         &["TestWorldServers: all 5 schedules with at most 1 fault tried, none breaks an invariant"],
@@ -167,12 +175,12 @@ fn a_search_crashes_and_disconnects_servers() {
 #[test]
 fn a_skipped_scenario_is_reported() {
     let skipped = "\nnot tried: TestWorldAbsent: the solution lacks it";
-    let alone = output_of(&LabRunner::new(), 0, &["explore", "TestWorldAbsent"]);
+    let alone = run_lab_expecting_code(&LabRunner::new(), 0, &["explore", "TestWorldAbsent"]);
     assert_contains_all(
         &alone,
         &["TestWorldAbsent: no scenario can be run with this solution", skipped],
     );
-    let both = output_of(
+    let both = run_lab_expecting_code(
         &LabRunner::new(),
         0,
         &["explore", "TestWorldAbsent", "TestWorldPatience", "--faults=1"],
@@ -189,14 +197,15 @@ fn a_skipped_scenario_is_reported() {
 #[test]
 fn repeated_messages_get_faults_only_with_the_unreduced_option() {
     let explore = ["explore", "TestWorldRepetitions", "--faults=1"];
-    let few = output_of(&LabRunner::new(), 0, &explore);
+    let few = run_lab_expecting_code(&LabRunner::new(), 0, &explore);
     assert_contains_all(
         &few,
         &[
             "TestWorldRepetitions: all 7 schedules with at most 1 fault tried, none breaks an invariant",
         ],
     );
-    let all = output_of(&LabRunner::new(), 0, &[&explore[..], &["--unreduced"]].concat());
+    let all =
+        run_lab_expecting_code(&LabRunner::new(), 0, &[&explore[..], &["--unreduced"]].concat());
     assert_contains_all(&all, &["all 25 schedules"]);
 }
 
@@ -206,7 +215,7 @@ fn repeated_messages_get_faults_only_with_the_unreduced_option() {
 async fn a_search_begins_in_the_middle_of_a_run() {
     let (folder, suites) = (
         tempfile::tempdir().expect("a folder can be made"),
-        suites::load_from_folder(test_support::programs_folder()),
+        suites::load_from_folder(test_support::build_programs_once()),
     );
     let of_suite = |suite: &suites::Suite| {
         suite.listing.tests.iter().find(|case| case.name == "TestWorldCounter").copied()
@@ -245,7 +254,7 @@ async fn a_search_begins_in_the_middle_of_a_run() {
 #[test]
 fn an_endless_loop_is_found() {
     assert_contains_all(
-        &output_of(&LabRunner::new(), 1, &["explore", "TestWorldLoop"]),
+        &run_lab_expecting_code(&LabRunner::new(), 1, &["explore", "TestWorldLoop"]),
         &["1 decision", "a loop that never waits"],
     );
 }
@@ -255,10 +264,10 @@ fn an_endless_loop_is_found() {
 #[test]
 fn a_random_failure_shrinks_to_its_cause() {
     let lab = LabRunner::new();
-    let report = output_of(&lab, 1, &["shrink", "TestFixtureRepetition", "--seed=1"]);
+    let report = run_lab_expecting_code(&lab, 1, &["shrink", "TestFixtureRepetition", "--seed=1"]);
     assert_contains_all(&report, &["1 decision", ": lost\n", "the counter was asked to add"]);
     assert_contains_all(&report, &["      reply to add "]);
-    let passes = output_of(&lab, 0, &["shrink", "TestCarelessCode", "--seed=1"]);
+    let passes = run_lab_expecting_code(&lab, 0, &["shrink", "TestCarelessCode", "--seed=1"]);
     assert_contains_all(&passes, &["passes with SEED=1: there is nothing to shrink"]);
 }
 
@@ -266,7 +275,7 @@ fn a_random_failure_shrinks_to_its_cause() {
 #[test]
 fn shrinking_keeps_the_server_count_of_a_saved_test() {
     let lab = LabRunner::new();
-    let report = output_of(&lab, 1, &["shrink", "TestFixtureSaved", "--seed=1"]);
+    let report = run_lab_expecting_code(&lab, 1, &["shrink", "TestFixtureSaved", "--seed=1"]);
     assert_contains_all(
         &report,
         &["1 decision", ": lost\n", "the call got no answer in a run with five servers"],
@@ -280,7 +289,7 @@ fn shrinking_keeps_the_server_count_of_a_saved_test() {
 /// failure, not just its seed.
 #[test]
 fn repeated_runs_report_the_shrunk_schedule_of_the_first_failure() {
-    let soaked = output_of(
+    let soaked = run_lab_expecting_code(
         &LabRunner::new(),
         1,
         &["test", "TestFixtureRepetition", "--runs=3", "--seed=1", "--jobs=1"],
@@ -303,16 +312,16 @@ fn repeated_runs_report_the_shrunk_schedule_of_the_first_failure() {
 fn view_shows_the_shrunk_run_by_default() {
     let lab = LabRunner::new();
     let trace = path_after_label(
-        &output_of(&lab, 1, &["test", "TestFixtureRepetition", "--seed=1"]),
+        &run_lab_expecting_code(&lab, 1, &["test", "TestFixtureRepetition", "--seed=1"]),
         "events: ",
     );
     let page = |arguments: &[&str]| {
-        let printed = output_of(&lab, 0, &[&["view", &trace], arguments].concat());
+        let printed = run_lab_expecting_code(&lab, 0, &[&["view", &trace], arguments].concat());
         let page = printed.lines().find(|line| line.ends_with(".html")).expect("it names the page");
         page.ends_with("-shrunk.html")
     };
     assert!(!page(&[]), "the original run must be shown until it has been shrunk");
-    output_of(&lab, 1, &["shrink", "TestFixtureRepetition", "--seed=1"]);
+    run_lab_expecting_code(&lab, 1, &["shrink", "TestFixtureRepetition", "--seed=1"]);
     assert!(page(&[]), "the shrunk run must be shown by default");
     assert!(!page(&["--whole"]), "--whole must show the original run");
 }

@@ -5,7 +5,7 @@ use std::{io, path::PathBuf};
 
 use clap::Args;
 use handout::command;
-use runner::{exit::USAGE, output::note};
+use runner::{exit::USAGE_ERROR, output::print_note};
 
 /// The options of `lab handout`.
 #[derive(Args)]
@@ -18,15 +18,15 @@ pub(crate) struct Options {
 }
 
 /// Makes the handout that was asked for, and returns the exit code.
-pub(crate) fn hand_out(options: &Options) -> io::Result<u8> {
+pub(crate) fn create_handout(options: &Options) -> io::Result<u8> {
     let lab = options.handout.lab;
     let rules =
         options.policy.as_deref().map(|file| grading::rules_for_students(file, lab)).transpose();
     match rules {
         Ok(rules) => command::hand_out(&options.handout, rules.as_ref()),
         Err(problem) => {
-            note(&format!("error: {problem:#}"));
-            Ok(USAGE)
+            print_note(&format!("error: {problem:#}"));
+            Ok(USAGE_ERROR)
         }
     }
 }

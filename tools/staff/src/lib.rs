@@ -25,14 +25,14 @@ pub use handout;
 pub fn main() -> ExitCode {
     // If this process was started as the sandbox helper, run the helper before any other setup.
     grading::run_sandbox_helper_if_requested();
-    machine::explain_panics();
+    machine::install_resource_shortage_panic_hook();
     let code = match cli::parse() {
-        cli::Command::Handout(options) => hand_out::hand_out(&options),
+        cli::Command::Handout(options) => hand_out::create_handout(&options),
         cli::Command::Zoo(options) => zoo::run(options),
         cli::Command::Statistics(options) => statistics::run(&options),
         cli::Command::Grade(options) => grading::grade(&options),
         cli::Command::GradeAll(options) => grading::grade_all(&options),
-        cli::Command::GradeAccept(options) => grading::accept(&options),
+        cli::Command::GradeAccept(options) => grading::record_manual_points(&options),
         cli::Command::GradeCompare(options) => grading::compare(&options),
         cli::Command::GradeStep(options) => grading::run_grade_step(&options),
     };

@@ -8,7 +8,7 @@
 use std::{fs, path::Path, process::Command};
 
 use test_support::{
-    PlayPage, PlayServer, lab_program_path, output_to_string, play_figure_8, programs_folder,
+    PlayPage, PlayServer, build_programs_once, lab_program_path, output_to_string, play_figure_8,
 };
 
 /// Mutants with a wrong vote, election, commit and log entry, and one that violates no invariant.
@@ -23,7 +23,7 @@ const MUTANTS: [&str; 5] = [
 #[test]
 fn trace_tools_find_the_first_wrong_event_of_each_mutant() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let mut zoo = Command::new(programs_folder().join("lab-staff"));
+    let mut zoo = Command::new(build_programs_once().join("lab-staff"));
     let output =
         zoo.arg("zoo").args(MUTANTS).current_dir(&root).output().expect("lab-staff can be started");
     let printed = output_to_string(&output.stdout);
@@ -51,7 +51,7 @@ fn trace_tools_find_the_first_wrong_event_of_each_mutant() {
 /// If cargo cannot be started, the command says so and does not count the mutant as undetected.
 fn missing_cargo_is_reported(root: &Path) {
     let empty = tempfile::tempdir().expect("a temporary folder can be created");
-    let mut zoo = Command::new(programs_folder().join("lab-staff"));
+    let mut zoo = Command::new(build_programs_once().join("lab-staff"));
     zoo.args(["zoo", "raft/conflicts-kept"])
         .current_dir(root)
         .env_remove("CARGO")
@@ -66,7 +66,7 @@ fn missing_cargo_is_reported(root: &Path) {
 /// Exploration alone finds the bug from the paper's Figure 8, and the hand-written schedule
 /// reproduces it. The reference passes with the same schedule.
 fn figure_8_is_found_and_replayed(root: &Path) {
-    let mut search = Command::new(programs_folder().join("lab-staff"));
+    let mut search = Command::new(build_programs_once().join("lab-staff"));
     let output =
         search.args(["zoo", "--search", "raft/figure8-rule-missing"]).current_dir(root).output();
     let output = output.expect("lab-staff can be started");
@@ -74,7 +74,7 @@ fn figure_8_is_found_and_replayed(root: &Path) {
     assert_eq!(output.status.code(), Some(0), "{printed}{}", output_to_string(&output.stderr));
     assert!(printed.contains("1 of 1 mutants found by exploration alone"), "{printed}");
     for (suites, code) in
-        [(root.join("target/zoo/target/debug"), 1), (programs_folder().to_owned(), 0)]
+        [(root.join("target/zoo/target/debug"), 1), (build_programs_once().to_owned(), 0)]
     {
         let mut play = Command::new(lab_program_path());
         play.args([

@@ -14,7 +14,7 @@ struct Cli {
 #[derive(Subcommand)]
 enum Command {
     /// Build and run tests whenever a source file is saved, starting with the last failure
-    #[command(after_help = AFTER_HELP)]
+    #[command(after_help = WATCH_HELP_FOOTER)]
     Watch(WatchArgs),
 }
 
@@ -46,7 +46,7 @@ pub(crate) fn parse() -> WatchArgs {
 }
 
 /// The end of `lab watch --help`.
-const AFTER_HELP: &str = "\
+const WATCH_HELP_FOOTER: &str = "\
 Tests run in the course's order until one fails, and its report is shown. When you save a source
 file, the code is rebuilt and the failed test runs first, with the same seed. If it passes now, the
 other tests follow. Saving during a run restarts the build at once. After a failure, each press of

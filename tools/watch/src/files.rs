@@ -21,7 +21,7 @@ const PAUSE_TO_SCAN_TIME_RATIO: u32 = 10;
 const SCAN_PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// The kinds of file that a build reads.
-const EXTENSIONS: [&str; 5] = ["rs", "toml", "html", "css", "js"];
+const SOURCE_FILE_EXTENSIONS: [&str; 5] = ["rs", "toml", "html", "css", "js"];
 
 /// The modification time and length of every source file.
 type SourceFileMetadata = BTreeMap<PathBuf, (SystemTime, u64)>;
@@ -94,10 +94,9 @@ fn scan(root: &Path) -> SourceFileMetadata {
             }
             if kind.is_dir() || (kind.is_symlink() && path.is_dir() && is_new(&path)) {
                 folders.extend((!is_build_folder(&path)).then_some(path));
-            } else if path
-                .extension()
-                .is_some_and(|extension| EXTENSIONS.iter().any(|known| extension == *known))
-                && let Ok(file) = fs::metadata(&path)
+            } else if path.extension().is_some_and(|extension| {
+                SOURCE_FILE_EXTENSIONS.iter().any(|known| extension == *known)
+            }) && let Ok(file) = fs::metadata(&path)
                 && let Ok(modified) = file.modified()
             {
                 files.insert(path, (modified, file.len()));

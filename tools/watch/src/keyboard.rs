@@ -6,9 +6,9 @@ use nix::sys::signal::{SigSet, Signal};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 /// Receives one message for each line of standard input.
-pub(super) struct Keyboard(UnboundedReceiver<()>);
+pub(super) struct EnterKeyListener(UnboundedReceiver<()>);
 
-impl Keyboard {
+impl EnterKeyListener {
     /// Starts reading on a separate thread. A read from a terminal cannot be cancelled, so the
     /// thread lives until the process exits.
     pub(super) fn new() -> Self {

@@ -25,35 +25,35 @@ use std::{
 
 use runner::{
     build,
-    exit::{FAILED, USAGE},
-    output::{line, note, report_io_error},
+    exit::{FAILED, USAGE_ERROR},
+    output::{print_line, print_note, report_io_error},
     seed,
-    signals::Signals,
+    signals::TerminationSignals,
     suites, workspace,
 };
 use tokio::runtime::Builder;
 
 use watch::SourceWatcher;
 
-use self::{keyboard::Keyboard, round::FailedRunTracker};
+use self::{keyboard::EnterKeyListener, round::FailedRunTracker};
 
 fn main() -> ExitCode {
-    runner::machine::explain_panics();
+    runner::machine::install_resource_shortage_panic_hook();
     let code = watch(cli::parse());
     code.unwrap_or_else(|error| report_io_error(&error)).into()
 }
 
 /// Watches until the user presses Ctrl-C.
 fn watch(args: cli::WatchArgs) -> io::Result<u8> {
-    let Some(root) = workspace::find() else {
-        note("error: there is no workspace of the labs in the current folder or above it");
-        return Ok(USAGE);
+    let Some(root) = workspace::find_root() else {
+        print_note("error: there is no workspace of the labs in the current folder or above it");
+        return Ok(USAGE_ERROR);
     };
     Builder::new_current_thread().enable_all().build()?.block_on(watch_until_signal(args, root))
 }
 
 async fn watch_until_signal(args: cli::WatchArgs, root: PathBuf) -> io::Result<u8> {
-    let mut signals = Signals::new()?;
+    let mut signals = TerminationSignals::new()?;
     let mut saved = SourceWatcher::start_watching(&root)?;
     let programs = build::programs_needed_by_suites(
         args.patterns.iter().flat_map(|pattern| suites::crates_for_pattern(pattern)),
@@ -63,7 +63,7 @@ async fn watch_until_signal(args: cli::WatchArgs, root: PathBuf) -> io::Result<u
         root,
         programs,
         memory: FailedRunTracker::default(),
-        keyboard: Keyboard::new(),
+        keyboard: EnterKeyListener::new(),
     };
     tokio::select! {
         // When a signal arrives, `build_and_test_after_each_save` is dropped, which kills the
@@ -79,7 +79,7 @@ struct WatchState {
     root: PathBuf,
     programs: Vec<&'static str>,
     memory: FailedRunTracker,
-    keyboard: Keyboard,
+    keyboard: EnterKeyListener,
 }
 
 impl WatchState {
@@ -97,29 +97,29 @@ impl WatchState {
                 tokio::select! {
                     result = self.run_tests_until_failure(&folder) => if let Some(code) = result? { return Ok(code) },
                     file = saved.wait_for_change() => {
-                        self.print_saved(&file);
+                        self.print_saved_file_path(&file);
                         continue;
                     }
                 }
             }
-            let file = self.wait(saved).await?;
-            self.print_saved(&file);
+            let file = self.wait_for_saved_file(saved).await?;
+            self.print_saved_file_path(&file);
         }
     }
 
     /// Waits until a file is saved. Meanwhile, each Enter shows the next level of the failed test's
     /// hint.
-    async fn wait(&mut self, saved: &mut SourceWatcher) -> io::Result<PathBuf> {
+    async fn wait_for_saved_file(&mut self, saved: &mut SourceWatcher) -> io::Result<PathBuf> {
         self.keyboard.discard_typed_input();
         let Some(test) = self.memory.failing_run().map(|run| run.test.clone()) else {
             print_status("waiting for a file to be saved; Ctrl-C quits");
             return Ok(saved.wait_for_change().await);
         };
         print_status("waiting for a file to be saved; Enter shows a hint, Ctrl-C quits");
-        for level in 1..=programs::HINT_LEVELS {
+        for level in 1..=programs::HINT_LEVEL_COUNT {
             tokio::select! {
                 file = saved.wait_for_change() => return Ok(file),
-                () = self.keyboard.wait_for_enter() => line(&stdout_and_stderr(&programs::run_lab_hint(&self.root, &test, level).await?))?,
+                () = self.keyboard.wait_for_enter() => print_line(&stdout_and_stderr(&programs::run_lab_hint(&self.root, &test, level).await?))?,
             }
         }
         Ok(saved.wait_for_change().await)
@@ -137,22 +137,22 @@ impl WatchState {
             let output = programs::run(&self.root, folder, run, self.args.clock.name()).await?;
             let name = format!("{} (seed {})", run.test, run.seed);
             if !self.memory.record_result(run, output.status.success()) {
-                line(&format!("FAIL  {name}\n{}", stdout_and_stderr(&output)))?;
+                print_line(&format!("FAIL  {name}\n{}", stdout_and_stderr(&output)))?;
                 return Ok(None);
             }
             if let Some(why) = programs::skip_reason(run, &output) {
-                line(&format!("SKIP  {name}: {why}"))?;
+                print_line(&format!("SKIP  {name}: {why}"))?;
                 skipped.insert(&run.test);
             } else if let Some(warning) = programs::extract_warning(&output) {
                 // One bug usually shows in many tests, so only the first warning is printed.
                 if warned.is_empty() {
-                    line(&format!("ok    {name}\n{warning}"))?;
+                    print_line(&format!("ok    {name}\n{warning}"))?;
                 } else {
-                    line(&format!("ok    {name}, with a warning"))?;
+                    print_line(&format!("ok    {name}, with a warning"))?;
                 }
                 warned.insert(&run.test);
             } else {
-                line(&format!("ok    {name}"))?;
+                print_line(&format!("ok    {name}"))?;
             }
         }
         let mut summary =
@@ -167,12 +167,12 @@ impl WatchState {
         print_status(&if is_clean { format!("all green: {summary}") } else { summary });
         if let Some(found) = programs::explore(&self.root, folder, &self.args).await? {
             print_status("but `lab explore`, which injects faults, found a failure:");
-            line(&found)?;
+            print_line(&found)?;
         }
         Ok(None)
     }
 
-    fn print_saved(&self, file: &Path) {
+    fn print_saved_file_path(&self, file: &Path) {
         print_status(&format!(
             "saved: {}",
             file.strip_prefix(&self.root).unwrap_or(file).display()
@@ -188,10 +188,10 @@ fn stdout_and_stderr(output: &Output) -> String {
 
 /// Prints the error of a failed `lab list`, and returns its exit code.
 fn forward_error(error_output: &Output) -> u8 {
-    note(String::from_utf8_lossy(&error_output.stderr).trim_end());
+    print_note(String::from_utf8_lossy(&error_output.stderr).trim_end());
     error_output.status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(FAILED)
 }
 
 fn print_status(what: &str) {
-    note(&format!("--- {what}"));
+    print_note(&format!("--- {what}"));
 }

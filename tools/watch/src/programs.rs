@@ -18,7 +18,7 @@ use crate::cli;
 const EXPLORE_SECONDS: &str = "10";
 
 /// The number of levels of a hint.
-pub(super) const HINT_LEVELS: usize = 3;
+pub(super) const HINT_LEVEL_COUNT: usize = 3;
 
 /// Returns a command that runs the `lab` in this program's folder, with the suites in `folder`.
 fn lab_command_with_suites(folder: &Path) -> io::Result<Command> {

@@ -24,7 +24,7 @@ use nix::{
 use tempfile::TempDir;
 
 /// The time limit for any wait. It is generous, because other tests keep the machine busy.
-const TIME_LIMIT: Duration = Duration::from_secs(30);
+const WAIT_TIME_LIMIT: Duration = Duration::from_secs(30);
 
 /// The UID of the user `nobody`, who owns no files.
 const NOBODY_UID: u32 = 65534;
@@ -87,7 +87,7 @@ impl WatchProcess {
         // Copy with `cp`. If this process opened the file for writing, children of other tests
         // could inherit the descriptor, and the program could not be started (ETXTBSY).
         let copied = Command::new("cp")
-            .arg(test_support::programs_folder().join("lab-watch"))
+            .arg(test_support::build_programs_once().join("lab-watch"))
             .arg(&program)
             .status();
         assert!(copied.is_ok_and(|status| status.success()), "it can be copied");
@@ -100,7 +100,7 @@ impl WatchProcess {
             .env("CARGO", root.join("cargo"))
             .env("REAL_LAB", test_support::lab_program_path())
             .env("WARNED_RUN", runner::words::SINGLE_RUN_WARNING_HEADING)
-            .env("SUITES", test_support::programs_folder())
+            .env("SUITES", test_support::build_programs_once())
             .env_remove("LAB_SEED")
             .env_remove("LAB_CLOCK")
             .stdin(Stdio::null())
@@ -136,7 +136,7 @@ impl WatchProcess {
         let started = Instant::now();
         while self.output().matches(words).count() < count {
             assert!(
-                started.elapsed() < TIME_LIMIT,
+                started.elapsed() < WAIT_TIME_LIMIT,
                 "`{words}` was not printed {count} times:\n{}",
                 self.output()
             );

@@ -30,7 +30,7 @@ pub(crate) const DISK_FEATURES: &str = "cluster/disk,kvraft-suite/redis,shardkv-
 const SOLUTIONS_FOLDER: &str = "tests/solutions";
 
 /// A workspace, and the folders and features with which cargo builds it.
-pub(crate) struct Build {
+pub(crate) struct BuildConfiguration {
     /// What cargo reports about the original workspace.
     pub(crate) metadata: Metadata,
     /// The workspace to build: the original or a copy.
@@ -43,12 +43,12 @@ pub(crate) struct Build {
 }
 
 /// The folder with the programs of a finished build.
-pub(crate) struct Programs {
+pub(crate) struct BuiltPrograms {
     pub(crate) folder: PathBuf,
     environment: Vec<(&'static str, OsString)>,
 }
 
-impl Programs {
+impl BuiltPrograms {
     /// Returns a command that starts one of the programs.
     pub(crate) fn command(&self, program: &str) -> Command {
         let mut command = Command::new(self.folder.join(program));
@@ -57,31 +57,31 @@ impl Programs {
     }
 
     /// Returns the command `lab SUBCOMMAND`.
-    pub(crate) fn lab(&self, subcommand: &str) -> Command {
+    pub(crate) fn lab_command(&self, subcommand: &str) -> Command {
         let mut command = self.command("lab");
         command.arg(subcommand);
         command
     }
 }
 
-impl Build {
+impl BuildConfiguration {
     /// Prepares a build with the settings that the make variable `DISK` and variables such as
     /// `RAFT` select.
     pub(crate) fn new(request: &MakeInvocation) -> Result<Self> {
-        let replacements = replacements(request)?;
+        let replacements = requested_crate_replacements(request)?;
         let on_disk = request.is_on("DISK");
         if on_disk && !Path::new(REAL_SERVER_TESTS_FOLDER).is_dir() {
-            return Err(Failure::usage(
+            return Err(Failure::usage_error(
                 "DISK=1 needs the real servers, which are not part of a handout",
             ));
         }
         if let Some(other) = replacements.first().filter(|_| on_disk) {
             let variable = other.name.to_uppercase();
-            return Err(Failure::usage(format!(
+            return Err(Failure::usage_error(format!(
                 "DISK=1 needs the reference solution, so it cannot be used with {variable}="
             )));
         }
-        let metadata = Metadata::of(Path::new("."))
+        let metadata = Metadata::query_in_folder(Path::new("."))
             .map_err(|error| Failure::new(BUILD_FAILED_EXIT_CODE, error))?;
         let (root, target_dir) = (metadata.root.clone(), metadata.target_dir.clone());
         let mut build =
@@ -98,7 +98,7 @@ impl Build {
         Ok(build)
     }
 
-    /// Like [`Build::new`], but fails if a variable such as `RAFT=folder` replaces a crate.
+    /// Like [`BuildConfiguration::new`], but fails if a variable such as `RAFT=folder` replaces a crate.
     pub(crate) fn without_replacements(request: &MakeInvocation) -> Result<Self> {
         refuse_replacements(request)?;
         Self::new(request)
@@ -124,7 +124,7 @@ impl Build {
         WorkspaceCopy::new(&self.metadata.root, replacements)
             .and_then(|copy| copy.write(&build.root, name, &|path| fs::read(path)))
             .map_err(|error| {
-                Failure::usage(format!(
+                Failure::usage_error(format!(
                     "cannot copy the workspace to {}: {error}",
                     build.root.display()
                 ))
@@ -158,7 +158,9 @@ impl Build {
             (self.target_dir.join(WORKSPACE_RECORD_FILE), self.root.as_os_str().as_bytes());
         match fs::read(&record) {
             Ok(recorded) if recorded == root => return Ok(()),
-            Ok(_) => drop(self.cargo("clean").args(["--quiet", "--workspace"]).build_output()?),
+            Ok(_) => {
+                drop(self.cargo_command("clean").args(["--quiet", "--workspace"]).build_output()?);
+            }
             Err(_) => {}
         }
         self.record_root().map_err(|error| {
@@ -190,7 +192,7 @@ impl Build {
     }
 
     /// Returns the command `cargo SUBCOMMAND` for this workspace.
-    pub(crate) fn cargo(&self, subcommand: &str) -> Command {
+    pub(crate) fn cargo_command(&self, subcommand: &str) -> Command {
         let mut command = cargo::command();
         command.arg(subcommand).envs(self.environment.iter().cloned());
         if self.root != self.metadata.root {
@@ -200,7 +202,7 @@ impl Build {
     }
 
     /// Builds these programs. Cargo shows its progress only during a first build.
-    pub(crate) fn build_programs(&self, names: &[&str]) -> Result<Programs> {
+    pub(crate) fn build_programs(&self, names: &[&str]) -> Result<BuiltPrograms> {
         // If a program does not exist yet, this is probably a first build, so let cargo show its
         // progress. A wrong guess only causes extra output.
         match names.iter().find(|name| !self.target_dir.join("debug").join(name).exists()) {
@@ -219,11 +221,11 @@ impl Build {
         &self,
         names: &[&str],
         flags: &[&str],
-    ) -> Result<Programs> {
-        let mut cargo = self.cargo("build");
+    ) -> Result<BuiltPrograms> {
+        let mut cargo = self.cargo_command("build");
         // With `--workspace`, third-party crates get the same features whichever programs are
         // built, so each of them is compiled only once.
-        cargo.args(["--workspace", cargo::JSON_MESSAGES]).args(flags);
+        cargo.args(["--workspace", cargo::JSON_MESSAGES_FLAG]).args(flags);
         cargo.args(self.features.iter().map(|features| format_option("features", features)));
         let messages = cargo.args(names.iter().flat_map(|name| ["--bin", name])).build_output()?;
         let folder = cargo::last_executable(&messages)
@@ -231,7 +233,7 @@ impl Build {
         let folder = folder.ok_or_else(|| {
             Failure::new(BUILD_FAILED_EXIT_CODE, "cargo did not report any program")
         })?;
-        Ok(Programs { folder, environment: self.environment.clone() })
+        Ok(BuiltPrograms { folder, environment: self.environment.clone() })
     }
 }
 
@@ -249,7 +251,7 @@ pub(crate) fn refuse_replacements(request: &MakeInvocation) -> Result {
         .map(str::to_uppercase)
         .find(|variable| request.get(variable).is_some())
     {
-        Some(variable) => Err(Failure::usage(format!(
+        Some(variable) => Err(Failure::usage_error(format!(
             "{variable}=folder cannot be used with `make {}`; it works with test-PART and soak-PART",
             request.target
         ))),
@@ -257,8 +259,9 @@ pub(crate) fn refuse_replacements(request: &MakeInvocation) -> Result {
     }
 }
 
-/// Returns the crates that `RAFT=folder` and similar variables name.
-pub(crate) fn replacements(request: &MakeInvocation) -> Result<Vec<Replacement>> {
+/// Returns the replacement crates that the user has selected with `RAFT=folder` and similar
+/// variables.
+pub(crate) fn requested_crate_replacements(request: &MakeInvocation) -> Result<Vec<Replacement>> {
     let mut replacements = Vec::new();
     for name in replaceable_crate_names() {
         let variable = name.to_uppercase();
@@ -268,7 +271,7 @@ pub(crate) fn replacements(request: &MakeInvocation) -> Result<Vec<Replacement>>
             Path::new(SOLUTIONS_FOLDER).join(format!("{}-{name}", value.display())),
         ];
         let Some(folder) = candidates.into_iter().find(|folder| has_crate(folder, name)) else {
-            return Err(Failure::usage(format!(
+            return Err(Failure::usage_error(format!(
                 "{variable}={}: this is not a folder with a crate named {name}{}",
                 value.display(),
                 describe_alternative_solutions(name)
@@ -305,7 +308,7 @@ fn describe_alternative_solutions(name: &str) -> String {
 /// Returns a name for the copy of the workspace with these replacements. The name is valid both as
 /// a file name and as part of a package's version number.
 fn workspace_copy_name(replacements: &[Replacement]) -> String {
-    const MAX_LENGTH: usize = 150;
+    const NAME_LENGTH_MAX: usize = 150;
     let folders: Vec<_> = replacements.iter().map(|other| other.folder.to_string_lossy()).collect();
     let joined = folders
         .iter()
@@ -316,7 +319,7 @@ fn workspace_copy_name(replacements: &[Replacement]) -> String {
     let name: String = joined
         .chars()
         .map(|c| if c.is_ascii_alphanumeric() { c } else { '-' })
-        .take(MAX_LENGTH)
+        .take(NAME_LENGTH_MAX)
         .collect();
     if name == joined {
         return name;

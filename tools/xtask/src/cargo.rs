@@ -12,7 +12,7 @@ use std::{
 use crate::json::Json;
 
 /// The flag that makes cargo report its artifacts as JSON, and errors as text for people.
-pub const JSON_MESSAGES: &str = "--message-format=json-render-diagnostics";
+pub const JSON_MESSAGES_FLAG: &str = "--message-format=json-render-diagnostics";
 
 /// Returns a command that runs cargo. If cargo started this process, the command uses that same
 /// cargo executable.
@@ -20,7 +20,7 @@ pub fn command() -> Command {
     Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
 }
 
-/// Returns the last executable in the output of a cargo command run with [`JSON_MESSAGES`].
+/// Returns the last executable in the output of a cargo command run with [`JSON_MESSAGES_FLAG`].
 pub fn last_executable(messages: &[u8]) -> Option<PathBuf> {
     let messages = String::from_utf8_lossy(messages);
     messages
@@ -56,7 +56,7 @@ impl Metadata {
     ///
     /// # Errors
     /// See [`Metadata::query`].
-    pub fn of(folder: &Path) -> io::Result<Self> {
+    pub fn query_in_folder(folder: &Path) -> io::Result<Self> {
         Self::query(command().current_dir(folder))
     }
 

@@ -22,8 +22,8 @@ use crate::{
     old_layouts,
 };
 
-const MANIFEST: &str = "Cargo.toml";
-const RAFT: &str = "raft";
+const MANIFEST_FILE_NAME: &str = "Cargo.toml";
+const RAFT_CRATE_NAME: &str = "raft";
 /// Large folders that no build reads.
 const UNCOPIED_FOLDERS: [&str; 3] = ["docs/book", "tests/solutions", "tests/mutants"];
 /// The name and folder of the empty crate whose version identifies a copy.
@@ -83,7 +83,8 @@ impl WorkspaceCopy {
                 &|_| false,
             )?);
         }
-        let generated = if replaced.contains(&RAFT) { raft_re_exports(&files) } else { Vec::new() };
+        let generated =
+            if replaced.contains(&RAFT_CRATE_NAME) { raft_re_exports(&files) } else { Vec::new() };
         files.retain(|name, _| generated.iter().all(|(generated, _)| generated != name));
         Ok(Self { root: root.to_owned(), replaced, files, generated })
     }
@@ -119,7 +120,7 @@ impl WorkspaceCopy {
                 Err(error) if error.kind() == ErrorKind::NotFound => continue,
                 content => content?,
             };
-            if name.ends_with(MANIFEST) {
+            if name.ends_with(MANIFEST_FILE_NAME) {
                 content =
                     self.adapt_manifest(name, &String::from_utf8_lossy(&content)).into_bytes();
             }
@@ -137,7 +138,7 @@ impl WorkspaceCopy {
             let mut files = self.files.iter().filter(|(name, _)| name.starts_with(folder));
             files.all(|(_, original)| read(original).ok() == fs::read(original).ok())
         };
-        let manifests = self.files.keys().filter(|name| name.ends_with(MANIFEST));
+        let manifests = self.files.keys().filter(|name| name.ends_with(MANIFEST_FILE_NAME));
         let crates = manifests.filter_map(|manifest| manifest.parent());
         crates.filter(|folder| self.may_be_linked(folder)).filter(is_unchanged).collect()
     }
@@ -151,6 +152,8 @@ impl WorkspaceCopy {
         is_lab_that_stays || is_listed(folder) || folder.parent().is_some_and(is_listed)
     }
 
+    /// Returns the text that the manifest at the path `name` must have in the copy, so that the
+    /// copy builds with the replacement crates.
     fn adapt_manifest(&self, name: &Path, manifest: &str) -> String {
         let is_in = |folder: &str| name.parent() == Some(Path::new(folder));
         if is_in("") {
@@ -162,7 +165,7 @@ impl WorkspaceCopy {
         let manifest = if self.replaced.iter().any(|name| is_in(reference_solution_folder(name))) {
             let reference = fs::read_to_string(self.root.join(name)).unwrap_or_default();
             let manifest = with_features_of(&reference, manifest);
-            if is_in(RAFT) { with_raft_storage(manifest) } else { manifest }
+            if is_in(RAFT_CRATE_NAME) { with_raft_storage(manifest) } else { manifest }
         } else if white_box_suites.any(|lab| is_in(lab.suite_folder)) {
             without_white_box_tests(manifest)
         } else {
@@ -180,7 +183,7 @@ fn marker_crate_files(tag: &str) -> [(PathBuf, String); 2] {
     );
     let source = "//! The version of this crate identifies a copy of the workspace.\n".to_owned();
     [
-        (Path::new(MARKER_CRATE_NAME).join(MANIFEST), manifest),
+        (Path::new(MARKER_CRATE_NAME).join(MANIFEST_FILE_NAME), manifest),
         (Path::new(MARKER_CRATE_NAME).join("src/lib.rs"), source),
     ]
 }
@@ -199,7 +202,7 @@ fn reference_solution_folder(name: &'static str) -> &'static str {
 
 /// Returns the files that a Raft from an older handout needs in order to use today's storage.
 fn raft_re_exports(files: &OriginalPathByCopyPath) -> Vec<(PathBuf, String)> {
-    let src = Path::new(RAFT).join("src");
+    let src = Path::new(RAFT_CRATE_NAME).join("src");
     let is_provided = |name: &Path| {
         old_layouts::FILES_PROVIDED_IN_SRC
             .iter()
@@ -209,8 +212,8 @@ fn raft_re_exports(files: &OriginalPathByCopyPath) -> Vec<(PathBuf, String)> {
     // A file that is gone was an editor's temporary file.
     let sources: Vec<Vec<u8>> = own.filter_map(|(_, original)| fs::read(original).ok()).collect();
     let in_src = old_layouts::is_from_oldest_handout(sources.iter().map(Vec::as_slice));
-    let re_exports = old_layouts::re_exports(in_src).into_iter();
-    re_exports.map(|(name, text)| (Path::new(RAFT).join(name), text)).collect()
+    let re_exports = old_layouts::storage_re_export_files(in_src).into_iter();
+    re_exports.map(|(name, text)| (Path::new(RAFT_CRATE_NAME).join(name), text)).collect()
 }
 
 /// Adds the dependency on `raft-storage`, which the manifests of older handouts lack.

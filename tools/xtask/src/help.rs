@@ -18,11 +18,11 @@ When something fails, make exits with status 2 and prints the status of the comm
 ";
 
 pub(crate) fn run(request: &MakeInvocation) -> Result {
-    let text = match &request.text("TARGET")[..] {
+    let text = match &request.variable_text("TARGET")[..] {
         "" => overview(),
         name => match targets::all().find(|target| target.name == name && target.is_present()) {
-            Some(target) => explanation(name, target),
-            None => explanation(name, find_target(name)?.0),
+            Some(target) => target_help_text(name, target),
+            None => target_help_text(name, find_target(name)?.0),
         },
     };
     // A reader such as `head` may close the pipe early.
@@ -65,7 +65,7 @@ fn overview() -> String {
 }
 
 /// Returns the text of `make help TARGET=name`, which describes one target and its variables.
-fn explanation(name: &str, target: &Target) -> String {
+fn target_help_text(name: &str, target: &Target) -> String {
     let rows: String = target
         .variables
         .iter()

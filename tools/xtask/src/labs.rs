@@ -10,7 +10,7 @@ use crate::files;
 /// `course::FOUNDATION`, which stands for the tests of `labgob`, `labrpc` and the simulator. A
 /// handout has only some labs.
 pub fn in_current_workspace() -> impl Iterator<Item = &'static Lab> {
-    course::all().filter(|lab| lab.has_tests_in_workspace(Path::new(".")))
+    course::foundation_and_labs().filter(|lab| lab.has_tests_in_workspace(Path::new(".")))
 }
 
 /// Returns the names that can replace `PART` in `make test-PART` for these labs. Each lab's parts
@@ -35,7 +35,7 @@ pub fn part_names(labs: impl Iterator<Item = &'static Lab>) -> Vec<String> {
 /// is looked up in the sources of the suites, because its ending can mislead: `TestBasic4A` is a
 /// test of 2026 that has nothing to do with part 4A of 2022. Any other pattern needs all suites.
 pub fn needed_for_pattern(root: &Path, pattern: &str) -> Vec<&'static Lab> {
-    let present = || course::all().filter(|lab| lab.has_tests_in_workspace(root));
+    let present = || course::foundation_and_labs().filter(|lab| lab.has_tests_in_workspace(root));
     let prefix = pattern.split('/').next().unwrap_or_default();
     let is_selected = |lab: &&Lab| {
         lab.has_part_selected_by(prefix)

@@ -20,7 +20,7 @@ use request::MakeInvocation;
 fn main() -> ExitCode {
     match MakeInvocation::from_arguments().and_then(|request| run(&request)) {
         Ok(()) => ExitCode::SUCCESS,
-        Err(failure) => failure.report(),
+        Err(failure) => failure.print_and_return_exit_code(),
     }
 }
 
@@ -28,7 +28,7 @@ fn run(request: &MakeInvocation) -> Result {
     let (target, part) = find_target(&request.target)?;
     match target.name {
         "test-PART" => lab::test(request, part),
-        "soak-PART" => lab::soak(request, part),
+        "soak-PART" => lab::run_tests_many_times(request, part),
         "watch-PART" => lab::watch(request, part),
         "explore-PART" => lab::explore(request, part),
         "play-PART" => lab::play_part(request, part),
@@ -36,47 +36,47 @@ fn run(request: &MakeInvocation) -> Result {
         "test-4-extra" => {
             lab::run_tests_with_default_pattern(request, "4", "Test.*(Strict|Scripted)4[AB]")
         }
-        "figure2" => lab::figure2(request),
-        "doctor" => lab::doctor(request),
-        "hint" => lab::hint(request),
-        "logs" => lab::logs(request),
-        "view" => lab::view(request),
-        "why" => lab::why(request),
+        "figure2" => lab::report_figure2_rules(request),
+        "doctor" => lab::check_machine(request),
+        "hint" => lab::show_hint(request),
+        "logs" => lab::show_trace_logs(request),
+        "view" => lab::write_trace_page(request),
+        "why" => lab::explain_server_behaviour(request),
         "shrink" => lab::shrink(request),
         "play" => lab::play(request),
         "debug" => lab::debug(request),
-        "debug-build" => lab::debug_build(request),
-        "scenario" => lab::scenario(request),
+        "debug-build" => lab::build_for_debugger(request),
+        "scenario" => lab::run_scenario(request),
         "wc" => word_count::run(request),
         "reuse" => reuse::run(request),
         "hand-in" => teaching::hand_in(request),
-        "handout" => teaching::handout(request),
+        "handout" => teaching::create_handout(request),
         "grade" => teaching::grade(request),
         "grade-all" => teaching::grade_all(request),
-        "statistics" | "zoo" => teaching::staff_command(request),
+        "statistics" | "zoo" => teaching::run_staff_subcommand(request),
         "check-grade" => teaching::check_grade(request),
         "check-zoo" => teaching::check_zoo(request),
         "check-handout" => teaching::check_handout(request),
-        "cluster" => real_servers::cluster(request),
+        "cluster" => real_servers::start_cluster(request),
         "torture" => real_servers::torture(request),
         "test-cluster" => real_servers::test_cluster(request),
         "test-disk" => real_servers::test_disk(request),
         "check-disks" => real_servers::check_disks(request),
         "check-compat" => real_servers::check_compat(request),
-        "bench-cluster" => real_servers::bench_cluster(request),
-        "bench-peers" => real_servers::bench_peers(request),
-        "bench-engines" => real_servers::bench_engines(request),
+        "bench-cluster" => real_servers::benchmark_against_etcd(request),
+        "bench-peers" => real_servers::benchmark_against_openraft(request),
+        "bench-engines" => real_servers::benchmark_storage_engines(request),
         "test" => project::test(request),
         "test-all" => project::test_all(request),
         "check-workspace" => project::check_workspace(request),
         "check-explore" => project::check_explore(request),
-        "test-fixtures" => project::test_fixtures(request),
-        "lint-others" => project::lint_others(request),
+        "test-fixtures" => project::test_alternative_solutions(request),
+        "lint-others" => project::lint_alternative_solutions(request),
         "verify" => project::verify(request),
         "fix" => project::fix(request),
-        "docs" => project::docs(request),
-        "bench" => project::bench(request),
-        "bench-build" => project::bench_build(request),
+        "docs" => project::build_documentation(request),
+        "bench" => project::run_benchmarks(request),
+        "bench-build" => project::compare_build_times(request),
         "help" => help::run(request),
         _ if !part.is_empty() => lab::test(request, part),
         other => unreachable!("the target {other} has no recipe"),
@@ -89,7 +89,7 @@ fn find_target(name: &str) -> Result<(&'static targets::Target, &str)> {
         targets::all().find(|target| target.name == name && !name.ends_with("PART"))
     {
         if !target.is_present() {
-            return Err(Failure::usage(format!(
+            return Err(Failure::usage_error(format!(
                 "`make {name}` is not part of this handout; see `make help`"
             )));
         }
@@ -103,7 +103,7 @@ fn find_target(name: &str) -> Result<(&'static targets::Target, &str)> {
             Some((_, target)) => format!("the course calls it `make {target}`"),
             None => "see `make help`".to_owned(),
         };
-        return Err(Failure::usage(format!("there is no target {name}; {advice}")));
+        return Err(Failure::usage_error(format!("there is no target {name}; {advice}")));
     };
     let needs_scenarios = ["explore", "play"].contains(&verb);
     if needs_scenarios {
@@ -122,5 +122,5 @@ fn find_target(name: &str) -> Result<(&'static targets::Target, &str)> {
         [] => "this target needs one of Labs 2 to 4 of 2022".to_owned(),
         _ => format!("the parts are {}", parts.join(" ")),
     };
-    Err(Failure::usage(format!("there is no part {part} to {verb}: {choices}")))
+    Err(Failure::usage_error(format!("there is no part {part} to {verb}: {choices}")))
 }

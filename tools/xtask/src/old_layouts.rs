@@ -19,7 +19,7 @@ pub fn is_from_oldest_handout<'a>(sources: impl IntoIterator<Item = &'a [u8]>) -
 
 /// Returns the files that re-export the modules of `raft-storage` at their old paths, as pairs of a
 /// path relative to the crate `raft` and the file's contents.
-pub fn re_exports(provided_in_src: bool) -> Vec<(String, String)> {
+pub fn storage_re_export_files(provided_in_src: bool) -> Vec<(String, String)> {
     let in_given = ["apply", "persister", "status"].map(|module| ("given", module));
     let in_src = ["apply", "persister"].map(|module| ("src", module));
     let all = in_given.into_iter().chain(in_src.into_iter().filter(|_| provided_in_src));

@@ -30,12 +30,12 @@ impl Failure {
     }
 
     /// Returns a failure for a wrong command line.
-    pub(crate) fn usage(message: impl Display) -> Self {
+    pub(crate) fn usage_error(message: impl Display) -> Self {
         Self::new(USAGE_EXIT_CODE, message)
     }
 
     /// Prints the message, and returns the exit code.
-    pub(crate) fn report(self) -> ExitCode {
+    pub(crate) fn print_and_return_exit_code(self) -> ExitCode {
         if let Some(message) = self.message {
             print_to_stderr(format_args!("error: {message}"));
         }

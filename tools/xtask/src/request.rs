@@ -29,7 +29,9 @@ impl MakeInvocation {
         for setting in arguments.by_ref().take_while(|argument| argument != "--") {
             let bytes = setting.as_bytes();
             let Some(at) = bytes.iter().position(|byte| *byte == b'=') else {
-                return Err(Failure::usage("usage: xtask TARGET [NAME=value ...] [-- ARGS ...]"));
+                return Err(Failure::usage_error(
+                    "usage: xtask TARGET [NAME=value ...] [-- ARGS ...]",
+                ));
             };
             let name = String::from_utf8_lossy(&bytes[..at]).into_owned();
             variables.insert(name, OsStr::from_bytes(&bytes[at + 1..]).to_owned());
@@ -43,7 +45,7 @@ impl MakeInvocation {
     }
 
     /// Returns the value of a variable as text, which is empty if the variable is unset.
-    pub(crate) fn text(&self, name: &str) -> String {
+    pub(crate) fn variable_text(&self, name: &str) -> String {
         self.get(name).unwrap_or_default().to_string_lossy().into_owned()
     }
 
@@ -59,7 +61,7 @@ impl MakeInvocation {
 
     /// Returns the value of a variable, or fails with an example of the command.
     pub(crate) fn require(&self, name: &str, example: &str) -> Result<&OsStr> {
-        self.get(name).ok_or_else(|| Failure::usage(format!("{name} is required: {example}")))
+        self.get(name).ok_or_else(|| Failure::usage_error(format!("{name} is required: {example}")))
     }
 
     /// Fails if one of these variables names a missing file. This reports a typo before the user
@@ -67,9 +69,9 @@ impl MakeInvocation {
     pub(crate) fn check_paths(&self, names: &[&str]) -> Result {
         match names.iter().find(|name| self.get(name).is_some_and(|path| !Path::new(path).exists()))
         {
-            Some(name) => Err(Failure::usage(format!(
+            Some(name) => Err(Failure::usage_error(format!(
                 "{name}={}: there is no such file or folder",
-                self.text(name)
+                self.variable_text(name)
             ))),
             None => Ok(()),
         }
@@ -86,12 +88,12 @@ impl MakeInvocation {
 
     /// Turns `RUN="-run 3A"`, as the course's pages write it, into `--run=3A`.
     pub(crate) fn option_from_run_variable(&self) -> Result<Option<OsString>> {
-        let value = self.text("RUN");
+        let value = self.variable_text("RUN");
         if value.trim().is_empty() {
             return Ok(None);
         }
         let pattern = go_run_pattern(&value).ok_or_else(|| {
-            Failure::usage(format!(
+            Failure::usage_error(format!(
                 "RUN={value:?}: expected one pattern, as in RUN=\"-run 3A\"; other options of \
                  `go test` are not supported (to repeat tests, use RUNS=100)"
             ))
@@ -122,7 +124,7 @@ impl MakeInvocation {
     }
 
     /// Runs other targets with the variables of this request, and stops at the first failure.
-    pub(crate) fn make(&self, targets: &[&str]) -> Result {
+    pub(crate) fn run_targets(&self, targets: &[&str]) -> Result {
         let driver =
             env::current_exe().map_err(|error| Failure::new(MACHINE_FAULT_EXIT_CODE, error))?;
         let setting = |(name, value): (&String, &OsString)| {

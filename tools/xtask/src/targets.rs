@@ -10,13 +10,13 @@ pub struct Target {
     /// A one-line description of the target.
     pub summary: &'static str,
     /// An example and an explanation for each of its variables.
-    pub variables: Variables,
+    pub variables: VariableDescriptions,
     /// The target is available only if this path exists. Handouts lack some of these paths.
     pub needs: Option<&'static str>,
 }
 
 /// A target's variables, each as an example setting and its explanation.
-pub type Variables = &'static [(&'static str, &'static str)];
+pub type VariableDescriptions = &'static [(&'static str, &'static str)];
 
 impl Target {
     const fn new(name: &'static str, summary: &'static str) -> Self {
@@ -24,7 +24,7 @@ impl Target {
     }
 
     /// Sets the variables that `make help` lists for this target.
-    const fn with_variables(self, variables: Variables) -> Self {
+    const fn with_variables(self, variables: VariableDescriptions) -> Self {
         Self { variables, ..self }
     }
 
@@ -74,7 +74,7 @@ static COURSE_TARGETS: LazyLock<Vec<Target>> = LazyLock::new(|| {
 });
 
 /// The variables of the targets that have the same names as the course's own make targets.
-const COURSE_VARIABLES: Variables = &[
+const COURSE_VARIABLES: VariableDescriptions = &[
     ("RUN=\"-run 3A\"", "only the tests whose names match this regular expression"),
     ("SEED=12345", "replay this seed"),
     ("RUNS=100", "runs per test, with consecutive seeds"),
@@ -93,7 +93,7 @@ pub const STAFF_TOOLS_FOLDER: &str = "tools/staff";
 const CLASSIC_RAFT_FOLDER: &str = "tests/solutions/classic-raft";
 
 /// The variables of the targets that run tests.
-const RUN_VARIABLES: Variables = &[
+const TEST_TARGET_VARIABLES: VariableDescriptions = &[
     ("TEST=TestBackup2B", "only the tests that match this name or regular expression"),
     ("RUN=\"-run Backup\"", "only the official tests that `go test -run` would select"),
     ("SEED=12345", "replay this seed"),
@@ -119,7 +119,7 @@ const RUN_VARIABLES: Variables = &[
 #[rustfmt::skip]
 const STUDENT_TARGETS: &[Target] = &[
     Target::new("test-PART", "Run the official tests of a part, then the quick extra tests")
-        .with_variables(RUN_VARIABLES),
+        .with_variables(TEST_TARGET_VARIABLES),
     Target::new("watch-PART", "Build and test whenever you save a file, starting with the last failure")
         .with_variables(&[
             ("SEED=4711", "the seed of the run"),
@@ -128,7 +128,7 @@ const STUDENT_TARGETS: &[Target] = &[
             ("ARGS=--extra", "more options for `lab watch`"),
         ]),
     Target::new("soak-PART", "Run the tests of a part with 1,000 seeds each (MapReduce: 20 times)")
-        .with_variables(RUN_VARIABLES),
+        .with_variables(TEST_TARGET_VARIABLES),
     Target::new("play-PART", "Watch your servers in the browser, crash them and drop messages")
         .with_variables(&[
             ("SEED=4711", "the seed of the run"),
@@ -276,17 +276,17 @@ const TEACHING_TARGETS: &[Target] = &[
 #[rustfmt::skip]
 const MAINTAINER_TARGETS: &[Target] = &[
     Target::new("test", "Run the unit tests, then the official and quick extra tests of both editions")
-        .with_variables(RUN_VARIABLES),
+        .with_variables(TEST_TARGET_VARIABLES),
     Target::new("test-all", "Run `make check-workspace` and the slow checks of grading, mutants, real servers and disks")
-        .with_variables(RUN_VARIABLES),
+        .with_variables(TEST_TARGET_VARIABLES),
     Target::new("verify", "Check formatting, lints and documentation without changing anything"),
     Target::new("fix", "Apply the fixes of clippy and rustfmt"),
     Target::new("test-3-extra", "Run the extra tests of Lab 3")
         .with_required_path("kvraft")
-        .with_variables(RUN_VARIABLES),
+        .with_variables(TEST_TARGET_VARIABLES),
     Target::new("test-4-extra", "Run the extra tests of Lab 4")
         .with_required_path("shardctrler")
-        .with_variables(RUN_VARIABLES),
+        .with_variables(TEST_TARGET_VARIABLES),
     Target::new("test-cluster", "Test the real servers and their storage, with half a minute of random faults per lab")
         .with_required_path(REAL_SERVER_TESTS_FOLDER)
         .with_variables(&[("TEST=clients", "only the tests whose names contain this text")]),
@@ -301,7 +301,7 @@ const MAINTAINER_TARGETS: &[Target] = &[
             ("RAFT=folder", "check this crate instead; also KVRAFT, SHARDCTRLER, SHARDKV"),
         ]),
     Target::new("check-workspace", "Run every test that `cargo test` finds, then the official and extra tests of all labs")
-        .with_variables(RUN_VARIABLES),
+        .with_variables(TEST_TARGET_VARIABLES),
     Target::new("check-grade", "Test grading with good, broken and malicious submissions")
         .with_required_path(STAFF_TOOLS_FOLDER),
     Target::new("check-zoo", "Test that the trace tools find the first wrong event in some mutants")

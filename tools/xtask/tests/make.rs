@@ -15,7 +15,7 @@ use std::{
 use tempfile::TempDir;
 use xtask::targets;
 
-const MANIFEST: &str = r#"[workspace]
+const WORKSPACE_MANIFEST: &str = r#"[workspace]
 members = ["raft"]
 exclude = ["mine", "tests", "tools"]
 [workspace.package]
@@ -36,7 +36,7 @@ const FAKE_LAB_SOURCE: &str = r#"fn main() {
 }"#;
 const NEW_BUILD_LAYOUT_ENV: &str = "RUSTC_BOOTSTRAP=1 CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT=true";
 
-fn repository() -> PathBuf {
+fn repository_root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
@@ -50,18 +50,18 @@ impl Workspace {
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         let root = folder.path().canonicalize().expect("it exists").join("last  year's ü");
         let workspace = Self { root, _folder: folder };
-        workspace.write("Cargo.toml", MANIFEST);
+        workspace.write("Cargo.toml", WORKSPACE_MANIFEST);
         workspace.write("src/main.rs", FAKE_LAB_SOURCE);
         workspace.write("src/bin/raft-suite.rs", "fn main() {}");
         workspace.write("tests/suites/raft-suite/README.md", "");
-        workspace.add_raft("raft", "reference");
+        workspace.add_raft_crate("raft", "reference");
         // The driver adds this dependency to every replaced Raft.
         workspace
             .write("storage/Cargo.toml", "[package]\nname = \"raft-storage\"\nedition = \"2024\"");
         workspace.write("storage/src/lib.rs", "");
         fs::create_dir(workspace.root.join("tools")).expect("it can be made");
         for name in ["Makefile", "tools/course", "tools/xtask"] {
-            symlink(repository().join(name), workspace.root.join(name))
+            symlink(repository_root().join(name), workspace.root.join(name))
                 .expect("a link can be made");
         }
         workspace
@@ -73,7 +73,9 @@ impl Workspace {
         fs::write(file, text).expect("it can be written");
     }
 
-    fn add_raft(&self, folder: &str, name: &str) {
+    /// Creates a crate called `raft` in `folder`. Its constant `NAME` is set to `name`, so that a
+    /// test can tell which crate was built.
+    fn add_raft_crate(&self, folder: &str, name: &str) {
         let manifest = "[package]\nname = \"raft\"\nversion.workspace = true\nedition = \"2024\"\n";
         self.write(&format!("{folder}/Cargo.toml"), manifest);
         self.write(&format!("{folder}/src/lib.rs"), &format!("pub const NAME: &str = {name:?};"));
@@ -81,7 +83,7 @@ impl Workspace {
 
     /// Runs a shell command, checks its exit code, and returns everything that it printed.
     #[track_caller]
-    fn shell(&self, code: i32, line: &str) -> String {
+    fn run_shell_command(&self, code: i32, line: &str) -> String {
         let mut shell = Command::new("sh");
         shell.args(["-c", line]).current_dir(&self.root).env_clear();
         shell.envs(env::vars_os().filter(|(name, _)| {
@@ -99,7 +101,7 @@ impl Workspace {
 
     #[track_caller]
     fn assert_exit_code_and_output(&self, code: i32, line: &str, expected: &str) {
-        let text = self.shell(code, line);
+        let text = self.run_shell_command(code, line);
         assert!(text.contains(expected), "{line}: `{expected}` is missing in:\n{text}");
     }
 }
@@ -209,9 +211,9 @@ fn programs_are_rebuilt_when_the_cargo_config_sets_a_target_dir() {
     let workspace = Workspace::new();
     workspace.assert_exit_code_and_output(0, "make test-2A", "reference in");
     workspace.write(".cargo/config.toml", "[build]\ntarget-dir = \"elsewhere\"\n");
-    workspace.add_raft("raft", "edited");
+    workspace.add_raft_crate("raft", "edited");
     workspace.assert_exit_code_and_output(0, "make test-2A", "edited in");
-    workspace.add_raft("mine", "mine");
+    workspace.add_raft_crate("mine", "mine");
     workspace.assert_exit_code_and_output(0, "make test-2A RAFT=mine", "mine in");
     assert!(!workspace.root.join("elsewhere/with-labs/mine/workspace/elsewhere").exists());
 }
@@ -219,7 +221,7 @@ fn programs_are_rebuilt_when_the_cargo_config_sets_a_target_dir() {
 #[test]
 fn a_moved_or_copied_workspace_is_rebuilt_once() {
     let workspace = Workspace::new();
-    workspace.shell(
+    workspace.run_shell_command(
         0,
         "make test-2A && cp -Rp . ../copied && cp -Rp . ../other && mv ../other ../moved",
     );
@@ -230,19 +232,19 @@ fn a_moved_or_copied_workspace_is_rebuilt_once() {
             &line,
             &format!("in {}:", workspace.root.with_file_name(name).display()),
         );
-        assert!(!workspace.shell(0, &line).contains("first build"));
+        assert!(!workspace.run_shell_command(0, &line).contains("first build"));
     }
 }
 
 #[test]
 fn a_replacement_crate_is_found_by_folder_or_by_name() {
     let workspace = Workspace::new();
-    workspace.add_raft("tests/solutions/minimal-raft", "by name");
-    workspace.add_raft("mine", "first");
+    workspace.add_raft_crate("tests/solutions/minimal-raft", "by name");
+    workspace.add_raft_crate("mine", "first");
     workspace.assert_exit_code_and_output(0, "make test-2A RAFT=minimal", "by name in");
     workspace.assert_exit_code_and_output(0, "make test-2A RAFT=mine", "first in");
     // Cargo would miss a change that comes with an old modification time.
-    workspace.add_raft("mine", "restored");
+    workspace.add_raft_crate("mine", "restored");
     workspace.assert_exit_code_and_output(
         0,
         "touch -t 200001010000 mine/src/lib.rs && make test-2A RAFT=mine",
@@ -261,15 +263,20 @@ fn a_replacement_crate_is_found_by_folder_or_by_name() {
 fn a_workspace_copy_compiles_only_the_replaced_crate_and_its_dependents() {
     for layout in ["", NEW_BUILD_LAYOUT_ENV] {
         let workspace = Workspace::new();
-        workspace.write("Cargo.toml", &format!("{MANIFEST}labrpc = {{ path = \"labrpc\" }}\n"));
+        workspace.write(
+            "Cargo.toml",
+            &format!("{WORKSPACE_MANIFEST}labrpc = {{ path = \"labrpc\" }}\n"),
+        );
         workspace.write("labrpc/Cargo.toml", "[package]\nname = \"labrpc\"\nedition = \"2024\"");
         workspace.write("labrpc/src/lib.rs", "");
         for folder in ["mine", "yours"] {
-            workspace.add_raft(folder, folder);
+            workspace.add_raft_crate(folder, folder);
             let manifest = "[package]\nname = \"raft\"\nversion = \"0.1.0\"\nedition = \"2024\"\n";
             workspace.write(&format!("{folder}/Cargo.toml"), manifest);
         }
-        let test = |raft: &str| workspace.shell(0, &format!("{layout} make test-2A RAFT={raft}"));
+        let test = |raft: &str| {
+            workspace.run_shell_command(0, &format!("{layout} make test-2A RAFT={raft}"))
+        };
         assert!(test("mine").contains("Compiling labrpc"));
         for raft in ["yours", ""] {
             let shown = test(raft);
@@ -290,14 +297,17 @@ fn a_workspace_copy_compiles_only_the_replaced_crate_and_its_dependents() {
 #[test]
 fn backups_and_broken_links_are_not_copied() {
     let workspace = Workspace::new();
-    workspace.add_raft("mine", "mine");
+    workspace.add_raft_crate("mine", "mine");
     let debris = "ln -s nowhere gone.rs && ln -s itself itself && ln -s .. up && ln -s ../.. top && \
         ln -s me@here:1 '.#lib.rs' && touch lib.rs~ lib.rs.orig '#lib.rs#' && mkfifo pipe";
-    workspace.shell(0, &format!("cd mine/src && {debris} && ln -s ../../src/main.rs linked.rs"));
-    assert!(!workspace.shell(0, "make test-2A RAFT=mine").contains("note:"));
+    workspace.run_shell_command(
+        0,
+        &format!("cd mine/src && {debris} && ln -s ../../src/main.rs linked.rs"),
+    );
+    assert!(!workspace.run_shell_command(0, "make test-2A RAFT=mine").contains("note:"));
     // The driver adds `apply.rs` and `persister.rs`, which Rafts from older handouts need.
     assert_eq!(
-        workspace.shell(0, "ls -A target/with-labs/mine/workspace/raft/src"),
+        workspace.run_shell_command(0, "ls -A target/with-labs/mine/workspace/raft/src"),
         "apply.rs\nlib.rs\nlinked.rs\npersister.rs\n"
     );
 }
@@ -308,14 +318,14 @@ fn unreadable_files_are_left_out_with_a_note() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let workspace = Workspace { root: folder.path().to_owned(), _folder: folder };
     workspace.write("tests/suites/raft-suite/README.md", "");
-    workspace.add_raft("raft", "reference");
-    workspace.add_raft("mine", "mine");
+    workspace.add_raft_crate("raft", "reference");
+    workspace.add_raft_crate("mine", "mine");
     workspace.write("mine/closed/secret.rs", "");
     workspace.write("mine/private.rs", "");
     // Another user may be unable to reach the real cargo and driver.
     workspace.write("cargo", "#!/bin/sh\necho \"{\\\"workspace_root\\\":\\\"$PWD\\\",\\\"target_directory\\\":\\\"$PWD/target\\\"}\"");
     symlink(env!("CARGO_BIN_EXE_xtask"), workspace.root.join("link")).expect("a link can be made");
-    workspace.shell(
+    workspace.run_shell_command(
         0,
         "cp link driver && rm link && chmod -R a+rwx . && chmod 0 mine/closed mine/private.rs",
     );
@@ -353,19 +363,19 @@ fn make_reuse_copies_only_third_party_crates_in_both_build_layouts() {
     let config =
         "[source.crates-io]\nreplace-with = \"local\"\n[source.local]\ndirectory = \"vendor\"\n";
     workspace.write("../.cargo/config.toml", config);
-    workspace.write("Cargo.toml", &format!("{MANIFEST}third-party = \"1\"\n"));
+    workspace.write("Cargo.toml", &format!("{WORKSPACE_MANIFEST}third-party = \"1\"\n"));
     // The copy's sources are older than the original's artifacts, so cargo would accept those.
-    workspace.shell(
+    workspace.run_shell_command(
         0,
         "cp -R . ../copy && echo 'pub const NAME: &str = \"copy\";' > ../copy/raft/src/lib.rs",
     );
-    workspace.shell(0, &format!("make test-2A && {NEW_BUILD_LAYOUT_ENV} make test-2A"));
+    workspace.run_shell_command(0, &format!("make test-2A && {NEW_BUILD_LAYOUT_ENV} make test-2A"));
     workspace.assert_exit_code_and_output(2, "make reuse FROM=.", "must be another copy");
     for layout in ["", NEW_BUILD_LAYOUT_ENV] {
         let line = format!(
             "from=$PWD && cd ../copy && {layout} make reuse \"FROM=$from\" && {layout} cargo run --bin lab"
         );
-        let text = workspace.shell(0, &line);
+        let text = workspace.run_shell_command(0, &line);
         assert!(
             text.contains("copy in") && !text.contains("Compiling third-party"),
             "{layout}\n{text}"
@@ -375,13 +385,13 @@ fn make_reuse_copies_only_third_party_crates_in_both_build_layouts() {
 
 #[test]
 fn the_makefile_lists_every_target_and_variable() {
-    let makefile = Workspace::new().shell(0, "make --dry-run --print-data-base help");
+    let makefile = Workspace::new().run_shell_command(0, "make --dry-run --print-data-base help");
     let value = |name: &str| {
         let line = makefile.lines().find_map(|line| line.strip_prefix(&format!("{name} := ")));
         line.expect("make prints its variables").split_whitespace().collect::<Vec<_>>()
     };
     let (listed_targets, listed_variables) = (value("TARGETS"), value("VARIABLES"));
-    let parts = xtask::labs::part_names(course::all()).into_iter();
+    let parts = xtask::labs::part_names(course::foundation_and_labs()).into_iter();
     let names = targets::all().map(|target| target.name.replace("PART", "2A"));
     for name in names.chain(parts.map(|part| format!("test-{part}"))) {
         assert!(listed_targets.contains(&&*name), "the Makefile lacks the target {name}");

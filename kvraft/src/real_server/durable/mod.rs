@@ -28,9 +28,10 @@ use crate::{
     waiting::{AnswerReceiver, WaitingCallers},
 };
 
-/// The fraction of the log's size limit at which a snapshot is due. It is chosen at random for each
-/// snapshot, so that the servers of a group do not all take theirs at the same time.
-const SNAPSHOT_THRESHOLD: Range<f64> = 0.5..0.75;
+/// The range for the fraction of the log's size limit at which a snapshot is due. The fraction is
+/// chosen at random for each snapshot, so that the servers of a group do not all take theirs at the
+/// same time.
+const SNAPSHOT_THRESHOLD_RANGE: Range<f64> = 0.5..0.75;
 
 /// The backend of a server whose storage is on disk.
 pub(crate) struct DurableBackend {
@@ -50,7 +51,7 @@ impl DurableBackend {
         }
     }
 
-    fn pending_calls(&self) -> MutexGuard<'_, PendingCalls> {
+    fn lock_pending_calls(&self) -> MutexGuard<'_, PendingCalls> {
         self.pending_calls.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -61,31 +62,33 @@ impl DurableBackend {
         receiver: ApplyReceiver,
     ) {
         let persister = &self.persister;
-        let log_bytes_max = server.replica().switch_to_background_snapshots();
+        let log_bytes_max = server.lock_replica().switch_to_background_snapshots();
         let log_bytes_max =
             log_bytes_max.map(|limit| limit.min(persister.bytes_max().unwrap_or(limit)) as f64);
         let mut snapshot = None::<JoinHandle<()>>;
-        let mut threshold = rand::random_range(SNAPSHOT_THRESHOLD);
+        let mut threshold = rand::random_range(SNAPSHOT_THRESHOLD_RANGE);
         let mut applied = 0;
         while wait_for_message_or_saved_snapshot(&receiver, &mut snapshot).await {
             loop {
                 if let Some(limit) = log_bytes_max
                     && snapshot.as_ref().is_none_or(JoinHandle::is_finished)
                     && let Some(copy) =
-                        server.replica().copy_if_snapshot_is_due((limit * threshold) as usize)
+                        server.lock_replica().copy_if_snapshot_is_due((limit * threshold) as usize)
                 {
                     let save = server.clone().save_snapshot(persister.clone(), applied, copy);
                     snapshot = Some(tokio::spawn(save));
-                    threshold = rand::random_range(SNAPSHOT_THRESHOLD);
+                    threshold = rand::random_range(SNAPSHOT_THRESHOLD_RANGE);
                 }
                 let Some(message) = receiver.try_take() else { break };
                 if let ApplyMsg::Command { index, command, .. } = &message {
                     applied = *index;
                     block_if_large(command.len(), || self.apply(server, message));
-                    self.pending_calls().remove_applied_calls(applied);
+                    self.lock_pending_calls().remove_applied_calls(applied);
                 } else {
                     let server = server.clone();
-                    persister.run_blocking(move || server.install(message)).await;
+                    persister
+                        .run_blocking(move || server.install_snapshot_from_leader(message))
+                        .await;
                 }
             }
         }
@@ -104,14 +107,14 @@ impl<S: StateMachine> Backend<S> for DurableBackend {
         let Some((client, serial)) = S::call(&command) else {
             return append(server, command).map(|(_, answer)| answer);
         };
-        let first_attempt = self.pending_calls().index_and_term_of(client, serial);
+        let first_attempt = self.lock_pending_calls().index_and_term_of(client, serial);
         if let Some(answer) = first_attempt
             .and_then(|entry| server.lock_waiting_callers().redirect_result_to_retry(entry))
         {
             return Ok(answer);
         }
         let (entry, answer) = append(server, command)?;
-        self.pending_calls().insert(client, serial, entry);
+        self.lock_pending_calls().insert(client, serial, entry);
         Ok(answer)
     }
 
@@ -190,15 +193,15 @@ impl<S: StateMachine> Shared<S> {
 
     /// Installs a snapshot from the leader. It is decoded into a copy of the state machine, so that
     /// the state machine is not locked in the meantime.
-    fn install(&self, message: ApplyMsg) {
-        let copy = self.replica().machine().copy();
+    fn install_snapshot_from_leader(&self, message: ApplyMsg) {
+        let copy = self.lock_replica().machine().copy();
         let (Some(copy), ApplyMsg::Snapshot { index, snapshot, .. }) = (copy, &message) else {
             return self.backend.apply(self, message);
         };
         let mut replica = Replica::from_stored_snapshot(copy, Persister::new(), None);
-        replica.install(snapshot);
+        replica.install_snapshot(snapshot);
         // Freeing a large state takes a while, so do it after the lock has been released.
-        let old_state = self.replica().replace_state_machine(replica);
+        let old_state = self.lock_replica().replace_state_machine(replica);
         drop(old_state);
         self.lock_waiting_callers().fail_callers_up_to(*index);
         #[cfg(feature = "read-index")]

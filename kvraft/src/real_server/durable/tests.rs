@@ -226,7 +226,7 @@ async fn a_caller_gets_an_error_if_a_snapshot_covers_its_entry() {
     let server = start_counter_leader(&Persister::new()).await;
     let waiter = server.shared.lock_waiting_callers().register_caller((5, 1), "entry".into(), None);
     let snapshot = labgob::encode(&9_u64).expect("a number can be encoded").into();
-    server.shared.install(ApplyMsg::Snapshot { index: 7, term: 1, snapshot });
+    server.shared.install_snapshot_from_leader(ApplyMsg::Snapshot { index: 7, term: 1, snapshot });
     assert_eq!(waiter.now_or_never(), Some(Ok(Err(NotLeader))));
     #[cfg(feature = "read-index")]
     assert_eq!(
@@ -283,7 +283,11 @@ async fn an_uncopyable_state_machine_takes_and_installs_snapshots() {
         assert!(count < 1000, "the log was never compacted");
     }
     let snapshot = labgob::encode(&9999_u64).expect("a number can be encoded").into();
-    server.shared.install(ApplyMsg::Snapshot { index: 9999, term: 1, snapshot });
+    server.shared.install_snapshot_from_leader(ApplyMsg::Snapshot {
+        index: 9999,
+        term: 1,
+        snapshot,
+    });
     assert_eq!(server.inspect(|plain| plain.0.count), 9999);
     server.kill();
 }
@@ -310,8 +314,10 @@ async fn a_retry_waits_for_the_log_entry_of_the_first_attempt() {
     assert_eq!(server.submit(append_request()).await, Ok(Some(String::new())));
     assert_eq!(persister.raft_state().records.len(), 1);
     let backend: &dyn Any = &*server.shared.backend;
-    let calls =
-        backend.downcast_ref::<DurableBackend>().expect("the storage is on disk").pending_calls();
+    let calls = backend
+        .downcast_ref::<DurableBackend>()
+        .expect("the storage is on disk")
+        .lock_pending_calls();
     assert!(
         calls.latest.is_empty() && calls.appended.is_empty(),
         "an answered call is still listed as pending"
@@ -368,7 +374,11 @@ async fn an_installed_snapshot_counts_towards_the_size_limit() {
     });
     other.snapshot(&mut snapshot);
     assert!(persister.has_room(50));
-    server.shared.install(ApplyMsg::Snapshot { index: 7, term: 1, snapshot: snapshot.into() });
+    server.shared.install_snapshot_from_leader(ApplyMsg::Snapshot {
+        index: 7,
+        term: 1,
+        snapshot: snapshot.into(),
+    });
     assert!(!persister.has_room(50), "the snapshot contains 80 bytes");
     server.kill();
 }
@@ -425,7 +435,11 @@ async fn the_applied_index_is_published_after_the_entry_is_applied() {
     for _ in 0..2 {
         server.submit(()).await.expect("the server is the leader");
     }
-    server.shared.install(ApplyMsg::Snapshot { index: 7, term: 1, snapshot: Bytes::new() });
+    server.shared.install_snapshot_from_leader(ApplyMsg::Snapshot {
+        index: 7,
+        term: 1,
+        snapshot: Bytes::new(),
+    });
     assert_eq!(*witness.seen.lock().expect("not poisoned"), [0, 1, 2]);
     server.kill();
 }

@@ -28,7 +28,7 @@ const PAIR_OVERHEAD_BYTES: usize = 10;
 const VALUES_TAG: Tag =
     Tag::new("std::collections::hash::map::HashMap<alloc::string::String, alloc::string::String>");
 
-/// Keys and their values.
+/// The map from keys to values, divided into buckets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Values {
     /// The non-empty buckets, by number.

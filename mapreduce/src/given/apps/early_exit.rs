@@ -2,7 +2,8 @@ use std::{thread, time::Duration};
 
 use crate::{Application, Emit, Values};
 
-/// Makes two reduce calls so slow that the other workers are idle in the meantime.
+/// A test application that detects workers that exit before the job is done. It makes two reduce
+/// calls so slow that the other workers are idle in the meantime.
 pub(super) struct EarlyExit;
 
 impl Application for EarlyExit {

@@ -14,7 +14,8 @@ use anyhow::{Result, bail};
 
 use crate::Application;
 
-/// Constructs an application from the part after the colon in `name:argument`.
+/// The type of a function that constructs an application from the part after the colon in
+/// `name:argument`.
 pub type Make = fn(argument: Option<&str>) -> Result<Box<dyn Application>>;
 
 /// The name, description and constructor of every application.
@@ -48,7 +49,8 @@ pub const APPLICATIONS: &[(&str, &str, Make)] = &[
 /// The minimum similarity at which a name is suggested as a correction.
 const SUGGESTION_SIMILARITY_MIN: f64 = 0.5;
 
-/// Returns `app`, which takes no argument. Fails if an argument was given.
+/// Returns `app` in a box, for an application that takes no argument. Fails if an argument was
+/// given.
 fn plain(argument: Option<&str>, app: impl Application + 'static) -> Result<Box<dyn Application>> {
     match argument {
         Some(argument) => bail!("this application takes no argument, but was given `{argument}`"),
@@ -82,7 +84,7 @@ fn unknown_application_message(name: &str) -> String {
     text + &format!(" There are: {}", names.collect::<Vec<_>>().join(", "))
 }
 
-/// Formats the table for `--help`.
+/// Formats the names and descriptions of all applications as a table for `--help`.
 pub fn list() -> String {
     let mut text = "Applications:\n".to_owned();
     for (name, what, _) in APPLICATIONS {

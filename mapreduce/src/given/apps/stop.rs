@@ -4,7 +4,9 @@ use nix::sys::signal::{Signal, raise};
 
 use crate::{Application, Emit, Values, for_each_word};
 
-/// Counts words, and lets a test stop a worker in the middle of a task.
+/// A test application that counts words, and suspends its worker on request. The test creates the
+/// file `mr-worker-stop-map` or `mr-worker-stop-reduce`. The next call of that function removes the
+/// file, and stops its process until the process receives `SIGCONT`.
 ///
 /// The test creates the file `mr-worker-stop-map` or `mr-worker-stop-reduce`. The next call of that
 /// function removes the file, and stops its process until the process receives `SIGCONT`.

@@ -96,7 +96,7 @@ pub(super) struct Answer {
 
 /// What is known about another server.
 #[derive(Clone, Copy, Debug, Default)]
-struct Peer {
+struct PeerState {
     /// The peer's answer in the current round of questions.
     answer: Option<Answer>,
     /// Whether the latest call to the peer has failed or timed out.
@@ -124,7 +124,7 @@ pub(super) struct Recovery {
     /// that was made while the group was being founded.
     started_empty: bool,
     /// What is known about each peer, indexed by server id. This server's own element is unused.
-    peers: Vec<Peer>,
+    peers: Vec<PeerState>,
     round: u64,
     /// The peers' answers from the previous round, in which each peer was asked for its state once.
     previous: Option<Vec<Answer>>,
@@ -151,7 +151,7 @@ impl Recovery {
             proposal,
             accepts_loss,
             started_empty: record.membership == Membership::Empty,
-            peers: vec![Peer::default(); record.identity.servers],
+            peers: vec![PeerState::default(); record.identity.servers],
             round: 0,
             previous: None,
             floor: None,
@@ -320,8 +320,8 @@ impl Recovery {
     pub(super) fn advance(&mut self, core: &mut Core, now: Time) {
         if self.unsaved.is_none() && self.is_round_complete() {
             match self.record.membership {
-                Membership::Empty => self.become_founder(),
-                Membership::Founder => self.become_member(),
+                Membership::Empty => self.try_to_become_founder(),
+                Membership::Founder => self.try_to_become_member(),
                 Membership::Recovering | Membership::Member => {
                     let second = self.begin_next_round();
                     if let Some(first) = self.previous.replace(second.clone()) {
@@ -358,11 +358,11 @@ impl Recovery {
         }
     }
 
-    fn other_peers(&self) -> impl Iterator<Item = (ServerId, &Peer)> {
+    fn other_peers(&self) -> impl Iterator<Item = (ServerId, &PeerState)> {
         self.peers.iter().enumerate().filter(|(server, _)| *server != self.me)
     }
 
-    fn majority(&self) -> usize {
+    fn majority_size(&self) -> usize {
         self.peers.len() / 2 + 1
     }
 
@@ -372,7 +372,7 @@ impl Recovery {
         let missing: Vec<_> =
             self.other_peers().filter(|(_, peer)| peer.answer.is_none()).collect();
         let may_skip_missing = self.record.membership == Membership::Member
-            && self.peers.len() - missing.len() >= self.majority()
+            && self.peers.len() - missing.len() >= self.majority_size()
             && missing.iter().all(|(_, peer)| peer.is_silent);
         missing.is_empty() || may_skip_missing
     }
@@ -398,7 +398,7 @@ impl Recovery {
             .iter()
             .filter(|answer| answer.record.membership.may_have_lost_data())
             .count();
-        if is_recovering && forgetful >= self.majority() && !self.accepts_loss {
+        if is_recovering && forgetful >= self.majority_size() && !self.accepts_loss {
             self.is_lost = !self.may_follow_leader() || leader.is_none();
             return;
         }
@@ -437,7 +437,7 @@ impl Recovery {
     /// Ends a round of questions whose answers show that no server has taken part in Raft yet.
     /// Makes this server a founder of a new group if this was the second such round, or if a
     /// majority of the servers have empty directories.
-    fn become_founder(&mut self) {
+    fn try_to_become_founder(&mut self) {
         let first_server = self.peers[0].answer;
         let answers = self.begin_next_round();
         let empty = 1 + answers
@@ -454,7 +454,7 @@ impl Recovery {
                 .or(Some(self.proposal)),
         };
         let is_second_round = self.previous.replace(answers).is_some();
-        if is_second_round || empty >= self.majority() {
+        if is_second_round || empty >= self.majority_size() {
             let identity = Identity { group, ..self.record.identity };
             self.unsaved = Some(Record { membership: Membership::Founder, identity });
         }
@@ -462,7 +462,7 @@ impl Recovery {
 
     /// Becomes a member if all servers are founders with the same group ID. Otherwise forgets the
     /// answers that differ, so that those servers are asked again.
-    fn become_member(&mut self) {
+    fn try_to_become_member(&mut self) {
         let first_server = self.peers[0].answer.and_then(|answer| answer.record.saved_group_id());
         if let Some(id) = first_server.filter(|id| Some(*id) != self.record.identity.group) {
             self.unsaved = Some(self.record.with_group_id(id));
@@ -479,6 +479,7 @@ impl Recovery {
 }
 
 impl Core {
+    /// Returns the term and index of the log's last entry.
     pub(super) fn log_end(&self) -> LogEnd {
         (self.log.last_term(), self.log.last_index())
     }

@@ -10,7 +10,7 @@ mod simulation;
 
 use std::time::Duration;
 
-use simulation::{Counts, Simulation};
+use simulation::{FaultAndCommitCounts, Simulation};
 
 /// How many seeds are tried for each group size. `LAB_REPLACED_DISKS=2000` searches longer.
 fn seed_count() -> u64 {
@@ -18,15 +18,15 @@ fn seed_count() -> u64 {
 }
 
 fn assert_group_survives_disk_faults(servers: usize) {
-    let mut counts = Counts::default();
+    let mut counts = FaultAndCommitCounts::default();
     for seed in 0..seed_count() {
         println!("{servers} servers, seed {seed}");
         let mut simulation = Simulation::new(servers, seed, &mut counts);
-        simulation.run(Duration::from_secs(20));
+        simulation.run_for(Duration::from_secs(20));
         simulation.run_without_faults();
     }
     println!("{servers} servers: {counts:?}");
-    let Counts { emptied, restored, undeclared, cut, committed } = counts;
+    let FaultAndCommitCounts { emptied, restored, undeclared, cut, committed } = counts;
     assert!(committed > 5 * seed_count());
     // A lone server has no peer to recover from, so it only crashes.
     assert!(

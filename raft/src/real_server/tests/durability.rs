@@ -13,7 +13,7 @@ use std::{
 };
 
 use labrpc::{Latency, Network};
-use raft_storage::gated::{Gate, GateGuard, gated};
+use raft_storage::gated::{GateGuard, SyncGate, open_gated_storage};
 use tarpc::context;
 use tempfile::TempDir;
 
@@ -30,7 +30,7 @@ use crate::{
     storage,
 };
 
-fn folder() -> TempDir {
+fn temporary_folder() -> TempDir {
     tempfile::tempdir().expect("a temporary directory")
 }
 
@@ -45,7 +45,7 @@ fn start_server_on_network(
     folder: &Path,
     servers: usize,
 ) -> (Raft, ApplyReceiver, GateGuard) {
-    let (persister, gate) = gated(folder);
+    let (persister, gate) = open_gated_storage(folder);
     let peers = (0..servers).map(|peer| net.make_end(peer.to_string()).client()).collect();
     let (sender, receiver) = apply_channel();
     (Raft::make(peers, 0, persister, sender), receiver, gate)
@@ -58,7 +58,7 @@ async fn poll_once<F: Future + Unpin>(answer: &mut F) -> Poll<F::Output> {
 
 /// Checks that `answer` does not complete while `gate` blocks the disk's syncs. Then unblocks the
 /// disk, and returns the answer.
-async fn assert_waits_for_the_disk<T>(gate: &Gate, answer: impl Future<Output = T>) -> T {
+async fn assert_waits_for_the_disk<T>(gate: &SyncGate, answer: impl Future<Output = T>) -> T {
     let mut answer = std::pin::pin!(answer);
     gate.set_open(false);
     assert!(poll_once(&mut answer).await.is_pending(), "an answer came before the save");
@@ -84,7 +84,7 @@ fn first_append_request() -> AppendEntriesArgs {
 /// A vote, an entry and a snapshot must each be durable before the reply is sent.
 #[tokio::test]
 async fn answers_wait_for_the_disk() {
-    let folder = folder();
+    let folder = temporary_folder();
     let (raft, _applied, gate) = start_server(folder.path(), 3);
     let vote = RequestVoteArgs { term: 10, candidate_id: 1, last_log_index: 0, last_log_term: 0 };
     let asked = raft.clone().request_vote(context::current(), vote);
@@ -108,7 +108,7 @@ async fn answers_wait_for_the_disk() {
 /// A duplicate request changes nothing, but its reply must still wait for the original's save.
 #[tokio::test]
 async fn the_reply_to_a_duplicate_vote_request_waits_for_the_disk() {
-    let folder = folder();
+    let folder = temporary_folder();
     let (raft, _applied, gate) = start_server(folder.path(), 3);
     let vote = RequestVoteArgs { term: 10, candidate_id: 1, last_log_index: 0, last_log_term: 0 };
     let first = raft.clone().request_vote(context::current(), vote);
@@ -129,7 +129,7 @@ async fn the_reply_to_a_duplicate_vote_request_waits_for_the_disk() {
 /// Duplicate entries need no new save, but the reply must wait for the original request's save.
 #[tokio::test]
 async fn repeated_entries_wait_for_the_disk() {
-    let folder = folder();
+    let folder = temporary_folder();
     let (raft, _applied, gate) = start_server(folder.path(), 3);
     let ask = || Box::pin(raft.clone().append_entries(context::current(), first_append_request()));
     let (mut first, mut second) = (ask(), ask());
@@ -144,7 +144,7 @@ async fn repeated_entries_wait_for_the_disk() {
 /// A request that arrives in pieces may duplicate an entry that is not durable yet.
 #[tokio::test]
 async fn the_reply_to_a_duplicate_request_in_pieces_waits_for_the_disk() {
-    let folder = folder();
+    let folder = temporary_folder();
     let (raft, _applied, gate) = start_server(folder.path(), 3);
     let args = first_append_request();
     gate.set_open(false);
@@ -160,7 +160,7 @@ async fn the_reply_to_a_duplicate_request_in_pieces_waits_for_the_disk() {
 /// The reply to the last piece acknowledges the entry, so the entry must be durable.
 #[tokio::test]
 async fn the_answer_to_the_last_piece_waits_for_the_disk() {
-    let folder = folder();
+    let folder = temporary_folder();
     let (raft, _applied, gate) = start_server(folder.path(), 3);
     let asked = Box::pin(raft.receive_as_single_piece(first_append_request()));
     assert!(assert_waits_for_the_disk(&gate, asked).await.success);
@@ -170,7 +170,7 @@ async fn the_answer_to_the_last_piece_waits_for_the_disk() {
 /// A candidate that forgot its own vote could vote for another candidate in the same term.
 #[tokio::test]
 async fn a_candidate_requests_votes_only_after_its_own_vote_is_durable() {
-    let (folder, net) = (folder(), Network::new(1, Latency::None));
+    let (folder, net) = (temporary_folder(), Network::new(1, Latency::None));
     let (raft, _applied, gate) = start_server_on_network(&net, folder.path(), 3);
     gate.set_open(false);
     let waiting = Arc::clone(&gate);
@@ -197,7 +197,7 @@ async fn a_candidate_requests_votes_only_after_its_own_vote_is_durable() {
 /// A single server is its own majority, but only once the command is on its disk.
 #[tokio::test]
 async fn a_lone_leader_commits_what_is_on_its_disk() {
-    let folder = folder();
+    let folder = temporary_folder();
     let (raft, applied, gate) = start_server(folder.path(), 1);
     let mut state = raft.watch_state();
     state.wait_for(|(_, is_leader)| *is_leader).await.expect("the server is running");
@@ -219,8 +219,8 @@ async fn a_lone_leader_commits_what_is_on_its_disk() {
 /// A command that arrives during another command's sync is not committed by that sync.
 #[tokio::test]
 async fn a_lone_leader_commits_no_more_than_was_synced() {
-    let (folder, net) = (folder(), Network::new(1, Latency::None));
-    let (persister, gate) = gated(folder.path());
+    let (folder, net) = (temporary_folder(), Network::new(1, Latency::None));
+    let (persister, gate) = open_gated_storage(folder.path());
     let (sender, applied) = apply_channel();
     let raft = Raft::make(vec![net.make_end("0").client()], 0, persister.clone(), sender);
     raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("the server is running");
@@ -252,7 +252,7 @@ async fn a_lone_leader_commits_no_more_than_was_synced() {
 /// An older snapshot must not replace a newer one that is still waiting for the disk.
 #[tokio::test]
 async fn an_older_snapshot_does_not_replace_the_newest() {
-    let folder = folder();
+    let folder = temporary_folder();
     let (raft, applied, gate) = start_server(folder.path(), 1);
     raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("the server is running");
     for index in 1..=3 {
@@ -291,7 +291,7 @@ async fn an_older_snapshot_does_not_replace_the_newest() {
 /// The log must not be compacted before the snapshot is durable, or a crash would lose both.
 #[tokio::test]
 async fn the_log_stays_until_its_snapshot_is_on_the_disk() {
-    let folder = folder();
+    let folder = temporary_folder();
     let (raft, applied, gate) = start_server(folder.path(), 1);
     raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("the server is running");
     raft.start("command");
@@ -314,7 +314,7 @@ async fn the_log_stays_until_its_snapshot_is_on_the_disk() {
 /// Saves every kind of persistent state, and reads it back after reopening the directory.
 #[test]
 fn all_persistent_state_survives_reopening() {
-    let folder = folder();
+    let folder = temporary_folder();
     let open = |path| Persister::open(path, "server 1").expect("the directory opens");
     let head =
         Head { current_term: 3, voted_for: Some(2), last_included_index: 5, last_included_term: 1 };

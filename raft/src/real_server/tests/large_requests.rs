@@ -57,7 +57,8 @@ impl Cluster {
         Cluster { net, servers }
     }
 
-    async fn leader(&self) -> usize {
+    /// Waits until a server believes that it is the leader, and returns its index.
+    async fn wait_for_leader(&self) -> usize {
         loop {
             if let Some(leader) = self.servers.iter().position(|(raft, _)| raft.get_state().1) {
                 return leader;
@@ -88,7 +89,7 @@ impl Cluster {
 #[tokio::test(start_paused = true)]
 async fn a_large_command_is_sent_until_it_arrives() {
     let cluster = Cluster::new();
-    let leader = cluster.leader().await;
+    let leader = cluster.wait_for_leader().await;
     let follower = (leader + 1) % 3;
     assert_eq!(cluster.servers[leader].0.start(large_payload()).0, 1);
     cluster.drop_two_large_attempts(follower).await;
@@ -101,7 +102,7 @@ async fn a_large_command_is_sent_until_it_arrives() {
 #[tokio::test(start_paused = true)]
 async fn a_snapshot_is_sent_until_it_arrives() {
     let cluster = Cluster::new();
-    let leader = cluster.leader().await;
+    let leader = cluster.wait_for_leader().await;
     let late = (leader + 1) % 3;
     let set_reachable = |is_reachable| {
         for other in [leader, (leader + 2) % 3] {

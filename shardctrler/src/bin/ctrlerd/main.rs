@@ -38,7 +38,9 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
         process.persister.clone(),
         Some(LOG_BYTES_MAX),
     );
-    let services =
-        process.with_status(server.services().with(registry::service(&server)), server.raft())?;
+    let services = process.with_status(
+        server.services().with(registry::registration_service(&server)),
+        server.raft(),
+    )?;
     process.serve(services, server.raft()).await
 }

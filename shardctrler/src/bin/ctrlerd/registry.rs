@@ -53,7 +53,9 @@ impl ControllerWithGroupIds {
 }
 
 impl StateMachine for ControllerWithGroupIds {
+    /// The serialization tag of log entries. It is the lab's tag, so that older logs stay readable.
     const ENTRY: Option<Tag> = ShardCtrler::ENTRY;
+    /// The serialization tag of the session table in snapshots. It is the lab's tag too.
     const SESSIONS: Option<Tag> = ShardCtrler::SESSIONS;
 
     type Command = Command;
@@ -98,7 +100,7 @@ impl RegistrationService for RegistrationHandler {
 }
 
 /// Returns the RPC service through which groups register with `server`.
-pub(crate) fn service(server: &Server<ControllerWithGroupIds>) -> Service {
+pub(crate) fn registration_service(server: &Server<ControllerWithGroupIds>) -> Service {
     let registrar = RegistrationHandler(server.clone());
     Service::new("RegistrationService", move |context, request| {
         registrar.clone().serve().serve(context, request)

@@ -23,7 +23,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::ConnectionArgs;
 
-const SERVERS: u16 = 3;
+const SERVERS_PER_GROUP: u16 = 3;
 
 #[derive(Args)]
 pub(crate) struct Arguments {
@@ -87,11 +87,11 @@ const LAB_4_GROUPS: [Group; 3] = [
 
 impl Group {
     fn addresses(&self, host: &str) -> Vec<String> {
-        (0..SERVERS).map(|id| format!("{host}:{}", self.first_port + id)).collect()
+        (0..SERVERS_PER_GROUP).map(|id| format!("{host}:{}", self.first_port + id)).collect()
     }
 
     /// Returns the command that starts one of the group's servers.
-    fn command(
+    fn server_command(
         &self,
         id: u16,
         Arguments { lab, data, host }: &Arguments,
@@ -130,14 +130,14 @@ pub(crate) async fn run(arguments: Arguments, connection: ConnectionArgs) -> any
     let shutdown = CancellationToken::new();
     let mut tasks = JoinSet::new();
     for group in groups {
-        for id in 0..SERVERS {
+        for id in 0..SERVERS_PER_GROUP {
             let name = Style::new()
                 .color256(group.colour)
                 .apply_to(format!("{}-{id}", group.name))
                 .to_string();
             tasks.spawn(run_server(
                 name,
-                group.command(id, &arguments, &connection)?,
+                group.server_command(id, &arguments, &connection)?,
                 shutdown.clone(),
             ));
         }

@@ -32,13 +32,13 @@ pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow
         Command::Get { key } => kv::Command::Get { key: text(key) },
         Command::Put { key, value } => kv::Command::Put { key: text(key), value: text(value) },
         Command::Append { key, value } => {
-            return clerk(connection)?
+            return create_clerk(connection)?
                 .append(text(key), text(value))
                 .await
                 .map_err(anyhow::Error::msg);
         }
     };
-    let answer = clerk(connection)?.submit(request).await;
+    let answer = create_clerk(connection)?.submit(request).await;
     // A put has no output.
     let Command::Get { key } = command else { return Ok(()) };
     let value = text::to_bytes(&answer);
@@ -55,7 +55,8 @@ pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow
     Ok(())
 }
 
-fn clerk(connection: &ConnectionArgs) -> anyhow::Result<AnyClerk> {
+/// Creates a clerk of Lab 4 if `--controller` was given, and otherwise a clerk of Lab 3.
+fn create_clerk(connection: &ConnectionArgs) -> anyhow::Result<AnyClerk> {
     let party = connection.client_identity()?;
     if !connection.controller.is_empty() {
         let make_end = Directory::new(party).make_end();

@@ -54,7 +54,9 @@ pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow
                 .with_timeout(async { Ok(clerk.join(BTreeMap::from([(gid, addresses)])).await?) })
                 .await?
         }
-        Command::Leave { gids, abandon } => leave(connection, clerk, &gids, abandon).await?,
+        Command::Leave { gids, abandon } => {
+            remove_groups(connection, clerk, &gids, abandon).await?
+        }
         Command::Move { shard, gid } => {
             let config = connection.with_timeout(async { Ok(clerk.newest().await) }).await?;
             check_destinations(connection, &config, |destination| destination == gid).await?;
@@ -64,7 +66,7 @@ pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow
             connection.with_timeout(async { Ok(clerk.query(num.unwrap_or(NEWEST)).await) }).await?
         }
     };
-    connection.print(&config, || describe(&config))
+    connection.print_result(&config, || describe(&config))
 }
 
 /// Checks that the groups that are about to receive shards are reachable.
@@ -85,7 +87,9 @@ async fn check_destinations(
     Ok(())
 }
 
-async fn leave(
+/// Removes the groups from the configuration, and returns the resulting configuration. If `abandon`
+/// is set, also recovers the shards that these groups can no longer hand over.
+async fn remove_groups(
     connection: &ConnectionArgs,
     mut clerk: Clerk,
     gids: &[Gid],

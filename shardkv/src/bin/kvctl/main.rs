@@ -191,7 +191,7 @@ impl ConnectionArgs {
     }
 
     /// Prints a result as JSON, or as the text that `describe` returns.
-    fn print(
+    fn print_result(
         &self,
         answer: &impl Serialize,
         describe: impl FnOnce() -> String,

@@ -104,7 +104,7 @@ impl GroupClient {
         let ask = async |server: TransferServiceClient<TransferEnd>| {
             server.awaits(context::current(), id).await
         };
-        retry(&self.transfers, ask).await
+        retry_until_accepted(&self.transfers, ask).await
     }
 
     /// Copies a departing shard from `sources` to this group, chunk by chunk, and then deletes it
@@ -119,7 +119,9 @@ impl GroupClient {
         let first = async |server: TransferServiceClient<TransferEnd>| {
             server.contents(context::current(), given).await
         };
-        let Some(mut contents) = retry(&sources.transfers, first).await else { return false };
+        let Some(mut contents) = retry_until_accepted(&sources.transfers, first).await else {
+            return false;
+        };
         loop {
             let next = next_piece(&contents).expect("the source group sent a valid chunk");
             self.send_shard_data(wanted, contents).await;
@@ -127,9 +129,9 @@ impl GroupClient {
             let piece = async |server: ShardPieceServiceClient<ShardPieceEnd>| {
                 server.piece(context::current(), given, number).await
             };
-            contents = retry(&sources.pieces, piece).await;
+            contents = retry_until_accepted(&sources.pieces, piece).await;
         }
-        sources.delete(given).await;
+        sources.delete_transferred_shard(given).await;
         true
     }
 
@@ -138,18 +140,20 @@ impl GroupClient {
         let ask = async |server: TransferServiceClient<TransferEnd>| {
             server.bring(context::current(), id, contents.clone()).await
         };
-        retry(&self.transfers, ask).await;
+        retry_until_accepted(&self.transfers, ask).await;
     }
 
-    async fn delete(&self, id: HandOver) {
+    /// Makes the group delete its copy of the shard of transfer `id`.
+    async fn delete_transferred_shard(&self, id: HandOver) {
         let ask = async |server: ShardKvServiceClient<ServerEnd>| {
             server.delete(context::current(), id).await
         };
-        retry(&self.shards, ask).await;
+        retry_until_accepted(&self.shards, ask).await;
     }
 }
 
-async fn retry<E: Clone, T>(
+/// Calls `ask` on the servers until one of them answers without a refusal, and returns that answer.
+async fn retry_until_accepted<E: Clone, T>(
     servers: &Group<E>,
     ask: impl AsyncFn(E) -> Result<Result<T, Refusal>, RpcError>,
 ) -> T {

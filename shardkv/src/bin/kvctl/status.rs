@@ -19,6 +19,7 @@ use crate::{
     waiting::{self, UnservedShard},
 };
 
+/// How often `kvctl status --watch` queries the servers.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// How often to poll a lagging server, to see whether it catches up.
 const LAG_POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -65,7 +66,7 @@ pub(crate) async fn run(connection: &ConnectionArgs, watch: bool) -> anyhow::Res
         if summary(&lines) != summary(&before) || !watch {
             let text =
                 || lines.iter().map(describe).chain(waiting.iter().map(UnservedShard::describe));
-            connection.print(&lines, || text().collect::<Vec<_>>().join("\n"))?;
+            connection.print_result(&lines, || text().collect::<Vec<_>>().join("\n"))?;
         }
         if !watch {
             let mut servers = lines.iter().flat_map(|line| &line.status);

@@ -38,11 +38,13 @@ impl BacktraceWaker {
     }
 
     /// Takes the backtraces of the calls that cloned the waker.
-    pub(super) fn take(&self) -> Vec<Backtrace> {
+    pub(super) fn take_backtraces(&self) -> Vec<Backtrace> {
         mem::take(&mut *self.stacks.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn record_backtraces(&self) {
+    /// Records the caller's backtrace if a query for the waiting tasks is in progress, up to a
+    /// limit per task.
+    fn capture_backtrace_if_querying(&self) {
         if super::IS_QUERYING.load(std::sync::atomic::Ordering::Relaxed) {
             let mut stacks = self.stacks.lock().unwrap_or_else(PoisonError::into_inner);
             if stacks.len() < BACKTRACES_PER_TASK_MAX {
@@ -60,7 +62,7 @@ unsafe fn clone(leaf: *const ()) -> RawWaker {
         Arc::increment_strong_count(leaf.cast::<BacktraceWaker>());
         &*leaf.cast::<BacktraceWaker>()
     };
-    this.record_backtraces();
+    this.capture_backtrace_if_querying();
     RawWaker::new(leaf, &VTABLE)
 }
 

@@ -31,8 +31,8 @@ use pin_project_lite::pin_project;
 /// The maximum number of tasks that are asked where they wait. Asking more would only repeat the
 /// same locations.
 const QUERIED_TASKS_MAX: usize = 500;
-/// The maximum number of times that `find_waiting_tasks` yields while it waits for the woken tasks
-/// to be polled.
+/// The maximum number of times that the function `waits` yields until the woken tasks have been
+/// polled.
 const YIELDS_MAX: usize = 10_000;
 
 static REGISTER: Mutex<TaskRegistry> =
@@ -75,7 +75,7 @@ fn lock_registry() -> MutexGuard<'static, TaskRegistry> {
     REGISTER.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Turns tracking on. Call this before starting the first task that [`waits`] should find.
+/// Turns task tracking on. Call this before starting the first task that `waits` should report.
 pub fn know_all() {
     IS_TRACKING.store(true, Ordering::Relaxed);
 }
@@ -102,7 +102,7 @@ pub fn on_behalf_of<T>(server: impl Into<Arc<str>>, act: impl FnOnce() -> T) -> 
 /// Returns the name of the server or client on whose behalf this thread is working. Returns `None`
 /// if it is unknown, or if tracking is off ([`know_all`]).
 pub fn current() -> Option<Arc<str>> {
-    owner()
+    current_owner()
 }
 
 /// Runs `act` on this thread with no owner. For tracking, `act` counts as being outside the current
@@ -119,13 +119,13 @@ pub fn apart<T>(act: impl FnOnce() -> T) -> T {
 
 /// Tracks a future on behalf of the server or client that creates it.
 pub fn watched<F: Future>(future: F) -> Watched<F> {
-    Watched { future, owner: owner(), learns: false, key: None }
+    Watched { future, owner: current_owner(), learns: false, key: None }
 }
 
 /// Tracks a spawned task. If the server or client that owns the task is unknown, the task takes the
 /// owner of the client end through which it makes its first RPC.
 pub(crate) fn track_spawned_task<F: Future>(future: F) -> Watched<F> {
-    Watched { future, owner: owner(), learns: true, key: None }
+    Watched { future, owner: current_owner(), learns: true, key: None }
 }
 
 /// Tracks the wait for the reply to an RPC, so that a report can show who is waiting. If the
@@ -148,14 +148,14 @@ pub fn watched_handler<F: Future>(future: F, server: Arc<str>) -> Watched<F> {
     Watched { future, owner: Some(server), learns: false, key: None }
 }
 
-fn owner() -> TaskOwner {
+fn current_owner() -> TaskOwner {
     OWNER.with_borrow(Clone::clone)
 }
 
 /// Returns this thread's owner, or else the result of `end_owner`. A task that may learn its owner
 /// keeps that result.
 fn current_owner_or_else(end_owner: impl FnOnce() -> TaskOwner) -> TaskOwner {
-    owner().or_else(|| {
+    current_owner().or_else(|| {
         let end_owner = end_owner();
         if MAY_LEARN_OWNER.get() {
             OWNER.set(end_owner.clone());
@@ -211,7 +211,7 @@ impl<F: Future> Future for Watched<F> {
         };
         if polled.is_pending() {
             match (asked, leaf) {
-                (Some(key), Some(leaf)) => record_backtraces(key, this.owner, &leaf),
+                (Some(key), Some(leaf)) => move_backtraces_to_registry(key, this.owner, &leaf),
                 // Register only futures that wait. Most handlers never do.
                 _ if this.key.is_none() => {
                     *this.key = Some(register_task(this.owner, cx.waker(), nested));
@@ -231,11 +231,13 @@ fn needs_more_backtraces(key: u64) -> bool {
     stacks.is_none_or(|stacks| stacks.len() < leaf::BACKTRACES_PER_TASK_MAX)
 }
 
-fn record_backtraces(key: u64, owner: &TaskOwner, leaf: &BacktraceWaker) {
+/// Moves the backtraces that `leaf` has captured to the task's registry entry, and updates the
+/// entry's owner.
+fn move_backtraces_to_registry(key: u64, owner: &TaskOwner, leaf: &BacktraceWaker) {
     if let Some(entry) = lock_registry().entries.get_mut(&key) {
         // The task may have learned its owner since it was registered.
         entry.owner.clone_from(owner);
-        entry.stacks.get_or_insert_default().extend(leaf.take());
+        entry.stacks.get_or_insert_default().extend(leaf.take_backtraces());
     }
 }
 
@@ -285,8 +287,8 @@ pub fn sender() -> Option<Arc<Backtrace>> {
     RECORDS_SENDERS.load(Ordering::Relaxed).then(|| Arc::new(Backtrace::force_capture()))
 }
 
-/// Runs `act`, which delivers a request to its handler. While `act` runs, the function
-/// `current_sender_backtrace` returns the given backtrace of the request's sender.
+/// Runs `act`, which delivers a request to its handler. While `act` runs, the function `sent_at`
+/// returns the given backtrace of the request's sender.
 pub fn hand_over<T>(sent_at: Option<Arc<Backtrace>>, act: impl FnOnce() -> T) -> T {
     struct ClearOnDrop;
     impl Drop for ClearOnDrop {
@@ -305,8 +307,8 @@ pub fn sent_at() -> Option<Arc<Backtrace>> {
     SENT_AT.with_borrow(Clone::clone)
 }
 
-/// Returns whether a call of `find_waiting_tasks` is in progress, which wakes the tracked tasks to
-/// find out where they wait.
+/// Returns whether a call of `waits` is in progress, which wakes the tracked tasks to find out
+/// where they wait.
 pub fn are_asked() -> bool {
     IS_QUERYING.load(Ordering::Relaxed)
 }

@@ -31,13 +31,13 @@ use super::Change;
 pub const FORMAT: u8 = 3;
 
 /// Returns the first bytes of a log file, which name its format and version.
-const fn magic(version: u8) -> [u8; 12] {
+const fn magic_bytes_for_version(version: u8) -> [u8; 12] {
     let mut magic = *b"raft log v0\n";
     magic[10] += version;
     magic
 }
 
-const MAGIC: [u8; 12] = magic(FORMAT);
+const MAGIC: [u8; 12] = magic_bytes_for_version(FORMAT);
 /// The size of the magic bytes and the salt at the start of a log file.
 const MAGIC_AND_SALT_BYTES: usize = MAGIC.len() + 8;
 /// The size of a frame's header: the salt, the length and the checksum.
@@ -93,7 +93,7 @@ pub(super) fn put_metadata(out: &mut Vec<u8>, salt: u64, label: &LogMetadata) {
     out.put_slice(&MAGIC);
     out.put_u64_le(salt);
     put_frame(out, salt, |out| {
-        put_bytes(out, label.owner.as_bytes());
+        put_length_prefixed_bytes(out, label.owner.as_bytes());
         let SnapshotFile { number, bytes, crc } = label.snapshot.unwrap_or(NO_SNAPSHOT);
         out.put_u64_le(number);
         out.put_u64_le(bytes);
@@ -109,11 +109,11 @@ const NO_SNAPSHOT: SnapshotFile = SnapshotFile { number: 0, bytes: 0, crc: 0 };
 pub(super) fn put_changes(out: &mut Vec<u8>, salt: u64, changes: &[Change]) {
     put_frame(out, salt, |out| {
         for Change { head, keep, append, snapshot: _ } in changes {
-            put_bytes(out, head);
+            put_length_prefixed_bytes(out, head);
             out.put_u64_le(keep.start);
             out.put_u64_le(keep.end);
             out.put_u32_le(append.len() as u32);
-            append.iter().for_each(|record| put_bytes(out, record));
+            append.iter().for_each(|record| put_length_prefixed_bytes(out, record));
         }
     });
 }
@@ -130,15 +130,15 @@ fn put_frame(out: &mut Vec<u8>, salt: u64, put_content: impl FnOnce(&mut Vec<u8>
     out[start + 12..start + 16].copy_from_slice(&crc.to_le_bytes());
 }
 
-fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
+fn put_length_prefixed_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     out.put_u32_le(u32::try_from(bytes.len()).expect("one record must be smaller than 4 GB"));
     out.put_slice(bytes);
 }
 
-/// Reads a whole log file.
-pub(super) fn read(file: &Bytes) -> Result<LogContents, LogCorruption> {
+/// Decodes the contents of a whole log file.
+pub(super) fn decode_log_file(file: &Bytes) -> Result<LogContents, LogCorruption> {
     let damage = |offset, what| LogCorruption { offset, what };
-    let is_known = (1..=FORMAT).any(|version| file.starts_with(&magic(version)));
+    let is_known = (1..=FORMAT).any(|version| file.starts_with(&magic_bytes_for_version(version)));
     if file.len() < MAGIC_AND_SALT_BYTES || !is_known {
         return Err(damage(0, "does not start like a Raft log"));
     }
@@ -146,14 +146,14 @@ pub(super) fn read(file: &Bytes) -> Result<LogContents, LogCorruption> {
     let label =
         read_frame_at(file, MAGIC_AND_SALT_BYTES, salt).ok_or(damage(MAGIC.len(), "is damaged"))?;
     let mut at = MAGIC_AND_SALT_BYTES + FRAME_HEADER_BYTES + label.len();
-    let label = get_metadata(label).map_err(|_| damage(MAGIC.len(), "is damaged"))?;
+    let label = decode_metadata(label).map_err(|_| damage(MAGIC.len(), "is damaged"))?;
     let (mut changes, mut has_head) = (Vec::new(), false);
     while let Some(mut content) = read_frame_at(file, at, salt) {
         let end = at + FRAME_HEADER_BYTES + content.len();
         has_head |= content.is_empty();
         while content.has_remaining() {
             changes.push(
-                get_change(&mut content)
+                decode_change(&mut content)
                     .map_err(|_| damage(at, "contains a change that cannot be decoded"))?,
             );
         }
@@ -185,8 +185,8 @@ fn has_later_frame(file: &Bytes, at: usize, salt: u64) -> bool {
     places.any(|(place, _)| read_frame_at(file, at + 1 + place, salt).is_some())
 }
 
-fn get_metadata(mut from: Bytes) -> Result<LogMetadata, TryGetError> {
-    let owner = String::from_utf8_lossy(&get_bytes(&mut from)?).into_owned();
+fn decode_metadata(mut from: Bytes) -> Result<LogMetadata, TryGetError> {
+    let owner = String::from_utf8_lossy(&get_length_prefixed_bytes(&mut from)?).into_owned();
     let snapshot = SnapshotFile {
         number: from.try_get_u64_le()?,
         bytes: from.try_get_u64_le()?,
@@ -195,15 +195,15 @@ fn get_metadata(mut from: Bytes) -> Result<LogMetadata, TryGetError> {
     Ok(LogMetadata { owner, snapshot: Some(snapshot).filter(|file| *file != NO_SNAPSHOT) })
 }
 
-fn get_change(from: &mut Bytes) -> Result<Change, TryGetError> {
-    let head = get_bytes(from)?;
+fn decode_change(from: &mut Bytes) -> Result<Change, TryGetError> {
+    let head = get_length_prefixed_bytes(from)?;
     let keep = from.try_get_u64_le()?..from.try_get_u64_le()?;
     let count = from.try_get_u32_le()?;
-    let append = (0..count).map(|_| get_bytes(from)).collect::<Result<_, _>>()?;
+    let append = (0..count).map(|_| get_length_prefixed_bytes(from)).collect::<Result<_, _>>()?;
     Ok(Change { head, keep, append, snapshot: None })
 }
 
-fn get_bytes(from: &mut Bytes) -> Result<Bytes, TryGetError> {
+fn get_length_prefixed_bytes(from: &mut Bytes) -> Result<Bytes, TryGetError> {
     let length = from.try_get_u32_le()? as usize;
     if from.len() < length {
         return Err(TryGetError { requested: length, available: from.len() });

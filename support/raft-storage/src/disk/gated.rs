@@ -12,7 +12,7 @@ use std::{
 use super::{
     Persister,
     files::{File, Folder, RealFolder},
-    open::{lock, open_in},
+    open::{lock_directory, restore_from_folder},
 };
 
 /// How long a test waits for something that should happen immediately.
@@ -20,13 +20,13 @@ pub const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Blocks file syncs until a test lets them pass.
 #[derive(Default)]
-pub struct Gate {
+pub struct SyncGate {
     /// The number of syncs that may still pass, and the number that are blocked.
     state: Mutex<(usize, usize)>,
     changed: Condvar,
 }
 
-impl Gate {
+impl SyncGate {
     /// Blocks the calling sync until the test lets it pass.
     fn wait_until_allowed(&self) {
         let mut state = self.state.lock().expect("the lock is not poisoned");
@@ -73,11 +73,11 @@ impl Gate {
 }
 
 /// Opens its gate when dropped, so that a failing test does not hang on the blocked writer thread.
-pub struct GateGuard(Arc<Gate>);
+pub struct GateGuard(Arc<SyncGate>);
 
 impl std::ops::Deref for GateGuard {
-    type Target = Arc<Gate>;
-    fn deref(&self) -> &Arc<Gate> {
+    type Target = Arc<SyncGate>;
+    fn deref(&self) -> &Arc<SyncGate> {
         &self.0
     }
 }
@@ -88,8 +88,8 @@ impl Drop for GateGuard {
     }
 }
 
-struct GatedFolder(RealFolder, Arc<Gate>);
-struct GatedFile(Box<dyn File>, Arc<Gate>);
+struct GatedFolder(RealFolder, Arc<SyncGate>);
+struct GatedFile(Box<dyn File>, Arc<SyncGate>);
 
 impl Folder for GatedFolder {
     fn file_names(&self) -> io::Result<Vec<String>> {
@@ -123,11 +123,12 @@ impl File for GatedFile {
 }
 
 /// Opens storage in an empty directory, behind a gate that is open at first.
-pub fn gated(folder: &Path) -> (Persister, GateGuard) {
-    let gate = Arc::new(Gate::default());
+pub fn open_gated_storage(folder: &Path) -> (Persister, GateGuard) {
+    let gate = Arc::new(SyncGate::default());
     gate.set_open(true);
     let disk = Box::new(GatedFolder(RealFolder::new(folder), gate.clone()));
-    let (mut disk, stored, writer) = open_in(disk, "server 0").expect("the directory is empty");
-    disk.start(writer, Some(lock(folder).expect("the directory is not in use")));
+    let (mut disk, stored, writer) =
+        restore_from_folder(disk, "server 0").expect("the directory is empty");
+    disk.start(writer, Some(lock_directory(folder).expect("the directory is not in use")));
     (Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None }, GateGuard(gate))
 }

@@ -79,7 +79,10 @@ pub(super) struct RecoveredData {
 }
 
 /// Reads the newest log, its snapshot and the note, without changing any file.
-pub(super) fn read(folder: &dyn Folder, owner: &str) -> Result<RecoveredData, Reason> {
+pub(super) fn read_data_directory(
+    folder: &dyn Folder,
+    owner: &str,
+) -> Result<RecoveredData, Reason> {
     let names = folder.file_names().map_err(|source| Reason::io("read the directory", source))?;
     let Some(number) = names.iter().filter_map(|name| parse_file_number(name, "log")).max() else {
         if let Some(name) = names
@@ -111,7 +114,8 @@ pub(super) fn read(folder: &dyn Folder, owner: &str) -> Result<RecoveredData, Re
             io::Error::new(io::ErrorKind::Unsupported, why),
         ));
     }
-    let LogContents { label, changes, torn, length } = frame::read(&bytes).map_err(damaged)?;
+    let LogContents { label, changes, torn, length } =
+        frame::decode_log_file(&bytes).map_err(damaged)?;
     if label.owner != owner {
         return Err(Reason::Foreign { owner: label.owner, expected: owner.to_owned() });
     }
@@ -159,7 +163,7 @@ fn read_snapshot(folder: &dyn Folder, file: SnapshotFile) -> Result<Bytes, Reaso
 impl Journal {
     /// Starts a new log with the state that was read. Appending to the old log would be unsafe,
     /// because it may end in an incomplete write, and what was read may never have been synced.
-    pub(super) fn resume(
+    pub(super) fn start_from_recovered_data(
         folder: Box<dyn Folder>,
         recovered: RecoveredData,
         state: &RaftState,
@@ -317,7 +321,7 @@ impl Journal {
     fn remove_old_files(&mut self) -> io::Result<()> {
         let snapshot = self.label.snapshot.map(|file| file.number);
         let sliced =
-            self.sliced.as_ref().map(|sliced| temporary_name(&snapshot_name(sliced.number())));
+            self.sliced.as_ref().map(|sliced| temporary_name(&snapshot_name(sliced.file_number())));
         for name in self.folder.file_names()? {
             let is_old = parse_file_number(&name, "log")
                 .is_some_and(|number| number != self.number)

@@ -87,9 +87,9 @@ impl Persister {
     pub fn open(folder: impl AsRef<Path>, owner: &str) -> Result<Persister, OpenError> {
         let path = folder.as_ref();
         let fail = |reason| OpenError { folder: path.to_owned(), reason };
-        let lock = lock(path).map_err(fail)?;
+        let lock = lock_directory(path).map_err(fail)?;
         let (mut disk, stored, writer) =
-            open_in(open_file_system_folder(path), owner).map_err(fail)?;
+            restore_from_folder(open_file_system_folder(path), owner).map_err(fail)?;
         disk.start(writer, Some(lock));
         Ok(Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None })
     }
@@ -110,13 +110,13 @@ fn open_file_system_folder(path: &Path) -> Box<dyn Folder> {
 }
 
 /// Restores the state from a directory, and returns it with a writer that has not been started.
-pub(super) fn open_in(
+pub(super) fn restore_from_folder(
     folder: Box<dyn Folder>,
     owner: &str,
 ) -> Result<(DiskWriterHandle, Arc<Mutex<StoredData>>, Writer), Reason> {
-    let mut recovered = journal::read(&*folder, owner)?;
+    let mut recovered = journal::read_data_directory(&*folder, owner)?;
     let stored = replay_changes(&mut recovered);
-    let journal = Journal::resume(folder, recovered, &stored.state)
+    let journal = Journal::start_from_recovered_data(folder, recovered, &stored.state)
         .map_err(|source| Reason::io("start a new log", source))?;
     let stored = Arc::new(Mutex::new(stored));
     let (disk, writer) = DiskWriterHandle::new(journal, stored.clone());
@@ -154,8 +154,9 @@ fn create_durably(folder: &Path) -> io::Result<()> {
     fs::File::open(parent)?.sync_all()
 }
 
-/// Locks the directory. The operating system releases the lock when the process exits or is killed.
-pub(super) fn lock(folder: &Path) -> Result<fs::File, Reason> {
+/// Creates the directory if necessary, and locks it. The operating system releases the lock when
+/// the process exits or is killed.
+pub(super) fn lock_directory(folder: &Path) -> Result<fs::File, Reason> {
     let io = |what: &str| {
         let what = what.to_owned();
         move |source| Reason::io(what, source)

@@ -16,7 +16,7 @@ use rand::{RngExt, SeedableRng, rngs::SmallRng};
 use super::{
     Persister,
     files::{File, Folder},
-    open::open_in,
+    open::restore_from_folder,
     writer::{Writer, report_snapshot},
 };
 
@@ -282,7 +282,7 @@ fn open_image(image: DiskImage, seed: u64) -> Persister {
     let simulated =
         Arc::new(SimulatedDisk(Mutex::new(SimulatedDiskState { image, pending: Vec::new(), rng })));
     let folder = SimulatedFolder { simulated: simulated.clone(), names, files };
-    let (mut disk, stored, writer) = open_in(Box::new(folder), OWNER)
+    let (mut disk, stored, writer) = restore_from_folder(Box::new(folder), OWNER)
         .unwrap_or_else(|reason| panic!("after a power failure: {reason}"));
     simulated.complete_pending_operations();
     disk.simulated = Some(simulated.clone());

@@ -20,7 +20,7 @@ const SLICE_BYTES_MAX: usize = 2 << 20;
 /// them.
 const SLICES_MIN: usize = 4;
 
-/// A snapshot that no log refers to yet.
+/// A snapshot that is written to its file one slice at a time. No log refers to it yet.
 pub(super) struct SlicedSnapshot {
     number: u64,
     bytes: Bytes,
@@ -36,7 +36,7 @@ impl SlicedSnapshot {
         SlicedSnapshot { number, bytes, file, written: 0, crc: crc32fast::Hasher::new() }
     }
 
-    pub(super) fn number(&self) -> u64 {
+    pub(super) fn file_number(&self) -> u64 {
         self.number
     }
 

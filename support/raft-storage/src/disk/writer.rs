@@ -18,7 +18,7 @@ type DurableSaveCountOrError = Result<u64, Arc<io::Error>>;
 /// The handle through which saves reach the writer. Dropping it waits for the last write.
 #[derive(Debug)]
 pub(crate) struct DiskWriterHandle {
-    queue: Arc<Queue>,
+    queue: Arc<WriteQueue>,
     progress: watch::Receiver<DurableSaveCountOrError>,
     thread: Option<JoinHandle<()>>,
     lock: Option<fs::File>,
@@ -27,8 +27,9 @@ pub(crate) struct DiskWriterHandle {
     pub(super) simulated: Option<Arc<super::simulated::SimulatedDisk>>,
 }
 
+/// The changes, snapshots and notes that wait for the writer, and the signals that wake it.
 #[derive(Debug, Default)]
-struct Queue {
+struct WriteQueue {
     waiting: Mutex<QueueState>,
     changed: Condvar,
     /// Like `changed`, but for the writer of a simulated disk, which is a task.
@@ -53,7 +54,7 @@ struct QueueState {
     sealed: bool,
 }
 
-impl Queue {
+impl WriteQueue {
     fn lock(&self) -> MutexGuard<'_, QueueState> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -105,7 +106,7 @@ impl DiskWriterHandle {
         journal: Journal,
         stored: Arc<Mutex<StoredData>>,
     ) -> (DiskWriterHandle, Writer) {
-        let queue = Arc::new(Queue::default());
+        let queue = Arc::new(WriteQueue::default());
         let (progress_to, progress) = watch::channel(Ok(0));
         let writer = Writer {
             journal,
@@ -181,8 +182,9 @@ impl DiskWriterHandle {
         waiting.saves - waiting.durable
     }
 
-    /// Like [`DiskWriterHandle::wait`], but asynchronous.
-    pub(crate) async fn flushed(&self) {
+    /// Waits asynchronously until all saves so far are durable. Never returns once the storage has
+    /// been closed.
+    pub(crate) async fn wait_until_flushed(&self) {
         let (saves, sealed) = {
             let waiting = self.queue.lock();
             (waiting.saves, waiting.sealed)
@@ -241,7 +243,7 @@ impl Persister {
 pub(super) struct Writer {
     journal: Journal,
     stored: Arc<Mutex<StoredData>>,
-    queue: Arc<Queue>,
+    queue: Arc<WriteQueue>,
     progress: watch::Sender<DurableSaveCountOrError>,
     /// The channel that reports the completion of the snapshot being written, if there is one.
     snapshot_done: Option<oneshot::Sender<Bytes>>,

@@ -85,10 +85,10 @@ impl<const SHARDED: bool> Store for SlowStore<SHARDED> {
 fn dispatcher<const SHARDED: bool>(
     store: SlowStore<SHARDED>,
 ) -> Arc<Dispatcher<SlowStore<SHARDED>>> {
-    dispatcher_with(store, false)
+    dispatcher_with_redirect_option(store, false)
 }
 
-fn dispatcher_with<const SHARDED: bool>(
+fn dispatcher_with_redirect_option<const SHARDED: bool>(
     store: SlowStore<SHARDED>,
     redirect: bool,
 ) -> Arc<Dispatcher<SlowStore<SHARDED>>> {
@@ -304,7 +304,7 @@ async fn later_commands_wait_while_a_write_checks_the_size_limit() {
     let store = SlowStore::<false> { times, term: Some(1), ..SlowStore::default() };
     let commands = ["SET a 12345", "SET k 12345", "SET k x"];
     let answers = pipeline_replies_from(
-        dispatcher_with(SlowStore { size_limit: Some(10), ..store.clone() }, false),
+        dispatcher_with_redirect_option(SlowStore { size_limit: Some(10), ..store.clone() }, false),
         &commands,
     )
     .await;
@@ -376,7 +376,9 @@ async fn a_client_is_redirected_to_the_leader_for_its_key() {
     };
     let ask = async |term| {
         let store = SlowStore { term, ..store.clone() };
-        pipeline_replies_from(dispatcher_with(store, true), &["SET k v"]).await.remove(0)
+        pipeline_replies_from(dispatcher_with_redirect_option(store, true), &["SET k v"])
+            .await
+            .remove(0)
     };
     assert_eq!(ask(None).await, "-MOVED 7629 10.0.0.7:2");
     assert!(ask(None).await.starts_with("-CLUSTERDOWN "));

@@ -23,7 +23,7 @@ impl CallRecorder {
 
     /// Awaits the clerk's operation and returns its result, which is empty for a Put or an Append.
     /// The call and the return are traced, and are added to the history if the client has a log.
-    pub async fn call(
+    pub async fn await_and_record(
         &mut self,
         sim: &Sim,
         op: Op,
@@ -38,7 +38,7 @@ impl CallRecorder {
         record_long_value_in_full(sim, key, &output);
         self.pace.count_returned_call(sim);
         if let Some((log, client)) = &self.log {
-            log.add(*client, call, op, [key, value, &output]);
+            log.record_kv_operation(*client, call, op, [key, value, &output]);
         }
         output
     }
@@ -49,6 +49,20 @@ impl CallRecorder {
 fn record_long_value_in_full(sim: &Sim, key: &str, value: &str) {
     if value.len() >= trace::RECORDED_VALUE_CHARACTERS_MAX {
         sim.record_payload(Payload::Value { key }, value.as_bytes());
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl CallRecorder {
+    pub async fn call(
+        &mut self,
+        sim: &Sim,
+        op: Op,
+        [key, value]: [&str; 2],
+        answer: impl Future<Output = String>,
+    ) -> String {
+        self.await_and_record(sim, op, [key, value], answer).await
     }
 }
 
@@ -63,7 +77,7 @@ mod tests {
         let run = tokio::spawn(async {
             let (sim, mut client) = (Sim::new_without_watchdog(1), CallRecorder::default());
             for _ in 0..10_000 {
-                client.call(&sim, Op::Get, ["k", ""], async { String::new() }).await;
+                client.await_and_record(&sim, Op::Get, ["k", ""], async { String::new() }).await;
             }
         });
         run.await

@@ -15,8 +15,9 @@ pub fn trace_kv_return(client: impl Display, op: Op, key: &str, output: &str) {
     tracing::trace!(target: "tests", topic = "CLIENT", %client, ?op, key, output, "return");
 }
 
-/// Records a call by a client of any state machine. `command` describes the whole operation.
-pub fn client_submits(client: impl Display, command: &str) {
+/// Records in the trace that a client has submitted a command, for any kind of state machine.
+/// `command` describes the whole operation.
+pub fn trace_command_call(client: impl Display, command: &str) {
     tracing::trace!(target: "tests", topic = "CLIENT", %client, op = command, key = "", value = "", "call");
 }
 

@@ -11,7 +11,7 @@ use protocol::FailureKind;
 use simulator::{Lock, Sim};
 use trace::view_page_path;
 
-use super::moments::Timestamps;
+use super::moments::TimestampSource;
 
 /// How many characters of an operation a failure message shows.
 const SHOWN_CHARACTERS_MAX: usize = 160;
@@ -23,7 +23,7 @@ type Operations<M> = Vec<Operation<<M as Model>::Input, <M as Model>::Output>>;
 /// This is not a Raft log. Clones share the same operations.
 pub struct OperationLog<M: Model = KvModel> {
     model: Arc<M>,
-    moments: Timestamps,
+    moments: TimestampSource,
     operations: Arc<Lock<Operations<M>>>,
     annotations: Arc<Lock<Vec<Annotation>>>,
 }
@@ -50,7 +50,7 @@ impl Default for OperationLog {
     fn default() -> Self {
         OperationLog {
             model: Arc::default(),
-            moments: Timestamps::default(),
+            moments: TimestampSource::default(),
             operations: Arc::default(),
             annotations: Arc::default(),
         }
@@ -60,7 +60,7 @@ impl Default for OperationLog {
 impl OperationLog {
     /// Records an operation that has just returned. `texts` holds the key, the value and the
     /// output.
-    pub fn add(&self, client: usize, call: u64, op: Op, texts: [&str; 3]) {
+    pub fn record_kv_operation(&self, client: usize, call: u64, op: Op, texts: [&str; 3]) {
         let [key, value, output] = texts.map(str::to_owned);
         self.record_completed_operation(client, call, Input { op, key, value }, output);
     }
@@ -277,6 +277,14 @@ impl<M: Model> OperationLog<M> {
     }
 }
 
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl OperationLog {
+    pub fn add(&self, client: usize, call: u64, op: Op, texts: [&str; 3]) {
+        self.record_kv_operation(client, call, op, texts);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -312,7 +320,7 @@ mod tests {
         let mut client = CallRecorder::new("client 0".to_owned());
         client.log = Some((log.clone(), 0));
         for (op, value) in [(Op::Put, "new"), (Op::Get, "")] {
-            client.call(&sim, op, ["k", value], async { String::new() }).await;
+            client.await_and_record(&sim, op, ["k", value], async { String::new() }).await;
         }
         let report = check(&*log.model, &log.operations.lock(), &Budget::default());
         assert_eq!(report.verdict, Verdict::Illegal);
@@ -330,7 +338,7 @@ mod tests {
             let call = log.next_timestamp();
             tokio::time::advance(std::time::Duration::from_millis(1)).await;
             let op = if value.is_empty() { Op::Get } else { Op::Put };
-            log.add(client, call, op, [key, value, output]);
+            log.record_kv_operation(client, call, op, [key, value, output]);
         }
         let operations = log.operations.lock().clone();
         let message = log.describe_illegal_operation(

@@ -21,7 +21,7 @@ mod section;
 
 pub use caller::CallRecorder;
 pub use difference::describe_first_difference;
-pub use events::{client_submits, trace_command_return, trace_kv_call, trace_kv_return};
+pub use events::{trace_command_call, trace_command_return, trace_kv_call, trace_kv_return};
 pub use history::{CHECK_OF_KEYS, OperationLog};
 pub use pace::CallsPerInstantCounter;
 pub use preempted::PreemptedLeader;
@@ -32,6 +32,6 @@ pub use section::SectionStartCounters;
 pub use self::{
     CallRecorder as Caller, CallsPerInstantCounter as Pace, OperationLog as Log,
     SectionStartCounters as Baseline, describe_first_difference as difference,
-    trace_command_return as client_is_answered, trace_kv_call as client_calls,
-    trace_kv_return as client_returns,
+    trace_command_call as client_submits, trace_command_return as client_is_answered,
+    trace_kv_call as client_calls, trace_kv_return as client_returns,
 };

@@ -11,9 +11,9 @@ use tokio::time::Instant;
 /// operations that share an instant count as concurrent. A stale read that starts at the instant a
 /// write ends would be accepted. Clones share one counter.
 #[derive(Clone, Default)]
-pub(super) struct Timestamps(Arc<Lock<Vec<Instant>>>);
+pub(super) struct TimestampSource(Arc<Lock<Vec<Instant>>>);
 
-impl Timestamps {
+impl TimestampSource {
     /// Returns the next timestamp: 1, 2, 3, …
     pub(super) fn next(&self) -> u64 {
         let mut taken = self.0.lock();

@@ -76,7 +76,7 @@ impl PendingCalls {
         for (client, since, Call { op, key, value }) in
             self.calls.lock().drain(..).filter(|(_, _, call)| call.op != Op::Get)
         {
-            self.log.add(client, since, op, [&key, &value, ""]);
+            self.log.record_kv_operation(client, since, op, [&key, &value, ""]);
         }
     }
 }
@@ -122,8 +122,10 @@ mod tests {
         open.record_call_start(1, &call("append x b"));
         let since = log.next_timestamp();
         open.record_call_return(1);
-        log.add(1, since, Op::Append, ["x", "b", ""]);
-        let read = |value: &str| log.add(2, log.next_timestamp(), Op::Get, ["x", "", value]);
+        log.record_kv_operation(1, since, Op::Append, ["x", "b", ""]);
+        let read = |value: &str| {
+            log.record_kv_operation(2, log.next_timestamp(), Op::Get, ["x", "", value]);
+        };
         read("b");
         read("a");
         open.record_call_start(3, &call("get x"));

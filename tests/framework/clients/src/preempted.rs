@@ -159,7 +159,7 @@ fn preempting_service(
                 ));
                 sleep(pause).await;
             };
-            let preempted = preemption.run(nth, handler, meanwhile).await;
+            let preempted = preemption.run_with_preemption(nth, handler, meanwhile).await;
             ended.send(preempted.meanwhile.is_some()).ok();
             preempted.output
         })

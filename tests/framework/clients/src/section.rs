@@ -60,7 +60,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn section_statistics_exclude_earlier_activity() {
         let sim = Sim::new_without_watchdog(1);
-        let net = sim.network();
+        let net = sim.create_network();
         let end = net.make_end("end");
         let ask = async || end.forward("Any.thing", Vec::new()).await;
         ask().await;

@@ -40,7 +40,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.mark_fault_point(moment);
     }
 
-    /// Returns a weak handle to this group, for tasks that must not keep it alive.
+    /// Returns a function that acts as a weak handle to this group, for tasks that must not keep it
+    /// alive. The function returns `None` once the group has been dropped.
     pub(super) fn weak_handle(&self) -> impl Fn() -> Option<Cluster<R>> + Send + use<R> {
         let (slots, net) = (Arc::downgrade(&self.slots), self.net.clone());
         let (prefix, sim, referee) = (self.prefix.clone(), self.sim.clone(), self.referee.clone());

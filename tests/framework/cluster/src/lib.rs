@@ -92,7 +92,7 @@ struct RunningServer<R> {
 impl<R: Clone + Send + 'static> Cluster<R> {
     /// Creates a group of `servers` servers on a new network. None of them is started yet.
     pub fn new(sim: &Sim, servers: usize) -> Self {
-        Self::on_network(sim, sim.network(), servers)
+        Self::on_network(sim, sim.create_network(), servers)
     }
 
     /// Creates a group of `servers` servers on this network. None of them is started yet.
@@ -241,13 +241,15 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             if let Some(payloads) = &self.payloads {
                 payloads.set_storage(i, persister.clone());
             }
-            self.sim.checks().storage(&self.name(i), move || storage::save_counts(&persister));
+            self.sim
+                .checks()
+                .register_server_storage(&self.name(i), move || storage::save_counts(&persister));
         }
     }
 
-    /// Returns the persister for the next incarnation of server `i`. It is a copy of the previous
-    /// one, or empty.
-    pub fn next_persister(&self, i: usize) -> Persister {
+    /// Prepares and returns the persister for the next incarnation of server `i`. It is a copy of
+    /// the previous persister, which it replaces, or empty.
+    pub fn prepare_persister_for_start(&self, i: usize) -> Persister {
         self.slots.lock().list[i].persister.get_or_insert_with(storage::empty_persister);
         self.replace_persister_with_copy(i);
         if self.sim.has_only_chosen_faults() {
@@ -283,7 +285,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     }
 
     /// Installs a new instance as server `i` and adds it to the network. This does not connect it.
-    pub fn install(&self, i: usize, replica: R, mut controls: ServerControls) {
+    pub fn install_server(&self, i: usize, replica: R, mut controls: ServerControls) {
         tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), "start");
         let look = std::mem::replace(&mut controls.look, Box::new(|| None));
         self.referee.observe_start(i, look);
@@ -495,5 +497,13 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     pub fn status(&self) -> Vec<String> {
         self.server_status_lines()
+    }
+
+    pub fn next_persister(&self, i: usize) -> Persister {
+        self.prepare_persister_for_start(i)
+    }
+
+    pub fn install(&self, i: usize, replica: R, controls: ServerControls) {
+        self.install_server(i, replica, controls);
     }
 }

@@ -140,28 +140,34 @@ struct PayloadRecordingListener {
 }
 
 impl Listener for PayloadRecordingListener {
+    /// Called when a request is sent. Records the log entries in it.
     fn asks(&self, call: u64, request: &dyn Contents) {
         self.inner.asks(call, request);
-        if let Some(request) = SentLogEntries::read(request) {
+        if let Some(request) = SentLogEntries::from_request(request) {
             self.payloads.record_entries(self.from, request);
         }
     }
 
+    /// Called when a request reaches its handler. Records the receiver's snapshot if it has
+    /// changed.
     fn arrives(&self, call: u64) {
         self.inner.arrives(call);
         self.payloads.record_snapshot_if_changed(self.to);
     }
 
+    /// Called when the handler returns. Records the receiver's snapshot if it has changed.
     fn answers(&self, call: u64, reply: &dyn Contents, is_heard: bool) {
         self.inner.answers(call, reply, is_heard);
         self.payloads.record_snapshot_if_changed(self.to);
     }
 
+    /// Called when the reply reaches the caller. Records the caller's snapshot if it has changed.
     fn returns(&self, call: u64) {
         self.inner.returns(call);
         self.payloads.record_snapshot_if_changed(self.from);
     }
 
+    /// Called when the network discards a reply.
     fn discards(&self, call: u64) {
         self.inner.discards(call);
     }

@@ -26,7 +26,7 @@ use super::{Cluster, ServerControls};
 /// A group of fake servers, each of which is represented only by its persister.
 type Group = Cluster<Persister>;
 
-const MS: Duration = Duration::from_millis(1);
+const MILLISECOND: Duration = Duration::from_millis(1);
 
 /// Starts server `i` without connecting it, and returns its RPC endpoints to all servers.
 fn start(group: &Group, i: usize) -> Vec<End> {
@@ -36,7 +36,7 @@ fn start(group: &Group, i: usize) -> Vec<End> {
 /// Like `start`, but the server reports `state` as its term and role. When the server is killed, it
 /// saves "last words".
 fn start_with_state(group: &Group, i: usize, state: watch::Receiver<(Term, bool)>) -> Vec<End> {
-    let (storage, ends) = (group.next_persister(i), group.create_server_endpoints(i));
+    let (storage, ends) = (group.prepare_persister_for_start(i), group.create_server_endpoints(i));
     let last = storage.clone();
     let controls = ServerControls {
         kill: Box::new(move || last.save_raft_state(b"last words")),
@@ -47,7 +47,7 @@ fn start_with_state(group: &Group, i: usize, state: watch::Receiver<(Term, bool)
         state: Box::new(|| (0, false)),
         changes: Some(state),
     };
-    group.install(i, storage, controls);
+    group.install_server(i, storage, controls);
     ends
 }
 
@@ -150,7 +150,7 @@ async fn a_planned_crash_happens_right_after_the_chosen_save() {
     first.save_raft_state(b"2");
     assert!(!group.is_alive(0));
     first.save_raft_state(b"3");
-    sleep(MS).await;
+    sleep(MILLISECOND).await;
     assert_eq!(first.read_raft_state(), b"last words");
     start(&group, 0);
     let second = group.replica(0).expect("it is alive");
@@ -202,14 +202,14 @@ async fn each_scheduled_action_affects_its_server_or_link() {
         "2 to 1 at 30 ms: cut for 150 ms\n1 to 0 at 30 ms: cut\n1 to 0 at 200 ms: reconnect\n";
     let sim = Sim::new_with_schedule(&format!("{servers}{links}thing 2 from 2 to 1: lost\n"));
     let (group, ends) = start_restartable_group(&sim, 3);
-    sleep(15 * MS).await;
+    sleep(15 * MILLISECOND).await;
     assert_eq!(alive_and_connected_flags(&group), [(false, false), (true, false), (true, true)]);
-    sleep(10 * MS).await;
+    sleep(10 * MILLISECOND).await;
     assert_eq!(alive_and_connected_flags(&group), [(true, true); 3]);
-    sleep(10 * MS).await;
+    sleep(10 * MILLISECOND).await;
     assert_eq!(servers_that_answer(&ends[2]).await, [0, 2]);
     assert_eq!(servers_that_answer(&ends[1]).await, [1, 2]);
-    sleep(100 * MS).await;
+    sleep(100 * MILLISECOND).await;
     assert_eq!(servers_that_answer(&ends[1]).await, [0, 1, 2]);
     assert_eq!(servers_that_answer(&ends[2]).await, [0, 2], "the message is lost");
     assert_eq!(servers_that_answer(&ends[2]).await, [0, 1, 2]);
@@ -220,14 +220,14 @@ async fn each_scheduled_action_affects_its_server_or_link() {
 #[tokio::test(start_paused = true)]
 async fn a_scheduled_fault_affects_only_the_named_group() {
     let sim = Sim::new_with_schedule("b0 at 10 ms: cut\n");
-    let net = sim.network();
+    let net = sim.create_network();
     let groups = ["a", "b"].map(|prefix| {
         let group = Group::with_name_prefix(&sim, net.clone(), prefix, 1);
         start(&group, 0);
         group.connect(0);
         group
     });
-    sleep(20 * MS).await;
+    sleep(20 * MILLISECOND).await;
     assert_eq!(groups.map(|group| group.is_connected(0)), [true, false]);
 }
 
@@ -255,14 +255,14 @@ async fn a_schedule_injects_faults_at_saves() {
         alive_and_connected_flags(&group),
         [(true, true), (true, true), (true, true), (true, false)]
     );
-    sleep(5 * MS).await;
+    sleep(5 * MILLISECOND).await;
     assert_eq!(
         alive_and_connected_flags(&group),
         [(true, true), (true, false), (true, true), (true, false)]
     );
     group.replica(0).expect("it is alive").save_raft_state(b"2");
     assert!(!group.is_alive(0));
-    sleep(30 * MS).await;
+    sleep(30 * MILLISECOND).await;
     assert_eq!(
         alive_and_connected_flags(&group),
         [(true, true), (true, true), (true, true), (true, false)]
@@ -281,7 +281,7 @@ async fn a_server_recovers_once_from_a_temporary_fault() {
             "{for_a_while}2 to 0 at 20 ms: cut for 100 ms\n2 at 40 ms: cut\n"
         ));
         let (group, ends) = start_restartable_group(&sim, 3);
-        sleep(50 * MS).await;
+        sleep(50 * MILLISECOND).await;
         assert_eq!(
             alive_and_connected_flags(&group),
             [(true, false), (false, false), (true, false)]
@@ -292,7 +292,7 @@ async fn a_server_recovers_once_from_a_temporary_fault() {
                 start(&group, i);
             }
         }
-        sleep(100 * MS).await;
+        sleep(100 * MILLISECOND).await;
         let recovered = (true, !is_restarted);
         assert_eq!(
             alive_and_connected_flags(&group),
@@ -358,14 +358,14 @@ async fn only_running_servers_count_as_leaders() {
             start_with_state(&group, i, state);
             says
         });
-        sleep(MS).await;
+        sleep(MILLISECOND).await;
         if has_crashed {
             group.replica(0).expect("it is alive").save_raft_state(b"it has taken part");
             group.crash(0);
         }
         for says in &says {
             says.send((3, true)).ok();
-            sleep(MS).await;
+            sleep(MILLISECOND).await;
         }
         let broken = sim.take_violated_invariant().map(|rule| rule.contains("Election Safety"));
         assert_eq!(broken, (!has_crashed).then_some(true), "crashed: {has_crashed}");
@@ -395,18 +395,18 @@ async fn a_server_without_watch_state_is_polled() {
     let mut known = group.spawn_state_poller(&controls);
     for now in [(1, false), (1, true)] {
         *state.lock().expect("nobody panics") = now;
-        let changed = timeout(3000 * MS, known.changed()).await;
+        let changed = timeout(3000 * MILLISECOND, known.changed()).await;
         changed.expect("it has been asked").expect("it is alive");
         assert_eq!(*known.borrow_and_update(), now);
     }
     questions.store(0, Ordering::Relaxed);
-    sleep(11_000 * MS).await;
+    sleep(11_000 * MILLISECOND).await;
     assert_eq!(questions.swap(0, Ordering::Relaxed), 5);
     let end = group.net.make_end("end");
     let send = async || loop {
         drop(end.forward("Any.thing", Vec::new()));
-        sleep(10 * MS).await;
+        sleep(10 * MILLISECOND).await;
     };
-    timeout(2000 * MS, send()).await.expect_err("it sends for ever");
+    timeout(2000 * MILLISECOND, send()).await.expect_err("it sends for ever");
     assert!(questions.load(Ordering::Relaxed) >= 5);
 }

@@ -47,7 +47,7 @@ impl RefereeHandle {
         // reflects only how busy the machine is.
         if sim.clock() == Clock::Virtual {
             let asked = pure.clone();
-            sim.checks().explain_by(move |now| {
+            sim.checks().add_failure_explainer(move |now| {
                 Some(asked.try_lock()?.likely_cause_of_failure(now)?.to_string())
             });
         }
@@ -171,6 +171,7 @@ struct LinkListener {
 }
 
 impl Listener for LinkListener {
+    /// Called when a request is sent.
     fn asks(&self, call: u64, request: &dyn Contents) {
         let LinkListener { from, to, incarnation, .. } = *self;
         self.referee.trace_current_status(from);
@@ -178,16 +179,19 @@ impl Listener for LinkListener {
         self.referee.trace_role_from_messages(from);
     }
 
+    /// Called when a request reaches its handler.
     fn arrives(&self, call: u64) {
         self.referee.check_observation(Observation::Arrives { call, to: self.to });
     }
 
+    /// Called when the handler returns its reply.
     fn answers(&self, call: u64, reply: &dyn Contents, _: bool) {
         self.referee.trace_current_status(self.to);
         self.referee.check_observation(Observation::Answers { call, reply });
         self.referee.trace_role_from_messages(self.to);
     }
 
+    /// Called when the network discards a reply.
     fn discards(&self, _: u64) {
         let is_down = self.referee.pure.lock().server_activity(self.to) == ServerActivity::Down;
         if !is_down {
@@ -195,6 +199,7 @@ impl Listener for LinkListener {
         }
     }
 
+    /// Called when the reply reaches the caller.
     fn returns(&self, call: u64) {
         self.referee.check_observation(Observation::Returns { call });
         self.referee.trace_role_from_messages(self.from);

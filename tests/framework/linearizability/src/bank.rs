@@ -103,6 +103,8 @@ impl Model for BankModel {
         self.opening.is_some() && *input == BankInput::Read
     }
 
+    /// Assigns the same class to operations with equal inputs and outputs, because they are
+    /// interchangeable.
     fn alike(&self, part: &Part<'_, Self>) -> Option<Vec<u32>> {
         Some(part.classes(|input, output| (input, output)))
     }

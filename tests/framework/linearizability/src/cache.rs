@@ -69,7 +69,7 @@ impl<S: Eq + Hash> Cache<S> {
         cache
     }
 
-    /// Returns the number of configurations, excluding the root.
+    /// Returns the number of explored configurations, excluding the root.
     pub fn explored(&self) -> u64 {
         self.configs.len() as u64 - 1
     }

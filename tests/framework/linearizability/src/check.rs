@@ -45,7 +45,7 @@ pub fn check<M: Model>(
             }
             if is_illegal || limit.is_some() {
                 indices.sort_unstable_by_key(|&index| (history[index as usize].call, index));
-                return PartCheck::Decided(PartReport::undecided(key, &indices));
+                return PartCheck::Decided(PartReport::new_undecided(key, &indices));
             }
             let part_check = start_check(model, Part::new(history, key, indices));
             is_illegal = part_check.verdict() == Some(Verdict::Illegal);
@@ -103,7 +103,7 @@ impl<M: Model> PartCheck<'_, M> {
         }
     }
 
-    fn memory(&self) -> usize {
+    fn memory_bytes(&self) -> usize {
         match self {
             Self::Decided(_) => 0,
             Self::Searched(search) => search.memory(),
@@ -152,7 +152,7 @@ fn start_check<'a, M: Model>(model: &'a M, part: Part<'a, M>) -> PartCheck<'a, M
                 verdict: Verdict::Ok,
                 best,
                 linearizations,
-                ..PartReport::undecided(part.key, &part.indices)
+                ..PartReport::new_undecided(part.key, &part.indices)
             })
         }
         InferenceVerdict::Illegal { bad, order } => {
@@ -165,7 +165,7 @@ fn start_check<'a, M: Model>(model: &'a M, part: Part<'a, M>) -> PartCheck<'a, M
                 best,
                 linearizations,
                 first_bad,
-                ..PartReport::undecided(part.key, &part.indices)
+                ..PartReport::new_undecided(part.key, &part.indices)
             })
         }
     }
@@ -179,7 +179,7 @@ fn search_round_robin<M: Model>(
     begin: Instant,
 ) -> (u64, Option<Limit>) {
     let mut explored = 0;
-    let mut memory: usize = part_checks.iter().map(PartCheck::memory).sum();
+    let mut memory: usize = part_checks.iter().map(PartCheck::memory_bytes).sum();
     while part_checks.iter().any(|part_check| part_check.verdict().is_none()) {
         for part_check in part_checks.iter_mut() {
             let PartCheck::Searched(search) = part_check else { continue };

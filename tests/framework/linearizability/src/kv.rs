@@ -60,14 +60,18 @@ impl Model for KvModel {
         input.op == Op::Get
     }
 
+    /// Returns whether the operation overwrites the value, which only a Put does.
     fn forgets(&self, input: &Input, _: &Output) -> bool {
         input.op == Op::Put
     }
 
+    /// Returns whether Appends alone could turn `state` into the value that this Get returned.
     fn can_become(&self, state: &Value, _: &Input, read: &Output) -> bool {
         state.begins(read)
     }
 
+    /// Assigns a class number to each operation. Operations are interchangeable, and share a class,
+    /// if they are of the same kind and read or write the same text.
     fn alike(&self, part: &Part<'_, Self>) -> Option<Vec<u32>> {
         Some(part.classes(|input, output| match input.op {
             Op::Get => (input.op, output.as_str()),
@@ -80,6 +84,7 @@ impl Model for KvModel {
         Some(infer_order_from_reads(part))
     }
 
+    /// The name that `infer` had in earlier releases, kept for compatibility.
     fn tell(&self, part: &Part<'_, Self>) -> Option<Inferred> {
         self.infer(part)
     }

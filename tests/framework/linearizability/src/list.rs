@@ -47,12 +47,15 @@ impl Ring {
         self.next[number as usize]
     }
 
+    /// Removes `number` from the list. It keeps its own links, so that `relink` can put it back.
     fn unlink(&mut self, number: u32) {
         let (previous, next) = (self.previous[number as usize], self.next[number as usize]);
         self.next[previous as usize] = next;
         self.previous[next as usize] = previous;
     }
 
+    /// Puts back a number that `unlink` removed. Numbers must be put back in the reverse order of
+    /// their removal.
     fn relink(&mut self, number: u32) {
         let (previous, next) = (self.previous[number as usize], self.next[number as usize]);
         self.next[previous as usize] = number;

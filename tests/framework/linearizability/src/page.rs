@@ -22,8 +22,8 @@ use super::history::Operation;
 use super::model::Model;
 use super::report::Report;
 
-const TEMPLATE: &str = include_str!("page.html");
-const STYLE: &str = include_str!("page.css");
+const HTML_TEMPLATE: &str = include_str!("page.html");
+const STYLE_SHEET: &str = include_str!("page.css");
 const SCRIPT: &str = concat!(include_str!("page.js"), include_str!("page_controls.js"));
 
 /// Writes the page, replacing any existing file. It has a lane per client and one for the
@@ -48,10 +48,10 @@ pub fn write_html<M: Model>(
 /// inserted, so that a placeholder inside a history is not replaced too.
 fn fill_page_template(json: &str) -> String {
     let (head, rest) =
-        TEMPLATE.split_once("/*STYLE*/").expect("the template has a place for the style");
+        HTML_TEMPLATE.split_once("/*STYLE*/").expect("the template has a place for the style");
     let (middle, rest) =
         rest.split_once("/*DATA*/").expect("the template has a place for the data");
     let (last, tail) =
         rest.split_once("/*SCRIPT*/").expect("the template has a place for the script");
-    [head, STYLE, middle, json, last, SCRIPT, tail].concat()
+    [head, STYLE_SHEET, middle, json, last, SCRIPT, tail].concat()
 }

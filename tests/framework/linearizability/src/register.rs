@@ -70,10 +70,13 @@ impl Model for RegisterModel {
         }
     }
 
+    /// Returns whether the operation always overwrites the register, which only a write does.
     fn forgets(&self, input: &RegisterInput, _: &RegisterOutput) -> bool {
         matches!(input, RegisterInput::Write(_))
     }
 
+    /// Assigns a class number to each operation. Operations are interchangeable, and share a class,
+    /// if they have the same request and, except for writes, the same answer.
     fn alike(&self, part: &Part<'_, Self>) -> Option<Vec<u32>> {
         Some(part.classes(|&input, &output| match input {
             // The answer to a write carries no information.

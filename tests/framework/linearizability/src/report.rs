@@ -131,7 +131,7 @@ pub struct PartReport {
 
 impl PartReport {
     /// Creates the report for an undecided part from its key and its operations in call order.
-    pub(super) fn undecided(key: Option<&str>, operations: &[u32]) -> Self {
+    pub(super) fn new_undecided(key: Option<&str>, operations: &[u32]) -> Self {
         Self {
             key: key.map(str::to_owned),
             operations: operations.iter().map(|&index| index as usize).collect(),

@@ -227,6 +227,8 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
+    /// Returns whether the operation is legal and changes nothing, both in the current state and in
+    /// every state that can follow it.
     fn is_obsolete(&self, operation: u32) -> bool {
         let Operation { input, output, .. } = self.part.operations[operation as usize];
         self.model.is_obsolete(self.cache.state(self.current_config()), input, output)
@@ -294,7 +296,7 @@ impl<'a, M: Model> Search<'a, M> {
     /// illegal there or a pruning rule excludes it.
     fn state_after_placing(&self, operation: u32) -> Option<M::State> {
         let before = self.alike.required_predecessor(operation);
-        if before != NEVER && !self.is_placed(before) {
+        if before != NEVER && !self.is_in_current_order(before) {
             return None;
         }
         let traits = self.list.traits(operation);
@@ -332,7 +334,8 @@ impl<'a, M: Model> Search<'a, M> {
         has_future
     }
 
-    fn is_placed(&self, operation: u32) -> bool {
+    /// Returns whether the operation is already in the order that is being built.
+    fn is_in_current_order(&self, operation: u32) -> bool {
         let is_pending = self.list.traits(operation).is_pending;
         let set = if is_pending { &self.placed_pending } else { &self.placed };
         set.contains(operation as usize)
@@ -429,7 +432,7 @@ impl<'a, M: Model> Search<'a, M> {
             best,
             linearizations,
             first_bad,
-            ..PartReport::undecided(self.part.key, &self.part.indices)
+            ..PartReport::new_undecided(self.part.key, &self.part.indices)
         }
     }
 

@@ -72,12 +72,12 @@ pub struct TestCase {
 impl TestCase {
     /// Returns the clock that the test runs on. This is `asked`, unless the test always needs the
     /// real clock.
-    pub fn clock(&self, asked: Clock) -> Clock {
+    pub fn effective_clock(&self, asked: Clock) -> Clock {
         if self.real_clock { Clock::Real } else { asked }
     }
 
     /// Returns the Go package that the official output prints, e.g. `6.824/raft`.
-    pub fn package(&self) -> &'static str {
+    pub fn go_package(&self) -> &'static str {
         course::go_package_of_part(self.part)
     }
 

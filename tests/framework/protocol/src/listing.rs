@@ -131,7 +131,7 @@ mod tests {
         assert_eq!(case.function_name(), "x");
         let virtual_case = TestCase { real_clock: false, ..case };
         assert_eq!(
-            [case, virtual_case].map(|case| case.clock(Clock::Virtual)),
+            [case, virtual_case].map(|case| case.effective_clock(Clock::Virtual)),
             [Clock::Real, Clock::Virtual]
         );
     }

@@ -36,7 +36,7 @@ pub(crate) fn check_reply_term(
                     "server {name} keeps answering in term {term} to server {leader}, although server {leader} is the leader of the higher term {asked}"
                 )
             };
-            group.suspicions.note(call.to, at, Rule::AdoptTerm, why);
+            group.suspicions.record(call.to, at, Rule::AdoptTerm, why);
         }
     } else if term < known {
         let when = when.as_secs_f64();
@@ -45,7 +45,7 @@ pub(crate) fn check_reply_term(
                 "server {name} answers server {leader} in term {term}, but was already in term {known} at {when:.3} s"
             )
         };
-        group.suspicions.note(call.to, at, Rule::AnswerTerm, why);
+        group.suspicions.record(call.to, at, Rule::AnswerTerm, why);
     } else if term > asked {
         group.obeyed.increment(Rule::AnswerTerm);
     } else {
@@ -89,7 +89,7 @@ pub(crate) fn record_leader_request(group: &mut Group, leader: usize, term: u64,
                 "server {name} still leads term {term}, although it received a reply with term {higher} at {when:.3} s"
             )
         };
-        group.suspicions.note(leader, at, Rule::StepDown, why);
+        group.suspicions.record(leader, at, Rule::StepDown, why);
     }
 }
 
@@ -186,6 +186,6 @@ pub(crate) fn find_unapplied_entries(group: &mut Group, at: Duration) {
                 "messages show that server {name} has committed entry {committed}, but its service has received entries only up to index {applied}, and no further entry for at least a second"
             )
         };
-        group.suspicions.note(number, at, Rule::Apply, why);
+        group.suspicions.record(number, at, Rule::Apply, why);
     }
 }

@@ -210,7 +210,7 @@ fn check_missing_previous_entry(
         // Accepting a heartbeat may only mean that the follower recognizes the leader.
         let why =
             format!("server {follower} accepts a heartbeat that follows {prev}, but {instead}");
-        group.suspicions.note(call.to, at, Rule::EntryBefore, || why);
+        group.suspicions.record(call.to, at, Rule::EntryBefore, || why);
         return None;
     }
     let why = format!("server {follower} accepts entries that follow {prev}, but {instead}");

@@ -72,7 +72,7 @@ pub(crate) fn check_sent_snapshot(
             "server {name} sends a snapshot up to {last}, but in its log that entry has term {known}. An entry must keep its term when it is in a snapshot"
         )
     };
-    group.suspicions.note(leader, at, Rule::EntryBefore, why);
+    group.suspicions.record(leader, at, Rule::EntryBefore, why);
 }
 
 /// Checks whether a candidate whose log ends with `last` has kept entries that conflict with a
@@ -94,7 +94,7 @@ pub(crate) fn check_conflict_discarded(
             "server {name} has received a snapshot up to {snapshot}, but its log still ends with {last}. A server must discard a log that conflicts with a snapshot"
         )
     };
-    group.suspicions.note(candidate, at, Rule::DiscardLog, why);
+    group.suspicions.record(candidate, at, Rule::DiscardLog, why);
 }
 
 /// Checks a snapshot up to `index` that a server has delivered to its service. Indexes start at 1.

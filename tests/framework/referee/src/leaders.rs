@@ -115,7 +115,7 @@ fn note_resent_rejected_entries(group: &mut Group, call: &Call, prev: LogPositio
                 describe_entry(prev)
             )
         };
-        group.suspicions.note(call.from, at, Rule::BackUp, why);
+        group.suspicions.record(call.from, at, Rule::BackUp, why);
     }
 }
 
@@ -138,7 +138,7 @@ fn record_backtracking_step(group: &mut Group, call: &Call, prev: LogPosition, a
                  is allowed, but too slow for long logs"
             )
         };
-        group.suspicions.note(call.from, at, Rule::BackUp, why);
+        group.suspicions.record(call.from, at, Rule::BackUp, why);
     }
 }
 
@@ -161,7 +161,7 @@ pub(crate) fn note_resent_snapshot(
                 "server {leader} sends its snapshot up to {last} to server {follower} again, although server {follower} acknowledged the snapshot at {when:.3} s"
             )
         };
-        group.suspicions.note(call.from, at, Rule::BackUp, why);
+        group.suspicions.record(call.from, at, Rule::BackUp, why);
     }
 }
 

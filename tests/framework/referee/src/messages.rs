@@ -59,12 +59,13 @@ pub(crate) struct Reply {
 /// Reads a request. Returns `None` if it resembles none in the paper.
 pub(crate) fn read_request(contents: &dyn Contents, names: &mut FieldNameCache) -> Option<Request> {
     let read = MessageReader::read_message(contents, names);
-    let term = read.number(Field::Term).filter(|_| !read.is_reply())?;
-    let place =
-        |index, term| Some(LogPosition { index: read.index(index)?, term: read.number(term)? });
+    let term = read.unsigned_field(Field::Term).filter(|_| !read.is_reply())?;
+    let place = |index, term| {
+        Some(LogPosition { index: read.log_index_field(index)?, term: read.unsigned_field(term)? })
+    };
     let last = place(Field::LastLogIndex, Field::LastLogTerm);
     let prev = place(Field::PrevLogIndex, Field::PrevLogTerm);
-    let included = read.index(Field::LastIncludedIndex);
+    let included = read.log_index_field(Field::LastIncludedIndex);
     let is_called = |name: &str| read.method.to_ascii_lowercase().replace('_', "").contains(name);
     if included.is_some() || is_called("snapshot") {
         return Some(Request::Install {
@@ -73,7 +74,7 @@ pub(crate) fn read_request(contents: &dyn Contents, names: &mut FieldNameCache) 
         });
     }
     if prev.is_some() || is_called("append") || is_called("heartbeat") {
-        let commit = read.index(Field::LeaderCommit);
+        let commit = read.log_index_field(Field::LeaderCommit);
         let count = read.count.map(|count| count + read.left_out);
         let entries = read.entries.filter(|_| read.left_out == 0);
         return Some(Request::Append { term, prev, entries, count, commit });
@@ -137,9 +138,9 @@ pub(crate) fn unrecognized_parts(
 pub(crate) fn read_reply(contents: &dyn Contents, names: &mut FieldNameCache) -> Reply {
     let read = MessageReader::read_message(contents, names);
     Reply {
-        term: read.number(Field::Term),
-        vote: read.flag(Field::VoteGranted),
-        success: read.flag(Field::Success),
+        term: read.unsigned_field(Field::Term),
+        vote: read.bool_field(Field::VoteGranted),
+        success: read.bool_field(Field::Success),
         is_free_of_conflict: matches!(
             read.values[Field::Conflict as usize],
             Some((_, FieldValue::Nothing))
@@ -231,7 +232,8 @@ impl<'n> MessageReader<'n> {
                 .and_then(|start| self.method.get(start..))
                 .is_some_and(|end| end.eq_ignore_ascii_case(ending))
         };
-        let has_verdict = self.flag(Field::VoteGranted).or(self.flag(Field::Success)).is_some();
+        let has_verdict =
+            self.bool_field(Field::VoteGranted).or(self.bool_field(Field::Success)).is_some();
         has_verdict || ["reply", "response", "resp", "result", "ack"].iter().any(ends_with)
     }
 
@@ -240,21 +242,24 @@ impl<'n> MessageReader<'n> {
         self.values[field as usize].map(|(_, value)| value)
     }
 
-    fn number(&self, field: Field) -> Option<u64> {
+    /// Returns the value of `field` if it is a number that is not negative, such as a term.
+    fn unsigned_field(&self, field: Field) -> Option<u64> {
         match self.field_value(field)? {
             FieldValue::Number(number) => number.try_into().ok(),
             _ => None,
         }
     }
 
-    fn index(&self, field: Field) -> Option<i64> {
+    /// Returns the value of `field` as a log index, which may be negative.
+    fn log_index_field(&self, field: Field) -> Option<i64> {
         match self.field_value(field)? {
             FieldValue::Number(number) => number.try_into().ok(),
             _ => None,
         }
     }
 
-    fn flag(&self, field: Field) -> Option<bool> {
+    /// Returns the value of `field` if it is a Boolean.
+    fn bool_field(&self, field: Field) -> Option<bool> {
         match self.field_value(field)? {
             FieldValue::Flag(flag) => Some(flag),
             _ => None,
@@ -272,7 +277,7 @@ impl<'n> MessageReader<'n> {
 
     /// Reads one value inside an entry.
     fn read_value_in_entry(&mut self, name: &'static str, value: Value<'_>) {
-        let field = self.names.field(name);
+        let field = self.names.look_up(name);
         let entry = &mut self.entry;
         match value {
             Value::Number(term) if field == Some(Field::Term) && entry.inside.is_none() => {
@@ -355,6 +360,7 @@ impl CommandHash {
 }
 
 impl Reader for MessageReader<'_> {
+    /// Reads a field of the message that has a primitive value.
     fn value(&mut self, name: &'static str, value: Value<'_>) {
         match self.list {
             Some(list) if self.depth == list && name == OMITTED_COUNT_NAME => {
@@ -365,7 +371,7 @@ impl Reader for MessageReader<'_> {
             Some(_) => self.read_value_in_entry(name, value),
             None if self.other_list.is_some() => {}
             None => {
-                let field = self.names.field(name);
+                let field = self.names.look_up(name);
                 if matches!((field, value), (Some(Field::Entries), Value::Nothing)) {
                     (self.entries, self.count) = (Some(Vec::new()), Some(0));
                 }
@@ -391,11 +397,12 @@ impl Reader for MessageReader<'_> {
         }
     }
 
+    /// Starts a compound field of the message, such as a struct or the list of entries.
     fn begin(&mut self, name: &'static str, is_list: bool) {
         if self.method.is_empty() {
             self.method = name;
         }
-        let field = self.names.field(name);
+        let field = self.names.look_up(name);
         self.has_conflict |= field == Some(Field::Conflict);
         let is_outer_list = is_list && self.list.is_none() && self.other_list.is_none();
         if is_outer_list && field == Some(Field::Entries) {
@@ -413,6 +420,7 @@ impl Reader for MessageReader<'_> {
         self.depth += 1;
     }
 
+    /// Ends the compound field that was started last.
     fn end(&mut self) {
         self.depth -= 1;
         if self.entry.inside == Some(self.depth) {

@@ -25,6 +25,7 @@ pub(crate) enum Field {
 }
 
 impl Field {
+    /// The number of variants of `Field`.
     pub(crate) const COUNT: usize = Field::Command as usize + 1;
 }
 
@@ -40,8 +41,8 @@ pub(crate) struct FieldNameCache {
 }
 
 impl FieldNameCache {
-    /// Returns the field with this name.
-    pub(crate) fn field(&mut self, name: &'static str) -> Option<Field> {
+    /// Returns the field with this name, and caches the result.
+    pub(crate) fn look_up(&mut self, name: &'static str) -> Option<Field> {
         if name.is_empty() {
             return None;
         }

@@ -23,7 +23,7 @@ pub struct SentLogEntries {
 
 impl SentLogEntries {
     /// Reads a request. Returns `None` unless it has the fields of Figure 2's AppendEntries.
-    pub fn read(request: &dyn Contents) -> Option<Self> {
+    pub fn from_request(request: &dyn Contents) -> Option<Self> {
         let mut names = FieldNameCache::default();
         let Request::Append { term, prev, entries, commit, .. } =
             messages::read_request(request, &mut names)?
@@ -49,6 +49,7 @@ struct CommandBytesReader {
 }
 
 impl Reader for CommandBytesReader {
+    /// Appends the bytes of a primitive value to the current entry's command.
     fn value(&mut self, name: &'static str, value: Value<'_>) {
         let (Some(_), Some(command)) = (self.list, self.commands.last_mut()) else { return };
         match value {
@@ -60,16 +61,18 @@ impl Reader for CommandBytesReader {
         }
     }
 
+    /// Starts a compound field. Inside the list of entries, each element starts a new command.
     fn begin(&mut self, name: &'static str, is_list: bool) {
         if self.list == Some(self.depth) {
             self.commands.push(Vec::new());
         }
         self.depth += 1;
-        if is_list && self.list.is_none() && self.names.field(name) == Some(Field::Entries) {
+        if is_list && self.list.is_none() && self.names.look_up(name) == Some(Field::Entries) {
             self.list = Some(self.depth);
         }
     }
 
+    /// Ends the compound field that was started last.
     fn end(&mut self) {
         self.list = self.list.filter(|depth| *depth != self.depth);
         self.depth -= 1;
@@ -111,7 +114,7 @@ mod tests {
         };
         let entries = vec![(2, b"put".to_vec()), (3, Vec::new())];
         let expected = SentLogEntries { term: 3, prev: (7, 1), commit: 5, entries };
-        assert_eq!(SentLogEntries::read(&request), Some(expected));
-        assert_eq!(SentLogEntries::read(&entry(1, b"")), None);
+        assert_eq!(SentLogEntries::from_request(&request), Some(expected));
+        assert_eq!(SentLogEntries::from_request(&entry(1, b"")), None);
     }
 }

@@ -217,7 +217,7 @@ pub(crate) fn note_unexplained_refusals(group: &mut Group) {
                     "server {voter} refuses its vote to server {candidate} in term {term}, although it has given no vote in that term and its log is not ahead of the candidate's. Check that voted_for is cleared when the term increases"
                 )
             };
-            group.suspicions.note(number, at, Rule::FreeVote, why);
+            group.suspicions.record(number, at, Rule::FreeVote, why);
         }
     }
 }

@@ -20,6 +20,7 @@ pub struct RecordedMessage<'a> {
 }
 
 impl Contents for RecordedMessage<'_> {
+    /// Parses the recorded text of the message, and passes its fields to `reader`.
     fn read(&self, reader: &mut dyn Reader) {
         reader.begin(intern(self.method.rsplit('.').next().unwrap_or_default()), false);
         let (mut open, mut rest) = (1, self.text.trim_start());

@@ -43,7 +43,7 @@ pub(crate) struct Suspicion {
 
 impl Suspicions {
     /// Records suspicious behaviour of a server.
-    pub(crate) fn note(
+    pub(crate) fn record(
         &mut self,
         server: usize,
         at: Duration,

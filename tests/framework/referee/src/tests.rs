@@ -189,11 +189,13 @@ impl RefereedGroup {
         self.exchange(from, to, request, &Appended { term: request.term, success });
     }
 
-    fn apply(&mut self, server: usize, index: u64, command: u8) {
+    /// Tells the referee that `server` has applied a one-byte command at `index`.
+    fn observe_apply(&mut self, server: usize, index: u64, command: u8) {
         self.observe(Observation::Applies { server, index, command: &[command] });
     }
 
-    fn crash(&mut self, server: usize) {
+    /// Tells the referee that `server` has crashed.
+    fn observe_crash(&mut self, server: usize) {
         self.observe(Observation::Crashes { server, is_stored: true });
     }
 }
@@ -206,7 +208,7 @@ impl RefereedGroup {
 fn no_violation_is_reported_if_a_later_leader_may_have_removed_the_known_entries() {
     let mut run = RefereedGroup::with_servers(5);
     // The crash makes the referee treat the earlier contents of server 1's log as unknown.
-    run.crash(1);
+    run.observe_crash(1);
     let vote = |term, (last_log_index, last_log_term)| Vote { term, last_log_index, last_log_term };
     let elect = |run: &mut RefereedGroup, leader, term, last| {
         for voter in [2, 3] {
@@ -260,7 +262,7 @@ fn a_pre_vote_may_be_answered_late() {
     });
     run.observe(Observation::Returns { call: vote });
     run.exchange_append_entries(0, 1, &append_request(1, (0, 0), &[1], 0), true);
-    run.apply(0, 1, 0);
+    run.observe_apply(0, 1, 0);
     assert_eq!(run.found, []);
 }
 

@@ -82,7 +82,7 @@ pub(crate) fn check_election_timing(
                      servers in parallel"
                 )
             };
-            group.suspicions.note(candidate, at, Rule::AskAll, why);
+            group.suspicions.record(candidate, at, Rule::AskAll, why);
         }
         Some(_) => {}
         None => {
@@ -119,7 +119,7 @@ fn note_premature_election(
             "server {name} stands for election only {ms} ms after {since}, although that should have reset its election timer"
         )
     };
-    group.suspicions.note(candidate, at, Rule::PutOff, why);
+    group.suspicions.record(candidate, at, Rule::PutOff, why);
 }
 
 /// After a test has failed, looks for votes that were never requested and elections that never
@@ -139,7 +139,7 @@ pub(crate) fn find_missing_elections(group: &mut Group, at: Duration) {
                     "server {name} has asked {asked} of {others} servers for their votes in term {term}, and waits for an answer instead of asking the others"
                 )
             };
-            group.suspicions.note(number, at, Rule::AskAll, why);
+            group.suspicions.record(number, at, Rule::AskAll, why);
         }
         if let Some((_, since)) = server
             .last_timer_reset
@@ -151,7 +151,7 @@ pub(crate) fn find_missing_elections(group: &mut Group, at: Duration) {
                     "server {name} has begun no election for {silent:.1} s, though it has neither heard from a leader nor given a vote"
                 )
             };
-            group.suspicions.note(number, at, Rule::Timeout, why);
+            group.suspicions.record(number, at, Rule::Timeout, why);
         }
     }
     find_split_votes(group, at);
@@ -174,6 +174,6 @@ fn find_split_votes(group: &mut Group, at: Duration) {
                 "several servers stand for election at the same time, in term {term} and again in later terms. Check that their election timeouts are random"
             )
         };
-        group.suspicions.note(last.candidate, at, Rule::Random, why);
+        group.suspicions.record(last.candidate, at, Rule::Random, why);
     }
 }

@@ -14,9 +14,10 @@ use crate::{Case, Sim, case};
 pub(crate) const DETERMINISM_CHECK_CASE: Case =
     case!("sim", Extra, "TestCarelessCode", careless_code, "");
 
-/// The seed determines the run even if the code under test makes no effort to be deterministic. The
-/// test iterates over hash maps, uses an unbiased `select!`, calls `rand::rng()`, and records every
-/// outcome in the trace. The determinism check then compares two traces of the same seed.
+/// Tests that the seed determines the run even if the code under test makes no effort to be
+/// deterministic. The test iterates over hash maps, uses an unbiased `select!`, calls
+/// `rand::rng()`, and records every outcome in the trace. The determinism check then compares two
+/// traces of the same seed.
 async fn careless_code(sim: Sim) {
     for round in 0..50 {
         let order = hash_map_iteration_order();

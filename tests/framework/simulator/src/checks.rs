@@ -93,14 +93,17 @@ impl Checks {
         if !is_proof && self.warning().is_some() {
             return;
         }
-        let Some(found) = lock(&self.shared.invariants).observe(event) else { return };
+        let Some(found) = lock_ignoring_poison(&self.shared.invariants).observe(event) else {
+            return;
+        };
         if is_proof { self.fail(found.into()) } else { self.warn(found.into()) }
     }
 
     /// Checks what `get_state` has returned on `server`.
     pub fn check_get_state_result(&self, server: &str, term: u64, is_leader: bool) {
-        let second_leader =
-            is_leader.then(|| lock(&self.shared.invariants).check_confirmed_leader(server, term));
+        let second_leader = is_leader.then(|| {
+            lock_ignoring_poison(&self.shared.invariants).check_confirmed_leader(server, term)
+        });
         if let Some(found) = second_leader.flatten() {
             self.fail(found.into());
         }
@@ -109,7 +112,8 @@ impl Checks {
 
     /// Checks a state that the optional method `watch_state` has reported.
     pub fn check_watch_state_update(&self, server: &str, term: u64, is_leader: bool) {
-        let found = lock(&self.shared.invariants).check_reported_state(server, term, is_leader);
+        let found = lock_ignoring_poison(&self.shared.invariants)
+            .check_reported_state(server, term, is_leader);
         if let Some(found) = found {
             self.warn(found.into());
         }
@@ -117,9 +121,13 @@ impl Checks {
 
     /// Registers the storage that `server` uses from now on. `saves` returns how many saves that
     /// storage has received.
-    pub fn storage(&self, server: &str, saves: impl Fn() -> SaveCounts + Send + Sync + 'static) {
+    pub fn register_server_storage(
+        &self,
+        server: &str,
+        saves: impl Fn() -> SaveCounts + Send + Sync + 'static,
+    ) {
         let saves: SaveCountReader = Arc::new(saves);
-        lock(&self.shared.invariants).register_storage(server, saves);
+        lock_ignoring_poison(&self.shared.invariants).register_storage(server, saves);
     }
 
     /// Reports a warning: `rule` is broken, but the course's tests do not check it. `message` is
@@ -146,11 +154,11 @@ impl Checks {
     }
 
     /// Adds a function that suggests a possible, unproven cause when a test fails.
-    pub fn explain_by(
+    pub fn add_failure_explainer(
         &self,
         explainer: impl Fn(Duration) -> Option<String> + Send + Sync + 'static,
     ) {
-        lock(&self.shared.explainers).push(Arc::new(explainer));
+        lock_ignoring_poison(&self.shared.explainers).push(Arc::new(explainer));
     }
 
     /// Adds a function that reports which checks could not be made.
@@ -158,12 +166,12 @@ impl Checks {
         &self,
         adviser: impl Fn() -> Option<String> + Send + Sync + 'static,
     ) {
-        lock(&self.shared.advisers).push(Arc::new(adviser));
+        lock_ignoring_poison(&self.shared.advisers).push(Arc::new(adviser));
     }
 
     /// Returns which checks could not be made, if any.
     pub(crate) fn skipped_checks_note(&self) -> Option<String> {
-        let advisers = lock(&self.shared.advisers).clone();
+        let advisers = lock_ignoring_poison(&self.shared.advisers).clone();
         advisers.iter().find_map(|advise| advise())
     }
 
@@ -173,12 +181,12 @@ impl Checks {
         &self,
         counter: impl Fn() -> Vec<RuleStatistics> + Send + Sync + 'static,
     ) {
-        lock(&self.shared.counters).push(Arc::new(counter));
+        lock_ignoring_poison(&self.shared.counters).push(Arc::new(counter));
     }
 
     /// Returns how often each rule was obeyed, summed over all groups.
     pub(crate) fn obeyed_rule_counts(&self) -> Vec<RuleStatistics> {
-        let counters = lock(&self.shared.counters).clone();
+        let counters = lock_ignoring_poison(&self.shared.counters).clone();
         let groups = counters.iter().map(|count| count());
         let sum = groups.reduce(|mut sum, group| {
             for (sentence, other) in sum.iter_mut().zip(group) {
@@ -193,19 +201,19 @@ impl Checks {
     /// Returns a possible cause of a failure at time `now`. The result comes from the first
     /// registered failure explainer that suggests a cause.
     pub(crate) fn possible_cause(&self, now: Duration) -> Option<String> {
-        let explainers = lock(&self.shared.explainers).clone();
+        let explainers = lock_ignoring_poison(&self.shared.explainers).clone();
         explainers.iter().find_map(|explain| explain(now))
     }
 
     /// Records a message storm that the network has detected.
     pub(crate) fn record_storm(&self, storm: MessageStorm) {
-        lock(&self.shared.storm).get_or_insert(storm);
+        lock_ignoring_poison(&self.shared.storm).get_or_insert(storm);
         self.shared.violated.notify_one();
     }
 
     /// Takes the first storm that was recorded.
     pub(crate) fn take_storm(&self) -> Option<MessageStorm> {
-        lock(&self.shared.storm).take()
+        lock_ignoring_poison(&self.shared.storm).take()
     }
 
     /// Waits until a rule is violated or a message storm is detected.
@@ -215,17 +223,17 @@ impl Checks {
 
     /// Returns whether a violation is waiting to be reported.
     pub(crate) fn has_violation(&self) -> bool {
-        lock(&self.shared.broken).is_some()
+        lock_ignoring_poison(&self.shared.broken).is_some()
     }
 
     /// Takes the first violation that was recorded.
     pub(crate) fn take_violation(&self) -> Option<BrokenRule> {
-        lock(&self.shared.broken).take()
+        lock_ignoring_poison(&self.shared.broken).take()
     }
 
     /// Stores the violation unless an earlier one is stored, and wakes the run so that it fails.
     fn fail(&self, found: BrokenRule) {
-        lock(&self.shared.broken).get_or_insert(found);
+        lock_ignoring_poison(&self.shared.broken).get_or_insert(found);
         self.shared.violated.notify_one();
     }
 
@@ -239,7 +247,7 @@ impl Checks {
     }
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+fn lock_ignoring_poison<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -256,6 +264,17 @@ impl Checks {
 
     pub fn count_by(&self, counter: impl Fn() -> Vec<RuleStatistics> + Send + Sync + 'static) {
         self.add_rule_counter(counter);
+    }
+
+    pub fn storage(&self, server: &str, saves: impl Fn() -> SaveCounts + Send + Sync + 'static) {
+        self.register_server_storage(server, saves);
+    }
+
+    pub fn explain_by(
+        &self,
+        explainer: impl Fn(Duration) -> Option<String> + Send + Sync + 'static,
+    ) {
+        self.add_failure_explainer(explainer);
     }
 }
 
@@ -345,7 +364,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_violation_wakes_the_run() {
         let checks = Checks::new(true);
-        checks.storage("0", || SaveCounts::from(0));
+        checks.register_server_storage("0", || SaveCounts::from(0));
         checks.check_get_state_result("0", 3, false);
         let violated = || tokio::time::timeout(Duration::from_secs(1), checks.wait_for_violation());
         violated().await.expect_err("nothing is wrong");

@@ -176,11 +176,11 @@ impl Sim {
     /// Records what the test is doing, for the report of a hang.
     #[track_caller]
     pub fn begin_step(&self, what: impl Display) -> StepGuard {
-        self.step_at(what, Location::caller())
+        self.begin_step_at(what, Location::caller())
     }
 
-    /// Like `step`, for a helper that passes on its caller's location.
-    pub fn step_at(&self, what: impl Display, at: &Location<'_>) -> StepGuard {
+    /// Like `begin_step`, for a helper that passes on its caller's location.
+    pub fn begin_step_at(&self, what: impl Display, at: &Location<'_>) -> StepGuard {
         let mut notes = self.shared.notes.lock();
         let id = notes.next_step;
         notes.next_step += 1;
@@ -397,7 +397,12 @@ impl Sim {
 
     /// Fails the run because it makes no progress. The failure's location is the test's current
     /// line.
-    pub(crate) fn note_stall(&self, kind: FailureKind, message: String, standing: StallReport) {
+    pub(crate) fn fail_as_stalled(
+        &self,
+        kind: FailureKind,
+        message: String,
+        standing: StallReport,
+    ) {
         let StallReport { test, places } = standing;
         let (file, line) = test.map_or_else(Default::default, |test| (test.file, test.line));
         self.note_failure_with(kind, message, &file, line, places);
@@ -499,5 +504,9 @@ impl Sim {
 
     pub fn passed(&self, section: Section) {
         self.report_section_passed(section);
+    }
+
+    pub fn step_at(&self, what: impl Display, at: &Location<'_>) -> StepGuard {
+        self.begin_step_at(what, at)
     }
 }

@@ -37,7 +37,7 @@ const SAMPLES_BEFORE_FORCED_REPORT: u32 = 8;
 /// memory before any other limit ends the run.
 const TASKS_MAX: usize = 200_000;
 /// How many stack samples are taken to locate slow code.
-const STACK_SAMPLES: usize = 15;
+const STACK_SAMPLE_COUNT: usize = 15;
 /// How much CPU time the run may use before a probe task that the watchdog has spawned must have
 /// run. If the probe has not run by then, the other tasks are not yielding.
 const PROBE_CPU_TIME_MAX: Duration = Duration::from_millis(500);
@@ -64,7 +64,7 @@ pub(crate) fn spawn_watchdog(sim: &Sim, recorder: Option<Recorder>) -> std::io::
         };
         if let Some((kind, message)) = found {
             let standing = locate_test_thread(&sim, kind);
-            sim.note_stall(kind, message, standing);
+            sim.fail_as_stalled(kind, message, standing);
         }
         report_run_once(&sim, recorder.as_ref());
         std::process::exit(0);
@@ -135,7 +135,9 @@ fn locate_test_thread(sim: &Sim, kind: FailureKind) -> StallReport {
         waits::current_source_line()
     };
     match kind {
-        FailureKind::Slow => waits::most_sampled_line((0..STACK_SAMPLES).filter_map(|_| look())),
+        FailureKind::Slow => {
+            waits::most_sampled_line((0..STACK_SAMPLE_COUNT).filter_map(|_| look()))
+        }
         _ => {
             sim.run_output().send(&RunMessage::Alive);
             waits::describe_test_thread_location()

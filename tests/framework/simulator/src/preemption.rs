@@ -105,7 +105,7 @@ fn find_mutex(locks: &(impl Fn() + Sync)) -> Option<ForeignMutex> {
             // if this thread sleeps and then wakes up.
             thread::sleep(Duration::from_micros(20));
             let found = found.clone();
-            let _observing = futex::observe(move |call| {
+            let _observing = futex::install_observer(move |call| {
                 if let FutexCall::Wait { address, expected: CONTENDED } = call {
                     found.set(Some(ForeignMutex::from_address(address)));
                 }
@@ -126,7 +126,7 @@ impl Preempter {
     /// Runs `call` on a second thread, which pauses after its `nth` unlock of the mutex (counting
     /// from 1) until `meanwhile` completes. It resumes earlier if the run needs another lock that
     /// it holds. Tasks that the call spawns are not preempted.
-    pub async fn run<T: Send + 'static, M>(
+    pub async fn run_with_preemption<T: Send + 'static, M>(
         &self,
         nth: usize,
         call: impl Future<Output = T> + Send + 'static,
@@ -155,7 +155,7 @@ impl Preempter {
         let mut done = None;
         if poll_fn(|cx| first.lock().poll(cx)).await == StopReason::Halted {
             let blocked = first.clone();
-            let observing = futex::observe(move |call| {
+            let observing = futex::install_observer(move |call| {
                 if let FutexCall::Wait { .. } = call {
                     blocked.lock().resume(ThreadCommand::ResumeUntilBlocked);
                 }
@@ -236,7 +236,7 @@ impl SecondThreadState {
     fn run_to_completion<T>(self: Rc<Self>, call: impl Future<Output = T>) -> Option<T> {
         let mut call = pin!(call);
         while let Ok(ThreadCommand::Poll(waker)) = self.turns.recv() {
-            let observing = futex::observe(self.clone().unlock_counting_observer());
+            let observing = futex::install_observer(self.clone().unlock_counting_observer());
             let polled = call.as_mut().poll(&mut Context::from_waker(&waker));
             drop(observing);
             if let Poll::Ready(output) = polled {
@@ -319,7 +319,7 @@ mod tests {
                 tokio::time::sleep(Duration::from_secs(10)).await;
                 list.lock().push(0);
             };
-            let preempted = preemption.run(nth, call, meanwhile).await;
+            let preempted = preemption.run_with_preemption(nth, call, meanwhile).await;
             assert_eq!(std::mem::take(&mut *list.lock()), wanted);
             assert_eq!(preempted.meanwhile.is_some(), nth <= 3);
         }
@@ -344,7 +344,7 @@ mod tests {
             later.append(&mut outer.lock());
             later.push(2);
         };
-        preemption(&list).run(1, call, meanwhile).await;
+        preemption(&list).run_with_preemption(1, call, meanwhile).await;
         assert_eq!(*later.lock(), [1, 2, 3]);
     }
 
@@ -359,7 +359,7 @@ mod tests {
             drop(list.lock());
             [before, tasks::current()]
         };
-        let mut run = pin!(preemption.run(1, call, async {}));
+        let mut run = pin!(preemption.run_with_preemption(1, call, async {}));
         let preempted = poll_fn(|cx| tasks::on_behalf_of("2", || run.as_mut().poll(cx))).await;
         assert_eq!(preempted.output, [Some("2".into()), Some("2".into())]);
         assert!(preempted.meanwhile.is_some());
@@ -372,5 +372,18 @@ mod tests {
         let lock = RwLock::new(0);
         assert!(find_mutex(&|| ()).is_none());
         assert!(find_mutex(&|| drop(lock.write())).is_none());
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Preempter {
+    pub async fn run<T: Send + 'static, M>(
+        &self,
+        nth: usize,
+        call: impl Future<Output = T> + Send + 'static,
+        meanwhile: impl Future<Output = M>,
+    ) -> PreemptedCallOutcome<T, M> {
+        self.run_with_preemption(nth, call, meanwhile).await
     }
 }

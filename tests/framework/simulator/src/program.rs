@@ -112,7 +112,7 @@ fn run_for_debugger(cases: &[Case], test: &str, seed: &str) -> ExitCode {
         part: case.about.part.into(),
         test: case.about.name.into(),
         seed,
-        clock: case.about.clock(Clock::Virtual),
+        clock: case.about.effective_clock(Clock::Virtual),
         trace: TraceMode::Off,
         // There is no limit, because the run may be paused at a breakpoint.
         wall_limit_seconds: f64::INFINITY,

@@ -44,7 +44,7 @@ const RECORDED_CRATES: [&str; 9] = [
     "tests",
 ];
 /// The crate whose very numerous events the checks do not need.
-const UNCHECKED_CRATE: &str = "labrpc";
+const CRATE_IGNORED_BY_CHECKS: &str = "labrpc";
 /// The target of labrpc's event for a message storm. It is the only labrpc event that is always
 /// needed, because it ends the run.
 const STORM_EVENT_TARGET: &str = "labrpc::storm";
@@ -137,7 +137,7 @@ impl Recorder {
         // A crashed Raft instance may still emit events. Check a Raft event only if it has an
         // incarnation number, which distinguishes the crashed instance from the restarted one.
         let is_vouched_for = krate != "raft" || row.number(Name::Incarnation).is_some();
-        if krate != UNCHECKED_CRATE && is_vouched_for && row.is_accepted_by_filter() {
+        if krate != CRATE_IGNORED_BY_CHECKS && is_vouched_for && row.is_accepted_by_filter() {
             self.checks.observe(row);
         }
         if let Some(tape) = &self.tape {
@@ -205,7 +205,7 @@ impl Subscriber for Recorder {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
         let krate = crate_of_target(metadata.target());
         let is_wanted = self.tape.is_some()
-            || krate != UNCHECKED_CRATE
+            || krate != CRATE_IGNORED_BY_CHECKS
             || metadata.target() == STORM_EVENT_TARGET;
         metadata.is_event() && RECORDED_CRATES.contains(&krate) && is_wanted
     }

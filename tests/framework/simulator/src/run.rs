@@ -82,7 +82,7 @@ fn build_runtime_and_run(case: Case, spec: RunSpec, wire: RunOutput) {
     };
     match runtime {
         Ok(runtime) => {
-            runtime.block_on(run_body(case, spec, wire, &jumps));
+            runtime.block_on(run_test_body(case, spec, wire, &jumps));
             // The test's tasks may still be running and may never finish, so do not wait for them.
             runtime.shutdown_background();
         }
@@ -97,7 +97,8 @@ fn entropy_seed(seed: u64) -> u64 {
     seed ^ 0x6c61_6220_656e_7472
 }
 
-async fn run_body(case: Case, spec: RunSpec, wire: RunOutput, jumps: &ClockJumps) {
+/// Sets up the run's checks, scheduler and recorder, and runs the test's body.
+async fn run_test_body(case: Case, spec: RunSpec, wire: RunOutput, jumps: &ClockJumps) {
     let checks = Checks::new(spec.strict);
     let scheduler = match Scheduler::for_run(&spec, case.schedule) {
         Ok(scheduler) => scheduler,
@@ -181,7 +182,7 @@ async fn note_time_limit(sim: &Sim, limit: Duration, jumps: &ClockJumps, body: i
             )
         }
     };
-    sim.note_stall(kind, message, standing);
+    sim.fail_as_stalled(kind, message, standing);
 }
 
 /// Installs a hook that makes a panic in any task fail the run. Without the hook, tokio would catch
@@ -202,14 +203,15 @@ fn install_panic_hook(sim: &Sim) {
                 .into_iter()
                 .for_each(|stack| eprintln!("stack of that panic:\n{stack}"));
         }
-        let callers = if sim.failure().is_none() { callers(file, line) } else { Vec::new() };
+        let callers =
+            if sim.failure().is_none() { describe_callers(file, line) } else { Vec::new() };
         sim.note_failure_with(kind, message, file, line, callers);
     }));
 }
 
 /// Returns the callers of this line that belong to a lab or a test. If a request was being
 /// delivered, also returns where it was sent.
-fn callers(file: &str, line: u32) -> Vec<String> {
+fn describe_callers(file: &str, line: u32) -> Vec<String> {
     let callers = |verb: &str, stack: &Backtrace| -> Vec<String> {
         let places = places::relevant_frames_of(stack).places;
         places

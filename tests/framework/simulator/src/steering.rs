@@ -9,7 +9,7 @@ use crate::{AllowedFaults, Fault, TimedAction, TimedActionKind, context::Sim};
 
 impl Sim {
     /// Creates a network on this run's clock.
-    pub fn network(&self) -> Network {
+    pub fn create_network(&self) -> Network {
         self.network_with_virtual_latency(Latency::Jitter)
     }
 
@@ -204,6 +204,10 @@ impl Sim {
 
     pub fn servers(&self) -> Option<usize> {
         self.scheduled_server_count()
+    }
+
+    pub fn network(&self) -> Network {
+        self.create_network()
     }
 }
 

@@ -44,10 +44,10 @@ pub use names::Name;
 #[doc(hidden)]
 pub use old_names::*;
 pub use read::{Event, Trace, TraceReadError};
-pub use row::{Fields, Weight};
+pub use row::{Fields, Importance};
 pub use table::{EventKind, RECORDED_VALUE_CHARACTERS_MAX, TOPICS};
 pub use words::{
-    Sentence, format_micros_as_seconds, paper_style_server_name, truncate_with_ellipsis,
+    SummarySentence, format_micros_as_seconds, paper_style_server_name, truncate_with_ellipsis,
 };
 
 /// The version of the format. A reader refuses any other.

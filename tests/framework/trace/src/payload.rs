@@ -45,12 +45,12 @@ pub fn encode(previous: &[u8], bytes: &[u8]) -> String {
         let before =
             common_prefix_length(previous[..offset].iter().rev(), bytes[literal..at].iter().rev());
         let after = common_prefix_length(previous[offset..].iter(), bytes[at..].iter());
-        escape(&bytes[literal..at - before], &mut text);
+        append_escaped(&bytes[literal..at - before], &mut text);
         write!(text, "%({},{})", offset - before, before + after).expect("a String never fails");
         at += after;
         literal = at;
     }
-    escape(&bytes[literal..], &mut text);
+    append_escaped(&bytes[literal..], &mut text);
     text
 }
 
@@ -62,7 +62,9 @@ fn common_prefix_length<'a>(
     one.zip(other).take_while(|(one, other)| one == other).count()
 }
 
-fn escape(bytes: &[u8], text: &mut String) {
+/// Appends `bytes` to `text`. A `%` and every byte that is not printable ASCII are written as `%`
+/// and two hexadecimal digits.
+fn append_escaped(bytes: &[u8], text: &mut String) {
     for &byte in bytes {
         if (b' '..=b'~').contains(&byte) && byte != b'%' {
             text.push(char::from(byte));

@@ -32,7 +32,7 @@ pub(crate) struct EventPresentation {
     /// The plural form of `sentence`, without its subject. A summary puts it after the names of
     /// several servers that have this event at the same time.
     pub(crate) plural: Wording,
-    pub(crate) weight: Weight,
+    pub(crate) weight: Importance,
     /// Whether a server has this event for one log entry after another, so that a summary needs
     /// only the last event of the series.
     pub(crate) is_series: bool,
@@ -40,6 +40,7 @@ pub(crate) struct EventPresentation {
 }
 
 impl EventPresentation {
+    /// The presentation that applies wherever a row of the table of events does not set a value.
     pub(crate) const DEFAULT: EventPresentation = EventPresentation {
         lane: Lane::Server,
         effect: FoldingEffect::Routine,
@@ -47,7 +48,7 @@ impl EventPresentation {
         label: Wording::Template("{event}"),
         sentence: Wording::Template(""),
         plural: Wording::Template(""),
-        weight: Weight::Detail,
+        weight: Importance::Detail,
         is_series: false,
         tally: FoldSummarizer(|_| Vec::new()),
     };
@@ -85,7 +86,7 @@ pub(crate) enum FoldingEffect {
 /// How important an event is in a summary of a run. The variants are ordered from least to most
 /// important.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Weight {
+pub enum Importance {
     /// A consequence of other events.
     Detail,
     /// A request, or a refusal.
@@ -117,36 +118,36 @@ impl From<&'static str> for Wording {
 /// A function that summarizes folded events that belong to the same row of the table.
 pub(crate) struct FoldSummarizer(pub(crate) fn(&[&Event]) -> Vec<String>);
 
-/// A type that a field in the table can have.
-pub(crate) trait Field<'a>: Sized {
+/// A Rust type that a field in the table of events can have, and that can be read from an event.
+pub(crate) trait EventFieldType<'a>: Sized {
     fn read(event: &'a dyn Fields, name: Name) -> Option<Self>;
 }
 
-impl Field<'_> for u64 {
+impl EventFieldType<'_> for u64 {
     fn read(event: &dyn Fields, name: Name) -> Option<Self> {
         event.number(name)
     }
 }
 
-impl Field<'_> for bool {
+impl EventFieldType<'_> for bool {
     fn read(event: &dyn Fields, name: Name) -> Option<Self> {
         event.flag(name)
     }
 }
 
-impl<'a> Field<'a> for &'a str {
+impl<'a> EventFieldType<'a> for &'a str {
     fn read(event: &'a dyn Fields, name: Name) -> Option<Self> {
         event.possibly_empty_text(name)
     }
 }
 
-impl Field<'_> for Vec<u64> {
+impl EventFieldType<'_> for Vec<u64> {
     fn read(event: &dyn Fields, name: Name) -> Option<Self> {
         serde_json::from_str(event.possibly_empty_text(name)?).ok()
     }
 }
 
-impl<'a, T: Field<'a>> Field<'a> for Option<T> {
+impl<'a, T: EventFieldType<'a>> EventFieldType<'a> for Option<T> {
     fn read(event: &'a dyn Fields, name: Name) -> Option<Self> {
         Some(T::read(event, name))
     }
@@ -177,7 +178,7 @@ macro_rules! events {
             pub fn from_event(event: &'a dyn Fields) -> EventKind<'a> {
                 let known = || Some(match (event.text(Name::Topic)?, event.text(Name::Event)?) {
                     $($(($topic, $($name)|+) => EventKind::$variant $({$(
-                        $field: Field::read(event, const { Name::from_text_at_compile_time(stringify!($field)) })$(.or(Some($default)))??
+                        $field: EventFieldType::read(event, const { Name::from_text_at_compile_time(stringify!($field)) })$(.or(Some($default)))??
                     ),*})?,)*)*
                     _ => return None,
                 });

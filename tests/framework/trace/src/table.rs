@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 use crate::{
     Event, Name,
     row::{
-        EventPresentation, Field, Fields, FoldSummarizer, FoldingEffect::*, Lane::*, Weight::*,
-        Wording::By, events,
+        EventFieldType, EventPresentation, Fields, FoldSummarizer, FoldingEffect::*, Importance::*,
+        Lane::*, Wording::By, events,
     },
 };
 

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::{
-    Event, EventKind, Message, Name, Weight,
+    Event, EventKind, Importance, Message, Name,
     row::{Lane, Wording},
 };
 
@@ -28,15 +28,15 @@ const LABEL_CHARACTERS_MAX: usize = 120;
 /// The maximum number of characters in a value on a page, which should not hold whole databases.
 pub(crate) const DISPLAYED_VALUE_CHARACTERS_MAX: usize = 300;
 
-/// An event's wording in a summary.
-pub struct Sentence {
+/// The sentence that describes an event in a summary.
+pub struct SummarySentence {
     /// The whole sentence.
     pub text: String,
     /// The plural form of the sentence, without its subject. It follows the names of several
     /// servers that have this event at the same time.
     pub plural: Option<String>,
     /// How important the event is in a summary.
-    pub weight: Weight,
+    pub weight: Importance,
     /// Whether a server has this event for one log entry after another, so that a summary needs
     /// only the last event of the series.
     pub is_series: bool,
@@ -93,8 +93,8 @@ impl Event {
             .collect()
     }
 
-    /// Returns the event's wording in a summary. Most events have none.
-    pub fn sentence(&self) -> Option<Sentence> {
+    /// Returns the sentence that describes the event in a summary. Most events have none.
+    pub fn summary_sentence(&self) -> Option<SummarySentence> {
         let row = self.presentation();
         let value = |field: &str| match field {
             "server" | "candidate" => {
@@ -104,7 +104,7 @@ impl Event {
         };
         let (text, plural) =
             (self.fill_template(row.sentence, &value)?, self.fill_template(row.plural, &value));
-        Some(Sentence { text, plural, weight: row.weight, is_series: row.is_series })
+        Some(SummarySentence { text, plural, weight: row.weight, is_series: row.is_series })
     }
 
     /// Fills in a template. Returns `None` if the template is empty or needs a field that this
@@ -214,7 +214,7 @@ mod tests {
                 (event.kind(), &*event.log_line(), &*event.label()),
                 (EventKind::Other, line, label)
             );
-            assert!(event.sentence().is_none(), "{line}");
+            assert!(event.summary_sentence().is_none(), "{line}");
         }
     }
 
@@ -224,7 +224,7 @@ mod tests {
             let event = event(
                 json!({"topic": "LOG", "event": "stored", "server": "2", "from": from, "last_log_index": 9}),
             );
-            [event.label(), event.sentence().expect("its row has one").text]
+            [event.label(), event.summary_sentence().expect("its row has one").text]
         };
         assert_eq!(words(9), ["stores 9", "S2 stores entry 9"]);
         assert_eq!(words(7), ["stores 7–9", "S2 stores entries 7 to 9"]);

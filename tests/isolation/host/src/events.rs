@@ -7,8 +7,8 @@ use std::{
 };
 
 use messages::{
-    Action, Site,
-    events::{Fields, Value},
+    Action, CallSite,
+    events::{EncodedFields, Value},
 };
 use simulator::TraceEventFilter;
 use tracing::{
@@ -30,7 +30,7 @@ pub(crate) struct EventForwarder {
     /// The call sites that have emitted an event, indexed by site number.
     pub(crate) sites: Mutex<Vec<Identifier>>,
     /// The last event's buffer, which the next event reuses.
-    pub(crate) spare: Mutex<Fields>,
+    pub(crate) spare: Mutex<EncodedFields>,
 }
 
 impl EventForwarder {
@@ -42,7 +42,7 @@ impl EventForwarder {
         known.unwrap_or_else(|| {
             sites.push(metadata.callsite());
             let fields = metadata.fields().iter().map(|field| field.name().to_owned()).collect();
-            outside::queue_action(Action::Site(Site {
+            outside::queue_action(Action::Site(CallSite {
                 target: metadata.target().to_owned(),
                 fields,
             }));
@@ -59,7 +59,7 @@ impl Subscriber for EventForwarder {
 
     fn event(&self, event: &Event<'_>) {
         let buffer = mem::take(&mut *self.spare.lock().unwrap_or_else(PoisonError::into_inner));
-        let fields = Fields::with_reused_buffer(buffer);
+        let fields = EncodedFields::with_reused_buffer(buffer);
         let mut row = EventFieldCollector { fields, filter: TraceEventFilter::new(self.is_traced) };
         event.record(&mut row);
         if row.filter.wants_event() {
@@ -80,7 +80,7 @@ impl Subscriber for EventForwarder {
 
 /// The fields of one event.
 struct EventFieldCollector {
-    fields: Fields,
+    fields: EncodedFields,
     filter: TraceEventFilter,
 }
 

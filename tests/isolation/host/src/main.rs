@@ -20,7 +20,7 @@ fn start_server(start_args: StartArgs) -> Server {
 struct NoClerk;
 
 impl Clerk for NoClerk {
-    async fn operate(&mut self, _: Bytes) -> Bytes {
+    async fn execute_operation(&mut self, _: Bytes) -> Bytes {
         Bytes::new()
     }
 }

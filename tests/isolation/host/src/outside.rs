@@ -13,8 +13,8 @@ use std::{
 
 use labrpc::{Carrier, End};
 use messages::{
-    Action, Connection, Order, Turn, Wake,
-    events::{self, Fields},
+    Action, Connection, NextWakeup, Turn, TurnRequest,
+    events::{self, EncodedFields},
 };
 use tokio::sync::oneshot;
 
@@ -39,7 +39,7 @@ struct ConnectionState {
     /// The encoded data of the trace events in `actions`.
     events: Vec<u8>,
     /// The message from the test process that arrived while all tasks were waiting.
-    order: Option<Order>,
+    order: Option<TurnRequest>,
     /// The waker of the task that handles messages from the test process.
     waker: Option<Waker>,
     /// The names of the servers that the endpoints are connected to.
@@ -75,19 +75,19 @@ pub(crate) fn queue_action(what: Action) {
 }
 
 /// Queues a trace event, in order with the other actions.
-pub(crate) fn queue_trace_event(site: u32, fields: &Fields) {
+pub(crate) fn queue_trace_event(site: u32, fields: &EncodedFields) {
     let mut state = lock_state();
     state.actions.push(Action::Event);
     events::write(&mut state.events, site, fields);
 }
 
 /// Waits for the first message from the test process.
-pub(crate) fn receive_first_message() -> Order {
+pub(crate) fn receive_first_message() -> TurnRequest {
     receive_from_test_process(&mut lock_state())
 }
 
 /// Sends the queued actions to the test process, and blocks until its next message arrives.
-pub(crate) fn end_turn_and_wait(wake: Wake) -> Order {
+pub(crate) fn end_turn_and_wait(wake: NextWakeup) -> TurnRequest {
     serve::report_changes();
     let mut state = lock_state();
     let turn = Turn {
@@ -104,8 +104,8 @@ pub(crate) fn end_turn_and_wait(wake: Wake) -> Order {
 
 /// Blocks until the next message from the test process arrives, and sets the clock to the time in
 /// that message. Exits this process if no message can be read.
-fn receive_from_test_process(state: &mut ConnectionState) -> Order {
-    let received = state.line.as_mut().map(Connection::receive::<Order>);
+fn receive_from_test_process(state: &mut ConnectionState) -> TurnRequest {
+    let received = state.line.as_mut().map(Connection::receive::<TurnRequest>);
     match received {
         Some(Ok(order)) => {
             machine::set_clock(order.now);
@@ -120,7 +120,7 @@ fn receive_from_test_process(state: &mut ConnectionState) -> Order {
 /// Returns control to the test process because all tasks are waiting. `timer` is the time until the
 /// next timer, in milliseconds.
 pub(crate) fn end_idle_turn(timer: Option<u32>) {
-    let order = end_turn_and_wait(timer.map_or(Wake::Never, Wake::After));
+    let order = end_turn_and_wait(timer.map_or(NextWakeup::Never, NextWakeup::After));
     let waker = {
         let mut state = lock_state();
         state.order = Some(order);
@@ -130,7 +130,7 @@ pub(crate) fn end_idle_turn(timer: Option<u32>) {
 }
 
 /// Polls for the test process's message that arrived while all tasks were waiting.
-pub(crate) fn poll_next_message(cx: &mut Context<'_>) -> Poll<Order> {
+pub(crate) fn poll_next_message(cx: &mut Context<'_>) -> Poll<TurnRequest> {
     let mut state = lock_state();
     match state.order.take() {
         Some(order) => Poll::Ready(order),

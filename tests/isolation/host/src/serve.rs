@@ -11,7 +11,7 @@ use bytes::Bytes;
 use cluster::views;
 use labrpc::End;
 use messages::{
-    Action, Applied, Assignment, Event, Order, Role, Status, Wake,
+    Action, ApplyMessage, Event, NextWakeup, ProcessSetup, Role, Status, TurnRequest,
     fork::{ForkedProcessResources, serve_forks},
 };
 use protocol::THREADS_FORBIDDEN_MESSAGE;
@@ -56,7 +56,7 @@ pub struct Server {
 /// A clerk of any lab.
 pub trait Clerk: Send + 'static {
     /// Executes an encoded operation, and returns its encoded result.
-    fn operate(&mut self, operation: Bytes) -> impl Future<Output = Bytes> + Send;
+    fn execute_operation(&mut self, operation: Bytes) -> impl Future<Output = Bytes> + Send;
 }
 
 /// The functions that create a lab's server and its clerk.
@@ -96,13 +96,13 @@ pub fn run<C: Clerk>(start: Constructors<C>) -> ExitCode {
         Ok((runtime, first))
     });
     match runtime {
-        Ok((runtime, Order { mut events, .. })) => match events.pop() {
+        Ok((runtime, TurnRequest { mut events, .. })) => match events.pop() {
             Some(Event::Begin(place)) => {
                 let serve = AssertUnwindSafe(|| runtime.block_on(run_role(start, *place)));
                 catch_unwind(serve).unwrap_or_else(|_| {
                     // A call of the lab's interface has panicked. Send the queued panic report to
                     // the test process.
-                    outside::end_turn_and_wait(Wake::Never);
+                    outside::end_turn_and_wait(NextWakeup::Never);
                     ExitCode::FAILURE
                 })
             }
@@ -116,7 +116,7 @@ pub fn run<C: Clerk>(start: Constructors<C>) -> ExitCode {
 }
 
 /// Runs a server or a clerk, whichever the test process has assigned to this process.
-async fn run_role<C: Clerk>(start: Constructors<C>, place: Assignment) -> ExitCode {
+async fn run_role<C: Clerk>(start: Constructors<C>, place: ProcessSetup) -> ExitCode {
     std::panic::set_hook(Box::new(report_panic));
     let listener = EventForwarder {
         is_traced: place.is_traced,
@@ -137,7 +137,7 @@ async fn run_role<C: Clerk>(start: Constructors<C>, place: Assignment) -> ExitCo
 
 /// Builds the arguments for the server or clerk from the test process's first message. Every save
 /// to the returned storage is forwarded to the test process.
-fn start_args(place: Assignment) -> StartArgs {
+fn start_args(place: ProcessSetup) -> StartArgs {
     let mut ends = outside::initial_endpoints(place.ends);
     let lab = place.lab;
     let Role::Server { me, peers, head, first, records, snapshot } = place.role else {
@@ -189,13 +189,13 @@ async fn serve(server: Server) -> ! {
     let services = Arc::new(services);
     // Ask the test process to wake this process again at once, because the tasks that the new
     // server has spawned have not run yet.
-    let mut order = outside::end_turn_and_wait(Wake::After(0));
+    let mut order = outside::end_turn_and_wait(NextWakeup::After(0));
     loop {
         let has_news = order.events.len() > 1;
         let asked =
             order.events.into_iter().fold(None, |_, event| handle_event(&raft, &services, event));
         order = match asked {
-            Some(_) if has_news => outside::end_turn_and_wait(Wake::After(0)),
+            Some(_) if has_news => outside::end_turn_and_wait(NextWakeup::After(0)),
             Some(wake) => outside::end_turn_and_wait(wake),
             None => poll_fn(outside::poll_next_message).await,
         };
@@ -205,7 +205,7 @@ async fn serve(server: Server) -> ! {
 /// Handles one event from the test process. If the event is a synchronous call such as `Constructors` or
 /// `GetState`, returns the time at which this process must be woken next. The caller must then
 /// reply to the test process before any task runs. Returns `None` for all other events.
-fn handle_event(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<Wake> {
+fn handle_event(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<NextWakeup> {
     match event {
         Event::Request { id, service, request } => {
             let handler = services.try_dispatch(&service, context::current(), request.into());
@@ -222,26 +222,26 @@ fn handle_event(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Op
             outside::queue_action(Action::Started(index, term, leads));
             // A leader must be woken at once to replicate the command. Any other server has
             // rejected the command, so it has no new work.
-            return Some(if leads { Wake::After(0) } else { Wake::AsBefore });
+            return Some(if leads { NextWakeup::After(0) } else { NextWakeup::AsBefore });
         }
         Event::Snapshot { index, snapshot } => {
             raft.snapshot(index, snapshot);
-            return Some(Wake::After(0));
+            return Some(NextWakeup::After(0));
         }
         Event::GetState => {
             let (term, leads) = raft.get_state();
             outside::queue_action(Action::State(term, leads));
-            return Some(Wake::AsBefore);
+            return Some(NextWakeup::AsBefore);
         }
         Event::MayInstall { term, index, snapshot } => {
             outside::queue_action(Action::MayInstall(views::may_install_snapshot(
                 raft, term, index, &snapshot,
             )));
-            return Some(Wake::AsBefore);
+            return Some(NextWakeup::AsBefore);
         }
         Event::Status => {
             outside::queue_action(Action::Status(views::status(raft).map(status_to_message)));
-            return Some(Wake::AsBefore);
+            return Some(NextWakeup::AsBefore);
         }
         Event::Begin(_) | Event::Do { .. } => {}
     }
@@ -296,10 +296,12 @@ pub(crate) fn report_changes() {
     }
 }
 
-fn apply_msg_for_test_process(message: ApplyMsg) -> Applied {
+fn apply_msg_for_test_process(message: ApplyMsg) -> ApplyMessage {
     match message {
-        ApplyMsg::Command { index, command } => Applied::Command(index, command),
-        ApplyMsg::Snapshot { index, term, snapshot } => Applied::Snapshot(index, term, snapshot),
+        ApplyMsg::Command { index, command } => ApplyMessage::Command(index, command),
+        ApplyMsg::Snapshot { index, term, snapshot } => {
+            ApplyMessage::Snapshot(index, term, snapshot)
+        }
     }
 }
 
@@ -308,7 +310,7 @@ fn apply_msg_for_test_process(message: ApplyMsg) -> Applied {
 async fn run_clerk<C: Clerk>(start: Constructors<C>, start_args: StartArgs) -> ! {
     let clerk = Arc::new(tokio::sync::Mutex::new((start.clerk)(start_args)));
     let mut last: Option<JoinHandle<()>> = None;
-    let mut order = outside::end_turn_and_wait(Wake::After(0));
+    let mut order = outside::end_turn_and_wait(NextWakeup::After(0));
     loop {
         for event in order.events {
             match event {
@@ -316,7 +318,7 @@ async fn run_clerk<C: Clerk>(start: Constructors<C>, start_args: StartArgs) -> !
                     last.iter().for_each(JoinHandle::abort);
                     let clerk = clerk.clone();
                     last = Some(tokio::spawn(async move {
-                        let output = clerk.lock().await.operate(operation).await;
+                        let output = clerk.lock().await.execute_operation(operation).await;
                         outside::queue_action(Action::Done { id, output });
                     }));
                 }

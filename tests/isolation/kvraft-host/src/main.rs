@@ -26,10 +26,11 @@ fn start_server(start_args: StartArgs) -> Server {
     Server { raft: server.raft().clone(), services: server.services(), applied: None }
 }
 
+/// The solution's clerk, wrapped so that it can execute the test process's encoded operations.
 struct HostedClerk(KvClerk);
 
 impl Clerk for HostedClerk {
-    async fn operate(&mut self, operation: Bytes) -> Bytes {
+    async fn execute_operation(&mut self, operation: Bytes) -> Bytes {
         let mut value = String::new();
         match labgob::decode(&operation).expect("the test process sent valid data") {
             KvOperation::Get(key) => value = self.0.get(&key).await,

@@ -21,15 +21,15 @@ const SIGNED_TAG: u8 = 1;
 const FLAG_TAG: u8 = 2;
 const TEXT_TAG: u8 = 3;
 
-/// The fields of an event that is being written.
+/// The encoded fields of an event that is being written.
 #[derive(Debug, Default)]
-pub struct Fields(Vec<u8>);
+pub struct EncodedFields(Vec<u8>);
 
-impl Fields {
+impl EncodedFields {
     /// Returns an empty list of fields that reuses the given buffer.
-    pub fn with_reused_buffer(Fields(mut buffer): Fields) -> Fields {
+    pub fn with_reused_buffer(EncodedFields(mut buffer): EncodedFields) -> EncodedFields {
         buffer.clear();
-        Fields(buffer)
+        EncodedFields(buffer)
     }
 
     /// Appends a field.
@@ -49,7 +49,7 @@ impl Fields {
 }
 
 /// Appends an event to `events`.
-pub fn write(events: &mut Vec<u8>, site: u32, Fields(fields): &Fields) {
+pub fn write(events: &mut Vec<u8>, site: u32, EncodedFields(fields): &EncodedFields) {
     events.extend(site.to_le_bytes());
     events.extend((fields.len() as u64).to_le_bytes());
     events.extend_from_slice(fields);
@@ -63,7 +63,7 @@ pub fn read<'a>(events: &mut &'a [u8]) -> Option<(u32, &'a [u8])> {
 }
 
 /// Iterates over an event's fields, and stops at the first malformed one.
-pub fn fields(mut fields: &[u8]) -> impl Iterator<Item = (u8, Value<'_>)> {
+pub fn decode_fields(mut fields: &[u8]) -> impl Iterator<Item = (u8, Value<'_>)> {
     std::iter::from_fn(move || read_field(&mut fields))
 }
 
@@ -95,12 +95,12 @@ mod tests {
     use super::*;
 
     fn two_events() -> Vec<u8> {
-        let mut fields = Fields::default();
+        let mut fields = EncodedFields::default();
         fields.add(0, Value::Text("COMMIT"));
         fields.add(3, Value::Number(u64::MAX));
         let mut events = Vec::new();
         write(&mut events, 7, &fields);
-        let mut fields = Fields::with_reused_buffer(fields);
+        let mut fields = EncodedFields::with_reused_buffer(fields);
         fields.add(1, Value::Signed(-1));
         fields.add(2, Value::Flag(true));
         write(&mut events, 8, &fields);
@@ -113,10 +113,12 @@ mod tests {
         let mut rest = &events[..];
         let (site, first) = read(&mut rest).expect("there are two");
         assert_eq!(site, 7);
-        assert!(fields(first).eq([(0, Value::Text("COMMIT")), (3, Value::Number(u64::MAX))]));
+        assert!(
+            decode_fields(first).eq([(0, Value::Text("COMMIT")), (3, Value::Number(u64::MAX))])
+        );
         let (site, second) = read(&mut rest).expect("there is another");
         assert_eq!(site, 8);
-        assert!(fields(second).eq([(1, Value::Signed(-1)), (2, Value::Flag(true))]));
+        assert!(decode_fields(second).eq([(1, Value::Signed(-1)), (2, Value::Flag(true))]));
         assert_eq!(read(&mut rest), None);
     }
 
@@ -126,12 +128,12 @@ mod tests {
         for end in 0..events.len() {
             let mut rest = &events[..end];
             while let Some((_, row)) = read(&mut rest) {
-                assert_eq!(fields(row).count(), 2, "a partial event must not be returned");
+                assert_eq!(decode_fields(row).count(), 2, "a partial event must not be returned");
             }
         }
         let mut nonsense = &[0xff; 40][..];
         assert_eq!(read(&mut nonsense), None);
-        assert_eq!(fields(&[0, 9, 0, 0]).count(), 0);
-        assert_eq!(fields(&[0, TEXT_TAG, 2, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff]).count(), 0);
+        assert_eq!(decode_fields(&[0, 9, 0, 0]).count(), 0);
+        assert_eq!(decode_fields(&[0, TEXT_TAG, 2, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff]).count(), 0);
     }
 }

@@ -21,4 +21,7 @@ pub mod service;
 mod types;
 
 pub use line::Connection;
-pub use types::{Action, Applied, Assignment, Event, Order, Role, Site, Status, Turn, Wake};
+pub use types::{
+    Action, ApplyMessage, CallSite, Event, NextWakeup, ProcessSetup, Role, Status, Turn,
+    TurnRequest,
+};

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 /// A message from the test process to the process of a server or a clerk. The receiver does all the
 /// work that is ready, and then replies with a [`Turn`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Order {
+pub struct TurnRequest {
     /// The test's current time, in nanoseconds. If there are no events, this is the time at which
     /// the process asked to be woken.
     pub now: u64,
@@ -21,7 +21,7 @@ pub struct Order {
 pub enum Event {
     /// Tells the process whether it hosts a server or a clerk, and gives it its initial state. This
     /// must be the first event.
-    Begin(Box<Assignment>),
+    Begin(Box<ProcessSetup>),
     /// A request has arrived. The process replies with an [`Action::Answer`] that has the same ID.
     Request {
         /// The request's sequence number.
@@ -81,7 +81,7 @@ pub enum Event {
 
 /// A process's role and initial state.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Assignment {
+pub struct ProcessSetup {
     /// Whether to send all trace events, or only those that the checks need.
     pub is_traced: bool,
     /// The names of the servers that the process's initial endpoints are connected to. Endpoints
@@ -117,7 +117,7 @@ pub enum Role {
     },
 }
 
-/// A process's reply to an [`Order`]. After sending it, the process blocks until the next order.
+/// A process's reply to an [`TurnRequest`]. After sending it, the process blocks until the next order.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Turn {
     /// The actions that the test process must perform, in order.
@@ -126,12 +126,12 @@ pub struct Turn {
     #[serde(with = "labgob::lent")]
     pub events: Bytes,
     /// When the process must be woken next.
-    pub wake: Wake,
+    pub wake: NextWakeup,
 }
 
 /// When a process must be woken next, if no event arrives earlier.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Wake {
+pub enum NextWakeup {
     /// The wake-up time that the process requested earlier stays in effect.
     #[default]
     AsBefore,
@@ -181,7 +181,7 @@ pub enum Action {
         /// messages.
         turn: u64,
         /// The messages that are waiting on the channel, or `None` if the channel is closed.
-        messages: Option<Vec<Applied>>,
+        messages: Option<Vec<ApplyMessage>>,
     },
     /// The reply to a request.
     Answer {
@@ -212,7 +212,7 @@ pub enum Action {
     },
     /// Describes a call site in the code that emits `tracing` events. Call sites are numbered in
     /// the order in which they are described.
-    Site(Site),
+    Site(CallSite),
     /// An event for the trace and the checks. Its data is the next entry of [`Turn::events`].
     Event,
     /// The code under test has panicked.
@@ -229,7 +229,7 @@ pub enum Action {
 /// A serializable copy of an `ApplyMsg`, which a Raft server sends to its service on the apply
 /// channel.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Applied {
+pub enum ApplyMessage {
     /// The index of a committed log entry, and its command.
     Command(u64, Bytes),
     /// The index and term of the snapshot's last entry, and the snapshot.
@@ -253,7 +253,7 @@ pub struct Status {
 
 /// A place in the source code that emits `tracing` events.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Site {
+pub struct CallSite {
     /// The `tracing` target of the call site, which starts with its crate's name.
     pub target: String,
     /// The names of the fields that its events can have.

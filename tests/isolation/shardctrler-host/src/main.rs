@@ -19,10 +19,11 @@ fn start_server(start_args: StartArgs) -> Server {
     Server { raft: server.raft().clone(), services: server.services(), applied: None }
 }
 
+/// The solution's clerk, wrapped so that it can execute the test process's encoded operations.
 struct HostedClerk(shardctrler::Clerk);
 
 impl Clerk for HostedClerk {
-    async fn operate(&mut self, operation: Bytes) -> Bytes {
+    async fn execute_operation(&mut self, operation: Bytes) -> Bytes {
         let output = match labgob::decode(&operation).expect("the test process sent valid data") {
             CtrlerOperation::Query(num) => Ok(Some(to_message(self.0.query(num).await))),
             CtrlerOperation::Join(servers) => self.0.join(servers).await.into_output(),

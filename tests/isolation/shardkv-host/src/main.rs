@@ -10,11 +10,12 @@ use shardkv::{MakeEnd, Place, ShardKvServer};
 fn main() -> ExitCode {
     host::run(Constructors {
         server: start_server,
-        clerk: |start_args| HostedClerk(shardkv::Clerk::new(&start_args.ends, make_end())),
+        clerk: |start_args| HostedClerk(shardkv::Clerk::new(&start_args.ends, endpoint_factory())),
     })
 }
 
-fn make_end() -> MakeEnd {
+/// Returns the function that creates an endpoint for a server's name.
+fn endpoint_factory() -> MakeEnd {
     Arc::new(StartArgs::make_end)
 }
 
@@ -28,15 +29,16 @@ fn start_server(start_args: StartArgs) -> Server {
         raft_state_bytes_max: raft_state_bytes_max.map(|most| most as usize),
         gid,
         controller: start_args.ends,
-        make_end: make_end(),
+        make_end: endpoint_factory(),
     });
     Server { raft: server.raft().clone(), services: server.services(), applied: None }
 }
 
+/// The solution's clerk, wrapped so that it can execute the test process's encoded operations.
 struct HostedClerk(shardkv::Clerk);
 
 impl Clerk for HostedClerk {
-    async fn operate(&mut self, operation: Bytes) -> Bytes {
+    async fn execute_operation(&mut self, operation: Bytes) -> Bytes {
         let mut value = String::new();
         match labgob::decode(&operation).expect("the test process sent valid data") {
             KvOperation::Get(key) => value = self.0.get(&key).await,

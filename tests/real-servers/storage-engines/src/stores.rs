@@ -30,7 +30,7 @@ impl PersisterStore {
     }
 
     /// Returns a change that keeps the records from `self.first` up to but excluding `end`, and
-    /// appends `append`.
+    /// adds the records in `append` after them.
     fn change(&self, end: u64, append: Vec<Bytes>) -> Change {
         Change {
             head: Bytes::from_static(PLACEHOLDER_HEADER),

@@ -81,11 +81,11 @@ fn fill_in_template(line: &str, hash_tag: &str, [key, other]: [&str; 2], number:
 
 /// A model of the Redis commands that the requests use.
 #[derive(Clone, Copy, Debug)]
-pub struct Redis;
+pub struct RedisModel;
 
 type ValuesByKey = BTreeMap<String, String>;
 
-impl Model for Redis {
+impl Model for RedisModel {
     type State = ValuesByKey;
     type Input = Request;
     /// The server's reply, or `None` if the outcome of the request is unknown.
@@ -124,7 +124,7 @@ impl Model for Redis {
         format!(
             "{} -> {}",
             request.lines.join("; "),
-            answer.as_ref().map_or("unknown".into(), describe)
+            answer.as_ref().map_or("unknown".into(), describe_reply)
         )
     }
 
@@ -138,10 +138,10 @@ pub fn is_refusal(answer: &BytesFrame) -> bool {
     matches!(answer, BytesFrame::Error(text) if text.starts_with("CLUSTERDOWN "))
 }
 
-fn describe(answer: &BytesFrame) -> String {
+fn describe_reply(answer: &BytesFrame) -> String {
     match answer {
         BytesFrame::Array(answers) => {
-            format!("[{}]", answers.iter().map(describe).collect::<Vec<_>>().join(", "))
+            format!("[{}]", answers.iter().map(describe_reply).collect::<Vec<_>>().join(", "))
         }
         BytesFrame::Null => "nothing".into(),
         answer => answer.as_str().map_or_else(|| format!("{answer:?}"), Into::into),
@@ -221,7 +221,7 @@ mod tests {
         let lines = lines.iter().map(|line| fill_in_template(line, "x", ["a", "b"], 7)).collect();
         let (input, output) = (Request { hash_tag: "x".into(), lines }, Some(answer));
         check(
-            &Redis,
+            &RedisModel,
             &[Operation { client: 0, input, output, call: 1, ret: 2 }],
             &Budget::default(),
         )
@@ -274,7 +274,7 @@ mod tests {
                     call: 2 * index,
                     ret: 2 * index + 1,
                 });
-            check(&Redis, &operations.collect::<Vec<_>>(), &Budget::default()).verdict
+            check(&RedisModel, &operations.collect::<Vec<_>>(), &Budget::default()).verdict
         };
         assert_eq!(history(BytesFrame::Null), Verdict::Ok);
         assert_eq!(history(BytesFrame::BulkString("7".into())), Verdict::Illegal);

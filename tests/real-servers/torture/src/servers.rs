@@ -20,14 +20,14 @@ use nix::{
 use crate::proxies::Proxies;
 
 /// The name of the cluster.
-const CLUSTER: &str = "torture";
+const CLUSTER_NAME: &str = "torture";
 /// A server must exit within this time after a write to its disk has failed.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Without further faults, a server that has lost its data must recover within this time.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A group of servers on this machine.
-pub struct Servers {
+pub struct ServerGroup {
     /// The group's name. A server's name is the group's name, followed by the server's number.
     pub name: String,
     program: PathBuf,
@@ -48,7 +48,7 @@ pub struct Servers {
     pub starts: usize,
 }
 
-impl Servers {
+impl ServerGroup {
     /// Prepares `count` servers of `program`, with their data and logs in `folder`, but does not
     /// start them. If `proxies` is given, all traffic between servers goes through it.
     pub async fn new(
@@ -57,7 +57,7 @@ impl Servers {
         folder: &Path,
         count: usize,
         proxies: Option<&Arc<Proxies>>,
-    ) -> anyhow::Result<Servers> {
+    ) -> anyhow::Result<ServerGroup> {
         let addresses =
             (0..count).map(|_| find_free_address()).collect::<anyhow::Result<Vec<_>>>()?;
         let mut peers = Vec::new();
@@ -74,10 +74,10 @@ impl Servers {
             peers.push(view);
         }
         let external_addresses = peers.pop().unwrap_or_default();
-        let party = Party::new(CLUSTER, "client")?;
+        let party = Party::new(CLUSTER_NAME, "client")?;
         let ends = addresses.iter().map(|address| party.end(&address.to_string())).collect();
         let running = addresses.iter().map(|_| None).collect();
-        Ok(Servers {
+        Ok(ServerGroup {
             name: name.into(),
             program: program.into(),
             folder: folder.into(),
@@ -98,8 +98,8 @@ impl Servers {
     }
 
     /// Opens new connections to all servers, for one client.
-    pub fn ends(&self) -> Vec<End> {
-        let party = Party::new(CLUSTER, "client").expect("the names are valid");
+    pub fn open_connections(&self) -> Vec<End> {
+        let party = Party::new(CLUSTER_NAME, "client").expect("the names are valid");
         self.addresses.iter().map(|address| party.end(&address.to_string())).collect()
     }
 
@@ -123,7 +123,7 @@ impl Servers {
         self.start_with(server, &[], variables)
     }
 
-    /// Like [`Servers::start`], with additional flags for this start only.
+    /// Like [`ServerGroup::start`], with additional flags for this start only.
     pub fn start_with(
         &mut self,
         server: usize,
@@ -135,7 +135,7 @@ impl Servers {
         let child = Command::new(&self.program)
             .args([
                 "--cluster",
-                CLUSTER,
+                CLUSTER_NAME,
                 "--id",
                 &server.to_string(),
                 "--peers",
@@ -242,7 +242,7 @@ impl Servers {
     }
 }
 
-impl Drop for Servers {
+impl Drop for ServerGroup {
     /// Kills all servers that are still running.
     fn drop(&mut self) {
         for child in self.running.iter_mut().flatten() {

@@ -25,6 +25,7 @@ pub struct VoteReply {
     pub(crate) vote_granted: bool,
 }
 
+/// The arguments of the AppendEntries RPC.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct AppendArgs {
     pub(crate) term: Term,
@@ -35,6 +36,7 @@ pub struct AppendArgs {
     pub(crate) leader_commit: Index,
 }
 
+/// The arguments of the InstallSnapshot RPC.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SnapshotArgs {
     pub(crate) term: Term,

@@ -15,7 +15,7 @@ use crate::{
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(110);
 
-/// The state that survives a crash.
+/// The persistent state of a server, which survives a crash.
 #[derive(Default, Serialize, Deserialize)]
 struct Durable {
     term: Term,
@@ -26,7 +26,7 @@ struct Durable {
     log: Vec<Entry>,
 }
 
-/// What a leader knows of one follower.
+/// A leader's record of how far its log has been replicated to one follower.
 #[derive(Clone, Copy)]
 struct Progress {
     /// The index of the next entry to send. It advances as soon as entries are sent, and a
@@ -283,6 +283,8 @@ impl Peer {
         self.count_vote();
     }
 
+    /// Counts one vote if this server is a candidate, and makes it the leader once it has a
+    /// majority.
     fn count_vote(&mut self) {
         let Role::Candidate { votes } = &mut self.role else { return };
         *votes += 1;

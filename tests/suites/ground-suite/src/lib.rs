@@ -18,14 +18,14 @@ mod sim;
 
 pub use self::labrpc::{
     make_connected_end, plug,
-    probe::{CallOutcome, Client, ProbeServer, Setup, await_call_outcomes},
+    probe::{CallOutcome, Client, NetworkWithProbe, ProbeServer, await_call_outcomes},
 };
 
 use simulator::Case;
 
 /// An alias of [`Setup`], which students' own tests may use.
 #[doc(hidden)]
-pub type Bench = Setup;
+pub type Bench = NetworkWithProbe;
 
 /// All foundation tests, in the course's order.
 pub fn cases() -> Vec<Case> {
@@ -34,4 +34,4 @@ pub fn cases() -> Vec<Case> {
 
 // The names of earlier releases, kept for compatibility.
 #[doc(hidden)]
-pub use self::{CallOutcome as Ended, await_call_outcomes as ends};
+pub use self::{CallOutcome as Ended, NetworkWithProbe as Setup, await_call_outcomes as ends};

@@ -30,11 +30,13 @@ async fn snapshots_3b(sim: Sim) {
 async fn run_scenario(sim: Sim, raft_state_bytes_max: Option<usize>) {
     let cfg = Config::make_for_single_client(&sim, SERVERS, false, raft_state_bytes_max)
         .begin_with_test_title();
-    let mut first = cfg.make_client(&cfg.all()).with_operation_log(cfg.log(), 2);
+    let mut first =
+        cfg.make_client(&cfg.all_server_ids()).with_operation_log(cfg.operation_log(), 2);
     first.put("k", "0").await;
     if raft_state_bytes_max.is_some() {
         let behind = (cfg.leader().unwrap_or(0) + 1) % SERVERS;
-        let others: Vec<usize> = cfg.all().into_iter().filter(|&i| i != behind).collect();
+        let others: Vec<usize> =
+            cfg.all_server_ids().into_iter().filter(|&i| i != behind).collect();
         cfg.partition(&others, &[behind]);
         for _ in 0..4 {
             first.put("k", &"0".repeat(50)).await;
@@ -53,17 +55,24 @@ async fn run_scenario(sim: Sim, raft_state_bytes_max: Option<usize>) {
     }
     let late = sim.allow_faults(AllowedFaults::None);
     cfg.cancel_planned_crashes();
-    cfg.all().into_iter().filter(|&i| !cfg.is_alive(i)).for_each(|i| cfg.start_server(i));
+    cfg.all_server_ids()
+        .into_iter()
+        .filter(|&i| !cfg.is_alive(i))
+        .for_each(|i| cfg.start_server(i));
     cfg.connect_all();
     tokio::time::sleep(late).await;
-    cfg.make_client(&cfg.all()).with_operation_log(cfg.log(), 3).get("k").await;
-    cfg.log().must_be_linearizable(&sim, sim.title());
+    cfg.make_client(&cfg.all_server_ids())
+        .with_operation_log(cfg.operation_log(), 3)
+        .get("k")
+        .await;
+    cfg.operation_log().must_be_linearizable(&sim, sim.title());
     cfg.finish();
 }
 
 /// Runs the operations of one client in sequence.
 async fn run_client_operations(cfg: Config, me: usize, ops: &[Op]) {
-    let mut client = cfg.make_client(&cfg.all()).with_operation_log(cfg.log(), me);
+    let mut client =
+        cfg.make_client(&cfg.all_server_ids()).with_operation_log(cfg.operation_log(), me);
     for (place, op) in ops.iter().enumerate() {
         let text = char::from(b'a' + (3 * me + place) as u8).to_string();
         match op {

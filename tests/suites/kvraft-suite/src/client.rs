@@ -24,7 +24,7 @@ impl Config {
     /// Creates a clerk that can reach only the servers in `to`. It knows all servers, in its own
     /// random order.
     pub fn make_client(&self, to: &[usize]) -> Client {
-        let (number, ends) = self.next_clerk(to);
+        let (number, ends) = self.allocate_clerk_endpoints(to);
         let caller = CallRecorder::new(format!("client {number}"));
         Client { config: self.clone(), clerk: Clerk::new(&ends), number, caller }
     }
@@ -44,7 +44,7 @@ impl<S: Server> Harness<S> {
         let step = self.sim().begin_step(text.clone());
         async move {
             let _step = step;
-            clients::client_submits(&name, &text);
+            clients::trace_command_call(&name, &text);
             let output = answer.await;
             clients::trace_command_return(&name, &text, &output);
             self.count_operation();
@@ -123,14 +123,15 @@ impl Client {
             }
             String::new()
         };
-        let output = self.caller.call(self.config.sim(), op, [key, value], answer).await;
+        let output =
+            self.caller.await_and_record(self.config.sim(), op, [key, value], answer).await;
         self.config.count_operation();
         output
     }
 
     /// Reads a key, and fails unless it has this value.
     #[track_caller]
-    pub fn check(&mut self, key: &str, wanted: &str) -> impl Future<Output = ()> + Send {
+    pub fn check_value(&mut self, key: &str, wanted: &str) -> impl Future<Output = ()> + Send {
         let at = Location::caller();
         let (key, wanted) = (key.to_owned(), wanted.to_owned());
         async move {
@@ -148,7 +149,7 @@ impl Client {
 }
 
 /// Returns the text that a client appends, which contains its number and a sequence number.
-pub fn element(client: usize, j: usize) -> String {
+pub fn text_to_append(client: usize, j: usize) -> String {
     format!("x {client} {j} y")
 }
 
@@ -163,7 +164,7 @@ pub fn check_appends(client: usize, value: &str, count: usize) -> Result<(), Str
     }
     let mut last = 0;
     for j in 0..count {
-        let wanted = element(client, j);
+        let wanted = text_to_append(client, j);
         let Some(at) = value.find(&wanted) else {
             let near = excerpt_around(value, last);
             return Err(format!(
@@ -179,7 +180,7 @@ pub fn check_appends(client: usize, value: &str, count: usize) -> Result<(), Str
             ));
         }
         if at < last {
-            let (before, near) = (element(client, j - 1), excerpt_around(value, at));
+            let (before, near) = (text_to_append(client, j - 1), excerpt_around(value, at));
             return Err(format!(
                 "wrong order for element {wanted} in Append result\n\
                  client {client} has appended {wanted} after its append of {before} was answered, \
@@ -197,7 +198,7 @@ pub fn check_appends(client: usize, value: &str, count: usize) -> Result<(), Str
 fn has_client_elements_in_order(client: usize, value: &str, count: usize) -> bool {
     let (begin, mut found) = (format!("x {client} "), 0);
     for (at, _) in value.match_indices(&begin) {
-        if !value[at..].starts_with(&element(client, found)) {
+        if !value[at..].starts_with(&text_to_append(client, found)) {
             return false;
         }
         found += 1;
@@ -218,14 +219,23 @@ fn excerpt_around(text: &str, at: usize) -> String {
     format!("{}{}{after}{}", dots(left), before.into_iter().rev().collect::<String>(), dots(right))
 }
 
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Client {
+    #[track_caller]
+    pub fn check(&mut self, key: &str, wanted: &str) -> impl Future<Output = ()> + Send {
+        self.check_value(key, wanted)
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use super::{check_appends, element};
+    use super::{check_appends, text_to_append};
 
     /// Returns the value that client 3 produces by appending the elements with these sequence
     /// numbers.
     fn value_after_appends(order: &[usize]) -> String {
-        order.iter().map(|&j| element(3, j)).collect()
+        order.iter().map(|&j| text_to_append(3, j)).collect()
     }
 
     #[test]

@@ -18,7 +18,7 @@ use tokio::runtime::Handle;
 
 use super::interface::Server;
 
-/// The harness of the key/value service.
+/// The test harness of the key/value service. The name is the course's.
 pub type Config = Harness<KvServer>;
 
 /// The harness of one test, with a group of servers of type `S` and their clerks. Clones share the
@@ -138,13 +138,13 @@ impl<S: Server> Harness<S> {
     }
 
     /// Returns the number of servers.
-    pub fn servers(&self) -> usize {
+    pub fn server_count(&self) -> usize {
         self.shared.cluster.len()
     }
 
     /// Returns the IDs of all servers.
-    pub fn all(&self) -> Vec<usize> {
-        (0..self.servers()).collect()
+    pub fn all_server_ids(&self) -> Vec<usize> {
+        (0..self.server_count()).collect()
     }
 
     /// Returns the size of the Raft state, in bytes, above which a server must take a snapshot.
@@ -161,18 +161,22 @@ impl<S: Server> Harness<S> {
             self.crash(i);
         }
         let ends = cluster.create_server_endpoints(i).iter().map(labrpc::End::client).collect();
-        let persister = cluster.next_persister(i);
+        let persister = cluster.prepare_persister_for_start(i);
         let most = self.shared.raft_state_bytes_max;
         let server = cluster.on_behalf_of(i, || S::start(ends, i, persister, most));
-        self.log().add_annotation(AnnotationKind::Restart, format!("server {i} starts"));
+        self.operation_log().add_annotation(AnnotationKind::Restart, format!("server {i} starts"));
         if let Some(state) = views::watch_state(server.raft()) {
             // Avoid `tokio::spawn`, so that this harness task does not appear in the report of a
             // hang.
-            Handle::current().spawn(record_leadership_changes(self.log().clone(), i, state));
+            Handle::current().spawn(record_leadership_changes(
+                self.operation_log().clone(),
+                i,
+                state,
+            ));
         }
         let killed = server.clone();
         let controls = ServerControls::new(server.raft(), server.services(), move || killed.kill());
-        cluster.install(i, server, controls);
+        cluster.install_server(i, server, controls);
     }
 
     /// Restarts and connects a server that a schedule has crashed.
@@ -182,7 +186,7 @@ impl<S: Server> Harness<S> {
     }
 
     /// Returns the history of client operations and server events.
-    pub fn log(&self) -> &OperationLog {
+    pub fn operation_log(&self) -> &OperationLog {
         &self.shared.log
     }
 
@@ -194,7 +198,7 @@ impl<S: Server> Harness<S> {
     }
 
     fn crash(&self, i: usize) {
-        self.log().add_annotation(AnnotationKind::Crash, format!("server {i} crashes"));
+        self.operation_log().add_annotation(AnnotationKind::Crash, format!("server {i} crashes"));
         self.shared.cluster.crash(i);
     }
 
@@ -210,7 +214,7 @@ impl<S: Server> Harness<S> {
 
     /// Cancels the crashes that [`Harness::crash_after_saves`] has scheduled.
     pub fn cancel_planned_crashes(&self) {
-        self.all().into_iter().for_each(|i| self.shared.cluster.cancel_planned_crash(i));
+        self.all_server_ids().into_iter().for_each(|i| self.shared.cluster.cancel_planned_crash(i));
     }
 
     /// An alias of [`Self::cancel_planned_crashes`], kept for compatibility.
@@ -221,7 +225,7 @@ impl<S: Server> Harness<S> {
 
     /// Connects all servers with each other. Clerks are not affected.
     pub fn connect_all(&self) {
-        self.log().end_partition();
+        self.operation_log().end_partition();
         self.shared.cluster.connect_all();
     }
 
@@ -231,22 +235,25 @@ impl<S: Server> Harness<S> {
         if !self.sim().may_inject("split", "the servers") {
             return self.connect_all();
         }
-        self.log().end_partition();
-        self.log().add_annotation(AnnotationKind::Partition, format!("{one:?} | {other:?}"));
+        self.operation_log().end_partition();
+        self.operation_log()
+            .add_annotation(AnnotationKind::Partition, format!("{one:?} | {other:?}"));
         self.shared.cluster.partition(one, other);
     }
 
-    /// Returns a majority without the leader and a minority that contains it.
+    /// Chooses the two sides of a partition, without changing the network. Returns a majority
+    /// without the leader and a minority that contains it.
     pub fn make_partition(&self) -> (Vec<usize>, Vec<usize>) {
         let leader = self.shared.cluster.leader().unwrap_or(0);
-        let others: Vec<usize> = self.all().into_iter().filter(|&i| i != leader).collect();
-        let (majority, rest) = others.split_at(self.servers() / 2 + 1);
+        let others: Vec<usize> =
+            self.all_server_ids().into_iter().filter(|&i| i != leader).collect();
+        let (majority, rest) = others.split_at(self.server_count() / 2 + 1);
         (majority.to_vec(), [rest, &[leader]].concat())
     }
 
     /// Returns the next clerk's number and its endpoints to all servers, in random order. Only the
     /// endpoints to the servers in `to` are connected.
-    pub fn next_clerk(&self, to: &[usize]) -> (u64, Vec<labrpc::End>) {
+    pub fn allocate_clerk_endpoints(&self, to: &[usize]) -> (u64, Vec<labrpc::End>) {
         let number = self.shared.next_clerk.fetch_add(1, Ordering::Relaxed);
         let ends =
             self.shared.cluster.create_clerk_endpoints(number, &mut self.shared.clerks.lock());
@@ -269,7 +276,7 @@ impl<S: Server> Harness<S> {
     }
 
     /// The network's name for a clerk's endpoint to server `i`.
-    pub fn clerk_end(&self, number: u64, i: usize) -> String {
+    pub fn name_of_clerk_endpoint(&self, number: u64, i: usize) -> String {
         self.shared.cluster.clerk_endpoint_name(number, i)
     }
 
@@ -315,7 +322,8 @@ impl<S: Server> Harness<S> {
         self.shared.cluster.persisters().iter().map(size).max().unwrap_or(0)
     }
 
-    /// Size of the largest Raft state in storage, lagging servers included, in bytes.
+    /// Returns the size of the largest Raft state in storage, lagging servers included, in bytes.
+    /// The name is the course's.
     pub fn log_size(&self) -> usize {
         self.largest_stored_size(Persister::raft_state_size)
     }
@@ -336,7 +344,7 @@ impl<S: Server> Harness<S> {
     }
 
     /// Returns true with a probability of `percent` in 100, using the workload's random stream.
-    pub fn chance(&self, percent: u64) -> bool {
+    pub fn random_bool_with_percent(&self, percent: u64) -> bool {
         self.random(99) < percent
     }
 
@@ -368,13 +376,13 @@ impl<S: Server> Harness<S> {
     }
 
     /// Reports that the current section has passed, with its statistics.
-    pub fn end(&self) {
+    pub fn end_section(&self) {
         let operations = self.shared.operations.load(Ordering::Relaxed);
         let net = &self.shared.cluster.net;
         let section = self.shared.baseline.lock().statistics_since_start(
             self.sim(),
             net,
-            self.servers(),
+            self.server_count(),
             operations,
         );
         let Section { seconds, servers, rpcs, .. } = section;
@@ -384,7 +392,7 @@ impl<S: Server> Harness<S> {
 
     /// Reports that the last section has passed, and ends the test.
     pub fn finish(&self) {
-        self.end();
+        self.end_section();
         self.cleanup();
     }
 
@@ -435,5 +443,33 @@ impl<S: Server> Harness<S> {
     #[must_use]
     pub fn begun(self) -> Self {
         self.begin_with_test_title()
+    }
+
+    pub fn servers(&self) -> usize {
+        self.server_count()
+    }
+
+    pub fn all(&self) -> Vec<usize> {
+        self.all_server_ids()
+    }
+
+    pub fn log(&self) -> &OperationLog {
+        self.operation_log()
+    }
+
+    pub fn next_clerk(&self, to: &[usize]) -> (u64, Vec<labrpc::End>) {
+        self.allocate_clerk_endpoints(to)
+    }
+
+    pub fn clerk_end(&self, number: u64, i: usize) -> String {
+        self.name_of_clerk_endpoint(number, i)
+    }
+
+    pub fn chance(&self, percent: u64) -> bool {
+        self.random_bool_with_percent(percent)
+    }
+
+    pub fn end(&self) {
+        self.end_section();
     }
 }

@@ -7,7 +7,7 @@ use simulator::{Case, Sim, cases};
 use super::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
-    "3A" Fixture "TestFixtureRestart3A" restart "Test (3A): starting a running server restarts it";
+    "3A" Fixture "TestFixtureRestart3A" starting_a_running_server_restarts_it "Test (3A): starting a running server restarts it";
     "3A" Fixture "TestFixtureStale3A" stale_read "Test: a client that records an old value as the result of its Get (3A)";
     "3A" Fixture "TestFixtureTwice3A" append_executed_twice "Test: an append that is carried out twice (3A)";
     "3A" Fixture "TestFixtureNoMajority3A" no_majority "Test: a Put that no majority can ever commit (3A)";
@@ -17,15 +17,15 @@ pub(super) const CASES: &[Case] = cases! {
 /// that it received.
 async fn stale_read(sim: Sim) {
     let cfg = Config::make(&sim, 3, false, None).begin_with_test_title();
-    let log = cfg.log().clone();
-    let mut writer = cfg.make_client(&cfg.all()).with_operation_log(&log, 0);
-    let mut reader = cfg.make_client(&cfg.all());
+    let log = cfg.operation_log().clone();
+    let mut writer = cfg.make_client(&cfg.all_server_ids()).with_operation_log(&log, 0);
+    let mut reader = cfg.make_client(&cfg.all_server_ids());
     for value in ["old", "new"] {
         writer.put("k", value).await;
     }
     let call = log.next_timestamp();
     reader.get("k").await;
-    log.add(1, call, Op::Get, ["k", "", "old"]);
+    log.record_kv_operation(1, call, Op::Get, ["k", "", "old"]);
     writer.put("k", "newer").await;
     log.must_be_linearizable(&sim, sim.title());
     cfg.finish();
@@ -35,7 +35,7 @@ async fn stale_read(sim: Sim) {
 /// test does not record it.
 async fn append_executed_twice(sim: Sim) {
     let cfg = Config::make(&sim, 3, false, None).begin_with_test_title();
-    let mut client = cfg.make_client(&cfg.all());
+    let mut client = cfg.make_client(&cfg.all_server_ids());
     client.append("k", "x 0 0 y").await;
     client.inner_clerk().append("k", "x 0 0 y").await;
     client.get("k").await;
@@ -46,7 +46,7 @@ async fn append_executed_twice(sim: Sim) {
 /// two and one, so every election fails.
 async fn no_majority(sim: Sim) {
     let cfg = Config::make(&sim, 5, false, None).begin_with_test_title();
-    let mut client = cfg.make_client(&cfg.all());
+    let mut client = cfg.make_client(&cfg.all_server_ids());
     client.put("k", "committed").await;
     cfg.partition(&[0, 1], &[2, 3, 4]);
     cfg.partition(&[2, 3], &[4]);
@@ -56,14 +56,14 @@ async fn no_majority(sim: Sim) {
 
 /// Checks that starting a running server crashes and restarts it, as in Lab 2. Every server is
 /// restarted twice, and no data may be lost.
-async fn restart(sim: Sim) {
+async fn starting_a_running_server_restarts_it(sim: Sim) {
     let cfg = Config::make(&sim, 3, false, None).begin_with_test_title();
-    let mut client = cfg.make_client(&cfg.all());
+    let mut client = cfg.make_client(&cfg.all_server_ids());
     client.put("k", "v").await;
     for i in [0, 1, 2, 0, 1, 2] {
         cfg.start_server(i);
         cfg.connect_all();
-        client.check("k", "v").await;
+        client.check_value("k", "v").await;
     }
     cfg.finish();
 }

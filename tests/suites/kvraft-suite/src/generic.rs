@@ -14,7 +14,7 @@ use simulator::Sim;
 use tokio::{task::JoinHandle, time::Instant};
 
 use super::{
-    client::{check_appends, element},
+    client::{check_appends, text_to_append},
     config::{Config, Harness},
     interface::Server,
 };
@@ -71,8 +71,8 @@ impl GenericTest {
         let make = if self.clients == 1 { Config::make_for_single_client } else { Config::make };
         let cfg = make(&sim, self.servers, self.unreliable, self.raft_state_bytes_max)
             .begin_with_test_title();
-        let log = cfg.log().clone();
-        let mut checker = cfg.make_client(&cfg.all()).with_operation_log(&log, 0);
+        let log = cfg.operation_log().clone();
+        let mut checker = cfg.make_client(&cfg.all_server_ids()).with_operation_log(&log, 0);
         for iteration in 0..3 {
             let _step = sim.begin_step(format!("iteration {iteration} of 3"));
             let clients = self.run_iteration(&cfg, &log).await;
@@ -86,7 +86,7 @@ impl GenericTest {
             cfg.check_log_and_snapshot_sizes();
         }
         log.must_be_linearizable(&sim, sim.title());
-        cfg.end();
+        cfg.end_section();
         cfg.cleanup();
     }
 
@@ -123,10 +123,10 @@ impl GenericTest {
             tokio::time::sleep(ELECTION_TIMEOUT).await;
         }
         if self.crash {
-            cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));
+            cfg.all_server_ids().into_iter().for_each(|i| cfg.shutdown_server(i));
             // Keep all servers down for longer than an election takes.
             tokio::time::sleep(ELECTION_TIMEOUT).await;
-            cfg.all().into_iter().for_each(|i| cfg.start_server(i));
+            cfg.all_server_ids().into_iter().for_each(|i| cfg.start_server(i));
             cfg.connect_all();
         }
         clients
@@ -142,7 +142,7 @@ impl GenericTest {
         stop: Arc<AtomicBool>,
     ) -> usize {
         cfg.sim().yield_randomly().await;
-        let mut clerk = cfg.make_client(&cfg.all()).with_operation_log(&log, me);
+        let mut clerk = cfg.make_client(&cfg.all_server_ids()).with_operation_log(&log, me);
         let mut made = 0;
         let mut last = String::new();
         if !self.random_keys {
@@ -152,12 +152,12 @@ impl GenericTest {
             let key =
                 if self.random_keys { cfg.random(self.clients as u64 - 1) } else { me as u64 }
                     .to_string();
-            let value = element(me, made);
-            if cfg.chance(50) {
+            let value = text_to_append(me, made);
+            if cfg.random_bool_with_percent(50) {
                 clerk.append(&key, &value).await;
                 last.push_str(&value);
                 made += 1;
-            } else if self.random_keys && cfg.chance(10) {
+            } else if self.random_keys && cfg.random_bool_with_percent(10) {
                 clerk.put(&key, &value).await;
                 made += 1;
             } else {
@@ -178,8 +178,10 @@ impl<S: Server> Harness<S> {
     /// Repeatedly assigns every server to a random side. The last partition stays in effect.
     pub async fn partition_at_random(self, stop: Arc<AtomicBool>) {
         while !stop.load(Ordering::Acquire) {
-            let (one, other): (Vec<usize>, Vec<usize>) =
-                self.all().into_iter().partition(|_| self.random_number_for_faults(1) == 0);
+            let (one, other): (Vec<usize>, Vec<usize>) = self
+                .all_server_ids()
+                .into_iter()
+                .partition(|_| self.random_number_for_faults(1) == 0);
             self.partition(&one, &other);
             tokio::time::sleep(
                 ELECTION_TIMEOUT + Duration::from_millis(self.random_number_for_faults(199)),
@@ -227,7 +229,7 @@ pub(super) async fn run_speed_test_with_work(
 ) {
     let cfg = Config::make_fast(&sim, SPEED_TEST_SERVERS, false, raft_state_bytes_max)
         .begin_with_test_title();
-    let mut clerk = cfg.make_client(&cfg.all());
+    let mut clerk = cfg.make_client(&cfg.all_server_ids());
     // This Get returns only when a leader has been elected.
     clerk.inner_clerk().get("x").await;
     let done = Arc::new(AtomicUsize::new(0));
@@ -235,7 +237,7 @@ pub(super) async fn run_speed_test_with_work(
     sim.set_work_done_reporter(move || format!("{} operations", count.load(Ordering::Relaxed)));
     let (start, worked) = (Instant::now(), sim.cpu_time());
     for j in 0..SPEED_TEST_OPERATIONS {
-        clerk.inner_clerk().append("x", &element(0, j)).await;
+        clerk.inner_clerk().append("x", &text_to_append(0, j)).await;
         done.store(j + 1, Ordering::Relaxed);
         work();
         check_cpu_time_per_operation(&sim, sim.cpu_time() - worked, j + 1);

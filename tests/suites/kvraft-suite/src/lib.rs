@@ -30,7 +30,7 @@ mod part_3b;
 mod play;
 mod quiet;
 
-pub use client::{Client, check_appends, element};
+pub use client::{Client, check_appends, text_to_append};
 pub use config::{Config, Harness};
 pub use generic::{ELECTION_TIMEOUT, GenericTest};
 
@@ -53,4 +53,4 @@ pub fn cases() -> Vec<Case> {
 
 // The names of earlier releases, kept for compatibility.
 #[doc(hidden)]
-pub use self::GenericTest as Generic;
+pub use self::{GenericTest as Generic, text_to_append as element};

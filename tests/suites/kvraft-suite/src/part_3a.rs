@@ -5,7 +5,7 @@ use std::time::Duration;
 use simulator::{Case, Sim, cases};
 
 use super::{
-    client::{check_appends, element},
+    client::{check_appends, text_to_append},
     config::Config,
     generic::{ELECTION_TIMEOUT, GenericTest, generic, run_speed_test},
 };
@@ -27,20 +27,22 @@ pub(super) const CASES: &[Case] = cases! {
     "3A" Official "TestPersistPartitionUnreliableLinearizable3A" persist_partition_unreliable_linearizable_3a "Test: unreliable net, restarts, partitions, random keys, many clients (3A)";
 };
 
-const ONE_CLIENT: GenericTest = GenericTest::new(1, 5);
-const MANY_CLIENTS: GenericTest = GenericTest::new(5, 5);
+/// The parameters of a generic test with one client and five servers.
+const ONE_CLIENT_TEST: GenericTest = GenericTest::new(1, 5);
+/// The parameters of a generic test with five clients and five servers.
+const MANY_CLIENTS_TEST: GenericTest = GenericTest::new(5, 5);
 
 generic! {
-    basic_3a: ONE_CLIENT;
-    concurrent_3a: MANY_CLIENTS;
-    unreliable_3a: GenericTest { unreliable: true, ..MANY_CLIENTS };
-    many_partitions_one_client_3a: GenericTest { partitions: true, ..ONE_CLIENT };
-    many_partitions_many_clients_3a: GenericTest { partitions: true, ..MANY_CLIENTS };
-    persist_one_client_3a: GenericTest { crash: true, ..ONE_CLIENT };
-    persist_concurrent_3a: GenericTest { crash: true, ..MANY_CLIENTS };
-    persist_concurrent_unreliable_3a: GenericTest { unreliable: true, crash: true, ..MANY_CLIENTS };
-    persist_partition_3a: GenericTest { crash: true, partitions: true, ..MANY_CLIENTS };
-    persist_partition_unreliable_3a: GenericTest { unreliable: true, crash: true, partitions: true, ..MANY_CLIENTS };
+    basic_3a: ONE_CLIENT_TEST;
+    concurrent_3a: MANY_CLIENTS_TEST;
+    unreliable_3a: GenericTest { unreliable: true, ..MANY_CLIENTS_TEST };
+    many_partitions_one_client_3a: GenericTest { partitions: true, ..ONE_CLIENT_TEST };
+    many_partitions_many_clients_3a: GenericTest { partitions: true, ..MANY_CLIENTS_TEST };
+    persist_one_client_3a: GenericTest { crash: true, ..ONE_CLIENT_TEST };
+    persist_concurrent_3a: GenericTest { crash: true, ..MANY_CLIENTS_TEST };
+    persist_concurrent_unreliable_3a: GenericTest { unreliable: true, crash: true, ..MANY_CLIENTS_TEST };
+    persist_partition_3a: GenericTest { crash: true, partitions: true, ..MANY_CLIENTS_TEST };
+    persist_partition_unreliable_3a: GenericTest { unreliable: true, crash: true, partitions: true, ..MANY_CLIENTS_TEST };
     persist_partition_unreliable_linearizable_3a: GenericTest { unreliable: true, crash: true, partitions: true, random_keys: true, ..GenericTest::new(15, 7) };
 }
 
@@ -52,15 +54,15 @@ async fn speed_3a(sim: Sim) {
 /// Method: five clients make ten appends each on a lossy network.
 async fn unreliable_one_key_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, true, None).begin_with_test_title();
-    let mut checker = cfg.make_client(&cfg.all()).with_client_number(5);
+    let mut checker = cfg.make_client(&cfg.all_server_ids()).with_client_number(5);
     checker.put("k", "").await;
     let clients = (0..5).map(|me| {
         let cfg = cfg.clone();
         tokio::spawn(async move {
             cfg.sim().yield_randomly().await;
-            let mut clerk = cfg.make_client(&cfg.all()).with_client_number(me);
+            let mut clerk = cfg.make_client(&cfg.all_server_ids()).with_client_number(me);
             for n in 0..10 {
-                clerk.append("k", &element(me, n)).await;
+                clerk.append("k", &text_to_append(me, n)).await;
             }
         })
     });
@@ -78,7 +80,7 @@ async fn unreliable_one_key_3a(sim: Sim) {
 /// its operations complete once the partition heals.
 async fn one_partition_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None);
-    let mut clerk = cfg.make_client(&cfg.all());
+    let mut clerk = cfg.make_client(&cfg.all_server_ids());
     clerk.put("1", "13").await;
     cfg.begin(sim.title());
     let (majority, minority) = cfg.make_partition();
@@ -89,8 +91,8 @@ async fn one_partition_3a(sim: Sim) {
     );
     let (mut putter, mut getter) = (cfg.make_client(&minority), cfg.make_client(&minority));
     inside.put("1", "14").await;
-    inside.check("1", "14").await;
-    cfg.end();
+    inside.check_value("1", "14").await;
+    cfg.end_section();
 
     cfg.begin("Test: no progress in minority (3A)");
     let (put_number, get_number) = (putter.number(), getter.number());
@@ -99,15 +101,15 @@ async fn one_partition_3a(sim: Sim) {
     tokio::time::sleep(Duration::from_secs(1)).await;
     sim.check(!put.is_finished(), format!("Put in minority completed\n{alone}"));
     sim.check(!get.is_finished(), format!("Get in minority completed\n{alone}"));
-    inside.check("1", "14").await;
+    inside.check_value("1", "14").await;
     inside.put("1", "16").await;
-    inside.check("1", "16").await;
-    cfg.end();
+    inside.check_value("1", "16").await;
+    cfg.end_section();
 
     cfg.begin("Test: completion after heal (3A)");
     cfg.connect_all();
-    cfg.connect_client(put_number, &cfg.all());
-    cfg.connect_client(get_number, &cfg.all());
+    cfg.connect_client(put_number, &cfg.all_server_ids());
+    cfg.connect_client(get_number, &cfg.all_server_ids());
     tokio::time::sleep(ELECTION_TIMEOUT).await;
     let completed = tokio::time::timeout(Duration::from_secs(3), &mut put).await;
     sim.check(
@@ -115,6 +117,6 @@ async fn one_partition_3a(sim: Sim) {
         "Put did not complete\nthe Put is still waiting four seconds after all servers and clerks were connected again",
     );
     // The original test intends to wait for the Get as well, but does not. An extra test does.
-    clerk.check("1", "15").await;
+    clerk.check_value("1", "15").await;
     cfg.finish();
 }

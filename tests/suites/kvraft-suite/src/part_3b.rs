@@ -27,16 +27,17 @@ pub(super) const CASES: &[Case] = cases! {
     "3B" Official "TestSnapshotUnreliableRecoverConcurrentPartitionLinearizable3B" snapshot_unreliable_recover_concurrent_partition_linearizable_3b "Test: unreliable net, restarts, partitions, snapshots, random keys, many clients (3B)";
 };
 
-const MANY_CLIENTS: GenericTest =
+/// The parameters of a generic test with five clients, five servers and snapshots.
+const MANY_CLIENTS_TEST: GenericTest =
     GenericTest { raft_state_bytes_max: RAFT_STATE_BYTES_MAX, ..GenericTest::new(5, 5) };
 
 /// Goal: a server that lags behind a snapshot catches up through it.
 /// Method: server 2 misses fifty entries, and is then needed for a majority.
 async fn snapshot_rpc_3b(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, false, RAFT_STATE_BYTES_MAX).begin_with_test_title();
-    let mut clerk = cfg.make_client(&cfg.all());
+    let mut clerk = cfg.make_client(&cfg.all_server_ids());
     clerk.put("a", "A").await;
-    clerk.check("a", "A").await;
+    clerk.check_value("a", "A").await;
     // Send many puts to the majority partition.
     cfg.partition(&[0, 1], &[2]);
     let mut majority = cfg.make_client(&[0, 1]);
@@ -53,13 +54,13 @@ async fn snapshot_rpc_3b(sim: Sim) {
     lagging.put("c", "C").await;
     lagging.put("d", "D").await;
     for (key, value) in [("a", "A"), ("b", "B"), ("1", "1"), ("49", "49")] {
-        lagging.check(key, value).await;
+        lagging.check_value(key, value).await;
     }
     // Reconnect all servers.
     cfg.partition(&[0, 1, 2], &[]);
     clerk.put("e", "E").await;
     for (key, value) in [("c", "C"), ("e", "E"), ("1", "1")] {
-        clerk.check(key, value).await;
+        clerk.check_value(key, value).await;
     }
     cfg.finish();
 }
@@ -68,12 +69,12 @@ async fn snapshot_rpc_3b(sim: Sim) {
 /// Method: one client runs eight hundred operations on one key.
 async fn snapshot_size_3b(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, false, RAFT_STATE_BYTES_MAX).begin_with_test_title();
-    let mut clerk = cfg.make_client(&cfg.all());
+    let mut clerk = cfg.make_client(&cfg.all_server_ids());
     for _ in 0..200 {
         clerk.put("x", "0").await;
-        clerk.check("x", "0").await;
+        clerk.check_value("x", "0").await;
         clerk.put("x", "1").await;
-        clerk.check("x", "1").await;
+        clerk.check_value("x", "1").await;
     }
     cfg.check_log_and_snapshot_sizes();
     let size = cfg.snapshot_size();
@@ -89,12 +90,12 @@ async fn snapshot_size_3b(sim: Sim) {
 }
 
 generic! {
-    snapshot_recover_3b: GenericTest { clients: 1, crash: true, ..MANY_CLIENTS };
-    snapshot_recover_many_clients_3b: GenericTest { clients: 20, crash: true, ..MANY_CLIENTS };
-    snapshot_unreliable_3b: GenericTest { unreliable: true, ..MANY_CLIENTS };
-    snapshot_unreliable_recover_3b: GenericTest { unreliable: true, crash: true, ..MANY_CLIENTS };
-    snapshot_unreliable_recover_concurrent_partition_3b: GenericTest { unreliable: true, crash: true, partitions: true, ..MANY_CLIENTS };
-    snapshot_unreliable_recover_concurrent_partition_linearizable_3b: GenericTest { unreliable: true, crash: true, partitions: true, ..GenericTest { clients: 15, servers: 7, random_keys: true, ..MANY_CLIENTS } };
+    snapshot_recover_3b: GenericTest { clients: 1, crash: true, ..MANY_CLIENTS_TEST };
+    snapshot_recover_many_clients_3b: GenericTest { clients: 20, crash: true, ..MANY_CLIENTS_TEST };
+    snapshot_unreliable_3b: GenericTest { unreliable: true, ..MANY_CLIENTS_TEST };
+    snapshot_unreliable_recover_3b: GenericTest { unreliable: true, crash: true, ..MANY_CLIENTS_TEST };
+    snapshot_unreliable_recover_concurrent_partition_3b: GenericTest { unreliable: true, crash: true, partitions: true, ..MANY_CLIENTS_TEST };
+    snapshot_unreliable_recover_concurrent_partition_linearizable_3b: GenericTest { unreliable: true, crash: true, partitions: true, ..GenericTest { clients: 15, servers: 7, random_keys: true, ..MANY_CLIENTS_TEST } };
 }
 
 async fn speed_3b(sim: Sim) {

@@ -36,9 +36,10 @@ async fn run_schedule(sim: Sim, raft_state_bytes_max: Option<usize>) {
     )
     .begin_with_test_title();
     sim.allow_faults(AllowedFaults::All);
-    let unanswered = PendingCalls::new(cfg.log());
+    let unanswered = PendingCalls::new(cfg.operation_log());
     for (number, (_, calls)) in sim.scheduled_calls_by_client().into_iter().enumerate() {
-        let mut client = cfg.make_client(&cfg.all()).with_operation_log(cfg.log(), number);
+        let mut client =
+            cfg.make_client(&cfg.all_server_ids()).with_operation_log(cfg.operation_log(), number);
         let (sim, unanswered) = (sim.clone(), unanswered.clone());
         tokio::spawn(async move {
             for (due, text) in calls {
@@ -52,7 +53,7 @@ async fn run_schedule(sim: Sim, raft_state_bytes_max: Option<usize>) {
     }
     tokio::time::sleep(sim.scheduled_test_duration().saturating_sub(sim.now())).await;
     unanswered.add_pending_writes_to_log();
-    cfg.log().must_be_linearizable(&sim, sim.title());
+    cfg.operation_log().must_be_linearizable(&sim, sim.title());
     cfg.finish();
 }
 

@@ -19,7 +19,8 @@ pub(super) const RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) async fn cut_off_leader(cfg: &Config, clerk: &mut Client) -> (usize, Vec<usize>) {
     clerk.put("k", "").await;
     let knows_all = |status: &raft::Status| status.last_applied == status.last_index;
-    join_all(cfg.all().into_iter().map(|i| wait_for_raft_status(cfg, i, knows_all))).await;
+    join_all(cfg.all_server_ids().into_iter().map(|i| wait_for_raft_status(cfg, i, knows_all)))
+        .await;
     let (majority, minority) = cfg.make_partition();
     cfg.partition(&majority, &minority);
     (minority[1], majority)

@@ -23,7 +23,7 @@ use tokio::time::{Instant, sleep};
 use crate::{Group, Server};
 
 /// The number of servers in every test of `rsm`.
-pub(crate) const SERVERS: usize = 3;
+pub(crate) const SERVER_COUNT: usize = 3;
 
 /// How long [`CounterCluster::submit`] keeps looking for a leader.
 pub(crate) const SUBMIT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -107,8 +107,8 @@ pub(crate) struct CounterCluster {
 impl CounterCluster {
     /// Starts the servers and prints the test's title.
     pub(crate) fn start(sim: &Sim, maxraftstate: Option<usize>) -> CounterCluster {
-        let tester = Tester::new(sim, SERVERS, Reliability::Reliable, Latency::Quick);
-        let group = Group::start_single_group(&tester, SERVERS, maxraftstate);
+        let tester = Tester::new(sim, SERVER_COUNT, Reliability::Reliable, Latency::Quick);
+        let group = Group::start_single_group(&tester, SERVER_COUNT, maxraftstate);
         tester.begin(sim.title());
         CounterCluster { tester, group, leader: Arc::default() }
     }
@@ -124,7 +124,7 @@ impl CounterCluster {
         let (cluster, start) = (&self.group.cluster, Instant::now());
         while start.elapsed() < SUBMIT_TIMEOUT {
             let first = self.leader();
-            for i in (first..SERVERS).chain(0..first) {
+            for i in (first..SERVER_COUNT).chain(0..first) {
                 if among.contains(&i)
                     && cluster.is_connected(i)
                     && let Some(server) = cluster.replica(i)
@@ -145,8 +145,8 @@ impl CounterCluster {
     pub(crate) fn increment(&self) -> impl Future<Output = u64> + use<> {
         let (counters, caller) = (self.clone(), Location::caller());
         async move {
-            let _step = counters.tester.sim().step_at("submitting an Inc", caller);
-            counters.submit(INCREMENT_COMMAND, &counters.group.servers()).await.unwrap_or(0)
+            let _step = counters.tester.sim().begin_step_at("submitting an Inc", caller);
+            counters.submit(INCREMENT_COMMAND, &counters.group.server_ids()).await.unwrap_or(0)
         }
     }
 

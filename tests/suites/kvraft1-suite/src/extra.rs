@@ -6,7 +6,7 @@ use kvsrv1::{Error, KvClerk};
 use simulator::{Case, Sim, cases};
 use tokio::time::sleep;
 
-use crate::service::{ELECTION_TIMEOUT, KvCluster, Setup};
+use crate::service::{ELECTION_TIMEOUT, KvCluster, TestParameters};
 
 pub(crate) const CASES: &[Case] = cases! {
     "kvraft1" Extra slow "TestDeposedLeaderPut4B" deposed_leader_put_4b "Test: a leader is deposed during a Put (4B)";
@@ -19,9 +19,9 @@ pub(crate) const CASES: &[Case] = cases! {
 /// follower returns from a partition with a higher term, which deposes the leader. The next leader
 /// commits the Put.
 async fn deposed_leader_put_4b(sim: Sim) {
-    let service = KvCluster::start(&sim, Setup::new(1, 3));
+    let service = KvCluster::start(&sim, TestParameters::new(1, 3));
     let (cluster, net) = (&service.group.cluster, service.tester.net());
-    let mut client = service.client();
+    let mut client = service.create_client();
     let mut version = client.put_at_least_once("k", "first", 0).await;
 
     for round in 0..5 {
@@ -49,5 +49,5 @@ async fn deposed_leader_put_4b(sim: Sim) {
         version += 1;
         client.check_get("k", &value, version).await;
     }
-    service.tester.end();
+    service.tester.end_section();
 }

@@ -76,7 +76,7 @@ impl<S: Server> Group<S> {
     }
 
     /// Returns the numbers of all servers.
-    pub fn servers(&self) -> Vec<usize> {
+    pub fn server_ids(&self) -> Vec<usize> {
         (0..self.cluster.len()).collect()
     }
 
@@ -93,10 +93,10 @@ impl<S: Server> Group<S> {
             return;
         }
         let peers = cluster.create_server_endpoints(i).iter().map(End::client).collect();
-        let persister = cluster.next_persister(i);
+        let persister = cluster.prepare_persister_for_start(i);
         let (server, controls) =
             cluster.on_behalf_of(i, || S::boot(*gid, peers, i, persister, *maxraftstate));
-        cluster.install(i, server, controls);
+        cluster.install_server(i, server, controls);
         self.tester
             .history()
             .add_annotation(AnnotationKind::Restart, format!("{} starts", cluster.name(i)));

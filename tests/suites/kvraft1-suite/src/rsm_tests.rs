@@ -5,7 +5,7 @@ use std::time::Duration;
 use simulator::{Case, Sim, cases};
 use tokio::time::{sleep, timeout};
 
-use crate::counter::{Command, CounterCluster, INCREMENT_COMMAND, SERVERS, SUBMIT_TIMEOUT};
+use crate::counter::{Command, CounterCluster, INCREMENT_COMMAND, SERVER_COUNT, SUBMIT_TIMEOUT};
 
 pub(crate) const CASES: &[Case] = cases! {
     "rsm1" Official "TestBasic4A" basic_4a "Test RSM basic";
@@ -20,10 +20,11 @@ pub(crate) const CASES: &[Case] = cases! {
 
 const SECOND: Duration = Duration::from_secs(1);
 
+/// Checks that each of ten sequential increments returns the right value and reaches all servers.
 async fn basic_4a(sim: Sim) {
     let counters = CounterCluster::start(&sim, None);
     increment_and_check_up_to(&counters, 10).await;
-    counters.tester.end();
+    counters.tester.end_section();
 }
 
 /// Increments a new counter, and checks each reply and all servers after each increment.
@@ -38,30 +39,31 @@ async fn increment_and_check_up_to(counters: &CounterCluster, last: u64) {
                  an increment should have returned the counter value {expected}"
             ),
         );
-        counters.wait_for_value_on_servers(expected, SERVERS).await;
+        counters.wait_for_value_on_servers(expected, SERVER_COUNT).await;
     }
 }
 
+/// Checks that fifty concurrent increments all reach every server.
 async fn concurrent_4a(sim: Sim) {
     let counters = CounterCluster::start(&sim, None);
     counters.tester.run_all((0..50).map(|_| counters.increment())).await;
-    counters.wait_for_value_on_servers(50, SERVERS).await;
-    counters.tester.end();
+    counters.wait_for_value_on_servers(50, SERVER_COUNT).await;
+    counters.tester.end_section();
 }
 
 async fn leader_failure_4a(sim: Sim) {
     let counters = CounterCluster::start(&sim, None);
     let value = counters.increment().await;
-    counters.wait_for_value_on_servers(value, SERVERS).await;
+    counters.wait_for_value_on_servers(value, SERVER_COUNT).await;
 
     let leader = counters.leader();
     counters.group.cluster.disconnect(leader);
     let value = counters.increment().await;
-    counters.wait_for_value_on_servers(value, SERVERS - 1).await;
+    counters.wait_for_value_on_servers(value, SERVER_COUNT - 1).await;
 
     counters.group.cluster.connect(leader);
-    counters.wait_for_value_on_servers(value, SERVERS).await;
-    counters.tester.end();
+    counters.wait_for_value_on_servers(value, SERVER_COUNT).await;
+    counters.tester.end_section();
 }
 
 /// Calls of `submit` on an isolated leader must wait, and must fail once it learns of a new leader.
@@ -70,7 +72,7 @@ async fn leader_failure_4a(sim: Sim) {
 async fn leader_partition_4a(sim: Sim) {
     let counters = CounterCluster::start(&sim, None);
     let value = counters.increment().await;
-    counters.wait_for_value_on_servers(value, SERVERS).await;
+    counters.wait_for_value_on_servers(value, SERVER_COUNT).await;
 
     let leader = counters.leader();
     let (majority, _) = counters.group.put_leader_in_minority(leader);
@@ -99,15 +101,15 @@ async fn leader_partition_4a(sim: Sim) {
     );
     counters.group.cluster.connect(leader);
     sim.check(timeout(SECOND, decrements).await.is_ok(), "Submit after healing didn't return");
-    counters.wait_for_value_on_servers(value, SERVERS).await;
-    counters.tester.end();
+    counters.wait_for_value_on_servers(value, SERVER_COUNT).await;
+    counters.tester.end_section();
 }
 
 async fn restart_replay_4a(sim: Sim) {
     let counters = CounterCluster::start(&sim, None);
     check_counter_survives_restart(&counters).await;
-    counters.wait_for_value_on_servers(101, SERVERS).await;
-    counters.tester.end();
+    counters.wait_for_value_on_servers(101, SERVER_COUNT).await;
+    counters.tester.end_section();
 }
 
 /// After a restart, the old entries are applied again. None of them may be mistaken for a new
@@ -129,17 +131,18 @@ async fn check_counter_survives_restart(counters: &CounterCluster) {
     sleep(SECOND).await;
 }
 
+/// Checks that calls of `submit` return when the servers are killed.
 async fn shutdown_4a(sim: Sim) {
     let counters = CounterCluster::start(&sim, None);
     shutdown_while_submitting(&counters).await;
-    counters.tester.end();
+    counters.tester.end_section();
 }
 
 /// Calls of `submit` must return when their server is killed.
 async fn shutdown_while_submitting(counters: &CounterCluster) {
     let submits = counters.tester.run_all((0..100).map(|_| {
         let counters = counters.clone();
-        async move { counters.submit(Command::Null, &counters.group.servers()).await }
+        async move { counters.submit(Command::Null, &counters.group.server_ids()).await }
     }));
     sleep(Duration::from_millis(20)).await;
     counters.group.shutdown();
@@ -153,22 +156,23 @@ async fn restart_submit_4a(sim: Sim) {
     shutdown_while_submitting(&counters).await;
     counters.group.start_all();
     let value = counters.increment().await;
-    counters.wait_for_value_on_servers(value, SERVERS).await;
-    counters.tester.end();
+    counters.wait_for_value_on_servers(value, SERVER_COUNT).await;
+    counters.tester.end_section();
 }
 
+/// Checks that snapshots keep the Raft state small, and that the counter survives a restart.
 async fn snapshot_4c(sim: Sim) {
-    const MAXRAFTSTATE: usize = 1000;
-    let counters = CounterCluster::start(&sim, Some(MAXRAFTSTATE));
+    const RAFT_STATE_BYTES_MAX: usize = 1000;
+    let counters = CounterCluster::start(&sim, Some(RAFT_STATE_BYTES_MAX));
     for _ in 0..100 {
         counters.increment().await;
     }
-    counters.wait_for_value_on_servers(100, SERVERS).await;
+    counters.wait_for_value_on_servers(100, SERVER_COUNT).await;
     let size = counters.group.largest_raft_state_bytes();
     sim.check(
-        size <= 2 * MAXRAFTSTATE,
+        size <= 2 * RAFT_STATE_BYTES_MAX,
         format_args!(
-            "logs were not trimmed ({size} > 2 * {MAXRAFTSTATE})\n\
+            "logs were not trimmed ({size} > 2 * {RAFT_STATE_BYTES_MAX})\n\
              the largest saved Raft state has {size} bytes, more than twice maxraftstate"
         ),
     );
@@ -176,6 +180,6 @@ async fn snapshot_4c(sim: Sim) {
     counters.group.shutdown();
     counters.group.start_all();
     counters.increment().await;
-    counters.wait_for_value_on_servers(101, SERVERS).await;
-    counters.tester.end();
+    counters.wait_for_value_on_servers(101, SERVER_COUNT).await;
+    counters.tester.end_section();
 }

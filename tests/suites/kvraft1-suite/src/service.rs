@@ -5,7 +5,9 @@ use std::{sync::Arc, time::Duration};
 
 use cluster::ServerControls;
 use kvraft1::{Clerk, KvServer};
-use kvsrv1_suite::{Client, PutCounts, Reliability, Tester, numbered_keys, race_puts};
+use kvsrv1_suite::{
+    Client, PutCounts, Reliability, Tester, numbered_keys, spawn_concurrent_writers,
+};
 use labrpc::{End, Latency};
 use raft::{Persister, RaftEnd, ServerId};
 use rand::{RngExt, rngs::SmallRng};
@@ -18,7 +20,7 @@ use crate::{Group, Server};
 pub(crate) const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The limit on Raft's state in the tests with snapshots, in bytes.
-const MAXRAFTSTATE: usize = 1000;
+const RAFT_STATE_BYTES_MAX: usize = 1000;
 
 impl Server for KvServer {
     fn boot(
@@ -37,7 +39,7 @@ impl Server for KvServer {
 
 /// The numbers of clients and servers in a test, and the faults that it injects.
 #[derive(Clone, Copy)]
-pub(crate) struct Setup {
+pub(crate) struct TestParameters {
     clients: usize,
     servers: usize,
     reliability: Reliability,
@@ -47,9 +49,9 @@ pub(crate) struct Setup {
     has_random_keys: bool,
 }
 
-impl Setup {
-    pub(crate) fn new(clients: usize, servers: usize) -> Setup {
-        Setup {
+impl TestParameters {
+    pub(crate) fn new(clients: usize, servers: usize) -> TestParameters {
+        TestParameters {
             clients,
             servers,
             reliability: Reliability::Reliable,
@@ -60,28 +62,28 @@ impl Setup {
         }
     }
 
-    pub(crate) fn with_unreliable_network(self) -> Setup {
-        Setup { reliability: Reliability::Unreliable, ..self }
+    pub(crate) fn with_unreliable_network(self) -> TestParameters {
+        TestParameters { reliability: Reliability::Unreliable, ..self }
     }
 
     /// Makes all servers crash and restart during the test.
-    pub(crate) fn with_restarts(self) -> Setup {
-        Setup { has_restarts: true, ..self }
+    pub(crate) fn with_restarts(self) -> TestParameters {
+        TestParameters { has_restarts: true, ..self }
     }
 
     /// Makes the test partition the servers at random.
-    pub(crate) fn with_partitions(self) -> Setup {
-        Setup { has_partitions: true, ..self }
+    pub(crate) fn with_partitions(self) -> TestParameters {
+        TestParameters { has_partitions: true, ..self }
     }
 
     /// Makes the servers take snapshots.
-    pub(crate) fn with_snapshots(self) -> Setup {
-        Setup { has_snapshots: true, ..self }
+    pub(crate) fn with_snapshots(self) -> TestParameters {
+        TestParameters { has_snapshots: true, ..self }
     }
 
     /// Makes the clients choose among a hundred keys instead of using a single key.
-    pub(crate) fn with_random_keys(self) -> Setup {
-        Setup { has_random_keys: true, ..self }
+    pub(crate) fn with_random_keys(self) -> TestParameters {
+        TestParameters { has_random_keys: true, ..self }
     }
 }
 
@@ -93,27 +95,27 @@ pub(crate) struct KvCluster {
 
 impl KvCluster {
     /// Starts the servers and prints the test's title.
-    pub(crate) fn start(sim: &Sim, setup: Setup) -> KvCluster {
+    pub(crate) fn start(sim: &Sim, setup: TestParameters) -> KvCluster {
         let latency = if setup.clients > 1 { Latency::Slow } else { Latency::Quick };
         let tester = Tester::new(sim, setup.servers, setup.reliability, latency);
-        let maxraftstate = setup.has_snapshots.then_some(MAXRAFTSTATE);
+        let maxraftstate = setup.has_snapshots.then_some(RAFT_STATE_BYTES_MAX);
         let group = Group::start_single_group(&tester, setup.servers, maxraftstate);
         tester.begin(sim.title());
         KvCluster { tester, group }
     }
 
     /// Creates a client that can reach all servers.
-    pub(crate) fn client(&self) -> Client<Clerk> {
+    pub(crate) fn create_client(&self) -> Client<Clerk> {
         Client::new(&self.tester, |endpoints| {
             let ends: Vec<End> =
-                self.group.names().iter().map(|name| endpoints.end(name)).collect();
+                self.group.names().iter().map(|name| endpoints.endpoint_to(name)).collect();
             Clerk::new(&ends)
         })
     }
 
     /// Creates a client that can reach only these servers.
     pub(crate) fn client_connected_to(&self, servers: &[usize]) -> Client<Clerk> {
-        let client = self.client();
+        let client = self.create_client();
         client
             .endpoints
             .connect_only(servers.iter().map(|&i| self.group.cluster.name(i)).collect());
@@ -125,9 +127,9 @@ impl KvCluster {
     pub(crate) fn check_logs_are_trimmed(&self) {
         let size = self.group.largest_raft_state_bytes();
         self.tester.sim().check(
-            size <= 8 * MAXRAFTSTATE,
+            size <= 8 * RAFT_STATE_BYTES_MAX,
             format_args!(
-                "logs were not trimmed ({size} > 8*{MAXRAFTSTATE})\n\
+                "logs were not trimmed ({size} > 8*{RAFT_STATE_BYTES_MAX})\n\
                  the largest saved Raft state has {size} bytes, more than 8 times \
                  maxraftstate"
             ),
@@ -138,7 +140,7 @@ impl KvCluster {
     async fn keep_partitioning(&self, rng: &mut SmallRng, mut stop: oneshot::Receiver<()>) {
         while stop.try_recv() == Err(oneshot::error::TryRecvError::Empty) {
             let (one, other): (Vec<usize>, Vec<usize>) =
-                self.group.servers().into_iter().partition(|_| rng.random());
+                self.group.server_ids().into_iter().partition(|_| rng.random());
             if self.tester.sim().may_inject("split", "the servers") {
                 self.group.partition(&one, &other);
             } else {
@@ -150,7 +152,7 @@ impl KvCluster {
 
     /// Crashes all servers, and restarts them a second later.
     async fn restart_all(&self) {
-        for i in self.group.servers() {
+        for i in self.group.server_ids() {
             if self.tester.sim().may_inject("crash", &self.group.cluster.name(i)) {
                 self.group.shutdown_server(i);
             }
@@ -163,21 +165,21 @@ impl KvCluster {
 /// The course's generic test. In each of three iterations, clients race to write for a second, and
 /// then the history is checked. Depending on `setup`, the partitions are then healed and all
 /// servers restart.
-pub(crate) async fn run_generic_test(sim: Sim, setup: Setup) {
+pub(crate) async fn run_generic_test(sim: Sim, setup: TestParameters) {
     let service = KvCluster::start(&sim, setup);
     let KvCluster { tester, group } = &service;
     let keys = if setup.has_random_keys { numbered_keys(100) } else { vec!["k".to_owned()] };
     let is_faultless =
         setup.reliability == Reliability::Reliable && !setup.has_restarts && !setup.has_partitions;
-    let (mut checker, mut total) = (service.client(), PutCounts::default());
+    let (mut checker, mut total) = (service.create_client(), PutCounts::default());
     let mut faults = sim.rng("faults");
 
     for _ in 0..3 {
         let (is_working, stop) = oneshot::channel();
         let work = async {
             let _step = sim.begin_step("waiting for the clients");
-            let clients = (0..setup.clients).map(|_| service.client()).collect();
-            total += race_puts(tester, clients, &keys, Duration::from_secs(1)).await;
+            let clients = (0..setup.clients).map(|_| service.create_client()).collect();
+            total += spawn_concurrent_writers(tester, clients, &keys, Duration::from_secs(1)).await;
             if !setup.has_random_keys {
                 checker.check_put_counts("k", total, is_faultless).await;
             }
@@ -211,5 +213,5 @@ pub(crate) async fn run_generic_test(sim: Sim, setup: Setup) {
             );
         }
     }
-    tester.end();
+    tester.end_section();
 }

@@ -6,7 +6,7 @@ use kvsrv1::KvClerk;
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::service::{ELECTION_TIMEOUT, KvCluster, Setup, run_generic_test};
+use crate::service::{ELECTION_TIMEOUT, KvCluster, TestParameters, run_generic_test};
 
 pub(crate) const CASES: &[Case] = cases! {
     "kvraft1" Official "TestBasic4B" basic_4b "Test: one client (4B basic)";
@@ -34,45 +34,46 @@ pub(crate) const CASES: &[Case] = cases! {
 };
 
 async fn basic_4b(sim: Sim) {
-    run_generic_test(sim, Setup::new(1, 5)).await;
+    run_generic_test(sim, TestParameters::new(1, 5)).await;
 }
 
 async fn concurrent_4b(sim: Sim) {
-    run_generic_test(sim, Setup::new(5, 5)).await;
+    run_generic_test(sim, TestParameters::new(5, 5)).await;
 }
 
 async fn unreliable_4b(sim: Sim) {
-    run_generic_test(sim, Setup::new(5, 5).with_unreliable_network()).await;
+    run_generic_test(sim, TestParameters::new(5, 5).with_unreliable_network()).await;
 }
 
 async fn many_partitions_one_client_4b(sim: Sim) {
-    run_generic_test(sim, Setup::new(1, 5).with_partitions()).await;
+    run_generic_test(sim, TestParameters::new(1, 5).with_partitions()).await;
 }
 
 async fn many_partitions_many_clients_4b(sim: Sim) {
-    run_generic_test(sim, Setup::new(5, 5).with_partitions()).await;
+    run_generic_test(sim, TestParameters::new(5, 5).with_partitions()).await;
 }
 
 async fn persist_one_client_4b(sim: Sim) {
-    run_generic_test(sim, Setup::new(1, 5).with_restarts()).await;
+    run_generic_test(sim, TestParameters::new(1, 5).with_restarts()).await;
 }
 
 async fn persist_concurrent_4b(sim: Sim) {
-    run_generic_test(sim, Setup::new(5, 5).with_restarts()).await;
+    run_generic_test(sim, TestParameters::new(5, 5).with_restarts()).await;
 }
 
 async fn persist_concurrent_unreliable_4b(sim: Sim) {
-    run_generic_test(sim, Setup::new(5, 5).with_unreliable_network().with_restarts()).await;
+    run_generic_test(sim, TestParameters::new(5, 5).with_unreliable_network().with_restarts())
+        .await;
 }
 
 async fn persist_partition_4b(sim: Sim) {
-    run_generic_test(sim, Setup::new(5, 5).with_restarts().with_partitions()).await;
+    run_generic_test(sim, TestParameters::new(5, 5).with_restarts().with_partitions()).await;
 }
 
 async fn persist_partition_unreliable_4b(sim: Sim) {
     run_generic_test(
         sim,
-        Setup::new(5, 5).with_unreliable_network().with_restarts().with_partitions(),
+        TestParameters::new(5, 5).with_unreliable_network().with_restarts().with_partitions(),
     )
     .await;
 }
@@ -80,7 +81,7 @@ async fn persist_partition_unreliable_4b(sim: Sim) {
 async fn persist_partition_unreliable_linearizable_4b(sim: Sim) {
     run_generic_test(
         sim,
-        Setup::new(15, 7)
+        TestParameters::new(15, 7)
             .with_unreliable_network()
             .with_restarts()
             .with_partitions()
@@ -90,21 +91,22 @@ async fn persist_partition_unreliable_linearizable_4b(sim: Sim) {
 }
 
 async fn snapshot_recover_4c(sim: Sim) {
-    run_generic_test(sim, Setup::new(1, 5).with_restarts().with_snapshots()).await;
+    run_generic_test(sim, TestParameters::new(1, 5).with_restarts().with_snapshots()).await;
 }
 
 async fn snapshot_recover_many_clients_4c(sim: Sim) {
-    run_generic_test(sim, Setup::new(20, 5).with_restarts().with_snapshots()).await;
+    run_generic_test(sim, TestParameters::new(20, 5).with_restarts().with_snapshots()).await;
 }
 
 async fn snapshot_unreliable_4c(sim: Sim) {
-    run_generic_test(sim, Setup::new(5, 5).with_unreliable_network().with_snapshots()).await;
+    run_generic_test(sim, TestParameters::new(5, 5).with_unreliable_network().with_snapshots())
+        .await;
 }
 
 async fn snapshot_unreliable_recover_4c(sim: Sim) {
     run_generic_test(
         sim,
-        Setup::new(5, 5).with_unreliable_network().with_restarts().with_snapshots(),
+        TestParameters::new(5, 5).with_unreliable_network().with_restarts().with_snapshots(),
     )
     .await;
 }
@@ -112,7 +114,7 @@ async fn snapshot_unreliable_recover_4c(sim: Sim) {
 async fn snapshot_unreliable_recover_concurrent_partition_4c(sim: Sim) {
     run_generic_test(
         sim,
-        Setup::new(5, 5)
+        TestParameters::new(5, 5)
             .with_unreliable_network()
             .with_restarts()
             .with_partitions()
@@ -124,7 +126,7 @@ async fn snapshot_unreliable_recover_concurrent_partition_4c(sim: Sim) {
 async fn snapshot_unreliable_recover_concurrent_partition_linearizable_4c(sim: Sim) {
     run_generic_test(
         sim,
-        Setup::new(15, 7)
+        TestParameters::new(15, 7)
             .with_unreliable_network()
             .with_restarts()
             .with_partitions()
@@ -135,19 +137,19 @@ async fn snapshot_unreliable_recover_concurrent_partition_linearizable_4c(sim: S
 }
 
 async fn speed_4b(sim: Sim) {
-    run_speed_test(sim, Setup::new(1, 3)).await;
+    run_speed_test(sim, TestParameters::new(1, 3)).await;
 }
 
 async fn speed_4c(sim: Sim) {
-    run_speed_test(sim, Setup::new(1, 3).with_snapshots()).await;
+    run_speed_test(sim, TestParameters::new(1, 3).with_snapshots()).await;
 }
 
 /// A single client must complete at least three operations per heartbeat interval of 100 ms.
-async fn run_speed_test(sim: Sim, setup: Setup) {
+async fn run_speed_test(sim: Sim, setup: TestParameters) {
     const OPERATIONS: u32 = 1000;
     const TIME_PER_OPERATION: Duration = Duration::from_nanos(33_333_333);
     let service = KvCluster::start(&sim, setup);
-    let mut client = service.client();
+    let mut client = service.create_client();
     // This Get returns only when the first leader has been elected.
     client.get("x").await.ok();
 
@@ -173,14 +175,14 @@ async fn run_speed_test(sim: Sim, setup: Setup) {
         elapsed <= TIME_PER_OPERATION * OPERATIONS,
         format_args!("Operations completed too slowly {mean:?}/op > {TIME_PER_OPERATION:?}/op"),
     );
-    service.tester.end();
+    service.tester.end_section();
 }
 
 /// A majority serves clients, and a minority with the old leader does not until the network heals.
 async fn one_partition_4b(sim: Sim) {
-    let service = KvCluster::start(&sim, Setup::new(0, 5).with_unreliable_network());
+    let service = KvCluster::start(&sim, TestParameters::new(0, 5).with_unreliable_network());
     let KvCluster { tester, group } = &service;
-    let mut client = service.client();
+    let mut client = service.create_client();
     let version = client.put_at_least_once("1", "13", 0).await;
 
     let (majority, minority) = group.put_leader_in_minority(client.clerk.leader());
@@ -188,12 +190,12 @@ async fn one_partition_4b(sim: Sim) {
     let [mut writer, mut reader] = [(); 2].map(|()| service.client_connected_to(&minority));
     let version = in_majority.put_at_least_once("1", "14", version).await;
     in_majority.check_get("1", "14", version).await;
-    tester.end();
+    tester.end_section();
 
     tester.begin("Test: no progress in minority (4B)");
     let endpoints = [writer.endpoints.clone(), reader.endpoints.clone()];
     let put = async move { writer.put_at_least_once("1", "15", version).await };
-    let get = async move { reader.recorded_get("1").await.map_or(0, |(_, version)| version) };
+    let get = async move { reader.get_and_record("1").await.map_or(0, |(_, version)| version) };
     let (mut put, mut get) = (pin!(tester.spawn(put)), pin!(tester.spawn(get)));
     tokio::select! {
         biased;
@@ -204,7 +206,7 @@ async fn one_partition_4b(sim: Sim) {
     in_majority.check_get("1", "14", version).await;
     let version = in_majority.put_at_least_once("1", "16", version).await;
     in_majority.check_get("1", "16", version).await;
-    tester.end();
+    tester.end_section();
 
     tester.begin("Test: completion after heal (4B)");
     group.connect_all();
@@ -215,14 +217,14 @@ async fn one_partition_4b(sim: Sim) {
         sim.fail("Put did not complete");
     };
     client.check_get("1", "15", version).await;
-    tester.end();
+    tester.end_section();
 }
 
 /// A server that has missed more entries than the leader keeps must catch up from a snapshot.
 async fn snapshot_rpc_4c(sim: Sim) {
-    let service = KvCluster::start(&sim, Setup::new(0, 3).with_snapshots());
+    let service = KvCluster::start(&sim, TestParameters::new(0, 3).with_snapshots());
     let KvCluster { tester, group } = &service;
-    let mut client = service.client();
+    let mut client = service.create_client();
     tester.begin("Test: InstallSnapshot RPC (4C)");
     let version_a = client.put_at_least_once("a", "A", 0).await;
     client.check_get("a", "A", version_a).await;
@@ -254,14 +256,14 @@ async fn snapshot_rpc_4c(sim: Sim) {
     client.check_get("c", "C", version_c).await;
     client.check_get("e", "E", version_e).await;
     client.check_get("1", "1", 1).await;
-    tester.end();
+    tester.end_section();
 }
 
 /// The size of a snapshot must not grow with the number of requests.
 async fn snapshot_size_4c(sim: Sim) {
     const SNAPSHOT_BYTES_MAX: usize = 500;
-    let service = KvCluster::start(&sim, Setup::new(0, 3).with_snapshots());
-    let mut client = service.client();
+    let service = KvCluster::start(&sim, TestParameters::new(0, 3).with_snapshots());
+    let mut client = service.create_client();
     let mut version = 0;
     for _ in 0..200 {
         for value in ["0", "1"] {
@@ -279,5 +281,5 @@ async fn snapshot_size_4c(sim: Sim) {
              bytes"
         ),
     );
-    service.tester.end();
+    service.tester.end_section();
 }

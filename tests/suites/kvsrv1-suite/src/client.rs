@@ -2,7 +2,7 @@
 
 use std::panic::Location;
 
-use clients::{CallsPerInstantCounter, client_submits, trace_command_return};
+use clients::{CallsPerInstantCounter, trace_command_call, trace_command_return};
 use kvsrv1::{Error, KvClerk, Version};
 use linearizability::versioned::{Input, Output};
 use protocol::FailureKind;
@@ -26,16 +26,16 @@ pub struct Client<C> {
 
 impl<C: KvClerk> KvClerk for Client<C> {
     async fn get(&mut self, key: &str) -> Result<(String, Version), Error> {
-        let traced = self.trace_call(|| get_input(key));
+        let traced = self.trace_call(|| model_input_for_get(key));
         let result = self.clerk.get(key).await;
-        self.count_and_trace_returned_call(traced, || get_output(&result));
+        self.count_and_trace_returned_call(traced, || model_output_for_get(&result));
         result
     }
 
     async fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
-        let traced = self.trace_call(|| put_input(key, value, version));
+        let traced = self.trace_call(|| model_input_for_put(key, value, version));
         let result = self.clerk.put(key, value, version).await;
-        self.count_and_trace_returned_call(traced, || put_output(result));
+        self.count_and_trace_returned_call(traced, || model_output_for_put(result));
         result
     }
 }
@@ -43,7 +43,7 @@ impl<C: KvClerk> KvClerk for Client<C> {
 impl<C: KvClerk> Client<C> {
     /// Creates a client that can reach every server. `make_clerk` creates its clerk.
     pub fn new(tester: &Tester, make_clerk: impl FnOnce(&Endpoints) -> C) -> Self {
-        let endpoints = tester.endpoints("client");
+        let endpoints = tester.create_client_endpoints("client");
         let clerk = labrpc::tasks::on_behalf_of(endpoints.name(), || make_clerk(&endpoints));
         Client { clerk, endpoints, tester: tester.clone(), pace: CallsPerInstantCounter::default() }
     }
@@ -53,7 +53,7 @@ impl<C: KvClerk> Client<C> {
         // The network's events are enabled only in a traced run.
         let is_traced = tracing::event_enabled!(target: "labrpc", tracing::Level::TRACE);
         let call = is_traced.then(|| input().to_string())?;
-        client_submits(self.endpoints.name(), &call);
+        trace_command_call(self.endpoints.name(), &call);
         Some(call)
     }
 
@@ -71,15 +71,16 @@ impl<C: KvClerk> Client<C> {
     }
 
     /// Makes a Get, and records it in the history that is checked for linearizability.
-    pub async fn recorded_get(&mut self, key: &str) -> Result<(String, Version), Error> {
+    pub async fn get_and_record(&mut self, key: &str) -> Result<(String, Version), Error> {
         let start = self.tester.history().next_timestamp();
         let result = self.get(key).await;
-        self.record(start, get_input(key), get_output(&result));
+        self.record(start, model_input_for_get(key), model_output_for_get(&result));
         self.tester.count_operation();
         result
     }
 
-    async fn recorded_put(
+    /// Makes a Put, and records it in the history that is checked for linearizability.
+    async fn put_and_record(
         &mut self,
         key: &str,
         value: &str,
@@ -87,7 +88,7 @@ impl<C: KvClerk> Client<C> {
     ) -> Result<(), Error> {
         let start = self.tester.history().next_timestamp();
         let result = self.put(key, value, version).await;
-        self.record(start, put_input(key, value, version), put_output(result));
+        self.record(start, model_input_for_put(key, value, version), model_output_for_put(result));
         result
     }
 
@@ -108,14 +109,14 @@ impl<C: KvClerk> Client<C> {
         version: Version,
     ) -> Result<(), Error> {
         let text = serde_json::to_string(&value).expect("the tests write only plain data");
-        let result = self.recorded_put(key, &text, version).await;
+        let result = self.put_and_record(key, &text, version).await;
         self.tester.count_operation();
         result
     }
 
     /// Gets a key that [`Client::put_json`] has written, and fails the test if that is impossible.
     pub(crate) async fn get_json<T: DeserializeOwned>(&mut self, key: &str) -> (T, Version) {
-        let result = self.recorded_get(key).await;
+        let result = self.get_and_record(key).await;
         let (sim, me) = (self.tester.sim(), self.endpoints.number());
         let (text, version) = result.unwrap_or_else(|error| {
             sim.fail(format!(
@@ -140,8 +141,8 @@ impl<C: KvClerk> Client<C> {
     ) -> impl Future<Output = ()> + Send {
         let caller = Location::caller();
         async move {
-            let _step = self.tester.sim().step_at(format_args!("Get({key})"), caller);
-            let message = match self.recorded_get(key).await {
+            let _step = self.tester.sim().begin_step_at(format_args!("Get({key})"), caller);
+            let message = match self.get_and_record(key).await {
                 Ok((v, n)) if v == value && n == version => return,
                 Ok((v, n)) => format!(
                     "Get({key}) returns ({v}, {n}) != ({value}, {version})\n\
@@ -165,9 +166,9 @@ impl<C: KvClerk> Client<C> {
     ) -> impl Future<Output = Version> + Send {
         let caller = Location::caller();
         async move {
-            let _step = self.tester.sim().step_at(format_args!("Put({key})"), caller);
+            let _step = self.tester.sim().begin_step_at(format_args!("Put({key})"), caller);
             loop {
-                match self.recorded_put(key, value, version).await {
+                match self.put_and_record(key, value, version).await {
                     Ok(()) => return version + 1,
                     Err(Error::Maybe | Error::Version) => version += 1,
                     Err(Error::NoKey) if version == 0 => {}
@@ -189,26 +190,26 @@ pub(crate) fn result_name<T>(result: &Result<T, Error>) -> String {
     result.as_ref().map_or_else(Error::to_string, |_| "OK".to_owned())
 }
 
-fn get_input(key: &str) -> Input {
+fn model_input_for_get(key: &str) -> Input {
     Input::Get { key: key.into() }
 }
 
-fn put_input(key: &str, value: &str, version: Version) -> Input {
+fn model_input_for_put(key: &str, value: &str, version: Version) -> Input {
     Input::Put { key: key.into(), value: value.into(), version }
 }
 
-fn get_output(result: &Result<(String, Version), Error>) -> Output {
+fn model_output_for_get(result: &Result<(String, Version), Error>) -> Output {
     match result {
         Ok((value, version)) => Output::Found(value.clone(), *version),
-        Err(error) => error_output(*error),
+        Err(error) => model_output_for_error(*error),
     }
 }
 
-fn put_output(result: Result<(), Error>) -> Output {
-    result.map_or_else(error_output, |()| Output::Written)
+fn model_output_for_put(result: Result<(), Error>) -> Output {
+    result.map_or_else(model_output_for_error, |()| Output::Written)
 }
 
-fn error_output(error: Error) -> Output {
+fn model_output_for_error(error: Error) -> Output {
     match error {
         Error::NoKey => Output::NoKey,
         Error::Version => Output::WrongVersion,

@@ -51,12 +51,12 @@ impl Endpoints {
     }
 
     /// Returns the endpoint that leads to the server with this name.
-    pub fn end(&self, server: &str) -> End {
+    pub fn endpoint_to(&self, server: &str) -> End {
         let mut state = self.state.lock();
         if let Some(end) = state.ends.get(server) {
             return end.clone();
         }
-        let name = self.end_name(server);
+        let name = self.endpoint_name(server);
         let end = self.net.make_end(&name);
         self.net.connect(&name, server);
         self.net.set_owner(&name, &self.name);
@@ -81,12 +81,12 @@ impl Endpoints {
     }
 
     /// Starts to watch whether the client calls any of these servers.
-    pub fn watch_calls_to(&self, servers: &[String]) -> Arc<CallWatch> {
-        let watch = Arc::new(CallWatch::default());
+    pub fn watch_calls_to(&self, servers: &[String]) -> Arc<CallDetector> {
+        let watch = Arc::new(CallDetector::default());
         for server in servers {
             // A listener needs an endpoint, and the client may not have asked for this one yet.
-            self.end(server);
-            self.net.listen(self.end_name(server), watch.clone());
+            self.endpoint_to(server);
+            self.net.listen(self.endpoint_name(server), watch.clone());
         }
         watch
     }
@@ -95,34 +95,38 @@ impl Endpoints {
         let mut state = self.state.lock();
         state.reachable = servers;
         for server in state.ends.keys() {
-            self.net.enable(self.end_name(server), state.can_reach(server));
+            self.net.enable(self.endpoint_name(server), state.can_reach(server));
         }
     }
 
-    fn end_name(&self, server: &str) -> String {
+    fn endpoint_name(&self, server: &str) -> String {
         format!("{} to {server}", self.name)
     }
 }
 
 /// Records whether a client has sent a request to certain servers, even one that was lost.
 #[derive(Default)]
-pub struct CallWatch(AtomicBool);
+pub struct CallDetector(AtomicBool);
 
-impl CallWatch {
+impl CallDetector {
     /// Returns whether a request has been sent since [`Endpoints::watch_calls_to`] was called.
     pub fn has_seen_a_call(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 }
 
-impl Listener for CallWatch {
+impl Listener for CallDetector {
+    /// Called when a request is sent.
     fn asks(&self, _call: u64, _request: &dyn Contents) {
         self.0.store(true, Ordering::Relaxed);
     }
 
+    /// Called when a request arrives at the server.
     fn arrives(&self, _call: u64) {}
 
+    /// Called when the server's handler returns.
     fn answers(&self, _call: u64, _reply: &dyn Contents, _is_heard: bool) {}
 
+    /// Called when the reply reaches the caller.
     fn returns(&self, _call: u64) {}
 }

@@ -20,10 +20,10 @@ mod tester;
 mod workload;
 
 pub use client::Client;
-pub use endpoints::{CallWatch, Endpoints};
+pub use endpoints::{CallDetector, Endpoints};
 pub use memory::CountingAllocator;
 pub use tester::{Reliability, SERVER_NAME, Tester};
-pub use workload::{PutCounts, numbered_keys, race_puts};
+pub use workload::{PutCounts, numbered_keys, spawn_concurrent_writers};
 
 /// Returns the tests of Lab 2, in the course's order.
 pub fn cases() -> Vec<simulator::Case> {

@@ -27,19 +27,21 @@ const LOCK_NAME_LENGTH: usize = 12;
 /// The key to which a client writes its number while it holds the lock.
 const HOLDER_KEY: &str = "l0";
 
+/// Acquires and releases one lock on a reliable network.
 async fn reliable_basic(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Jitter);
-    let client = &mut tester.client();
+    let client = &mut tester.create_client();
     let mut lock = Lock::new(&tester.random_letters(LOCK_NAME_LENGTH));
     lock.acquire(client).await;
     lock.release(client).await;
-    tester.end();
+    tester.end_section();
 }
 
-/// This test checks no results. A wrong lock fails it by waiting forever.
+/// Acquires and releases two locks in nested order on a reliable network. This test checks no
+/// results. A wrong lock fails it by waiting forever.
 async fn reliable_nested(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Jitter);
-    let client = &mut tester.client();
+    let client = &mut tester.create_client();
     let [mut a, mut b] = [(); 2].map(|()| Lock::new(&tester.random_letters(LOCK_NAME_LENGTH)));
 
     a.acquire(client).await;
@@ -53,7 +55,7 @@ async fn reliable_nested(sim: Sim) {
     a.acquire(client).await;
     b.release(client).await;
     a.release(client).await;
-    tester.end();
+    tester.end_section();
 }
 
 async fn one_client_reliable(sim: Sim) {
@@ -81,13 +83,13 @@ async fn run_clients_competing_for_lock(sim: Sim, clients: usize, reliability: R
         acquire_and_release_until_deadline(
             sim.clone(),
             me,
-            tester.client(),
+            tester.create_client(),
             names.clone(),
             deadline,
         )
     };
     tester.run_all((0..clients).map(run)).await;
-    tester.end();
+    tester.end_section();
 }
 
 /// Runs one client, which acquires and releases a lock until `deadline`, and checks each time that

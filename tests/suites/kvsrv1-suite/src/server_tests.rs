@@ -11,7 +11,7 @@ use crate::{
     Reliability::{Reliable, Unreliable},
     SERVER_NAME, Tester,
     client::result_name,
-    memory, race_puts,
+    memory, spawn_concurrent_writers,
 };
 
 pub(crate) const CASES: &[Case] = cases! {
@@ -24,7 +24,7 @@ pub(crate) const CASES: &[Case] = cases! {
 async fn reliable_put(sim: Sim) {
     const VALUE: &str = "6.5840";
     let tester = Tester::with_server(&sim, Reliable, Latency::Jitter);
-    let mut client = tester.client();
+    let mut client = tester.create_client();
 
     if let Err(error) = client.put("k", VALUE, 0).await {
         sim.fail(format!("Put err {error}"));
@@ -39,7 +39,7 @@ async fn reliable_put(sim: Sim) {
     expect_error(&sim, "Put", client.put("k", VALUE, 0).await, Error::Version);
     expect_error(&sim, "Put", client.put("y", VALUE, 1).await, Error::NoKey);
     expect_error(&sim, "Get", client.get("y").await, Error::NoKey);
-    tester.end();
+    tester.end_section();
 }
 
 #[track_caller]
@@ -53,22 +53,23 @@ fn expect_error<T>(sim: &Sim, operation: &str, result: Result<T, Error>, expecte
 
 async fn put_concurrent_reliable(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Jitter);
-    let clients = (0..10).map(|_| tester.client()).collect();
-    let counts = race_puts(&tester, clients, &["k".into()], Duration::from_secs(1)).await;
-    tester.client().check_put_counts("k", counts, true).await;
+    let clients = (0..10).map(|_| tester.create_client()).collect();
+    let counts =
+        spawn_concurrent_writers(&tester, clients, &["k".into()], Duration::from_secs(1)).await;
+    tester.create_client().check_put_counts("k", counts, true).await;
     tester.check_linearizable();
-    tester.end();
+    tester.end_section();
 }
 
 async fn mem_put_many_clients_reliable(sim: Sim) {
-    const CLIENTS: usize = 20_000;
+    const CLIENT_COUNT: usize = 20_000;
     const BYTES_PER_CLIENT_MAX: usize = 10;
     let tester = Tester::new(&sim, 1, Reliable, Latency::Jitter);
     let server = labrpc::tasks::on_behalf_of(SERVER_NAME, KvServer::start);
     tester.net().add_server(SERVER_NAME, memory::with_allocation_counting(server.services()));
     let value = tester.random_letters(1000);
 
-    let mut clients: Vec<_> = (0..CLIENTS).map(|_| tester.client()).collect();
+    let mut clients: Vec<_> = (0..CLIENT_COUNT).map(|_| tester.create_client()).collect();
     for client in &mut clients {
         let result = client.put("k", "", 1).await;
         if result != Err(Error::NoKey) {
@@ -85,16 +86,16 @@ async fn mem_put_many_clients_reliable(sim: Sim) {
         }
     }
     let after = memory::server_heap_bytes();
-    let growth = (after as f64 - before as f64) / CLIENTS as f64;
+    let growth = (after as f64 - before as f64) / CLIENT_COUNT as f64;
     sim.check(
-        after <= before + CLIENTS * BYTES_PER_CLIENT_MAX,
+        after <= before + CLIENT_COUNT * BYTES_PER_CLIENT_MAX,
         format_args!(
             "error: server using too much memory {before} {after} ({growth:.2} byte per client)\n\
              the server's memory grew from {before} to {after} bytes, but it may grow by \
              at most {BYTES_PER_CLIENT_MAX} bytes per client"
         ),
     );
-    tester.end();
+    tester.end_section();
 }
 
 /// With a single client, a Put that returns `ErrMaybe` must have taken effect.
@@ -104,7 +105,7 @@ async fn unreliable_net(sim: Sim) {
     // then continues, so that it does not blame a correct clerk.
     const ROUNDS_MAX: u64 = 400;
     let tester = Tester::with_server(&sim, Unreliable, Latency::Jitter);
-    let mut client = tester.client();
+    let mut client = tester.create_client();
 
     // A schedule may lose no replies at all, so `ErrMaybe` is required only under random faults.
     let mut needs_maybe = !sim.has_only_chosen_faults();
@@ -141,5 +142,5 @@ async fn unreliable_net(sim: Sim) {
     }
     sim.check(!needs_maybe, "Clerk.Put never returned ErrMaybe");
     tester.check_linearizable();
-    tester.end();
+    tester.end_section();
 }

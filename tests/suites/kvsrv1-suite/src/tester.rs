@@ -111,14 +111,14 @@ impl Tester {
 
     /// Creates the endpoints of a new client, which can reach every server. Reports name the client
     /// by its role and a unique number, such as `controller 3`.
-    pub fn endpoints(&self, role: &str) -> Endpoints {
+    pub fn create_client_endpoints(&self, role: &str) -> Endpoints {
         let number = self.shared.clients.fetch_add(1, Ordering::Relaxed);
         Endpoints::new(self.net(), role, number)
     }
 
     /// Creates a client of Lab 2's server.
-    pub(crate) fn client(&self) -> Client<Clerk> {
-        Client::new(self, |endpoints| Clerk::new(endpoints.end(SERVER_NAME)))
+    pub(crate) fn create_client(&self) -> Client<Clerk> {
+        Client::new(self, |endpoints| Clerk::new(endpoints.endpoint_to(SERVER_NAME)))
     }
 
     /// Returns a random number in `0..bound`.
@@ -184,7 +184,7 @@ impl Tester {
     }
 
     /// Reports that the current section has passed, with its statistics.
-    pub fn end(&self) {
+    pub fn end_section(&self) {
         let TesterState { sim, net, peers, operations, baseline, .. } = &*self.shared;
         let operations = operations.load(Ordering::Relaxed);
         let section = baseline.lock().statistics_since_start(sim, net, *peers, operations);

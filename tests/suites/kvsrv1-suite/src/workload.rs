@@ -44,7 +44,7 @@ pub fn numbered_keys(count: usize) -> Vec<String> {
 
 /// Starts the clients, which write to keys chosen at random from `keys` without a pause for
 /// `duration`. The future returns their total counts when each has finished its last Put.
-pub fn race_puts<C: KvClerk + 'static>(
+pub fn spawn_concurrent_writers<C: KvClerk + 'static>(
     tester: &Tester,
     clients: Vec<Client<C>>,
     keys: &[String],
@@ -72,7 +72,7 @@ async fn put_until_deadline<C: KvClerk>(
     let mut counts = PutCounts::default();
     while Instant::now() < deadline {
         let chosen = client.tester.random_below(keys.len());
-        counts += client.put_once(me, &keys[chosen], &mut versions[chosen]).await;
+        counts += client.put_until_ok_or_maybe(me, &keys[chosen], &mut versions[chosen]).await;
     }
     client.endpoints.disconnect_all();
     counts
@@ -81,7 +81,12 @@ async fn put_until_deadline<C: KvClerk>(
 impl<C: KvClerk> Client<C> {
     /// Alternates Put and Get until a Put succeeds or returns `ErrMaybe`. `version` is the latest
     /// version of the key that this client has seen.
-    async fn put_once(&mut self, me: usize, key: &str, version: &mut Version) -> PutCounts {
+    async fn put_until_ok_or_maybe(
+        &mut self,
+        me: usize,
+        key: &str,
+        version: &mut Version,
+    ) -> PutCounts {
         loop {
             let written = Entry { writer: me, version: *version };
             let result = self.put_json(key, written, *version).await;

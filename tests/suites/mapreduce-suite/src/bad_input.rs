@@ -20,7 +20,7 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Extra "bad places" bad_sockets_and_directories "*** Starting bad places test.";
     "1" Extra "bad checkpoints" bad_checkpoints "*** Starting bad checkpoints test.";
     "1" Extra "changed input" changed_input "*** Starting changed input test.";
-    "1" Extra "job fails" job_fails "*** Starting job fails test.";
+    "1" Extra "job fails" impossible_task_fails_the_job "*** Starting job fails test.";
 };
 
 /// How long a program may take to reject invalid input and exit. It should do so almost
@@ -104,17 +104,17 @@ async fn bad_arguments(sim: Sim) {
 async fn bad_sockets_and_directories(sim: Sim) {
     let rig = JobHarness::new(&sim, "bad places");
     let socket = SOCKET;
-    let live = rig.coordinator(&[]);
+    let live = rig.start_coordinator_for_books(&[]);
     rig.wait_until("the coordinator listens", || rig.exists(socket)).await;
     check_refused(
         &rig,
-        rig.coordinator(&["--listen=other"]),
+        rig.start_coordinator_for_books(&["--listen=other"]),
         &["another coordinator is at work in this directory"],
     )
     .await;
-    let elsewhere = rig.folder().join("elsewhere");
+    let elsewhere = rig.working_directory().join("elsewhere");
     fs::create_dir(&elsewhere).expect("a folder can be made");
-    let text = fs::canonicalize(rig.folder().join(&rig.files[0]))
+    let text = fs::canonicalize(rig.working_directory().join(&rig.files[0]))
         .expect("the text is there")
         .display()
         .to_string();
@@ -130,14 +130,19 @@ async fn bad_sockets_and_directories(sim: Sim) {
         "--- the socket is missing, but a killed coordinator should have left it behind",
     );
     let (coordinator, worker) =
-        (rig.coordinator(&[]), rig.start_worker_with_connect_retry("wc", &[]));
+        (rig.start_coordinator_for_books(&[]), rig.start_worker_with_connect_retry("wc", &[]));
     rig.wait_and_check_exit_statuses([coordinator, worker]).await;
     rig.check(!rig.merged_output_lines().is_empty(), "--- there is no result");
     rig.remove_outputs();
-    fs::write(rig.folder().join(socket), "mine").expect("a file can be written");
-    check_refused(&rig, rig.coordinator(&[]), &["mr-socket exists and is not a socket"]).await;
+    fs::write(rig.working_directory().join(socket), "mine").expect("a file can be written");
+    check_refused(
+        &rig,
+        rig.start_coordinator_for_books(&[]),
+        &["mr-socket exists and is not a socket"],
+    )
+    .await;
     rig.check(
-        fs::read(rig.folder().join(socket)).is_ok_and(|text| text == b"mine"),
+        fs::read(rig.working_directory().join(socket)).is_ok_and(|text| text == b"mine"),
         "--- the file mr-socket was overwritten",
     );
     if Path::new("/proc/self").exists() {
@@ -160,12 +165,14 @@ async fn bad_sockets_and_directories(sim: Sim) {
 /// damages the file.
 async fn bad_checkpoints(sim: Sim) {
     let rig = JobHarness::new(&sim, "bad checkpoints");
-    let save = rig.folder().join("save");
-    let coordinator = rig.coordinator(&["--checkpoint=save"]);
+    let save = rig.working_directory().join("save");
+    let coordinator = rig.start_coordinator_for_books(&["--checkpoint=save"]);
     rig.wait_until("there is a checkpoint", || save.exists()).await;
     coordinator.kill().await;
     let bytes = fs::read(&save).expect("the file exists");
-    let again = |options: &[&str]| rig.coordinator(&[&["--checkpoint=save"], options].concat());
+    let again = |options: &[&str]| {
+        rig.start_coordinator_for_books(&[&["--checkpoint=save"], options].concat())
+    };
     check_refused(
         &rig,
         again(&["--reducers=3"]),
@@ -185,7 +192,7 @@ async fn bad_checkpoints(sim: Sim) {
     }
     check_refused(
         &rig,
-        rig.coordinator(&["--checkpoint=no/such/folder"]),
+        rig.start_coordinator_for_books(&["--checkpoint=no/such/folder"]),
         &["cannot write folder"],
     )
     .await;
@@ -205,7 +212,7 @@ async fn changed_input(sim: Sim) {
         let name = rig.write_input("input", text);
         let file = fs::File::options()
             .write(true)
-            .open(rig.folder().join(&name))
+            .open(rig.working_directory().join(&name))
             .expect("the file exists");
         let time = UNIX_EPOCH + Duration::from_millis(1_600_000_000_000 + millis);
         file.set_modified(time).expect("a file can be dated");
@@ -221,9 +228,9 @@ async fn changed_input(sim: Sim) {
 
 /// Goal: a task that no worker can complete ends the job, with the reason and without results.
 /// Method: an application that needs whole files is given split files.
-async fn job_fails(sim: Sim) {
+async fn impossible_task_fails_the_job(sim: Sim) {
     let rig = JobHarness::new(&sim, "job fails");
-    let coordinator = rig.coordinator(&["--split-bytes=100000", "--workers=2"]);
+    let coordinator = rig.start_coordinator_for_books(&["--split-bytes=100000", "--workers=2"]);
     let workers =
         [(); 2].map(|()| rig.start_worker_with_connect_retry("indexer", &["--threads=1"]));
     check_refused(&rig, coordinator, &["must see whole files"]).await;

@@ -29,7 +29,7 @@ async fn tiny_inputs(sim: Sim) {
     let files = files.map(|(name, text)| rig.write_input(name, text));
     let mut coordinator = rig.start_coordinator_for_files(&files, &[]);
     rig.wait_until("the coordinator listens", || rig.exists(SOCKET)).await;
-    let _worker = rig.worker("wc");
+    let _worker = rig.start_single_threaded_worker("wc");
     let status = coordinator.wait_for_exit_within(JOB_TIME_MAX).await;
     let job = "the three input files contain one word in all, so two map tasks emit no pairs and all but one \
                of the reduce tasks get no keys";
@@ -124,8 +124,8 @@ async fn run_with_slow_worker(
     }
     slow.kill().await;
     second.kill().await;
-    fs::remove_file(rig.folder().join(STOP_IN_REDUCE_FILE)).ok();
-    let third = rig.worker(STOPPING_APP_NAME);
+    fs::remove_file(rig.working_directory().join(STOP_IN_REDUCE_FILE)).ok();
+    let third = rig.start_single_threaded_worker(STOPPING_APP_NAME);
     let status = coordinator.wait_for_exit_within(JOB_TIME_MAX).await;
     third.kill().await;
     let Some(status) = status else {
@@ -146,7 +146,8 @@ async fn run_with_slow_worker(
 /// Creates the file `request`, which makes the next worker that calls the corresponding function
 /// stop.
 fn create_stop_request_file(rig: &JobHarness, request: &str) {
-    fs::write(rig.folder().join(request), "").expect("the working directory can be written");
+    fs::write(rig.working_directory().join(request), "")
+        .expect("the working directory can be written");
 }
 
 /// Starts a worker, and waits until it stops in its map or reduce function, depending on the file
@@ -157,7 +158,7 @@ async fn start_worker_and_wait_until_stopped(
     problem: &str,
 ) -> Process {
     create_stop_request_file(rig, request);
-    let worker = rig.worker(STOPPING_APP_NAME);
+    let worker = rig.start_single_threaded_worker(STOPPING_APP_NAME);
     let stopped =
         timeout(JOB_TIME_MAX, rig.wait_until("a worker begins its task", || !rig.exists(request)))
             .await;

@@ -25,7 +25,7 @@ async fn other_file_system(sim: Sim) {
     let coordinator =
         rig.start_coordinator_for_files(&[rig.write_input("input", "to be or not to be")], &[]);
     rig.wait_until("the coordinator listens", || rig.exists(SOCKET)).await;
-    let mut worker = rig.worker("wc");
+    let mut worker = rig.start_single_threaded_worker("wc");
     let ended = worker.wait_for_exit_within(JOB_TIME_MAX).await;
     let why = "the working directory and the temporary directory are on different file systems, so \
                files cannot be renamed between them; create temporary files in the working directory";

@@ -20,12 +20,12 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Extra "checkpoint spares work" checkpointed_tasks_do_not_run_again "*** Starting checkpoint spares work test.";
     "1" Extra "stopped worker" stopped_worker "*** Starting stopped worker test.";
     "1" Extra "no half output" no_partial_output_files "*** Starting no half output test.";
-    "1" Extra "straggler" straggler "*** Starting straggler test.";
+    "1" Extra "straggler" slow_task_gets_a_backup "*** Starting straggler test.";
     "1" Extra "crash before rename" crash_before_rename "*** Starting crash before rename test.";
     "1" Extra "reported twice" duplicate_completion_counts_once "*** Starting reported twice test.";
 };
 
-const ROUNDS: usize = 20;
+const JOBS_PER_TEST: usize = 20;
 /// The number of result files of a job, unless an option sets it.
 const DEFAULT_REDUCE_TASKS: usize = 10;
 
@@ -35,9 +35,9 @@ async fn kill_workers(sim: Sim) {
     let rig = JobHarness::new(&sim, "kill workers");
     let correct = rig.run_sequential("wc").await;
     let mut rng = sim.rng("kills");
-    for round in 0..ROUNDS {
+    for round in 0..JOBS_PER_TEST {
         let _step = rig.begin_round(format!("round {round}"));
-        let coordinator = rig.coordinator(&["--workers=9"]);
+        let coordinator = rig.start_coordinator_for_books(&["--workers=9"]);
         let mut workers: Vec<Process> = (0..3).map(|_| start_slow_worker(&rig)).collect();
         for _ in 0..6 {
             tokio::time::sleep(Duration::from_millis(rng.random_range(0..25))).await;
@@ -63,11 +63,11 @@ async fn kill_coordinator(sim: Sim) {
     let rig = JobHarness::new(&sim, "kill coordinator");
     let correct = rig.run_sequential("wc").await;
     let mut rng = sim.rng("kills");
-    for round in 0..ROUNDS {
+    for round in 0..JOBS_PER_TEST {
         let _step = rig.begin_round(format!("round {round}"));
         rig.remove_outputs();
         let workers = [(); 2].map(|()| start_slow_worker(&rig));
-        let start = || rig.coordinator(&["--checkpoint=save", "--workers=2"]);
+        let start = || rig.start_coordinator_for_books(&["--checkpoint=save", "--workers=2"]);
         for _ in 0..3 {
             let coordinator = start();
             tokio::time::sleep(Duration::from_millis(rng.random_range(0..60))).await;
@@ -101,13 +101,13 @@ async fn checkpointed_tasks_do_not_run_again(sim: Sim) {
     let rig = JobHarness::new(&sim, "checkpoint spares work");
     let workers =
         [(); 2].map(|()| rig.start_worker_with_connect_retry("jobcount", &["--threads=1"]));
-    let coordinator = rig.coordinator(&["--checkpoint=save"]);
+    let coordinator = rig.start_coordinator_for_books(&["--checkpoint=save"]);
     let calls =
         || rig.file_names().iter().filter(|name| name.starts_with("mr-worker-jobcount")).count();
     // A worker starts its next call only after its previous report has been answered.
     rig.wait_until("three map tasks are done and checkpointed", || calls() >= 5).await;
     coordinator.kill().await;
-    let coordinator = rig.coordinator(&["--checkpoint=save", "--workers=2"]);
+    let coordinator = rig.start_coordinator_for_books(&["--checkpoint=save", "--workers=2"]);
     rig.wait_and_check_exit_statuses([coordinator].into_iter().chain(workers)).await;
     let (calls, files) = (calls(), rig.files.len());
     rig.check(
@@ -137,7 +137,7 @@ async fn stopped_worker(sim: Sim) {
 /// written directly to their final name instead of being renamed when they are complete.
 async fn no_partial_output_files(sim: Sim) {
     let rig = JobHarness::new(&sim, "no half output");
-    let mut coordinator = rig.coordinator(&["--workers=3"]);
+    let mut coordinator = rig.start_coordinator_for_books(&["--workers=3"]);
     let workers =
         [(); 3].map(|()| rig.start_worker_with_connect_retry("early_exit", &["--threads=1"]));
     let mut seen: BTreeMap<String, Vec<u8>> = BTreeMap::new();
@@ -153,7 +153,7 @@ async fn no_partial_output_files(sim: Sim) {
 
 fn check_results_unchanged(rig: &JobHarness, seen: &mut BTreeMap<String, Vec<u8>>) {
     for name in rig.file_names().into_iter().filter(|name| name.starts_with("mr-out-")) {
-        let Ok(now) = std::fs::read(rig.folder().join(&name)) else { continue };
+        let Ok(now) = std::fs::read(rig.working_directory().join(&name)) else { continue };
         let before = seen.entry(name.clone()).or_insert_with(|| now.clone());
         let (had, has) = (before.len(), now.len());
         let message = format!(
@@ -167,7 +167,7 @@ fn check_results_unchanged(rig: &JobHarness, seen: &mut BTreeMap<String, Vec<u8>
 /// times out. Method: the job has two files and such a long timeout that only a backup task can
 /// finish early. Backup tasks (section 3.6 of the paper) are optional, so if the coordinator starts
 /// none, the test is skipped and says so.
-async fn straggler(sim: Sim) {
+async fn slow_task_gets_a_backup(sim: Sim) {
     let rig = JobHarness::new(&sim, "straggler");
     let stopped = run_with_stopped_worker(&rig, 2, &["--timeout=100"]).await;
     if stopped.waited < WORKER_RESUME_DELAY {
@@ -288,7 +288,7 @@ async fn crash_before_rename(sim: Sim) {
 async fn duplicate_completion_counts_once(sim: Sim) {
     let rig = JobHarness::new(&sim, "reported twice");
     let correct = rig.run_sequential("wc").await;
-    let coordinator = rig.coordinator(&[]);
+    let coordinator = rig.start_coordinator_for_books(&[]);
     rig.wait_until("the coordinator listens", || rig.exists(SOCKET)).await;
     let first = connect(&rig).await;
     let order = first.ask(context::current()).await.expect("the coordinator answers");
@@ -325,6 +325,6 @@ async fn duplicate_completion_counts_once(sim: Sim) {
 }
 
 async fn connect(rig: &JobHarness) -> CoordinatorClient {
-    let address = Address::Unix(rig.folder().join(SOCKET));
+    let address = Address::Unix(rig.working_directory().join(SOCKET));
     mapreduce::worker::client(&address).await.expect("the coordinator listens")
 }

@@ -14,18 +14,18 @@ use super::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "1" Extra "few descriptors" few_descriptors "*** Starting few descriptors test.";
+    "1" Extra "few descriptors" job_completes_with_few_file_descriptors "*** Starting few descriptors test.";
     "1" Extra "full disk" full_disk "*** Starting full disk test.";
     "1" Extra "names of bytes" non_utf8_file_names "*** Starting names of bytes test.";
     "1" Extra "strangers" wrong_addresses_and_protocols "*** Starting strangers test.";
-    "1" Extra "signals" signals "*** Starting signals test.";
+    "1" Extra "signals" terminated_coordinator_leaves_no_socket_or_partial_results "*** Starting signals test.";
     "1" Extra "workers counted" workers_are_counted_by_process "*** Starting workers counted test.";
 };
 
 /// Goal: a job may have more files than a process can have open. Method: the test runs 200 inputs
 /// with 3 and with 100 reduce tasks under `ulimit -n 64`, without the combiner. It uses two
 /// threads, and then more threads than the limit allows.
-async fn few_descriptors(sim: Sim) {
+async fn job_completes_with_few_file_descriptors(sim: Sim) {
     let rig = JobHarness::new(&sim, "few descriptors");
     let text = |number| format!("every file says this, and {}\n", "more ".repeat(number));
     let files: Vec<String> = (0..200)
@@ -108,7 +108,7 @@ async fn non_utf8_file_names(sim: Sim) {
     let name = |start: &[u8], byte: u8| OsString::from_vec([start, &[byte], b".txt"].concat());
     let files = [name(b"../a", 0xFE), name(b"../a", 0xFF)];
     for file in &files {
-        if let Err(error) = fs::write(rig.folder().join(file), "some words") {
+        if let Err(error) = fs::write(rig.working_directory().join(file), "some words") {
             // This file system rejects such names, so the case cannot occur on it.
             eprintln!("not tested, because this file system rejects the name: {error}");
             return rig.report_passed();
@@ -152,7 +152,7 @@ fn worker_arguments(place: &str) -> Vec<String> {
 /// a directory, and sockets whose owners speak another protocol, say nothing, or hang up.
 async fn wrong_addresses_and_protocols(sim: Sim) {
     let rig = JobHarness::new(&sim, "strangers");
-    fs::write(rig.folder().join("file"), "text").expect("the file can be written");
+    fs::write(rig.working_directory().join("file"), "text").expect("the file can be written");
     for place in ["file", ".."] {
         let _step = rig.begin_round(place);
         check_refused(
@@ -169,14 +169,16 @@ async fn wrong_addresses_and_protocols(sim: Sim) {
     ];
     for (place, says, expected) in cases {
         let _step = rig.begin_round(place);
-        let listener = UnixListener::bind(rig.folder().join(place)).expect("a socket can be made");
+        let listener =
+            UnixListener::bind(rig.working_directory().join(place)).expect("a socket can be made");
         let worker = rig.start("mrworker", &worker_arguments(place));
         let (mut wire, _) = listener.accept().await.expect("a worker comes");
         wire.write_all(says).await.expect("the other side of the socket is listening");
         check_refused(&rig, worker, &[expected]).await;
     }
     let _step = rig.begin_round("a peer that stays silent");
-    let silent = UnixListener::bind(rig.folder().join("silent")).expect("a socket can be made");
+    let silent =
+        UnixListener::bind(rig.working_directory().join("silent")).expect("a socket can be made");
     let mut worker =
         rig.start("mrworker", &to_owned_arguments(&["--threads=1", "--coordinator=silent", "wc"]));
     let (wire, _) = silent.accept().await.expect("a worker comes");
@@ -194,15 +196,16 @@ async fn wrong_addresses_and_protocols(sim: Sim) {
     );
     drop(wire);
     let _step = rig.begin_round("a peer that hangs up");
-    let closing = UnixListener::bind(rig.folder().join("closing")).expect("a socket can be made");
+    let closing =
+        UnixListener::bind(rig.working_directory().join("closing")).expect("a socket can be made");
     let worker =
         rig.start("mrworker", &to_owned_arguments(&["--threads=1", "--coordinator=closing", "wc"]));
     drop(closing.accept().await.expect("a worker comes"));
     check_refused(&rig, worker, &["no coordinator at closing: the other side hung up"]).await;
 
     let _step = rig.begin_round("another program connects to the coordinator");
-    let coordinator = rig.coordinator(&[]);
-    let socket = rig.folder().join(SOCKET);
+    let coordinator = rig.start_coordinator_for_books(&[]);
+    let socket = rig.working_directory().join(SOCKET);
     rig.wait_until("the coordinator listens", || socket.exists()).await;
     let mut visitor = tokio::net::UnixStream::connect(&socket)
         .await
@@ -219,12 +222,12 @@ async fn wrong_addresses_and_protocols(sim: Sim) {
 /// Goal: whichever signal terminates a coordinator, it leaves no socket and no partial results.
 /// Method: the test sends each signal, and sends one when some reduce tasks are done. Under
 /// `nohup`, closing the terminal must not terminate the coordinator.
-async fn signals(sim: Sim) {
+async fn terminated_coordinator_leaves_no_socket_or_partial_results(sim: Sim) {
     let rig = JobHarness::new(&sim, "signals");
     let listening = || rig.exists(SOCKET);
     for signal in [Signal::SIGHUP, Signal::SIGINT, Signal::SIGTERM] {
         let _step = rig.begin_round(signal);
-        let mut coordinator = rig.coordinator(&[]);
+        let mut coordinator = rig.start_coordinator_for_books(&[]);
         // Once the coordinator has accepted a worker, its signal handlers are installed.
         let worker = rig.start_worker_with_connect_retry("jobcount", &["--threads=1"]);
         rig.wait_until("a task is under way", || {
@@ -241,13 +244,14 @@ async fn signals(sim: Sim) {
         rig.check(!listening(), &format!("--- {signal} left the socket behind"));
         worker.kill().await;
         for name in rig.file_names().iter().filter(|name| name.starts_with("mr-worker")) {
-            fs::remove_file(rig.folder().join(name)).expect("a listed file can be removed");
+            fs::remove_file(rig.working_directory().join(name))
+                .expect("a listed file can be removed");
         }
     }
     {
         let _step =
             rig.begin_round("the coordinator gets a signal after some results were written");
-        let mut coordinator = rig.coordinator(&[]);
+        let mut coordinator = rig.start_coordinator_for_books(&[]);
         let worker = rig.start_worker_with_connect_retry("early_exit", &["--threads=1"]);
         let has_result = || rig.file_names().iter().any(|name| name.starts_with("mr-out-"));
         rig.wait_until("a reduce task is done", has_result).await;
@@ -276,7 +280,7 @@ async fn workers_are_counted_by_process(sim: Sim) {
         [(1, "--threads=4", "1 worker (4 threads)"), (4, "--threads=1", "4 workers")]
     {
         let _step = rig.begin_round(expected);
-        let mut coordinator = rig.coordinator(&[&format!("--workers={count}")]);
+        let mut coordinator = rig.start_coordinator_for_books(&[&format!("--workers={count}")]);
         let workers: Vec<_> = (0..count)
             .map(|_| rig.start_worker_with_connect_retry("early_exit", &[threads]))
             .collect();

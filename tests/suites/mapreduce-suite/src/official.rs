@@ -23,7 +23,7 @@ async fn wc(sim: Sim) {
     let rig = JobHarness::new(&sim, "wc");
     let correct = rig.run_sequential("wc").await;
     let mut coordinator = rig.start_coordinator_expecting(3).await;
-    let workers: Vec<_> = (0..3).map(|_| rig.worker("wc")).collect();
+    let workers: Vec<_> = (0..3).map(|_| rig.start_single_threaded_worker("wc")).collect();
     coordinator.wait_for_exit().await;
     rig.check_merged_output("wc", &correct);
     rig.wait_and_check_exit_statuses(workers).await;
@@ -36,8 +36,8 @@ async fn indexer(sim: Sim) {
     let rig = JobHarness::new(&sim, "indexer");
     let correct = rig.run_sequential("indexer").await;
     let coordinator = rig.start_coordinator_expecting(2).await;
-    let background = rig.worker("indexer");
-    rig.worker("indexer").wait_for_exit().await;
+    let background = rig.start_single_threaded_worker("indexer");
+    rig.start_single_threaded_worker("indexer").wait_for_exit().await;
     rig.check_merged_output("indexer", &correct);
     rig.wait_and_check_exit_statuses([coordinator, background]).await;
     rig.report_passed();
@@ -48,8 +48,8 @@ async fn indexer(sim: Sim) {
 async fn map_parallelism(sim: Sim) {
     let rig = JobHarness::new(&sim, "map parallelism");
     let coordinator = rig.start_coordinator_expecting(2).await;
-    let background = rig.worker("mtiming");
-    rig.worker("mtiming").wait_for_exit().await;
+    let background = rig.start_single_threaded_worker("mtiming");
+    rig.start_single_threaded_worker("mtiming").wait_for_exit().await;
     let lines = rig.merged_output_lines();
     let workers = lines.iter().filter(|line| line.starts_with("times-")).count();
     rig.check(workers == 2, &format!("--- saw {workers} workers rather than 2"));
@@ -67,8 +67,8 @@ async fn map_parallelism(sim: Sim) {
 async fn reduce_parallelism(sim: Sim) {
     let rig = JobHarness::new(&sim, "reduce parallelism");
     let coordinator = rig.start_coordinator_expecting(2).await;
-    let background = rig.worker("rtiming");
-    rig.worker("rtiming").wait_for_exit().await;
+    let background = rig.start_single_threaded_worker("rtiming");
+    rig.start_single_threaded_worker("rtiming").wait_for_exit().await;
     let parallel = Regex::new("^[a-z] 2").expect("the course's expression");
     let seen = rig.merged_output_lines().iter().filter(|line| parallel.is_match(line)).count();
     rig.check(seen >= 2, "--- too few parallel reduces.");
@@ -81,11 +81,14 @@ async fn reduce_parallelism(sim: Sim) {
 async fn job_count(sim: Sim) {
     let rig = JobHarness::new(&sim, "job count");
     let coordinator = rig.start_coordinator_expecting(2).await;
-    let background = rig.worker("jobcount");
-    rig.worker("jobcount").wait_for_exit().await;
+    let background = rig.start_single_threaded_worker("jobcount");
+    rig.start_single_threaded_worker("jobcount").wait_for_exit().await;
     // These two workers find the job done or no coordinator at all. Either way, they must exit at
     // once.
-    let mut late = [rig.worker("jobcount"), rig.worker("jobcount")];
+    let mut late = [
+        rig.start_single_threaded_worker("jobcount"),
+        rig.start_single_threaded_worker("jobcount"),
+    ];
     for worker in &mut late {
         worker.wait_for_exit().await;
     }
@@ -107,7 +110,8 @@ async fn job_count(sim: Sim) {
 async fn early_exit(sim: Sim) {
     let rig = JobHarness::new(&sim, "early exit");
     let mut coordinator = rig.start_coordinator_expecting(3).await;
-    let [mut one, mut two, mut three] = [(); 3].map(|()| rig.worker("early_exit"));
+    let [mut one, mut two, mut three] =
+        [(); 3].map(|()| rig.start_single_threaded_worker("early_exit"));
     tokio::select! {
         _ = coordinator.wait_for_exit() => {}
         _ = one.wait_for_exit() => {}

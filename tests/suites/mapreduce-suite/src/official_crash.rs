@@ -24,7 +24,7 @@ async fn crash(sim: Sim) {
     let rig = JobHarness::new(&sim, "crash");
     let correct = rig.run_sequential("nocrash").await;
     let mut coordinator = rig.start_coordinator_expecting(0).await;
-    let mut first = rig.worker("crash");
+    let mut first = rig.start_single_threaded_worker("crash");
     // Whether the coordinator has exited. The course's script uses the file `mr-done` for this.
     let done = AtomicBool::new(false);
     let ended = async {
@@ -49,7 +49,7 @@ async fn crash(sim: Sim) {
 
 async fn keep_restarting_worker(rig: &JobHarness, done: &AtomicBool) {
     while rig.exists(SOCKET) && !done.load(Ordering::Relaxed) {
-        rig.worker("crash").wait_for_exit().await;
+        rig.start_single_threaded_worker("crash").wait_for_exit().await;
         tokio::time::sleep(REPLACEMENT_DELAY).await;
     }
 }

@@ -13,8 +13,8 @@ use super::rig::JobHarness;
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "options agree" options_do_not_change_results "*** Starting options agree test.";
-    "1" Extra "tcp" tcp "*** Starting tcp test.";
-    "1" Extra "summary" summary "*** Starting summary test.";
+    "1" Extra "tcp" workers_connect_over_tcp "*** Starting tcp test.";
+    "1" Extra "summary" json_summary_describes_the_job "*** Starting summary test.";
     "1" Extra "large file" large_file "*** Starting large file test.";
     "1" Extra "ends when all know" coordinator_exits_once_workers_are_notified "*** Starting ends when all know test.";
 };
@@ -32,7 +32,7 @@ async fn options_do_not_change_results(sim: Sim) {
             (&["--split-bytes=9999", "--reducers=3"], &["--no-combine"]),
         ];
         for (job, work) in ways {
-            let coordinator = rig.coordinator(job);
+            let coordinator = rig.start_coordinator_for_books(job);
             let worker = rig.start_worker_with_connect_retry(app, work);
             rig.wait_and_check_exit_statuses([coordinator, worker]).await;
             rig.check_merged_output(app, &correct);
@@ -44,10 +44,11 @@ async fn options_do_not_change_results(sim: Sim) {
 
 /// Goal: workers can connect over TCP. Method: the coordinator listens on any free port and prints
 /// its address.
-async fn tcp(sim: Sim) {
+async fn workers_connect_over_tcp(sim: Sim) {
     let rig = JobHarness::new(&sim, "tcp");
     let correct = rig.run_sequential("wc").await;
-    let coordinator = rig.coordinator(&["--listen=tcp://127.0.0.1:0", "--workers=2"]);
+    let coordinator =
+        rig.start_coordinator_for_books(&["--listen=tcp://127.0.0.1:0", "--workers=2"]);
     rig.wait_until("the coordinator says where it listens", || coordinator.output().contains('\n'))
         .await;
     let output = coordinator.output();
@@ -62,9 +63,9 @@ async fn tcp(sim: Sim) {
 
 /// Goal: the summary is one JSON object that describes the job correctly. Method: the test runs a
 /// job without faults.
-async fn summary(sim: Sim) {
+async fn json_summary_describes_the_job(sim: Sim) {
     let rig = JobHarness::new(&sim, "summary");
-    let mut coordinator = rig.coordinator(&["--json"]);
+    let mut coordinator = rig.start_coordinator_for_books(&["--json"]);
     let worker = rig.start_worker_with_connect_retry("wc", &[]);
     let status = coordinator.wait_for_exit_within(Duration::from_secs(60)).await;
     rig.check(
@@ -164,8 +165,9 @@ async fn coordinator_exits_once_workers_are_notified(sim: Sim) {
 /// Runs a job with two workers, and returns how many seconds its coordinator keeps running after
 /// the last report.
 async fn seconds_until_exit(rig: &JobHarness, expected: &str) -> f64 {
-    let file = rig.folder().join("../journal-of-mine");
-    let mut coordinator = rig.coordinator(&[expected, "--journal=../journal-of-mine"]);
+    let file = rig.working_directory().join("../journal-of-mine");
+    let mut coordinator =
+        rig.start_coordinator_for_books(&[expected, "--journal=../journal-of-mine"]);
     let workers = ["--threads=1", "--threads=20"]
         .map(|threads| rig.start_worker_with_connect_retry("wc", &[threads]));
     let status = coordinator.wait_for_exit().await;

@@ -15,11 +15,11 @@ use super::{
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "chained jobs" chained_jobs "*** Starting chained jobs test.";
-    "1" Extra "earlier results" earlier_results "*** Starting earlier results test.";
-    "1" Extra "kept results" kept_results "*** Starting kept results test.";
+    "1" Extra "earlier results" new_job_replaces_only_earlier_results "*** Starting earlier results test.";
+    "1" Extra "kept results" user_never_loses_saved_results "*** Starting kept results test.";
     "1" Extra "killed among files" killed_job_leaves_only_results_and_user_files "*** Starting killed among files test.";
     "1" Extra "other directory" worker_started_in_another_directory "*** Starting other directory test.";
-    "1" Extra "older checkpoint" older_checkpoint "*** Starting older checkpoint test.";
+    "1" Extra "older checkpoint" job_resumes_from_first_release_checkpoint "*** Starting older checkpoint test.";
 };
 
 /// Names of a user's files, some of which resemble those of a job's files.
@@ -37,19 +37,20 @@ const USER_FILE_NAMES: [&str; 10] = [
 ];
 
 /// The contents of files, by file name.
-type Files = BTreeMap<String, Vec<u8>>;
+type ContentsByFileName = BTreeMap<String, Vec<u8>>;
 
 /// Returns all files in the working directory, excluding directories.
-fn read_working_directory(rig: &JobHarness) -> Files {
-    let read = |name: String| Some((name.clone(), fs::read(rig.folder().join(name)).ok()?));
+fn read_working_directory(rig: &JobHarness) -> ContentsByFileName {
+    let read =
+        |name: String| Some((name.clone(), fs::read(rig.working_directory().join(name)).ok()?));
     rig.file_names().into_iter().filter_map(read).collect()
 }
 
 /// Creates the user's files that `USER_FILE_NAMES` lists, and returns all files in the working
 /// directory.
-fn write_user_files(rig: &JobHarness) -> Files {
+fn write_user_files(rig: &JobHarness) -> ContentsByFileName {
     for name in USER_FILE_NAMES {
-        fs::write(rig.folder().join(name), format!("what I wrote into {name}"))
+        fs::write(rig.working_directory().join(name), format!("what I wrote into {name}"))
             .expect("the file can be written");
     }
     read_working_directory(rig)
@@ -57,7 +58,7 @@ fn write_user_files(rig: &JobHarness) -> Files {
 
 /// Returns the lines of the results. Checks that every file in `own` is unchanged and that nothing
 /// else is left.
-fn read_results_and_check_user_files(rig: &JobHarness, own: &Files) -> Vec<String> {
+fn read_results_and_check_user_files(rig: &JobHarness, own: &ContentsByFileName) -> Vec<String> {
     let mut now = read_working_directory(rig);
     for (name, contents) in own {
         let is_same = now.remove(name).is_some_and(|found| found == *contents);
@@ -88,9 +89,9 @@ async fn chained_jobs(sim: Sim) {
         rig.start_worker_with_connect_retry("wc", &[]),
     ])
     .await;
-    symlink("mr-out-1", rig.folder().join("link")).expect("a link can be made");
+    symlink("mr-out-1", rig.working_directory().join("link")).expect("a link can be made");
     let before = read_working_directory(&rig);
-    let absolute = rig.folder().join("mr-out-0").display().to_string();
+    let absolute = rig.working_directory().join("mr-out-0").display().to_string();
     for input in ["mr-out-0", "./mr-out-0", "../mr-tmp/mr-out-0", &absolute, "link"] {
         for (program, app) in [("mrcoordinator", None), ("mrsequential", Some("wc"))] {
             let _step = rig.begin_round(format!("{program} {input}"));
@@ -108,7 +109,7 @@ async fn chained_jobs(sim: Sim) {
             );
         }
     }
-    let next = rig.folder().join("next");
+    let next = rig.working_directory().join("next");
     fs::create_dir(&next).expect("a folder can be made");
     let inputs = ["../mr-out-0", "../mr-out-1", "../mr-out-2"];
     let coordinator = rig.start_in(&next, "mrcoordinator", &to_owned_arguments(&inputs));
@@ -132,7 +133,7 @@ async fn chained_jobs(sim: Sim) {
 /// Goal: `mr-out-*` matches only the results of the latest job, and none of the user's files is
 /// lost. Method: the test runs a job with ten reduce tasks, creates a file with such a name, edits
 /// a result, and then runs a job with three reduce tasks.
-async fn earlier_results(sim: Sim) {
+async fn new_job_replaces_only_earlier_results(sim: Sim) {
     let rig = JobHarness::new(&sim, "earlier results");
     let first = rig.write_input("first", "a b c d e f g h i j\n");
     let second = rig.write_input("second", "k l m n\n");
@@ -142,8 +143,9 @@ async fn earlier_results(sim: Sim) {
     ])
     .await;
     rig.check(rig.exists("mr-0-9"), "--- the option --keep has not kept the intermediate files");
-    fs::write(rig.folder().join("mr-out-12"), "mine").expect("the file can be written");
-    fs::write(rig.folder().join("mr-out-1"), "j 1, I think").expect("the file can be written");
+    fs::write(rig.working_directory().join("mr-out-12"), "mine").expect("the file can be written");
+    fs::write(rig.working_directory().join("mr-out-1"), "j 1, I think")
+        .expect("the file can be written");
     let before = read_working_directory(&rig);
     for option in
         ["--journal=no/such/folder", "--checkpoint=no/such/folder", "--listen=no/such/folder"]
@@ -191,15 +193,16 @@ const COMMANDS_THAT_KEEP_RESULTS: [&str; 6] = [
 
 /// Goal: results that a user has kept are never lost, however they were kept. Method: the test
 /// tries each way, and then runs another job that needs the same file name in their new directory.
-async fn kept_results(sim: Sim) {
+async fn user_never_loses_saved_results(sim: Sim) {
     let rig = JobHarness::new(&sim, "kept results");
     let [one, two] = ["one", "two"].map(|name| rig.write_input(name, name));
-    let kept = rig.folder().join("../kept");
+    let kept = rig.working_directory().join("../kept");
     for way in COMMANDS_THAT_KEEP_RESULTS {
         for program in ["mrsequential", "mrcoordinator"] {
             let _step = rig.begin_round(format!("{way}; {program}"));
             rig.wait_and_check_exit_statuses([rig.start("mrsequential", &["wc", &one])]).await;
-            let shell = Command::new("sh").args(["-c", way]).current_dir(rig.folder()).status();
+            let shell =
+                Command::new("sh").args(["-c", way]).current_dir(rig.working_directory()).status();
             rig.check(shell.is_ok_and(|status| status.success()), "--- the shell command failed");
             let job = if program == "mrsequential" {
                 vec![rig.start_in(&kept, program, &["wc", &two])]
@@ -218,14 +221,15 @@ async fn kept_results(sim: Sim) {
                 .or_else(|_| fs::remove_dir_all(&kept))
                 .expect("the file or directory exists");
             rig.file_names().iter().for_each(|name| {
-                fs::remove_file(rig.folder().join(name)).expect("a listed file still exists");
+                fs::remove_file(rig.working_directory().join(name))
+                    .expect("a listed file still exists");
             });
         }
     }
     rig.report_passed();
 }
 
-const ROUNDS: usize = 40;
+const INTERRUPTED_JOB_COUNT: usize = 40;
 /// The approximate duration of the test's job in milliseconds, measured from the start of its
 /// programs.
 const JOB_MILLIS: u64 = 120;
@@ -244,7 +248,7 @@ async fn killed_job_leaves_only_results_and_user_files(sim: Sim) {
     let correct = rig.run_sequential_on_files("wc", &inputs).await;
     let own = write_user_files(&rig);
     let mut rng = sim.rng("kills");
-    for round in 0..ROUNDS {
+    for round in 0..INTERRUPTED_JOB_COUNT {
         let way = [JobRunMode::Plain, JobRunMode::Checkpoint, JobRunMode::Sequential][round % 3];
         let _step = rig.begin_round(format!("round {round}, {way:?}"));
         for _ in 0..2 {
@@ -306,7 +310,7 @@ async fn worker_started_in_another_directory(sim: Sim) {
     let rig = JobHarness::new(&sim, "other directory");
     let inputs = [rig.write_input("input", "some words, some more\n")];
     let correct = rig.run_sequential_on_files("wc", &inputs).await;
-    let elsewhere = rig.folder().join("elsewhere/deeper");
+    let elsewhere = rig.working_directory().join("elsewhere/deeper");
     fs::create_dir_all(&elsewhere).expect("a folder can be made");
     let arguments = to_owned_arguments(&["--retry=20", "--coordinator=../../mr-socket", "wc"]);
     let worker = rig.start_in(&elsewhere, "mrworker", &arguments);
@@ -321,27 +325,29 @@ async fn worker_started_in_another_directory(sim: Sim) {
 
 /// A checkpoint written by a coordinator of the first release, which was killed after the first of
 /// two map tasks. The inputs were `one two two` and `two three`.
-const OLDER_CHECKPOINT: &[u8] = b"\xba\xf5\xf4\xeb\x1c6.824 MapReduce checkpoint 2\xb8\xc3s\xa3\xfd\xb6s\x1f\xc7\xc3\xad\x14E\x15\xb8\x1d\xae1\xc6\
+const FIRST_RELEASE_CHECKPOINT: &[u8] = b"\xba\xf5\xf4\xeb\x1c6.824 MapReduce checkpoint 2\xb8\xc3s\xa3\xfd\xb6s\x1f\xc7\xc3\xad\x14E\x15\xb8\x1d\xae1\xc6\
     \x9fE\xab\xfd\\\xd1-\x8c\x06\xd3\x9f\x98\x02\x04../a\x0c\xfd\0\0\xa0\xd8\x85W4\x16\x04../b\n\xfd\0\0\xa0\xd8\x85W4\x16\x01\0\x01\0\0";
-/// The intermediate file of the finished map task in [`OLDER_CHECKPOINT`].
-const OLDER_INTERMEDIATE: &[u8] = b"\x10\0\0\0\xe6\x1fX)\xfd\\\xd1-\x8c\x06\xd3\x9f\x98\0\0\x02\x12\0\0\0S\xd85q\x08one1two2\x04\x03\x01\x03\x01";
+/// The intermediate file of the finished map task in [`FIRST_RELEASE_CHECKPOINT`].
+const FIRST_RELEASE_INTERMEDIATE_FILE: &[u8] = b"\x10\0\0\0\xe6\x1fX)\xfd\\\xd1-\x8c\x06\xd3\x9f\x98\0\0\x02\x12\0\0\0S\xd85q\x08one1two2\x04\x03\x01\x03\x01";
 
 /// Goal: a job that the first release started can be resumed. Method: the test provides its
 /// checkpoint and the one intermediate file that was finished.
-async fn older_checkpoint(sim: Sim) {
+async fn job_resumes_from_first_release_checkpoint(sim: Sim) {
     let rig = JobHarness::new(&sim, "older checkpoint");
     let long_ago = std::time::UNIX_EPOCH + Duration::from_secs(1_600_000_000);
     let inputs = [("a", "one two two\n"), ("b", "two three\n")].map(|(name, text)| {
         let name = rig.write_input(name, text);
         let file = fs::File::options()
             .write(true)
-            .open(rig.folder().join(&name))
+            .open(rig.working_directory().join(&name))
             .expect("the file or directory exists");
         file.set_modified(long_ago).expect("a file can be dated");
         name
     });
-    fs::write(rig.folder().join("save"), OLDER_CHECKPOINT).expect("the file can be written");
-    fs::write(rig.folder().join("mr-0-0"), OLDER_INTERMEDIATE).expect("the file can be written");
+    fs::write(rig.working_directory().join("save"), FIRST_RELEASE_CHECKPOINT)
+        .expect("the file can be written");
+    fs::write(rig.working_directory().join("mr-0-0"), FIRST_RELEASE_INTERMEDIATE_FILE)
+        .expect("the file can be written");
     let mut coordinator =
         rig.start_coordinator_for_files(&inputs, &["--reducers=1", "--checkpoint=save", "--json"]);
     let worker = rig.start_worker_with_connect_retry("wc", &[]);

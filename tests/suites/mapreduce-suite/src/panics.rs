@@ -37,7 +37,7 @@ impl PanicDetector {
     }
 
     /// Handles the end of the output, and returns the panic that was being read, if any.
-    pub(super) fn end(self) -> Option<Panic> {
+    pub(super) fn finish(self) -> Option<Panic> {
         self.coming
     }
 }
@@ -45,7 +45,7 @@ impl PanicDetector {
 /// Returns the first panic in a process's complete output.
 pub(super) fn first_panic_in_log(text: &str) -> Option<Panic> {
     let mut listener = PanicDetector::default();
-    text.lines().find_map(|line| listener.process_line(line)).or_else(|| listener.end())
+    text.lines().find_map(|line| listener.process_line(line)).or_else(|| listener.finish())
 }
 
 /// Parses a line such as `thread 'main' (1234) panicked at mapreduce/src/worker.rs:94:9:`

@@ -151,7 +151,7 @@ async fn log_stderr_and_fail_on_panic(
         line.clear();
     }
     place.record_outputs_closed();
-    if let Some(panic) = listener.end() {
+    if let Some(panic) = listener.finish() {
         sim.note_failure(FailureKind::Panic, panic.message, &panic.file, panic.line);
     }
 }

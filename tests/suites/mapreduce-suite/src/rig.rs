@@ -29,7 +29,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// The path of the course's books, relative to the workspace.
 const COURSE_BOOKS_PATH: &str = "../shared/corpus";
 /// The seed for generating input texts if the course's books are not available.
-const SEED: u64 = 6824;
+const INPUT_TEXT_SEED: u64 = 6824;
 
 /// The harness of a MapReduce test: a working directory and everything needed to run jobs in it.
 /// Dropping it removes all its files. Each process is killed when its own handle is dropped.
@@ -69,13 +69,13 @@ impl JobHarness {
         let (reported, clock) = (started.clone(), sim.clone());
         sim.set_server_state_reporter(move || reported.report(&clock));
         let counted = started.clone();
-        sim.set_work_done_reporter(move || counted.progress());
+        sim.set_work_done_reporter(move || counted.describe_job_progress());
         let (files, real_books) = books;
         Self { sim: sim.clone(), name, root, files, real_books, started }
     }
 
     /// Returns the working directory of all processes.
-    pub fn folder(&self) -> PathBuf {
+    pub fn working_directory(&self) -> PathBuf {
         self.root.path().join("mr-tmp")
     }
 
@@ -87,7 +87,7 @@ impl JobHarness {
 
     /// Starts a program of the lab in the working directory.
     pub fn start(&self, program: &str, arguments: &[impl AsRef<OsStr>]) -> Process {
-        self.start_in(&self.folder(), program, arguments)
+        self.start_in(&self.working_directory(), program, arguments)
     }
 
     /// Starts a program of the lab in another directory.
@@ -125,7 +125,7 @@ impl JobHarness {
         let program = programs_directory().join(program);
         let mut all = vec!["-c".into(), script.into(), program.into_os_string()];
         all.extend(arguments.iter().map(|argument| argument.as_ref().to_owned()));
-        self.start_with_log_file(Path::new("sh"), &self.folder(), false, None, &all)
+        self.start_with_log_file(Path::new("sh"), &self.working_directory(), false, None, &all)
     }
 
     /// Starts `program` in `folder`, with its output in a new log file. `numbered` is an
@@ -164,7 +164,7 @@ impl JobHarness {
     }
 
     /// Starts a coordinator for all books.
-    pub fn coordinator(&self, options: &[&str]) -> Process {
+    pub fn start_coordinator_for_books(&self, options: &[&str]) -> Process {
         self.start_coordinator_for_files(&self.files, options)
     }
 
@@ -180,7 +180,7 @@ impl JobHarness {
     pub(super) fn coordinator_with_short_task_timeout(&self, files: &[String]) -> Process {
         self.start_with_log_file(
             &programs_directory().join(COORDINATOR),
-            &self.folder(),
+            &self.working_directory(),
             true,
             Some(("MR_TIMEOUT", 1)),
             files,
@@ -189,16 +189,17 @@ impl JobHarness {
 
     /// Empties the working directory.
     pub(super) fn clear_working_directory(&self) {
-        fs::remove_dir_all(self.folder()).expect("the working directory can be removed");
-        fs::create_dir(self.folder()).expect("the working directory can be created again");
+        fs::remove_dir_all(self.working_directory()).expect("the working directory can be removed");
+        fs::create_dir(self.working_directory())
+            .expect("the working directory can be created again");
     }
 
     /// Starts a worker that runs one task at a time, like the course's. It gets only the course's
     /// argument; the reference worker reads its thread count from the environment.
-    pub fn worker(&self, app: &str) -> Process {
+    pub fn start_single_threaded_worker(&self, app: &str) -> Process {
         self.start_with_log_file(
             &programs_directory().join(WORKER),
-            &self.folder(),
+            &self.working_directory(),
             false,
             Some(("MR_THREADS", 1)),
             &[app],
@@ -226,7 +227,7 @@ impl JobHarness {
         let program = programs_directory().join(COORDINATOR);
         let coordinator = self.start_with_log_file(
             &program,
-            &self.folder(),
+            &self.working_directory(),
             true,
             Some(("MR_WORKERS", workers)),
             &self.files,
@@ -272,15 +273,17 @@ impl JobHarness {
 
     fn remove_files_matching(&self, unwanted: impl Fn(&str) -> bool) {
         for name in self.file_names().iter().filter(|name| unwanted(name)) {
-            fs::remove_file(self.folder().join(name)).expect("a listed file still exists");
+            fs::remove_file(self.working_directory().join(name))
+                .expect("a listed file still exists");
         }
     }
 
     /// Returns all nonempty lines of `mr-out*` in byte order.
     pub fn merged_output_lines(&self) -> Vec<String> {
         let outputs = self.file_names().into_iter().filter(|name| name.starts_with("mr-out"));
-        let texts = outputs
-            .map(|name| fs::read_to_string(self.folder().join(name)).expect("outputs can be read"));
+        let texts = outputs.map(|name| {
+            fs::read_to_string(self.working_directory().join(name)).expect("outputs can be read")
+        });
         let mut lines: Vec<String> =
             texts.flat_map(|text| text.lines().map(str::to_owned).collect::<Vec<_>>()).collect();
         lines.retain(|line| !line.is_empty());
@@ -290,7 +293,8 @@ impl JobHarness {
 
     /// Returns the names of all files in the working directory.
     pub fn file_names(&self) -> Vec<String> {
-        let entries = fs::read_dir(self.folder()).expect("the working directory is there");
+        let entries =
+            fs::read_dir(self.working_directory()).expect("the working directory is there");
         let mut names: Vec<String> = entries
             .map(|entry| {
                 entry.expect("a directory entry can be read").file_name().to_string_lossy().into()
@@ -302,7 +306,7 @@ impl JobHarness {
 
     /// Returns whether the working directory contains a file of this name.
     pub fn exists(&self, name: &str) -> bool {
-        self.folder().join(name).exists()
+        self.working_directory().join(name).exists()
     }
 
     /// Waits until other processes have made `condition` true.
@@ -350,7 +354,7 @@ impl JobHarness {
         let message = format!("--- {app} output is not the same as mr-correct-{app}.txt");
         self.check(
             merged == correct,
-            &format!("{message}\n{}", first_difference(&merged, correct)),
+            &format!("{message}\n{}", describe_first_difference(&merged, correct)),
         );
     }
 
@@ -403,7 +407,7 @@ impl JobHarness {
 /// Returns whether the test prints the same lines as the course's test script. The tests of Spring
 /// 2026 do not, because that course no longer has the script.
 fn prints_script_lines(sim: &Sim) -> bool {
-    sim.part() != super::spring_2026::PART
+    sim.part() != super::spring_2026::LAB_PART
 }
 
 /// Returns whether this is the name of a job's output file.
@@ -418,7 +422,7 @@ pub(super) fn to_owned_arguments(arguments: &[&str]) -> Vec<String> {
 }
 
 /// Describes the first difference between two sorted lists of lines.
-pub(super) fn first_difference(merged: &[String], correct: &[String]) -> String {
+pub(super) fn describe_first_difference(merged: &[String], correct: &[String]) -> String {
     let at = merged.iter().zip(correct).take_while(|(a, b)| a == b).count();
     let (found, wanted) = (merged.get(at), correct.get(at));
     let what = match (found, wanted) {
@@ -466,7 +470,7 @@ fn prepare_input_books(root: &Path) -> (Vec<String>, bool) {
     let official = workspace.join(COURSE_BOOKS_PATH);
     match chosen.or_else(|| official.exists().then_some(official)) {
         Some(folder) => link_books(&folder, root),
-        None => corpus::generate(root, SEED).expect("books can be written"),
+        None => corpus::generate(root, INPUT_TEXT_SEED).expect("books can be written"),
     }
     let mut names: Vec<String> = fs::read_dir(root)
         .expect("the new directory can be listed")
@@ -555,5 +559,17 @@ impl JobHarness {
 
     pub fn passed(&self) {
         self.report_passed();
+    }
+
+    pub fn folder(&self) -> PathBuf {
+        self.working_directory()
+    }
+
+    pub fn coordinator(&self, options: &[&str]) -> Process {
+        self.start_coordinator_for_books(options)
+    }
+
+    pub fn worker(&self, app: &str) -> Process {
+        self.start_single_threaded_worker(app)
     }
 }

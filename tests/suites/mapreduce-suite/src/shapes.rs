@@ -74,11 +74,12 @@ async fn run_job_and_count_lines_per_partition(
     app: &str,
     workers: usize,
 ) -> Vec<usize> {
-    let coordinator = rig.coordinator(&[&format!("--workers={workers}")]);
+    let coordinator = rig.start_coordinator_for_books(&[&format!("--workers={workers}")]);
     let workers: Vec<_> =
         (0..workers).map(|_| rig.start_worker_with_connect_retry(app, &["--threads=1"])).collect();
     rig.wait_and_check_exit_statuses([coordinator].into_iter().chain(workers)).await;
-    let text = |reduce| std::fs::read_to_string(rig.folder().join(format!("mr-out-{reduce}")));
+    let text =
+        |reduce| std::fs::read_to_string(rig.working_directory().join(format!("mr-out-{reduce}")));
     (0..10).map(|reduce| text(reduce).unwrap_or_default().lines().count()).collect()
 }
 
@@ -169,7 +170,7 @@ async fn strange_keys(sim: Sim) {
 /// run, most of which have nothing to do. The results must exist before the coordinator exits.
 async fn workers_exit_promptly_after_the_job(sim: Sim) {
     let rig = JobHarness::new(&sim, "workers leave in time");
-    let mut coordinator = rig.coordinator(&["--workers=4"]);
+    let mut coordinator = rig.start_coordinator_for_books(&["--workers=4"]);
     let mut workers =
         [(); 4].map(|()| rig.start_worker_with_connect_retry("early_exit", &["--threads=1"]));
     // Wait for one line per input file, because a partition without lines may have no output file.
@@ -190,7 +191,7 @@ async fn workers_exit_promptly_after_the_job(sim: Sim) {
         &format!("--- the coordinator did not exit successfully in time: {status:?}"),
     );
     // A worker that starts after the job has ended must exit at once.
-    let mut late = rig.worker("wc");
+    let mut late = rig.start_single_threaded_worker("wc");
     let status = late.wait_for_exit_within(WORKER_EXIT_TIME_MAX).await;
     rig.check(
         status.is_some_and(|status| status.code() == Some(1)),

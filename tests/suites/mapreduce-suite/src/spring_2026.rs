@@ -9,11 +9,11 @@ use simulator::{Case, Sim, cases};
 
 use super::{
     process::Process,
-    rig::{JobHarness, first_difference},
+    rig::{JobHarness, describe_first_difference},
 };
 
-/// The part under which these tests are registered.
-pub(super) const PART: &str = "mr";
+/// The name of the lab part under which these tests are registered.
+pub(super) const LAB_PART: &str = "mr";
 
 pub(super) const CASES: &[Case] = cases! {
     "mr" Official "TestWc" mr_wc "";
@@ -66,7 +66,7 @@ async fn mr_job_count(sim: Sim) {
 async fn mr_early_exit(sim: Sim) {
     let rig = JobHarness::new(&sim, "early exit");
     let mut processes = vec![rig.start_coordinator_expecting(4).await];
-    processes.extend((0..4).map(|_| rig.worker("early_exit")));
+    processes.extend((0..4).map(|_| rig.start_single_threaded_worker("early_exit")));
     select_all(processes.iter_mut().map(|process| Box::pin(process.wait_for_exit()))).await;
     let first = sorted_output_lines(&rig);
     wait_for_success(&rig, &mut processes[0]).await;
@@ -74,7 +74,7 @@ async fn mr_early_exit(sim: Sim) {
         worker.wait_for_exit().await;
     }
     let last = sorted_output_lines(&rig);
-    let difference = first_difference(&first, &last);
+    let difference = describe_first_difference(&first, &last);
     rig.check(
         first == last,
         &format!("reduce output changed after a process exited\n{difference}"),
@@ -86,7 +86,7 @@ async fn mr_crash_worker(sim: Sim) {
     let correct = rig.run_sequential("nocrash").await;
     let mut coordinator = rig.start_coordinator_expecting(0).await;
     let keep_replacing = async || loop {
-        rig.worker("crash").wait_for_exit().await;
+        rig.start_single_threaded_worker("crash").wait_for_exit().await;
         // Workers that find the job done exit at once, and must not be restarted in a busy loop.
         tokio::time::sleep(Duration::from_millis(20)).await;
     };
@@ -100,7 +100,8 @@ async fn mr_crash_worker(sim: Sim) {
 /// Runs a job, and returns its output as it is when the coordinator has exited.
 async fn run_job_and_read_output(rig: &JobHarness, app: &str, workers: usize) -> Vec<String> {
     let mut coordinator = rig.start_coordinator_expecting(workers).await;
-    let _workers: Vec<Process> = (0..workers).map(|_| rig.worker(app)).collect();
+    let _workers: Vec<Process> =
+        (0..workers).map(|_| rig.start_single_threaded_worker(app)).collect();
     wait_for_success(rig, &mut coordinator).await;
     sorted_output_lines(rig)
 }
@@ -113,7 +114,8 @@ async fn wait_for_success(rig: &JobHarness, coordinator: &mut Process) {
 /// Returns the sorted lines of `mr-out-0` to `mr-out-9`, including empty ones.
 #[track_caller]
 fn sorted_output_lines(rig: &JobHarness) -> Vec<String> {
-    let read = |number| std::fs::read(rig.folder().join(format!("mr-out-{number}"))).ok();
+    let read =
+        |number| std::fs::read(rig.working_directory().join(format!("mr-out-{number}"))).ok();
     let files: Vec<Vec<u8>> = (0..10).filter_map(read).collect();
     rig.check(!files.is_empty(), "reduce created no mr-out-X output files!");
     let mut lines = Vec::new();
@@ -126,6 +128,6 @@ fn sorted_output_lines(rig: &JobHarness) -> Vec<String> {
 
 #[track_caller]
 fn check_output(rig: &JobHarness, output: &[String], correct: &[String]) {
-    let difference = first_difference(output, correct);
+    let difference = describe_first_difference(output, correct);
     rig.check(output == correct, &format!("incorrect combined reduce output\n{difference}"));
 }

@@ -33,14 +33,14 @@ struct ProcessRecord {
     pid: i32,
     log: PathBuf,
     journal: Option<PathBuf>,
-    end: ProcessEnd,
+    end: ExitState,
     /// Whether the process has closed its output streams, as it does when it exits.
     is_silent: bool,
 }
 
 /// What the test knows about how a process ended.
 #[derive(Clone, Copy, PartialEq)]
-enum ProcessEnd {
+enum ExitState {
     /// The process is not known to have exited.
     Unknown,
     /// The process exited successfully or was killed by the test, or it belongs to an earlier job
@@ -61,15 +61,15 @@ impl ProcessHandle {
     /// Records that the process exited by itself.
     pub(super) fn record_exit(&self, status: ExitStatus) {
         self.set_process_end(if status.success() {
-            ProcessEnd::Settled
+            ExitState::Settled
         } else {
-            ProcessEnd::Bad(status)
+            ExitState::Bad(status)
         });
     }
 
     /// Records that the test killed the process.
     pub(super) fn record_killed(&self) {
-        self.set_process_end(ProcessEnd::Settled);
+        self.set_process_end(ExitState::Settled);
     }
 
     /// Records that the process has closed its outputs.
@@ -77,7 +77,7 @@ impl ProcessHandle {
         self.list.0.lock()[self.index].is_silent = true;
     }
 
-    fn set_process_end(&self, end: ProcessEnd) {
+    fn set_process_end(&self, end: ExitState) {
         self.list.0.lock()[self.index].end = end;
     }
 }
@@ -102,7 +102,7 @@ impl ProcessList {
             pid,
             log,
             journal,
-            end: ProcessEnd::Unknown,
+            end: ExitState::Unknown,
             is_silent: false,
         });
         ProcessHandle { list: self.clone(), index: list.len() - 1 }
@@ -111,8 +111,8 @@ impl ProcessList {
     /// Leaves the processes that have exited out of later reports, because a test's earlier jobs
     /// are irrelevant when a later job fails.
     pub(super) fn hide_exited_processes(&self) {
-        for one in self.0.lock().iter_mut().filter(|one| one.end != ProcessEnd::Unknown) {
-            one.end = ProcessEnd::Settled;
+        for one in self.0.lock().iter_mut().filter(|one| one.end != ExitState::Unknown) {
+            one.end = ExitState::Settled;
             one.journal = None;
         }
     }
@@ -120,14 +120,14 @@ impl ProcessList {
     /// Describes the MapReduce rule that the current job's coordinator has broken according to its
     /// journal, if any.
     pub(super) fn describe_broken_rule(&self) -> Option<String> {
-        let journals = self.journals();
+        let journals = self.read_journals();
         journals.iter().find_map(|entries| JobProgress::new(entries)?.describe_broken_rule())
     }
 
     /// Returns the error messages of failed programs, without duplicates.
     pub(super) fn error_messages(&self) -> Vec<String> {
         let mut reasons: Vec<String> = Vec::new();
-        for one in self.0.lock().iter().filter(|one| one.end != ProcessEnd::Settled) {
+        for one in self.0.lock().iter().filter(|one| one.end != ExitState::Settled) {
             let text = fs::read_to_string(&one.log).unwrap_or_default();
             let lines = text.lines().filter_map(|line| line.strip_prefix(ERROR_MESSAGE_PREFIX));
             for reason in lines.map(|line| line.trim_start_matches("the job has failed: ")) {
@@ -148,7 +148,7 @@ impl ProcessList {
         let now = sim.now().as_secs_f64();
         let began = since_1970 - now;
         let mut lines = Vec::new();
-        for entries in self.journals() {
+        for entries in self.read_journals() {
             let Some(work) = JobProgress::new(&entries) else { continue };
             lines.extend(work.describe_broken_rule());
             lines.extend(truncate_lines(work.describe_progress(|at| at - began, now)));
@@ -160,8 +160,8 @@ impl ProcessList {
 
     /// Describes the job's progress or, if all tasks are done, the process that keeps the test from
     /// ending.
-    pub(super) fn progress(&self) -> String {
-        let journals = self.journals();
+    pub(super) fn describe_job_progress(&self) -> String {
+        let journals = self.read_journals();
         let works: Vec<JobProgress<'_>> =
             journals.iter().filter_map(|entries| JobProgress::new(entries)).collect();
         if let Some(work) = works.iter().find(|work| !work.is_done()) {
@@ -170,7 +170,7 @@ impl ProcessList {
         let list = self.0.lock();
         let left = |program: &str| {
             let is_left = |one: &&ProcessRecord| {
-                one.program == program && one.end == ProcessEnd::Unknown && !one.is_silent
+                one.program == program && one.end == ExitState::Unknown && !one.is_silent
             };
             list.iter().filter(is_left).count()
         };
@@ -184,7 +184,7 @@ impl ProcessList {
         }
     }
 
-    fn journals(&self) -> Vec<Vec<journal::Entry>> {
+    fn read_journals(&self) -> Vec<Vec<journal::Entry>> {
         let list = self.0.lock();
         list.iter().filter_map(|one| one.journal.as_deref()).map(journal::read).collect()
     }
@@ -195,9 +195,9 @@ impl ProcessRecord {
     /// to report.
     fn output_tail(&self) -> Option<String> {
         let how = match self.end {
-            ProcessEnd::Settled => return None,
-            ProcessEnd::Unknown => String::new(),
-            ProcessEnd::Bad(status) => format!(" ({status})"),
+            ExitState::Settled => return None,
+            ExitState::Unknown => String::new(),
+            ExitState::Bad(status) => format!(" ({status})"),
         };
         let text = fs::read_to_string(&self.log).ok()?;
         let last = match panics::first_panic_in_log(&text) {

@@ -12,7 +12,7 @@ use super::{bad_input::check_refused, rig::JobHarness};
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "lines as grep has them" input_is_split_into_lines_as_in_grep "*** Starting lines as grep has them test.";
-    "1" Extra "encodings" encodings "*** Starting encodings test.";
+    "1" Extra "encodings" all_encodings_give_the_same_results "*** Starting encodings test.";
     "1" Extra "not text" invalid_text_is_reported "*** Starting not text test.";
     "1" Extra "too large" oversized_job_is_refused "*** Starting too large test.";
 };
@@ -88,7 +88,7 @@ async fn input_is_split_into_lines_as_in_grep(sim: Sim) {
 /// Goal: a text gives the same results in every encoding. Method: the test counts words, builds an
 /// index and searches lines in UTF-8 with and without a byte order mark, and in UTF-16 with both
 /// byte orders.
-async fn encodings(sim: Sim) {
+async fn all_encodings_give_the_same_results(sim: Sim) {
     let rig = JobHarness::new(&sim, "encodings");
     let text = "Ёлка hé\r\nhé 日本\r\n";
     let wide = |bytes: fn(u16) -> [u8; 2]| -> Vec<u8> {
@@ -175,8 +175,10 @@ const REFUSAL_TIME_MAX: Duration = Duration::from_secs(5);
 async fn oversized_job_is_refused(sim: Sim) {
     let rig = JobHarness::new(&sim, "too large");
     let large = rig.write_input("large", "");
-    let file =
-        fs::File::options().write(true).open(rig.folder().join(&large)).expect("it is there");
+    let file = fs::File::options()
+        .write(true)
+        .open(rig.working_directory().join(&large))
+        .expect("it is there");
     file.set_len(5_000_000_000).expect("a file can have holes");
     let small = rig.files[0].as_str();
     let cases: [(&str, &[&str], &str); 4] = [

@@ -1,6 +1,6 @@
 //! An example test of the network alone.
 
-use ground_suite::{Setup, await_call_outcomes};
+use ground_suite::{NetworkWithProbe, await_call_outcomes};
 use simulator::{Case, Sim, cases};
 
 pub(crate) const CASES: &[Case] = cases! {
@@ -11,7 +11,7 @@ pub(crate) const CASES: &[Case] = cases! {
 /// Method: the test disables the endpoint while the handler runs, and waits for the call and the
 /// handler to finish.
 async fn mine_labrpc(sim: Sim) {
-    let setup = Setup::make(sim.network(), 1);
+    let setup = NetworkWithProbe::make(sim.create_network(), 1);
     let call = setup.work(0, 50);
     setup.wait_for_handler_start(0).await;
     setup.net.enable("end", false);

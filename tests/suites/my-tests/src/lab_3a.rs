@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kvraft_suite::{Config, check_appends, element};
+use kvraft_suite::{Config, check_appends, text_to_append};
 use simulator::{Case, Sim, cases};
 
 pub(crate) const CASES: &[Case] = cases! {
@@ -14,22 +14,22 @@ pub(crate) const CASES: &[Case] = cases! {
 /// or the reply is in flight.
 async fn mine_3a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false, None).begin_with_test_title();
-    let mut reader = cfg.make_client(&cfg.all());
+    let mut reader = cfg.make_client(&cfg.all_server_ids());
     reader.put("k", "").await;
-    let mut writer = cfg.make_client(&cfg.all());
+    let mut writer = cfg.make_client(&cfg.all_server_ids());
     let number = writer.number();
     let mut interrupted = 0;
     for n in 0..20 {
         let call = tokio::spawn(async move {
-            writer.append("k", &element(0, n)).await;
+            writer.append("k", &text_to_append(0, n)).await;
             writer
         });
         // An append takes up to about 15 ms, so the disconnection usually interrupts it.
         tokio::time::sleep(Duration::from_millis(cfg.random_number_for_faults(15))).await;
-        cfg.disconnect_client(number, &cfg.all());
+        cfg.disconnect_client(number, &cfg.all_server_ids());
         tokio::time::sleep(Duration::from_millis(100)).await;
         interrupted += usize::from(!call.is_finished());
-        cfg.connect_client(number, &cfg.all());
+        cfg.connect_client(number, &cfg.all_server_ids());
         writer = call.await.expect("the client does not panic");
     }
     sim.check(interrupted > 0, "no call was interrupted");

@@ -103,12 +103,12 @@ impl Model for TicketsModel {
 /// Finally all servers crash and restart from their snapshots.
 async fn mine_3b(sim: Sim) {
     let cfg = Harness::<TicketServer>::make(&sim, 5, true, Some(1000)).begin_with_test_title();
-    let log = cfg.log().with_model(TicketsModel);
+    let log = cfg.operation_log().with_model(TicketsModel);
     let take = |me: usize, count: usize| {
         let (cfg, log) = (cfg.clone(), log.clone());
         tokio::spawn(async move {
             cfg.sim().yield_randomly().await;
-            let (name, ends) = cfg.next_clerk(&cfg.all());
+            let (name, ends) = cfg.allocate_clerk_endpoints(&cfg.all_server_ids());
             let mut clerk = Clerk::<TicketDispenser>::new(&ends);
             for _ in 0..count {
                 let call = log.next_timestamp();
@@ -127,8 +127,8 @@ async fn mine_3b(sim: Sim) {
     for client in clients {
         client.await.expect("the client does not panic");
     }
-    cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));
-    cfg.all().into_iter().for_each(|i| cfg.start_server(i));
+    cfg.all_server_ids().into_iter().for_each(|i| cfg.shutdown_server(i));
+    cfg.all_server_ids().into_iter().for_each(|i| cfg.start_server(i));
     cfg.connect_all();
     take(0, 1).await.expect("the client does not panic");
     cfg.check_log_and_snapshot_sizes();

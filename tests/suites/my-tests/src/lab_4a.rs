@@ -12,14 +12,14 @@ pub(crate) const CASES: &[Case] = cases! {
 /// compared.
 async fn mine_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begin_with_test_title();
-    let mut clerk = cfg.make_client(&cfg.all());
+    let mut clerk = cfg.make_client(&cfg.all_server_ids());
     let mut groups = Vec::new();
     for gid in 1..=6 {
         let joined = clerk.join(group_with_gid_prefixed_servers(gid, &["a", "b", "c"])).await;
         groups.push(gid);
         let leader = cfg.leader();
         leader.into_iter().for_each(|i| cfg.shutdown_server(i));
-        let newest = clerk.newest().await;
+        let newest = clerk.query_newest_config().await;
         check_groups_and_balance(&sim, &groups, &newest);
         sim.check(
             newest == joined,
@@ -29,5 +29,5 @@ async fn mine_4a(sim: Sim) {
         cfg.connect_all();
     }
     cfg.check_config_history(6).await;
-    cfg.finish();
+    cfg.finish_test();
 }

@@ -20,7 +20,7 @@ async fn mine_4b(sim: Sim) {
     let cfg = Config::with_groups(&sim, 6, true, Some(1000)).begin_with_test_title();
     let (mut client, values) = join_first_group_and_put_ten_keys(&cfg).await;
     let mut isolated = cfg.make_client();
-    values.verify_one(&mut isolated, 0).await;
+    values.verify_key(&mut isolated, 0).await;
     let name = isolated.name().to_owned();
     cfg.disconnect_client(&name);
     let pending_get = tokio::spawn(async move { isolated.get("0").await });
@@ -30,18 +30,18 @@ async fn mine_4b(sim: Sim) {
     for group in 1..6 {
         cfg.join(&[group]).await;
         cfg.leave(&[group - 1]).await;
-        tokio::time::sleep(cfg.random_pause()).await;
+        tokio::time::sleep(cfg.random_pause_duration()).await;
     }
     let values = appenders.stop_and_collect_values().await;
-    values.verify(&mut client).await;
+    values.verify_all_keys(&mut client).await;
     sim.check(!pending_get.is_finished(), "a disconnected clerk got a reply");
     cfg.connect_client(&name);
     let found = pending_get.await.expect("the clerk does not panic");
     sim.check(found == values.0[0], format!("the clerk found {found}, not {}", values.0[0]));
     // Wait until no shard is in transit in any group. The last group must then serve all shards.
-    cfg.wait_for_shard_transfers(&cfg.all(), SHARD_TRANSFER_TIME_MAX).await;
+    cfg.wait_for_shard_transfers(&cfg.all_group_indices(), SHARD_TRANSFER_TIME_MAX).await;
     cfg.wait_until_owners_serve_shards(
-        &cfg.newest().await,
+        &cfg.query_newest_config().await,
         &[0, 1, 2, 3, 4, 5, 6, 7, 8, 9],
         SHARD_TRANSFER_TIME_MAX,
     )

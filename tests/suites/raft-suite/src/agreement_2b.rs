@@ -26,7 +26,7 @@ pub(crate) async fn basic_agree_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
     for index in 1..=3 {
         let (count, _) = cfg.n_committed(index);
-        let details = cfg.logs().describe_deliveries_at(index);
+        let details = cfg.lock_delivered_logs().describe_deliveries_at(index);
         sim.check(count == 0, format!("some have committed before Start()\n{details}"));
         let got = cfg.one(index * 100, 3, false).await;
         cfg.check_index(index * 100, got, index);
@@ -108,7 +108,7 @@ pub(crate) async fn fail_no_agree_2b(sim: Sim) {
     sim.check(index == 2, format!("expected index 2, got {index}\n{details}"));
     tokio::time::sleep(2 * ELECTION_TIMEOUT).await;
     let (count, _) = cfg.n_committed(index);
-    let details = cfg.logs().describe_deliveries_at(index);
+    let details = cfg.lock_delivered_logs().describe_deliveries_at(index);
     sim.check(
         count == 0,
         format!(
@@ -303,7 +303,7 @@ pub(crate) async fn count_2b(sim: Sim) {
 }
 
 fn total_rpc_count(cfg: &Config) -> u64 {
-    (0..cfg.servers()).map(|i| cfg.rpc_count(i)).sum()
+    (0..cfg.server_count()).map(|i| cfg.rpc_count(i)).sum()
 }
 
 /// Submits twelve commands to one leader. Returns the RPC count afterwards, or `None` if the term
@@ -334,7 +334,7 @@ async fn try_counting_rpcs(cfg: &Config) -> Option<u64> {
             }
         }
     }
-    let moved_on = (0..cfg.servers()).any(|i| cfg.running_raft(i).get_state().0 != term);
+    let moved_on = (0..cfg.server_count()).any(|i| cfg.running_raft(i).get_state().0 != term);
     let after = total_rpc_count(cfg);
     if moved_on {
         return None;

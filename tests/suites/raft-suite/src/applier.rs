@@ -12,13 +12,13 @@ use raft::{ApplyMsg, ApplyReceiver, Index, Raft, Term};
 
 use super::{
     config::Config,
-    logs::{Logs, Value},
+    logs::{DeliveredCommands, Value},
 };
 
 /// The snapshot interval (2D) and the delays of the service on top of one Raft server. Times are in
 /// milliseconds.
 #[derive(Clone, Copy, Debug)]
-pub struct Pace {
+pub struct ServiceTiming {
     /// The service takes a snapshot when `index + 1` is a multiple of this.
     pub interval: Index,
     /// The service waits up to this long before it receives a message from the apply channel.
@@ -31,15 +31,15 @@ pub struct Pace {
     pub twice: u64,
 }
 
-impl Pace {
+impl ServiceTiming {
     /// The snapshot interval and delays of the official tests.
-    pub const OFFICIAL: Pace =
-        Pace { interval: 10, before_message: 0, before_snapshot: 0, twice: 0 };
+    pub const OFFICIAL: ServiceTiming =
+        ServiceTiming { interval: 10, before_message: 0, before_snapshot: 0, twice: 0 };
 }
 
 /// A function that returns the snapshot interval and the delays of the service on the server with
 /// the given ID.
-pub type Paces = fn(usize) -> Pace;
+pub type ServiceTimingByServer = fn(usize) -> ServiceTiming;
 
 /// What a snapshot holds: its index, and the commands at 0..=index.
 type SnapshotContent = (Index, Vec<Option<Value>>);
@@ -59,7 +59,7 @@ pub(super) async fn record_applied_commands(
     receiver: ApplyReceiver,
 ) {
     while receiver.ready().await {
-        let mut logs = config.logs();
+        let mut logs = config.lock_delivered_logs();
         let Some(ApplyMsg::Command { index, command }) = receiver.try_take() else { continue };
         config.shared.cluster.record_applied_entry(server, index, &command);
         if let Err(error) = record_command(&mut logs, server, index, &command) {
@@ -71,14 +71,14 @@ pub(super) async fn record_applied_commands(
 
 /// Decodes a command that `server` has delivered at `index`, and checks and records it.
 fn record_command(
-    logs: &mut Logs,
+    logs: &mut DeliveredCommands,
     server: usize,
     index: Index,
     command: &[u8],
 ) -> Result<(), String> {
     let value =
         labgob::decode(command).map_err(|e| format!("server {server} index {index}: {e}"))?;
-    logs.deliver(server, index, value)
+    logs.record_delivery(server, index, value)
 }
 
 /// Reads one server's apply channel in the tests of 2D. It requires entries in exact order, and
@@ -89,12 +89,12 @@ pub(super) async fn apply_and_snapshot(
     server: usize,
     raft: Raft,
     receiver: ApplyReceiver,
-    pace: Pace,
+    pace: ServiceTiming,
 ) {
     while receiver.ready().await {
         sleep_random_ms(&config, pace.before_message).await;
         let outcome = {
-            let mut logs = config.logs();
+            let mut logs = config.lock_delivered_logs();
             let Some(message) = receiver.try_take() else { continue };
             handle_apply_message(&config, &mut logs, server, &raft, message, pace.interval)
         };
@@ -135,7 +135,7 @@ async fn snapshot_after_random_delay(
     raft: Raft,
     index: Index,
     snapshot: Bytes,
-    pace: Pace,
+    pace: ServiceTiming,
 ) {
     sleep_random_ms(&config, pace.before_snapshot).await;
     raft.snapshot(index, snapshot.clone());
@@ -148,7 +148,7 @@ async fn snapshot_after_random_delay(
 /// Handles one message from the apply channel. Returns the snapshot to take, if one is due.
 fn handle_apply_message(
     config: &Config,
-    logs: &mut Logs,
+    logs: &mut DeliveredCommands,
     server: usize,
     raft: &Raft,
     message: ApplyMsg,
@@ -172,7 +172,7 @@ fn handle_apply_message(
 /// Records a command, which must have the next index. Returns the snapshot to take, if one is due.
 fn record_in_order(
     config: &Config,
-    logs: &mut Logs,
+    logs: &mut DeliveredCommands,
     server: usize,
     index: Index,
     command: &[u8],
@@ -193,13 +193,13 @@ fn record_in_order(
         return Ok(None);
     }
     let bytes = encode_snapshot(logs, server, index)?;
-    warn_if_snapshots_differ(config, logs.note_snapshot(server, index, None, &bytes));
+    warn_if_snapshots_differ(config, logs.record_snapshot(server, index, None, &bytes));
     Ok(Some((index, bytes)))
 }
 
 /// Encodes the snapshot of the commands that a service has applied up to `index`.
-fn encode_snapshot(logs: &Logs, server: usize, index: Index) -> Result<Bytes, String> {
-    let content: SnapshotContent = (index, logs.prefix(server, index));
+fn encode_snapshot(logs: &DeliveredCommands, server: usize, index: Index) -> Result<Bytes, String> {
+    let content: SnapshotContent = (index, logs.commands_up_to(server, index));
     Ok(labgob::encode(&content).map_err(|e| format!("snapshot at {index}: {e}"))?.into())
 }
 
@@ -207,7 +207,7 @@ impl Config {
     /// Returns the snapshot that the service of server `i` would take at `index`, which it must
     /// have applied.
     pub fn snapshot_of(&self, i: usize, index: Index) -> Bytes {
-        encode_snapshot(&self.logs(), i % self.servers(), index)
+        encode_snapshot(&self.lock_delivered_logs(), i % self.server_count(), index)
             .unwrap_or_else(|error| self.sim().fail(error))
     }
 }
@@ -216,7 +216,7 @@ impl Config {
 /// its contents, so the other checks here are warnings.
 fn install_snapshot(
     config: &Config,
-    logs: &mut Logs,
+    logs: &mut DeliveredCommands,
     server: usize,
     (index, term): (Index, Term),
     snapshot: &Bytes,
@@ -236,8 +236,8 @@ fn install_snapshot(
         );
         config.sim().checks().report_warning("InstallSnapshot 5 and 8", message);
     }
-    warn_if_snapshots_differ(config, logs.note_snapshot(server, index, Some(term), snapshot));
-    logs.install(server, index, content)
+    warn_if_snapshots_differ(config, logs.record_snapshot(server, index, Some(term), snapshot));
+    logs.install_snapshot(server, index, content)
 }
 
 /// Warns if a snapshot differs from an earlier one of the same index.
@@ -256,10 +256,10 @@ fn decode_snapshot(server: usize, snapshot: &[u8]) -> Result<SnapshotContent, St
 /// Loads the stored snapshot into the service, which reads it by itself after a restart.
 pub(super) fn restore_from_snapshot(config: &Config, server: usize, snapshot: &Bytes) {
     let outcome = {
-        let mut logs = config.logs();
+        let mut logs = config.lock_delivered_logs();
         decode_snapshot(server, snapshot).map(|(index, content)| {
             config.shared.cluster.record_restored_snapshot(server, index);
-            logs.restore(server, content);
+            logs.restore_from_snapshot(server, content);
         })
     };
     if let Err(error) = outcome {

@@ -11,7 +11,7 @@ use simulator::{AllowedFaults, Case, Sim, cases};
 use tokio::time::sleep;
 
 use super::{
-    applier::{Pace, Paces},
+    applier::{ServiceTiming, ServiceTimingByServer},
     config::Config,
     extra::check_all_servers_agree,
     waits::ELECTION_TIME_LIMIT,
@@ -33,20 +33,20 @@ pub(super) const HAND_WRITTEN_SCHEDULE_CASES: &[Case] = cases! {
     "2C" Extra slow "TestFigure8Stage2C" figure8_from_schedule_2c "Test (2C): five servers for replaying Figure 8 from a schedule";
 };
 
-pub(super) const SERVERS: usize = 3;
+pub(super) const SERVER_COUNT: usize = 3;
 
 /// Enough time for an election, in milliseconds. The election timeouts of known solutions are at
 /// most 0.7 s, and collecting the votes takes a little longer.
-const ELECTION_MS: u64 = 900;
+const ELECTION_WAIT_MS: u64 = 900;
 
 /// Goal: each term has at most one leader, and a lost leader is soon replaced (§5.2).
 /// Method: the servers hold an election, and then the leader may be cut off.
 async fn election_2a(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
+    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
     sim.allow_faults(AllowedFaults::Network);
-    cfg.sleep_ms(ELECTION_MS).await;
+    cfg.sleep_ms(ELECTION_WAIT_MS).await;
     cfg.mark_fault_point("at step 1");
-    cfg.sleep_ms(ELECTION_MS).await;
+    cfg.sleep_ms(ELECTION_WAIT_MS).await;
     cfg.end_faults_and_check_election().await;
     cfg.end("");
 }
@@ -54,10 +54,10 @@ async fn election_2a(sim: Sim) {
 /// Goal: a vote counts once, for one candidate, and only in its own term (§5.2).
 /// Method: one of three servers is disconnected, so that every message matters.
 async fn election_with_two_servers_2a(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
+    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
     cfg.disconnect(2);
     sim.allow_faults(AllowedFaults::Network);
-    cfg.sleep_ms(2 * ELECTION_MS).await;
+    cfg.sleep_ms(2 * ELECTION_WAIT_MS).await;
     cfg.end_faults_and_check_election().await;
     cfg.end("");
 }
@@ -66,9 +66,9 @@ async fn election_with_two_servers_2a(sim: Sim) {
 /// Method: one of three servers is disconnected while some commands are submitted, and then
 /// reconnects.
 async fn replication_with_two_servers_2b(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
-    cfg.one(cfg.random_command(), SERVERS, true).await;
-    let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
+    cfg.one(cfg.random_command(), SERVER_COUNT, true).await;
+    let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
     sim.allow_faults(AllowedFaults::Network);
     submit_commands_before_and_after_election(&cfg, || cfg.connect(leader + 1)).await;
@@ -78,8 +78,8 @@ async fn replication_with_two_servers_2b(sim: Sim) {
 /// Goal: Log Matching and State Machine Safety hold (§5.3).
 /// Method: a leader is elected and gets a few commands.
 async fn append_2b(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
-    cfg.require_leader(&[0, 1, 2]).await;
+    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
+    cfg.wait_for_leader_among(&[0, 1, 2]).await;
     sim.allow_faults(AllowedFaults::Network);
     submit_commands_before_and_after_election(&cfg, || ()).await;
     cfg.end_faults_and_check_agreement().await;
@@ -89,7 +89,7 @@ async fn append_2b(sim: Sim) {
 /// Method: a disconnected leader accepts two entries while the others commit one. Then it
 /// reconnects.
 async fn divergent_logs_2b(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
+    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
     make_logs_diverge(&cfg).await;
     sim.allow_faults(AllowedFaults::Network);
     submit_commands_before_and_after_election(&cfg, || ()).await;
@@ -97,23 +97,23 @@ async fn divergent_logs_2b(sim: Sim) {
 }
 
 async fn make_logs_diverge(cfg: &Config) {
-    cfg.one(cfg.random_command(), SERVERS, true).await;
-    let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
+    cfg.one(cfg.random_command(), SERVER_COUNT, true).await;
+    let (old, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     cfg.disconnect(old);
     for _ in 0..2 {
         cfg.start_on(old, cfg.random_command());
     }
-    cfg.require_leader(&[old + 1, old + 2]).await;
-    cfg.one(cfg.random_command(), SERVERS - 1, true).await;
+    cfg.wait_for_leader_among(&[old + 1, old + 2]).await;
+    cfg.one(cfg.random_command(), SERVER_COUNT - 1, true).await;
     cfg.connect(old);
 }
 
 /// Goal: a vote survives a crash (§5.1, §5.2).
 /// Method: the servers hold an election, and may crash after any save.
 async fn votes_2c(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
+    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
     sim.allow_faults(AllowedFaults::All);
-    cfg.sleep_ms(ELECTION_MS).await;
+    cfg.sleep_ms(ELECTION_WAIT_MS).await;
     cfg.end_faults_and_check_election().await;
     cfg.end("");
 }
@@ -121,8 +121,8 @@ async fn votes_2c(sim: Sim) {
 /// Goal: a server saves before it replies, and Leader Completeness holds (§5.4).
 /// Method: a few commands are submitted, and servers may crash after any save.
 async fn crashes_2c(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
-    cfg.require_leader(&[0, 1, 2]).await;
+    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
+    cfg.wait_for_leader_among(&[0, 1, 2]).await;
     sim.allow_faults(AllowedFaults::All);
     submit_commands_before_and_after_election(&cfg, || ()).await;
     cfg.end_faults_and_check_agreement().await;
@@ -133,14 +133,18 @@ async fn crashes_2c(sim: Sim) {
 /// commands follow. One service takes its snapshots so late that the leader's snapshot may arrive
 /// first.
 async fn snapshots_2d(sim: Sim) {
-    let pace: Paces =
-        |i| Pace { interval: 2, before_snapshot: if i == 2 { 1500 } else { 0 }, ..Pace::OFFICIAL };
-    let cfg = Config::make_with_service_timing(&sim, SERVERS, true, pace).begin_with_test_title();
-    cfg.one(cfg.random_command(), SERVERS, true).await;
-    let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+    let pace: ServiceTimingByServer = |i| ServiceTiming {
+        interval: 2,
+        before_snapshot: if i == 2 { 1500 } else { 0 },
+        ..ServiceTiming::OFFICIAL
+    };
+    let cfg =
+        Config::make_with_service_timing(&sim, SERVER_COUNT, true, pace).begin_with_test_title();
+    cfg.one(cfg.random_command(), SERVER_COUNT, true).await;
+    let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
     for _ in 0..4 {
-        cfg.one(cfg.random_command(), SERVERS - 1, true).await;
+        cfg.one(cfg.random_command(), SERVER_COUNT - 1, true).await;
     }
     cfg.connect(leader + 1);
     sim.allow_faults(AllowedFaults::All);
@@ -158,7 +162,9 @@ async fn figure8_from_schedule_2c(sim: Sim) {
     cfg.one(cfg.random_command(), all.len(), true).await;
     let mut served = 0;
     for _ in 0..40 {
-        if let Some((leader, term)) = cfg.latest_leader(&all).filter(|(_, term)| *term > served) {
+        if let Some((leader, term)) =
+            cfg.leader_of_latest_term(&all).filter(|(_, term)| *term > served)
+        {
             served = term;
             cfg.start_on(leader, cfg.random_command());
         }
@@ -181,14 +187,14 @@ async fn submit_commands_before_and_after_election(cfg: &Config, meanwhile: impl
     meanwhile();
     cfg.sim().mark_remaining_steps_as_repetitions();
     submit_commands_to_leaders(cfg, 2, PAUSE_BETWEEN_COMMANDS_MS).await;
-    cfg.sleep_ms(ELECTION_MS).await;
+    cfg.sleep_ms(ELECTION_WAIT_MS).await;
     submit_commands_to_leaders(cfg, 1, PAUSE_BETWEEN_COMMANDS_MS).await;
 }
 
 /// Submits `commands` commands to every server that believes it is the leader.
 async fn submit_commands_to_leaders(cfg: &Config, commands: usize, idle_ms: u64) {
     for _ in 0..commands {
-        for i in 0..SERVERS {
+        for i in 0..SERVER_COUNT {
             cfg.start_on(i, cfg.random_command());
         }
         cfg.sleep_ms(idle_ms).await;
@@ -209,7 +215,7 @@ impl Config {
         let until = self.sim().now() + ELECTION_TIME_LIMIT;
         loop {
             let states: Vec<_> =
-                (0..SERVERS).filter_map(|i| Some(self.raft(i)?.get_state())).collect();
+                (0..SERVER_COUNT).filter_map(|i| Some(self.raft(i)?.get_state())).collect();
             let leaders = states.iter().filter(|(_, is_leader)| *is_leader).count();
             if leaders == 1 && states.iter().all(|(term, _)| *term == states[0].0) {
                 return;
@@ -226,10 +232,10 @@ impl Config {
     /// the same commands.
     pub(super) async fn end_faults_and_check_agreement(&self) {
         let late = self.end_faults();
-        let mut last = self.one(self.random_command(), SERVERS, true).await;
+        let mut last = self.one(self.random_command(), SERVER_COUNT, true).await;
         if !late.is_zero() {
             sleep(late).await;
-            last = self.one(self.random_command(), SERVERS, true).await;
+            last = self.one(self.random_command(), SERVER_COUNT, true).await;
         }
         check_all_servers_agree(self, last);
         self.wait_for_one_leader_and_term().await;

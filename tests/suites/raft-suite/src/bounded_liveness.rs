@@ -12,8 +12,8 @@ use simulator::{AllowedFaults, Case, Sim, cases};
 use tokio::time::Instant;
 
 use super::{
-    applier::{Pace, Paces},
-    bounded::SERVERS,
+    applier::{ServiceTiming, ServiceTimingByServer},
+    bounded::SERVER_COUNT,
     config::Config,
 };
 
@@ -25,19 +25,19 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// A time longer than the heartbeat interval of a leader that sends the maximum of ten heartbeats
 /// per second.
-const HEARTBEAT_MS: u64 = 110;
+const HEARTBEAT_WAIT_MS: u64 = 110;
 
 /// Goal: requests from an older leader are refused and change nothing (§5.1).
 /// Method: a leader is cut off, and the others elect a new one, which then receives the old
 /// leader's delayed messages. The new leader must keep its role until there is a newer term.
 async fn late_messages_from_deposed_leader_2a(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
-    let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
+    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
+    let (old, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     sim.allow_faults(AllowedFaults::Network);
-    cfg.sleep_ms(HEARTBEAT_MS).await;
+    cfg.sleep_ms(HEARTBEAT_WAIT_MS).await;
     let late = cfg.end_faults();
     cfg.disconnect(old);
-    let (leader, term) = cfg.require_leader(&[old + 1, old + 2]).await;
+    let (leader, term) = cfg.wait_for_leader_among(&[old + 1, old + 2]).await;
     cfg.connect(old);
     let until = Instant::now() + late;
     while Instant::now() < until && !has_leader_reached_newer_term(&cfg, leader, term) {
@@ -66,19 +66,19 @@ fn has_leader_reached_newer_term(cfg: &Config, leader: usize, term: Term) -> boo
 async fn catch_up_and_busy_leader_2b(sim: Sim) {
     /// The number of entries that the disconnected follower misses.
     const MISSED_ENTRIES: usize = 200;
-    let cfg = Config::make(&sim, SERVERS, true, false).begin_with_test_title();
-    cfg.one(cfg.random_command(), SERVERS, true).await;
-    let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+    let cfg = Config::make(&sim, SERVER_COUNT, true, false).begin_with_test_title();
+    cfg.one(cfg.random_command(), SERVER_COUNT, true).await;
+    let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
     submit_commands(&cfg, leader, MISSED_ENTRIES);
-    let last = cfg.one(cfg.random_command(), SERVERS - 1, true).await;
+    let last = cfg.one(cfg.random_command(), SERVER_COUNT - 1, true).await;
     cfg.connect(leader + 1);
-    let has_all = || (cfg.n_committed(last).0 == SERVERS).then_some(());
-    cfg.eventually(&format!("all servers have delivered up to index {last}"), has_all).await;
+    let has_all = || (cfg.n_committed(last).0 == SERVER_COUNT).then_some(());
+    cfg.poll_until_some(&format!("all servers have delivered up to index {last}"), has_all).await;
 
-    cfg.one(cfg.random_command(), SERVERS, true).await;
-    let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
-    let late = (leader + 1) % SERVERS;
+    cfg.one(cfg.random_command(), SERVER_COUNT, true).await;
+    let (leader, term) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
+    let late = (leader + 1) % SERVER_COUNT;
     if keeps_leading_with_delayed_replies(&cfg, leader, late, 2 * FOLLOWER_REPLY_DELAY, false).await
     {
         let message = format!(
@@ -91,7 +91,7 @@ async fn catch_up_and_busy_leader_2b(sim: Sim) {
             message,
         );
     }
-    cfg.one(cfg.random_command(), SERVERS, true).await;
+    cfg.one(cfg.random_command(), SERVER_COUNT, true).await;
     cfg.end("");
 }
 
@@ -133,18 +133,20 @@ fn submit_commands(cfg: &Config, server: usize, commands: usize) {
 /// leader's record of the follower.
 async fn lagging_server_needs_snapshot_2d(sim: Sim) {
     const SNAPSHOT_INTERVAL: usize = 12;
-    let pace: Paces = |_| Pace { interval: SNAPSHOT_INTERVAL as u64, ..Pace::OFFICIAL };
-    let cfg = Config::make_with_service_timing(&sim, SERVERS, true, pace).begin_with_test_title();
-    cfg.one(cfg.random_command(), SERVERS, true).await;
-    let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+    let pace: ServiceTimingByServer =
+        |_| ServiceTiming { interval: SNAPSHOT_INTERVAL as u64, ..ServiceTiming::OFFICIAL };
+    let cfg =
+        Config::make_with_service_timing(&sim, SERVER_COUNT, true, pace).begin_with_test_title();
+    cfg.one(cfg.random_command(), SERVER_COUNT, true).await;
+    let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
     submit_commands(&cfg, leader, SNAPSHOT_INTERVAL - 2);
-    cfg.one(cfg.random_command(), SERVERS - 1, true).await;
+    cfg.one(cfg.random_command(), SERVER_COUNT - 1, true).await;
     cfg.connect(leader + 1);
     sim.allow_faults(AllowedFaults::All);
-    cfg.sleep_ms(HEARTBEAT_MS).await;
+    cfg.sleep_ms(HEARTBEAT_WAIT_MS).await;
     for commands in [SNAPSHOT_INTERVAL - 2, 1] {
-        (0..SERVERS).for_each(|i| submit_commands(&cfg, i, commands));
+        (0..SERVER_COUNT).for_each(|i| submit_commands(&cfg, i, commands));
         cfg.sleep_ms(50).await;
     }
     cfg.sleep_ms(1000).await;

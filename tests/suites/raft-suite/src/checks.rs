@@ -42,10 +42,10 @@ impl Config {
     pub fn check_one_leader(&self) -> impl Future<Output = usize> + Send + use<> {
         let (config, at) = (self.clone(), Location::caller());
         async move {
-            let _step = config.sim().step_at("waiting for one leader", at);
+            let _step = config.sim().begin_step_at("waiting for one leader", at);
             for _ in 0..10 {
                 config.sleep_ms(450 + config.random(99)).await;
-                if let Some(leader) = config.leader_now(at) {
+                if let Some(leader) = config.current_leader(at) {
                     return leader;
                 }
             }
@@ -59,9 +59,9 @@ impl Config {
 
     /// Returns the connected server that leads the latest term, if any connected server is a
     /// leader. Fails if a term has two leaders.
-    fn leader_now(&self, at: SourceLocation) -> Option<usize> {
+    fn current_leader(&self, at: SourceLocation) -> Option<usize> {
         let mut leaders: BTreeMap<Term, Vec<usize>> = BTreeMap::new();
-        for (i, (term, is_leader)) in self.connected_states() {
+        for (i, (term, is_leader)) in self.states_of_connected_servers() {
             if is_leader {
                 leaders.entry(term).or_default().push(i);
             }
@@ -78,17 +78,17 @@ impl Config {
     }
 
     /// Returns the ID and the result of `get_state` for each connected server.
-    fn connected_states(&self) -> Vec<(usize, (Term, bool))> {
-        (0..self.servers())
+    fn states_of_connected_servers(&self) -> Vec<(usize, (Term, bool))> {
+        (0..self.server_count())
             .filter(|&i| self.is_connected(i))
             .filter_map(|i| Some((i, self.raft(i)?.get_state())))
             .collect()
     }
 
-    /// All connected servers must agree on the term.
+    /// Checks that all connected servers agree on the term, and returns that term.
     #[track_caller]
     pub fn check_terms(&self) -> Term {
-        let states = self.connected_states();
+        let states = self.states_of_connected_servers();
         let term = states.first().map_or(0, |(_, (term, _))| *term);
         if states.iter().any(|(_, (other, _))| *other != term) {
             let each: Vec<String> = states
@@ -103,7 +103,7 @@ impl Config {
     /// No connected server may claim to be the leader.
     #[track_caller]
     pub fn check_no_leader(&self) {
-        for (i, (_, is_leader)) in self.connected_states() {
+        for (i, (_, is_leader)) in self.states_of_connected_servers() {
             if is_leader {
                 self.sim().fail(format!(
                     "expected no leader among connected servers, but {i} claims to be leader"
@@ -112,7 +112,8 @@ impl Config {
         }
     }
 
-    /// Returns how many servers have delivered `index`, including crashed ones, and the command.
+    /// Returns how many servers have delivered `index`, including crashed ones, and the command at
+    /// that index. This is the course's `nCommitted`.
     #[track_caller]
     pub fn n_committed(&self, index: Index) -> (usize, Option<Value>) {
         self.n_committed_with_location(index, Location::caller())
@@ -124,12 +125,12 @@ impl Config {
         index: Index,
         at: SourceLocation,
     ) -> (usize, Option<Value>) {
-        let committed = self.logs().commit_count_and_command(index);
+        let committed = self.lock_delivered_logs().commit_count_and_command(index);
         committed.unwrap_or_else(|error| self.fail_at(at, error))
     }
 
     /// Waits until at least `servers` servers have delivered `index`. If `start_term` is given,
-    /// gives up when a server has moved on to a later term.
+    /// gives up when a server has moved on to a later term. The name is the course's.
     #[track_caller]
     pub fn wait(
         &self,
@@ -139,9 +140,10 @@ impl Config {
     ) -> impl Future<Output = CommitWaitOutcome> + Send + use<> {
         let (config, at) = (self.clone(), Location::caller());
         async move {
-            let _step = config
-                .sim()
-                .step_at(format!("waiting for {servers} servers to commit index {index}"), at);
+            let _step = config.sim().begin_step_at(
+                format!("waiting for {servers} servers to commit index {index}"),
+                at,
+            );
             let mut pause = 10;
             for _ in 0..30 {
                 if config.n_committed_with_location(index, at).0 >= servers {
@@ -157,7 +159,7 @@ impl Config {
             }
             let (count, value) = config.n_committed_with_location(index, at);
             if count < servers {
-                let details = config.logs().describe_deliveries_at(index);
+                let details = config.lock_delivered_logs().describe_deliveries_at(index);
                 config.fail_at(
                     at,
                     format!("only {count} decided for index {index}; wanted {servers}\n{servers} servers should have delivered this index; {details}"),
@@ -168,7 +170,7 @@ impl Config {
     }
 
     fn has_any_server_passed_term(&self, start: Term) -> bool {
-        (0..self.servers()).filter_map(|i| self.raft(i)).any(|raft| raft.get_state().0 > start)
+        (0..self.server_count()).filter_map(|i| self.raft(i)).any(|raft| raft.get_state().0 > start)
     }
 
     /// Commits one command: submits it to a server that claims to be the leader, and waits until
@@ -191,7 +193,7 @@ impl Config {
     pub fn check_index(&self, command: impl Into<Value>, got: Index, expected: Index) {
         if got != expected {
             let command = command.into();
-            let logs = self.logs();
+            let logs = self.lock_delivered_logs();
             let (there, instead) =
                 (logs.describe_deliveries_of(&command), logs.describe_deliveries_at(expected));
             drop(logs);
@@ -231,7 +233,7 @@ fn describe_attempts(
     };
     let times =
         if accepted.len() == 1 { "once".to_owned() } else { format!("{} times", accepted.len()) };
-    let whereabouts = config.logs().describe_deliveries_at(*index);
+    let whereabouts = config.lock_delivered_logs().describe_deliveries_at(*index);
     format!(
         "the command was accepted {times}, most recently by server {by} as the leader of term \
          {term}, for index {index}\n\
@@ -247,7 +249,7 @@ async fn one(
     retry: bool,
     at: SourceLocation,
 ) -> Index {
-    let _step = config.sim().step_at(format!("one({command}, {expected} servers)"), at);
+    let _step = config.sim().begin_step_at(format!("one({command}, {expected} servers)"), at);
     let start = Instant::now();
     let mut server = 0;
     let mut accepted = Vec::new();
@@ -287,8 +289,8 @@ fn submit_to_next_leader(
     command: &Value,
     server: &mut usize,
 ) -> Option<(Index, Term)> {
-    for _ in 0..config.servers() {
-        *server = (*server + 1) % config.servers();
+    for _ in 0..config.server_count() {
+        *server = (*server + 1) % config.server_count();
         if config.is_connected(*server)
             && let Some((index, term, true)) = config.start_on(*server, command.clone())
         {

@@ -49,7 +49,7 @@ async fn submit_until_stopped(cfg: Config, client: u64, stop: Arc<AtomicBool>) -
     while !stop.load(Ordering::Acquire) {
         let value = cfg.random_command();
         let mut index = None;
-        for i in 0..cfg.servers() {
+        for i in 0..cfg.server_count() {
             if let Some((at, _, true)) = cfg.start_on(i, value.clone()) {
                 index = Some(at);
             }
@@ -86,7 +86,7 @@ impl Config {
     /// Disconnects, crashes and restores servers independently at random, for `rounds` rounds of
     /// 0.7 s each.
     pub async fn random_faults(&self, rounds: usize) {
-        let any = || self.random(self.servers() as u64 - 1) as usize;
+        let any = || self.random(self.server_count() as u64 - 1) as usize;
         for _ in 0..rounds {
             if self.chance_per_thousand(200) {
                 self.disconnect(any());
@@ -116,7 +116,7 @@ impl Config {
         self.net().reliable(true);
         self.net().faults(None);
         self.cancel_planned_crashes();
-        for i in 0..self.servers() {
+        for i in 0..self.server_count() {
             if self.raft(i).is_none() {
                 self.start_server(i);
             }

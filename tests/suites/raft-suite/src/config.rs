@@ -17,15 +17,15 @@ use rand::{RngExt, rngs::SmallRng};
 use simulator::{Lock, Sim};
 
 use super::{
-    applier::{Pace, Paces},
-    logs::{Logs, Value},
+    applier::{ServiceTiming, ServiceTimingByServer},
+    logs::{DeliveredCommands, Value},
 };
 
 /// The tester's election timeout. A solution is expected to finish an election within about this
 /// time.
 pub const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The harness of one test. Clones share the same harness.
+/// The harness of one test. The name is the course's. Clones share the same harness.
 #[derive(Clone)]
 pub struct Config {
     pub(super) shared: Arc<HarnessState>,
@@ -34,10 +34,10 @@ pub struct Config {
 pub(super) struct HarnessState {
     sim: Sim,
     pub(super) cluster: Cluster<Raft>,
-    logs: Lock<Logs>,
+    logs: Lock<DeliveredCommands>,
     rng: Lock<SmallRng>,
     /// When the service on top of each server takes snapshots, or `None` if the services take none.
-    pub(super) pace: Option<Paces>,
+    pub(super) pace: Option<ServiceTimingByServer>,
     /// Whether the network was reliable when the test started.
     is_reliable: bool,
     /// The number of successful calls of [`Config::one`].
@@ -59,7 +59,7 @@ struct CountersAtBegin {
 impl Config {
     /// Creates the network, and starts and connects all servers.
     pub fn make(sim: &Sim, servers: usize, reliable: bool, snapshots: bool) -> Config {
-        Self::make_on_network(sim, sim.network(), servers, reliable, snapshots)
+        Self::make_on_network(sim, sim.create_network(), servers, reliable, snapshots)
     }
 
     /// Like `make`, but on the given network.
@@ -70,7 +70,13 @@ impl Config {
         reliable: bool,
         snapshots: bool,
     ) -> Config {
-        Self::start_on_network(sim, net, servers, reliable, snapshots.then_some(|_| Pace::OFFICIAL))
+        Self::start_on_network(
+            sim,
+            net,
+            servers,
+            reliable,
+            snapshots.then_some(|_| ServiceTiming::OFFICIAL),
+        )
     }
 
     /// Like `make`, but `pace` sets each service's snapshot interval and delays, instead of those
@@ -79,21 +85,21 @@ impl Config {
         sim: &Sim,
         servers: usize,
         reliable: bool,
-        pace: Paces,
+        pace: ServiceTimingByServer,
     ) -> Config {
-        Self::start_on_network(sim, sim.network(), servers, reliable, Some(pace))
+        Self::start_on_network(sim, sim.create_network(), servers, reliable, Some(pace))
     }
 
     /// An alias of [`Self::make_with_service_timing`], kept for compatibility.
     #[doc(hidden)]
-    pub fn paced(sim: &Sim, servers: usize, reliable: bool, pace: Paces) -> Config {
+    pub fn paced(sim: &Sim, servers: usize, reliable: bool, pace: ServiceTimingByServer) -> Config {
         Self::make_with_service_timing(sim, servers, reliable, pace)
     }
 
     /// Creates a second group in the same run, on its own network. Each server's name is `prefix`
     /// followed by its ID.
-    pub fn second_group(sim: &Sim, prefix: &str, servers: usize) -> Config {
-        let cluster = Cluster::with_name_prefix(sim, sim.network(), prefix, servers);
+    pub fn make_second_group(sim: &Sim, prefix: &str, servers: usize) -> Config {
+        let cluster = Cluster::with_name_prefix(sim, sim.create_network(), prefix, servers);
         Self::start_with_cluster(sim, cluster, &format!("test {prefix}"), true, None)
     }
 
@@ -103,7 +109,7 @@ impl Config {
         net: Network,
         servers: usize,
         reliable: bool,
-        pace: Option<Paces>,
+        pace: Option<ServiceTimingByServer>,
     ) -> Config {
         Self::start_with_cluster(
             sim,
@@ -121,13 +127,13 @@ impl Config {
         cluster: Cluster<Raft>,
         rng: &str,
         reliable: bool,
-        pace: Option<Paces>,
+        pace: Option<ServiceTimingByServer>,
     ) -> Config {
         let servers = cluster.len();
         let shared = Arc::new(HarnessState {
             sim: sim.clone(),
             cluster,
-            logs: Lock::new(Logs::new(servers)),
+            logs: Lock::new(DeliveredCommands::new(servers)),
             rng: Lock::new(sim.rng(rng)),
             pace,
             is_reliable: reliable,
@@ -174,13 +180,13 @@ impl Config {
     }
 
     /// Returns the number of servers.
-    pub fn servers(&self) -> usize {
+    pub fn server_count(&self) -> usize {
         self.shared.cluster.len()
     }
 
     /// Returns server `i` (modulo the number of servers), if it is running.
     pub fn raft(&self, i: usize) -> Option<Raft> {
-        self.shared.cluster.replica(i % self.servers())
+        self.shared.cluster.replica(i % self.server_count())
     }
 
     /// Returns server `i`, and fails the test if it is not running.
@@ -199,17 +205,17 @@ impl Config {
 
     /// Whether the harness has connected this server.
     pub fn is_connected(&self, i: usize) -> bool {
-        self.shared.cluster.is_connected(i % self.servers())
+        self.shared.cluster.is_connected(i % self.server_count())
     }
 
     /// Connects a server to all other connected servers.
     pub fn connect(&self, i: usize) {
-        self.shared.cluster.connect(i % self.servers());
+        self.shared.cluster.connect(i % self.server_count());
     }
 
     /// Isolates a server.
     pub fn disconnect(&self, i: usize) {
-        let i = i % self.servers();
+        let i = i % self.server_count();
         if self.sim().may_inject("cut", &self.shared.cluster.name(i)) {
             self.shared.cluster.disconnect(i);
         }
@@ -217,7 +223,11 @@ impl Config {
 
     /// Enables or disables requests from `i` to `j`, along with their replies.
     pub fn set_one_way_link_enabled(&self, i: usize, j: usize, enabled: bool) {
-        self.shared.cluster.set_link_enabled(i % self.servers(), j % self.servers(), enabled);
+        self.shared.cluster.set_link_enabled(
+            i % self.server_count(),
+            j % self.server_count(),
+            enabled,
+        );
     }
 
     /// Returns the network's name for the endpoint from `i` to `j`. Server `i` must have been
@@ -227,7 +237,7 @@ impl Config {
         let never = || self.sim().fail(format!("server {i} has never been started"));
         self.shared
             .cluster
-            .endpoint_name(i % self.servers(), j % self.servers())
+            .endpoint_name(i % self.server_count(), j % self.server_count())
             .unwrap_or_else(never)
     }
 
@@ -243,7 +253,7 @@ impl Config {
 
     /// Crashes a server.
     pub fn crash(&self, i: usize) {
-        let i = i % self.servers();
+        let i = i % self.server_count();
         if self.sim().may_inject("crash", &self.shared.cluster.name(i)) {
             self.shared.cluster.crash(i);
         }
@@ -251,12 +261,12 @@ impl Config {
 
     /// Makes server `i` crash after `saves` more saves, in the middle of whatever it is doing.
     pub fn crash_after_saves(&self, i: usize, saves: u64) {
-        self.shared.cluster.crash_after_saves(i % self.servers(), saves);
+        self.shared.cluster.crash_after_saves(i % self.server_count(), saves);
     }
 
     /// Cancels the crashes that [`Config::crash_after_saves`] has scheduled.
     pub fn cancel_planned_crashes(&self) {
-        (0..self.servers()).for_each(|i| self.shared.cluster.cancel_planned_crash(i));
+        (0..self.server_count()).for_each(|i| self.shared.cluster.cancel_planned_crash(i));
     }
 
     /// An alias of [`Self::cancel_planned_crashes`], kept for compatibility.
@@ -273,8 +283,8 @@ impl Config {
 
     /// Crashes all servers, and then restarts them.
     pub(super) fn crash_and_restart_all(&self) {
-        (0..self.servers()).for_each(|i| self.crash(i));
-        (0..self.servers()).for_each(|i| self.restart(i));
+        (0..self.server_count()).for_each(|i| self.crash(i));
+        (0..self.server_count()).for_each(|i| self.restart(i));
     }
 
     /// Returns whether the test belongs to Spring 2026, whose output has another format.
@@ -283,11 +293,11 @@ impl Config {
     }
 
     /// Locks and returns the record of what every server has delivered.
-    pub fn logs(&self) -> MutexGuard<'_, Logs> {
+    pub fn lock_delivered_logs(&self) -> MutexGuard<'_, DeliveredCommands> {
         self.shared.logs.lock()
     }
 
-    /// Size of the largest Raft state in storage, in bytes.
+    /// Returns the size of the largest Raft state in storage, in bytes. The name is the course's.
     pub fn log_size(&self) -> usize {
         self.shared
             .cluster
@@ -302,7 +312,7 @@ impl Config {
     pub fn stored_snapshot(&self, i: usize) -> Bytes {
         self.shared
             .cluster
-            .persister(i % self.servers())
+            .persister(i % self.server_count())
             .map_or_else(Bytes::new, |storage| storage.read_snapshot())
     }
 
@@ -366,7 +376,7 @@ impl Config {
             at: self.sim().now(),
             rpcs: self.net().total_count(),
             bytes: self.net().total_bytes(),
-            max_index: self.logs().max_index(),
+            max_index: self.lock_delivered_logs().max_index(),
         };
         self.sim().begin_section(&title);
     }
@@ -393,14 +403,14 @@ impl Config {
     fn section_statistics(&self, warning: &str) -> Section {
         let base = self.shared.baseline.lock();
         let seconds = (self.sim().now() - base.at).as_secs_f64();
-        let servers = self.servers();
+        let servers = self.server_count();
         let rpcs = self.net().total_count() - base.rpcs;
         let bytes = self.net().total_bytes() - base.bytes;
         let (operations, figures) = if self.is_spring_2026() {
             let ops = self.shared.agreements.load(Ordering::Relaxed);
             (ops, format!("time {seconds:4.1}s #peers {servers} #RPCs {rpcs:5} #Ops {ops:4}"))
         } else {
-            let entries = self.logs().max_index() - base.max_index;
+            let entries = self.lock_delivered_logs().max_index() - base.max_index;
             (entries, format!("{seconds:4.1}  {servers} {rpcs:4} {bytes:7} {entries:4}"))
         };
         Section {
@@ -447,5 +457,17 @@ impl Config {
 
     pub fn chance(&self, numerator: u64) -> bool {
         self.chance_per_thousand(numerator)
+    }
+
+    pub fn second_group(sim: &Sim, prefix: &str, servers: usize) -> Config {
+        Self::make_second_group(sim, prefix, servers)
+    }
+
+    pub fn servers(&self) -> usize {
+        self.server_count()
+    }
+
+    pub fn logs(&self) -> MutexGuard<'_, DeliveredCommands> {
+        self.lock_delivered_logs()
     }
 }

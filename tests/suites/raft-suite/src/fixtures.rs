@@ -20,7 +20,7 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// Creates endpoints from the server `name` to the servers `0..count`.
-fn ends(net: &Network, name: &str, count: usize) -> Vec<End> {
+fn create_endpoints(net: &Network, name: &str, count: usize) -> Vec<End> {
     let end = |i: usize| {
         let (end, port) = (format!("{name}-{i}"), i.to_string());
         let made = net.make_end(&end);
@@ -40,7 +40,7 @@ fn start_raft_without_harness(
     count: usize,
 ) -> (Raft, ApplyReceiver) {
     let (sender, receiver) = apply_channel();
-    let peers = ends(net, name, count).iter().map(End::client).collect();
+    let peers = create_endpoints(net, name, count).iter().map(End::client).collect();
     (tasks::on_behalf_of(name, || Raft::make(peers, me, Persister::new(), sender)), receiver)
 }
 
@@ -48,7 +48,7 @@ fn start_raft_without_harness(
 /// its backtrace contains no line of a lab.
 async fn no_service_2a(sim: Sim) {
     sim.begin_section(sim.title());
-    let net = sim.network();
+    let net = sim.create_network();
     let (_raft, _receiver) = start_raft_without_harness(&net, "0", 0, 2);
     net.add_server("1", Server::new());
     future::pending::<()>().await;
@@ -64,7 +64,7 @@ async fn test_never_ends_2a(sim: Sim) {
 /// Runs services that never read their apply channels.
 async fn apply_channels_are_never_read_2b(sim: Sim) {
     sim.begin_section(sim.title());
-    let net = sim.network();
+    let net = sim.create_network();
     let servers: Vec<(Raft, ApplyReceiver)> =
         (0..3).map(|i| start_raft_without_harness(&net, &i.to_string(), i, 3)).collect();
     for (i, (raft, _)) in servers.iter().enumerate() {
@@ -100,7 +100,7 @@ fn cluster_without_status(sim: &Sim) -> Cluster<()> {
         state: Box::new(|| (0, false)),
         changes: Some(watch::channel((0, false)).1),
     };
-    servers.install(0, (), controls);
+    servers.install_server(0, (), controls);
     servers
 }
 

@@ -17,7 +17,7 @@ async fn no_leader_is_elected(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
     let leader = cfg.check_one_leader().await;
     (0..3).for_each(|i| cfg.disconnect(i));
-    cfg.require_leader(&[leader + 1, leader + 2, leader + 4]).await;
+    cfg.wait_for_leader_among(&[leader + 1, leader + 2, leader + 4]).await;
 }
 
 /// Submits a command to a leader that cannot reach its followers.

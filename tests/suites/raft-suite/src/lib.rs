@@ -5,7 +5,7 @@
 //!
 //! * [`Config`] is the harness. It holds the servers, the network and the delivered commands. It
 //!   checks (`check_one_leader`, `one`, `wait`, `n_committed`), waits (`eventually`,
-//!   `require_leader`), and injects and ends faults (`random_faults`, `heal`).
+//!   `wait_for_leader_among`), and injects and ends faults (`random_faults`, `heal`).
 //! * [`Submitters`] are background clients that report which commands they saw committed.
 //! * [`Value`] is a command, and [`Logs`] records the commands that the servers have delivered.
 //!
@@ -39,11 +39,11 @@ mod start;
 mod threaded;
 mod waits;
 
-pub use applier::{Pace, Paces};
+pub use applier::{ServiceTiming, ServiceTimingByServer};
 pub use checks::CommitWaitOutcome;
 pub use churn::Submitters;
 pub use config::{Config, ELECTION_TIMEOUT};
-pub use logs::{Logs, Value};
+pub use logs::{DeliveredCommands, Value};
 pub use waits::ELECTION_TIME_LIMIT;
 
 use simulator::Case;
@@ -72,4 +72,7 @@ pub fn cases() -> Vec<Case> {
 
 // The names of earlier releases, kept for compatibility.
 #[doc(hidden)]
-pub use self::{CommitWaitOutcome as Waited, ELECTION_TIME_LIMIT as ELECTED_WITHIN};
+pub use self::{
+    CommitWaitOutcome as Waited, DeliveredCommands as Logs, ELECTION_TIME_LIMIT as ELECTED_WITHIN,
+    ServiceTiming as Pace, ServiceTimingByServer as Paces,
+};

@@ -7,7 +7,7 @@ use raft::{Index, Term};
 use serde::{Deserialize, Serialize};
 use trace::invariants::STATE_MACHINE_SAFETY;
 
-/// A command of the tests.
+/// A command that a test submits to Raft.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Value {
     /// A non-negative integer up to 2^63 - 1.
@@ -35,7 +35,7 @@ impl From<u64> for Value {
 /// The commands that each server has delivered. They survive a restart, so that a restarted server
 /// is compared with its own past.
 #[derive(Debug)]
-pub struct Logs {
+pub struct DeliveredCommands {
     /// The commands that each server has delivered, as `delivered[server][index]`. Index 0 is never
     /// used.
     delivered: Vec<Vec<Option<Value>>>,
@@ -48,10 +48,10 @@ pub struct Logs {
     max_index: Index,
 }
 
-impl Logs {
+impl DeliveredCommands {
     /// Creates logs in which nothing has been delivered.
     pub fn new(servers: usize) -> Self {
-        Logs {
+        DeliveredCommands {
             delivered: vec![Vec::new(); servers],
             last_applied: vec![0; servers],
             snapshots: BTreeMap::new(),
@@ -64,6 +64,7 @@ impl Logs {
         self.max_index
     }
 
+    /// Returns the command that `server` has delivered at `index`, if any.
     fn get(&self, server: usize, index: Index) -> Option<&Value> {
         self.delivered[server].get(index as usize)?.as_ref()
     }
@@ -73,7 +74,12 @@ impl Logs {
     /// # Errors
     /// If any server has delivered a different command there, or `server` has never delivered the
     /// previous index.
-    pub fn deliver(&mut self, server: usize, index: Index, value: Value) -> Result<(), String> {
+    pub fn record_delivery(
+        &mut self,
+        server: usize,
+        index: Index,
+        value: Value,
+    ) -> Result<(), String> {
         self.check_no_conflicting_command(server, index, &value)?;
         let has_previous = index <= 1 || self.get(server, index - 1).is_some();
         let log = &mut self.delivered[server];
@@ -111,7 +117,7 @@ impl Logs {
 
     /// Returns the commands of `server` at 0..=`index`, with `None` for missing ones. This is the
     /// content of a snapshot.
-    pub fn prefix(&self, server: usize, index: Index) -> Vec<Option<Value>> {
+    pub fn commands_up_to(&self, server: usize, index: Index) -> Vec<Option<Value>> {
         (0..=index).map(|at| self.get(server, at).cloned()).collect()
     }
 
@@ -127,7 +133,7 @@ impl Logs {
     }
 
     /// Replaces what `server` has delivered by the snapshot that it was started with.
-    pub fn restore(&mut self, server: usize, content: Vec<Option<Value>>) {
+    pub fn restore_from_snapshot(&mut self, server: usize, content: Vec<Option<Value>>) {
         self.replace_with_snapshot_content(server, content);
     }
 
@@ -135,7 +141,7 @@ impl Logs {
     ///
     /// # Errors
     /// If the snapshot differs at some index from a command that a server has delivered.
-    pub fn install(
+    pub fn install_snapshot(
         &mut self,
         server: usize,
         index: Index,
@@ -155,7 +161,7 @@ impl Logs {
     ///
     /// # Errors
     /// If two differ in their bytes, or in the term of the last entry in them.
-    pub fn note_snapshot(
+    pub fn record_snapshot(
         &mut self,
         server: usize,
         index: Index,
@@ -249,8 +255,39 @@ impl Logs {
 
 /// The names of earlier releases, kept for compatibility.
 #[doc(hidden)]
-impl Logs {
+impl DeliveredCommands {
     pub fn places_of(&self, value: &Value) -> String {
         self.describe_deliveries_of(value)
+    }
+
+    pub fn deliver(&mut self, server: usize, index: Index, value: Value) -> Result<(), String> {
+        self.record_delivery(server, index, value)
+    }
+
+    pub fn prefix(&self, server: usize, index: Index) -> Vec<Option<Value>> {
+        self.commands_up_to(server, index)
+    }
+
+    pub fn restore(&mut self, server: usize, content: Vec<Option<Value>>) {
+        self.restore_from_snapshot(server, content);
+    }
+
+    pub fn install(
+        &mut self,
+        server: usize,
+        index: Index,
+        content: Vec<Option<Value>>,
+    ) -> Result<(), String> {
+        self.install_snapshot(server, index, content)
+    }
+
+    pub fn note_snapshot(
+        &mut self,
+        server: usize,
+        index: Index,
+        term: Option<Term>,
+        bytes: &Bytes,
+    ) -> Result<(), String> {
+        self.record_snapshot(server, index, term, bytes)
     }
 }

@@ -103,7 +103,7 @@ pub(crate) async fn persist3_2c(sim: Sim) {
 
 /// Sleeps as the Figure 8 tests do: usually too briefly for the leader to commit, and sometimes for
 /// up to half a second.
-async fn figure8_pause(cfg: &Config) {
+async fn sleep_as_in_figure8_tests(cfg: &Config) {
     let most = if cfg.chance_per_thousand(100) { 499 } else { 12 };
     let ms = cfg.random(most);
     cfg.sleep_ms(ms).await;
@@ -127,7 +127,7 @@ pub(crate) async fn figure8_2c(sim: Sim) {
                 leader = Some(i);
             }
         }
-        figure8_pause(&cfg).await;
+        sleep_as_in_figure8_tests(&cfg).await;
         if let Some(leader) = leader {
             cfg.crash(leader);
             up -= 1;
@@ -190,7 +190,7 @@ pub(crate) async fn figure8_unreliable_2c(sim: Sim) {
                 leader = Some(i);
             }
         }
-        figure8_pause(&cfg).await;
+        sleep_as_in_figure8_tests(&cfg).await;
         if let Some(leader) = leader.filter(|_| cfg.chance_per_thousand(500)) {
             cfg.disconnect(leader);
             up -= 1;
@@ -233,7 +233,7 @@ async fn run_churn_test(sim: Sim, reliable: bool) {
     let last = cfg.one(cfg.random_command(), servers, true).await;
     let really = cfg.committed_up_to(last, servers).await;
     if let Some(value) = seen.into_iter().find(|value| !really.contains(value)) {
-        let there = cfg.logs().describe_deliveries_of(&value);
+        let there = cfg.lock_delivered_logs().describe_deliveries_of(&value);
         sim.fail(format!(
             "didn't find a value: {value}\na client saw it committed, but it is not among entries 1 to {last}, \
              which all servers have now delivered; the value was delivered {there}"

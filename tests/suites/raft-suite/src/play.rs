@@ -36,6 +36,8 @@ async fn play_2d(sim: Sim) {
     run_schedule(sim, AllowedFaults::All, true).await;
 }
 
+/// Starts the servers, makes each call of the schedule when it is due, and waits until the test's
+/// scheduled end. The servers take snapshots if `snapshots` is true.
 async fn run_schedule(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
     let cfg = Config::make(&sim, sim.scheduled_server_count().unwrap_or(3), true, snapshots)
         .begin_with_test_title();
@@ -65,7 +67,7 @@ fn run_scheduled_call(cfg: &Config, call: &str) {
         Some((command, server)) => (command, server.parse::<usize>().ok()),
         None => (command, None),
     };
-    for i in (0..cfg.servers()).filter(|i| only.is_none_or(|only| only == *i)) {
+    for i in (0..cfg.server_count()).filter(|i| only.is_none_or(|only| only == *i)) {
         cfg.start_on(i, Value::Text(command.trim().to_owned()));
     }
 }

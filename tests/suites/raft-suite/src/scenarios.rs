@@ -12,7 +12,7 @@ use simulator::{Case, Sim, cases};
 use super::{config::Config, logs::Value};
 
 pub(super) const CASES: &[Case] = cases! {
-    "2B" Scenario "ScenarioCommitPrefix" commit_prefix "Scenario: committing an entry commits all earlier ones";
+    "2B" Scenario "ScenarioCommitPrefix" committing_an_entry_commits_earlier_entries "Scenario: committing an entry commits all earlier ones";
     "2C" Scenario "ScenarioCrashAfterCommit" crash_after_commit "Scenario: a leader commits and crashes";
 };
 
@@ -47,7 +47,7 @@ pub(super) fn submit_to_leader(cfg: &Config, leader: usize, command: u64) -> (In
 async fn crash_after_commit(sim: Sim) {
     let cfg = Config::make(&sim, 5, true, false).begin_with_test_title();
     cfg.one(100, 5, true).await;
-    let (leader, term) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
+    let (leader, term) = cfg.wait_for_leader_among(&[0, 1, 2, 3, 4]).await;
     let [a, b, c, d] = [1, 2, 3, 4].map(|k| (leader + k) % 5);
     [c, d].into_iter().for_each(|i| cfg.disconnect(i));
     sim.narrate(format!(
@@ -55,7 +55,7 @@ async fn crash_after_commit(sim: Sim) {
     ));
     let (index, _) = submit_to_leader(&cfg, leader, 200);
     let commits = |i| status(&cfg, i).is_some_and(|status| status.commit_index >= index);
-    cfg.eventually("the leader commits", || commits(leader).then_some(())).await;
+    cfg.poll_until_some("the leader commits", || commits(leader).then_some(())).await;
     let knowing: Vec<usize> = [a, b].into_iter().filter(|&i| commits(i)).collect();
     cfg.crash(leader);
     sim.narrate(format!(
@@ -66,7 +66,7 @@ async fn crash_after_commit(sim: Sim) {
     cfg.disconnect(b);
     [c, d].into_iter().for_each(|i| cfg.connect(i));
     sim.narrate(format!("servers {a}, {c} and {d} can reach each other; only {a} has the entry"));
-    let (next, next_term) = cfg.require_leader(&[a, c, d]).await;
+    let (next, next_term) = cfg.wait_for_leader_among(&[a, c, d]).await;
     sim.check(
         next == a,
         format!(
@@ -99,11 +99,11 @@ async fn crash_after_commit(sim: Sim) {
 /// Method: three entries reach two of five servers, and all servers crash. A new leader replicates
 /// the entries to a third server, and then gets one command of its own.
 /// Error: entries of older terms are committed by counting replicas.
-async fn commit_prefix(sim: Sim) {
+async fn committing_an_entry_commits_earlier_entries(sim: Sim) {
     let cfg = Config::make(&sim, 5, true, false).begin_with_test_title();
     let watch = cfg.watch_election_safety();
     cfg.one(100, 5, true).await;
-    let (leader, old_term) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
+    let (leader, old_term) = cfg.wait_for_leader_among(&[0, 1, 2, 3, 4]).await;
     cfg.skip_unless_state_is_persisted();
     let [follower, third, fourth, fifth] = [1, 2, 3, 4].map(|k| (leader + k) % 5);
     [third, fourth, fifth].into_iter().for_each(|i| cfg.disconnect(i));
@@ -119,13 +119,13 @@ async fn commit_prefix(sim: Sim) {
         cfg.start_server(i);
         cfg.connect(i);
     }
-    let (leader, term) = cfg.require_leader(&awake).await;
+    let (leader, term) = cfg.wait_for_leader_among(&awake).await;
     sim.check(
         leader != third,
         format!("server {third} leads term {term} although its log is shorter than the others'"),
     );
     let stored = || status(&cfg, third)?.last_index.ge(&last).then_some(());
-    cfg.eventually("the third server stores the leader's entries from the older term", stored)
+    cfg.poll_until_some("the third server stores the leader's entries from the older term", stored)
         .await;
     sim.narrate(format!(
         "server {leader} leads term {term}; server {third} has stored indices {first} to {last} too, so three of five servers have them"
@@ -171,7 +171,7 @@ async fn submit_three_commands_to_minority(
 ) -> RangeInclusive<Index> {
     let indices = [201, 202, 203].map(|command| submit_to_leader(cfg, leader, command).0);
     let stored = || status(cfg, follower)?.last_index.ge(&indices[2]).then_some(());
-    cfg.eventually("the follower stores three entries", stored).await;
+    cfg.poll_until_some("the follower stores three entries", stored).await;
     for index in indices {
         let (count, _) = cfg.n_committed(index);
         cfg.sim().check(
@@ -194,7 +194,7 @@ pub(super) fn check_commands_committed(
     for (index, &command) in indices.zip(commands) {
         let (count, value) = cfg.n_committed(index);
         let holds = count >= servers && value == Some(Value::Int(command));
-        let there = cfg.logs().describe_deliveries_at(index);
+        let there = cfg.lock_delivered_logs().describe_deliveries_at(index);
         cfg.sim().check(
             holds,
             format!("{servers} servers should have delivered {command} at index {index}; {there}"),

@@ -33,11 +33,11 @@ async fn two_leaders(sim: Sim) {
     let cfg = Config::make(&sim, 5, true, false).begin_with_test_title();
     let watch = cfg.watch_election_safety();
     cfg.one(100, 5, true).await;
-    let (old, old_term) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
+    let (old, old_term) = cfg.wait_for_leader_among(&[0, 1, 2, 3, 4]).await;
     cfg.disconnect(old);
     sim.narrate(format!("server {old} leads term {old_term}, and is cut off"));
     let others = [1, 2, 3, 4].map(|k| (old + k) % 5);
-    let (new, new_term) = cfg.require_leader(&others).await;
+    let (new, new_term) = cfg.wait_for_leader_among(&others).await;
     sim.check(
         new_term > old_term,
         format!("the new leader {new} has term {new_term}, which should be later than term {old_term} of the old leader {old}"),
@@ -63,7 +63,7 @@ async fn two_leaders(sim: Sim) {
 
     cfg.connect(old);
     let steps_down = || cfg.running_raft(old).get_state().ne(&(old_term, true)).then_some(());
-    cfg.eventually("the old leader steps down", steps_down).await;
+    cfg.poll_until_some("the old leader steps down", steps_down).await;
     sim.narrate(format!("the partition heals: {old} learns of term {new_term} and steps down"));
     cfg.one(400, 5, true).await;
     check_commands_committed(&cfg, index..=index, &[300], 5);
@@ -135,7 +135,7 @@ async fn try_election_losing_unneeded_vote(cfg: &Config) -> bool {
         cfg.connect(i);
     }
     let begins = || (0..3).find_map(|i| status(cfg, i).filter(|status| status.role != "follower"));
-    let first = cfg.eventually("an election begins", begins).await;
+    let first = cfg.poll_until_some("an election begins", begins).await;
     let (candidate, term) = (first.server, first.term);
     let lost = [1, 2]
         .map(|k| (candidate + k) % 3)
@@ -146,7 +146,7 @@ async fn try_election_losing_unneeded_vote(cfg: &Config) -> bool {
     cfg.sim().narrate(format!(
         "server {candidate} asks for votes in term {term}; its connection to {lost} closes"
     ));
-    let (leader, later) = cfg.require_leader(&[0, 1, 2]).await;
+    let (leader, later) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     set_link_enabled(cfg, candidate, lost, true);
     let wins = (leader, later) == (candidate, term);
     let how = if wins {
@@ -202,7 +202,7 @@ async fn try_election_with_vote_in_flight(cfg: &Config) -> bool {
         status(cfg, candidate).filter(|status| (status.role, status.term) != ("candidate", term))
     };
     let given = || (voted_for(cfg, voter) == Some(candidate) || over().is_some()).then_some(());
-    cfg.eventually("the vote is given or the election is over", given).await;
+    cfg.poll_until_some("the vote is given or the election is over", given).await;
     let was_over = over().is_some();
     cfg.disconnect(candidate);
     if was_over {
@@ -213,7 +213,7 @@ async fn try_election_with_vote_in_flight(cfg: &Config) -> bool {
     ));
     let leads =
         || status(cfg, candidate).filter(|status| status.role == "leader" || status.term > term);
-    let then = cfg.eventually("the vote arrives", leads).await;
+    let then = cfg.poll_until_some("the vote arrives", leads).await;
     cfg.sim().check(
         then.term == term,
         format!("the vote for term {term} has not arrived; the candidate's status is: {then}"),
@@ -223,7 +223,7 @@ async fn try_election_with_vote_in_flight(cfg: &Config) -> bool {
     let (index, _) = submit_to_leader(cfg, candidate, 200);
     let rest = [1, 2].map(|k| (candidate + k) % 3);
     rest.into_iter().for_each(|i| cfg.connect(i));
-    let (other, later) = cfg.require_leader(&rest).await;
+    let (other, later) = cfg.wait_for_leader_among(&rest).await;
     check_still_leader(cfg, candidate, term);
     cfg.sim().check(
         later > term,
@@ -250,7 +250,7 @@ async fn try_election_with_late_vote(cfg: &Config) -> bool {
             .is_some_and(|status| (status.role, status.term) != ("candidate", term))
     };
     let given = || (voted_for(cfg, voter) == Some(candidate) || over()).then_some(());
-    cfg.eventually("the vote is given or the election is over", given).await;
+    cfg.poll_until_some("the vote is given or the election is over", given).await;
     let was_over = over();
     cfg.disconnect(candidate);
     cfg.net().long_reordering(false);
@@ -259,7 +259,7 @@ async fn try_election_with_late_vote(cfg: &Config) -> bool {
     }
     let decided =
         || status(cfg, candidate).filter(|status| status.role == "leader" || status.term > term);
-    let then = cfg.eventually("the vote arrives, or another term begins", decided).await;
+    let then = cfg.poll_until_some("the vote arrives, or another term begins", decided).await;
     if then.term == term {
         return false;
     }
@@ -277,12 +277,12 @@ async fn try_election_with_late_vote(cfg: &Config) -> bool {
 /// Cuts off the leader, and waits until one of the other two servers requests votes. Returns the
 /// candidate, the voter and the term, or `None` if the election ended before it was observed.
 async fn cut_off_leader_and_await_candidate(cfg: &Config) -> Option<(usize, usize, Term)> {
-    let (leader, old_term) = cfg.require_leader(&[0, 1, 2]).await;
+    let (leader, old_term) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     cfg.disconnect(leader);
     let two = [1, 2].map(|k| (leader + k) % 3);
     let begins =
         || two.into_iter().filter_map(|i| status(cfg, i)).find(|status| status.term > old_term);
-    cfg.eventually("an election begins", begins).await;
+    cfg.poll_until_some("an election begins", begins).await;
     let (candidate, term) = candidate_among(cfg, &two)?;
     let voter = if candidate == two[0] { two[1] } else { two[0] };
     Some((candidate, voter, term))
@@ -295,6 +295,8 @@ fn candidate_among(cfg: &Config, servers: &[usize]) -> Option<(usize, Term)> {
     asks.map(|status| (status.server, status.term))
 }
 
+/// Returns the server that server `i` has voted for, or `None` if it has not voted or is too busy
+/// to report its status.
 fn voted_for(cfg: &Config, i: usize) -> Option<usize> {
     status(cfg, i)?.voted_for
 }

@@ -79,13 +79,15 @@ async fn run_snapshot_test(sim: Sim, removal: ServerRemovalMethod, reliable: boo
     cfg.end("");
 }
 
+/// Disconnects or crashes `victim`, and then commits one command on the other servers. Does nothing
+/// if `removal` is `Never`.
 async fn remove_server(cfg: &Config, victim: usize, removal: ServerRemovalMethod) {
     match removal {
         ServerRemovalMethod::Never => return,
         ServerRemovalMethod::Disconnected => cfg.disconnect(victim),
         ServerRemovalMethod::Crashed => cfg.crash(victim),
     }
-    cfg.one(cfg.random_command(), cfg.servers() - 1, true).await;
+    cfg.one(cfg.random_command(), cfg.server_count() - 1, true).await;
 }
 
 /// Restores `victim`, and returns whether it had been removed.
@@ -97,7 +99,7 @@ async fn restore_server(cfg: &Config, victim: usize, removal: ServerRemovalMetho
     }
     // The returned server may need a snapshot.
     cfg.connect(victim);
-    cfg.one(cfg.random_command(), cfg.servers(), true).await;
+    cfg.one(cfg.random_command(), cfg.server_count(), true).await;
     true
 }
 

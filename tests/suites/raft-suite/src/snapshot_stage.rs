@@ -33,17 +33,17 @@ impl Config {
     /// Forces elections until `wanted` leads with all servers connected, and returns its term.
     /// Skips the test if it never wins, because some servers may always be slower than others.
     pub(super) async fn force_elections_until_leader(&self, wanted: usize) -> Term {
-        let all: Vec<usize> = (0..self.servers()).collect();
+        let all: Vec<usize> = (0..self.server_count()).collect();
         for _ in 0..ELECTIONS_MAX {
-            let (leader, term) = self.require_leader(&all).await;
+            let (leader, term) = self.wait_for_leader_among(&all).await;
             if leader == wanted {
                 return term;
             }
             self.disconnect(leader);
             let others: Vec<usize> = all.iter().copied().filter(|&i| i != leader).collect();
-            self.require_leader(&others).await;
+            self.wait_for_leader_among(&others).await;
             self.connect(leader);
-            self.one(self.random_command(), self.servers(), true).await;
+            self.one(self.random_command(), self.server_count(), true).await;
         }
         self.sim().skip(format!("server {wanted} won none of {ELECTIONS_MAX} elections, but the test needs it as the leader"))
     }

@@ -10,12 +10,12 @@ impl Config {
     /// Crashes a server, whatever its state, and restarts it from its storage. This does not
     /// connect it.
     pub fn start_server(&self, i: usize) {
-        let i = i % self.servers();
+        let i = i % self.server_count();
         let cluster = &self.shared.cluster;
         cluster.crash(i);
         let ends = cluster.create_server_endpoints(i).iter().map(labrpc::End::client).collect();
-        self.logs().record_server_start(i);
-        let persister = cluster.next_persister(i);
+        self.lock_delivered_logs().record_server_start(i);
+        let persister = cluster.prepare_persister_for_start(i);
         if persister.snapshot_size() > 0 {
             applier::restore_from_snapshot(self, i, &persister.read_snapshot());
         }
@@ -25,9 +25,11 @@ impl Config {
         let killed = raft.clone();
         let controls =
             ServerControls::new(&raft, Server::new().with(raft.service()), move || killed.kill());
-        cluster.install(i, raft, controls);
+        cluster.install_server(i, raft, controls);
     }
 
+    /// Starts the task that reads the apply channel of server `i`. The task also takes snapshots if
+    /// the test uses them.
     fn start_applier(&self, i: usize, raft: &Raft, receiver: ApplyReceiver) {
         let (config, raft) = (self.clone(), raft.clone());
         match self.shared.pace {

@@ -108,7 +108,7 @@ async fn check_commands_are_at_their_indices(
     answers: &[AcceptedCommand],
 ) {
     let Some((last, term, _)) = answers.iter().max_by_key(|(index, _, _)| *index) else { return };
-    if cfg.wait(*last, cfg.servers(), Some(*term)).await == CommitWaitOutcome::MovedOn {
+    if cfg.wait(*last, cfg.server_count(), Some(*term)).await == CommitWaitOutcome::MovedOn {
         return;
     }
     for (index, at, command) in answers.iter().filter(|(_, at, _)| at == term) {
@@ -127,12 +127,12 @@ async fn check_commands_are_at_their_indices(
 /// Error: choosing the index and appending to the log do not happen in one critical section.
 async fn threaded_starts_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
-    let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+    let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     for round in 0..3 {
         let questions = start_query_thread(&cfg);
         cfg.net().reliable(round % 3 > 0);
         let answers = submit_from_several_threads(&cfg, leader, 96).await;
-        questions.end().await;
+        questions.stop_and_join().await;
         check_indices_are_unique(&cfg, &answers);
         cfg.net().reliable(true);
         check_commands_are_at_their_indices(&cfg, leader, &answers).await;
@@ -148,7 +148,7 @@ async fn threaded_starts_2b(sim: Sim) {
 async fn threaded_crashes_2c(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begin_with_test_title();
     let watch = cfg.watch_election_safety();
-    cfg.require_leader(&[0, 1, 2]).await;
+    cfg.wait_for_leader_among(&[0, 1, 2]).await;
     for round in 0..6 {
         let questions = start_query_thread(&cfg);
         let starts = tokio::spawn({
@@ -158,7 +158,7 @@ async fn threaded_crashes_2c(sim: Sim) {
         cfg.crash(round + usize::from(round % 2 == 0));
         cfg.restart(round + 1);
         check_indices_are_unique(&cfg, &starts.await.expect("the calls return"));
-        questions.end().await;
+        questions.stop_and_join().await;
     }
     cfg.heal();
     cfg.one(cfg.random_command(), 3, true).await;
@@ -173,13 +173,13 @@ async fn threaded_crashes_2c(sim: Sim) {
 /// service.
 async fn threaded_snapshots_2d(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, true).begin_with_test_title();
-    let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+    let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     for _ in 0..4 {
         let questions = start_query_thread(&cfg);
         let answers = submit_from_several_threads(&cfg, leader, 24).await;
         check_indices_are_unique(&cfg, &answers);
         check_commands_are_at_their_indices(&cfg, leader, &answers).await;
-        questions.end().await;
+        questions.stop_and_join().await;
     }
     cfg.end("");
 }
@@ -195,7 +195,7 @@ fn start_query_thread(cfg: &Config) -> QueryThread {
     let stopped = stop.clone();
     let thread = spawn_blocking(move || {
         while !stopped.load(Ordering::Acquire) {
-            for raft in (0..cfg.servers()).filter_map(|i| cfg.raft(i)) {
+            for raft in (0..cfg.server_count()).filter_map(|i| cfg.raft(i)) {
                 raft.get_state();
                 views::status(&raft);
                 drop(views::watch_state(&raft));
@@ -208,7 +208,8 @@ fn start_query_thread(cfg: &Config) -> QueryThread {
 }
 
 impl QueryThread {
-    async fn end(self) {
+    /// Tells the thread to stop, and waits for it to exit.
+    async fn stop_and_join(self) {
         self.stop.store(true, Ordering::Release);
         self.thread.await.expect("the query thread does not panic");
     }

@@ -21,14 +21,14 @@ impl Config {
     /// Polls `find` every millisecond and returns its first result. Fails after [`ELECTION_TIME_LIMIT`].
     /// `what` completes the sentence "waiting until …".
     #[track_caller]
-    pub fn eventually<T>(
+    pub fn poll_until_some<T>(
         &self,
         what: &str,
         mut find: impl FnMut() -> Option<T>,
     ) -> impl Future<Output = T> {
         let at = Location::caller();
         async move {
-            let _step = self.sim().step_at(format!("waiting until {what}"), at);
+            let _step = self.sim().begin_step_at(format!("waiting until {what}"), at);
             let start = Instant::now();
             while start.elapsed() < ELECTION_TIME_LIMIT {
                 if let Some(found) = find() {
@@ -48,16 +48,20 @@ impl Config {
     /// and the term. A stale leader of an earlier term does not count. They must elect a leader
     /// within [`ELECTION_TIME_LIMIT`].
     #[track_caller]
-    pub fn require_leader(&self, candidates: &[usize]) -> impl Future<Output = (usize, Term)> {
+    pub fn wait_for_leader_among(
+        &self,
+        candidates: &[usize],
+    ) -> impl Future<Output = (usize, Term)> {
         let at = Location::caller();
         async move {
             // IDs such as `leader + 1` wrap around.
-            let numbers: Vec<usize> = candidates.iter().map(|i| i % self.servers()).collect();
-            let _step =
-                self.sim().step_at(format!("waiting for a leader among servers {numbers:?}"), at);
+            let numbers: Vec<usize> = candidates.iter().map(|i| i % self.server_count()).collect();
+            let _step = self
+                .sim()
+                .begin_step_at(format!("waiting for a leader among servers {numbers:?}"), at);
             let start = Instant::now();
             while start.elapsed() < ELECTION_TIME_LIMIT {
-                if let Some(found) = self.latest_leader(candidates) {
+                if let Some(found) = self.leader_of_latest_term(candidates) {
                     return found;
                 }
                 self.sleep_ms(1).await;
@@ -70,8 +74,8 @@ impl Config {
     }
 
     /// Returns the server that leads the latest term that any of `candidates` knows, and that term.
-    pub(super) fn latest_leader(&self, candidates: &[usize]) -> Option<(usize, Term)> {
-        let state = |&i: &usize| Some((i % self.servers(), self.raft(i)?.get_state()));
+    pub(super) fn leader_of_latest_term(&self, candidates: &[usize]) -> Option<(usize, Term)> {
+        let state = |&i: &usize| Some((i % self.server_count(), self.raft(i)?.get_state()));
         let states: Vec<_> = candidates.iter().filter_map(state).collect();
         let latest = states.iter().map(|(_, (term, _))| *term).max();
         let leads =
@@ -87,7 +91,7 @@ impl Config {
         let leaders: Arc<Mutex<BTreeMap<Term, usize>>> = Arc::default();
         tokio::spawn(async move {
             while !cfg.is_finished() {
-                for i in 0..cfg.servers() {
+                for i in 0..cfg.server_count() {
                     let Some((term, true)) = cfg.raft(i).map(|raft| raft.get_state()) else {
                         continue;
                     };
@@ -104,5 +108,23 @@ impl Config {
                 cfg.sleep_ms(1).await;
             }
         })
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Config {
+    #[track_caller]
+    pub fn eventually<T>(
+        &self,
+        what: &str,
+        find: impl FnMut() -> Option<T>,
+    ) -> impl Future<Output = T> {
+        self.poll_until_some(what, find)
+    }
+
+    #[track_caller]
+    pub fn require_leader(&self, candidates: &[usize]) -> impl Future<Output = (usize, Term)> {
+        self.wait_for_leader_among(candidates)
     }
 }

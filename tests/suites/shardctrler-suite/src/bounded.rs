@@ -6,19 +6,19 @@ use simulator::{AllowedFaults, Case, Sim, cases};
 use super::{checks::check_groups_and_balance, client::group, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
-    "4A" World "TestWorldChanges4A" changes_4a "Test: a short run for `lab explore`, with a few configuration changes (4A)";
+    "4A" World "TestWorldChanges4A" concurrent_config_changes_4a "Test: a short run for `lab explore`, with a few configuration changes (4A)";
 };
 
-const SERVERS: usize = 3;
+const SERVER_COUNT: usize = 3;
 
 /// Goal: every change is applied once, and the shards stay balanced (§8).
 /// Method: two clerks make changes at the same time, and retry if they get no reply.
-async fn changes_4a(sim: Sim) {
-    let cfg = Config::make(&sim, SERVERS, false).begin_with_test_title();
-    cfg.make_client(&cfg.all()).newest().await;
+async fn concurrent_config_changes_4a(sim: Sim) {
+    let cfg = Config::make(&sim, SERVER_COUNT, false).begin_with_test_title();
+    cfg.make_client(&cfg.all_server_ids()).query_newest_config().await;
     sim.allow_faults(AllowedFaults::All);
     let joins = |first: u64| {
-        let mut clerk = cfg.make_client(&cfg.all());
+        let mut clerk = cfg.make_client(&cfg.all_server_ids());
         tokio::spawn(async move {
             clerk.join(group(first, &["a"])).await;
             clerk.join(group(first + 1, &["b"])).await;
@@ -28,11 +28,18 @@ async fn changes_4a(sim: Sim) {
     one.await.expect("the clerk does not panic");
     other.await.expect("the clerk does not panic");
     let late = sim.allow_faults(AllowedFaults::None);
-    cfg.all().into_iter().for_each(|i| cfg.cluster().cancel_planned_crash(i));
-    cfg.all().into_iter().filter(|&i| !cfg.cluster().is_alive(i)).for_each(|i| cfg.start_server(i));
+    cfg.all_server_ids().into_iter().for_each(|i| cfg.cluster().cancel_planned_crash(i));
+    cfg.all_server_ids()
+        .into_iter()
+        .filter(|&i| !cfg.cluster().is_alive(i))
+        .for_each(|i| cfg.start_server(i));
     cfg.connect_all();
     tokio::time::sleep(late).await;
-    check_groups_and_balance(&sim, &[1, 2, 3, 4], &cfg.make_client(&cfg.all()).newest().await);
+    check_groups_and_balance(
+        &sim,
+        &[1, 2, 3, 4],
+        &cfg.make_client(&cfg.all_server_ids()).query_newest_config().await,
+    );
     cfg.check_config_history(4).await;
-    cfg.finish();
+    cfg.finish_test();
 }

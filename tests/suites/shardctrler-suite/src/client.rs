@@ -27,7 +27,7 @@ impl Config {
     /// Creates a clerk that can reach only the servers in `to`. It knows all servers, in its own
     /// random order.
     pub fn make_client(&self, to: &[usize]) -> Client {
-        let (number, ends) = self.next_clerk();
+        let (number, ends) = self.allocate_clerk_endpoints();
         self.connect_client(number, to);
         Client::new(self.clone(), number, &ends)
     }
@@ -44,9 +44,9 @@ impl Client {
         self.number
     }
 
-    /// The newest configuration: the course's `Query(-1)`.
+    /// Queries the newest configuration, like the course's `Query(-1)`.
     #[track_caller]
-    pub fn newest(&mut self) -> impl Future<Output = ShardConfig> + Send {
+    pub fn query_newest_config(&mut self) -> impl Future<Output = ShardConfig> + Send {
         self.query(NEWEST)
     }
 
@@ -117,7 +117,7 @@ impl Client {
     /// it.
     fn begin_call_step(&self, what: String, at: &Location<'_>) -> StepGuard {
         self.config.count_clerk_call();
-        self.config.sim().step_at(what, at)
+        self.config.sim().begin_step_at(what, at)
     }
 
     /// Returns the configuration that a change has created, and fails the test if the change was
@@ -150,4 +150,13 @@ pub fn group(gid: Gid, servers: &[&str]) -> Groups {
 /// Returns one group whose server names are its gid followed by each of `endings`.
 pub fn group_with_gid_prefixed_servers(gid: Gid, endings: &[&str]) -> Groups {
     Groups::from([(gid, endings.iter().map(|ending| format!("{gid}{ending}")).collect())])
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Client {
+    #[track_caller]
+    pub fn newest(&mut self) -> impl Future<Output = ShardConfig> + Send {
+        self.query_newest_config()
+    }
 }

@@ -20,6 +20,7 @@ pub struct Config {
     shared: Arc<HarnessState>,
 }
 
+/// The state that all clones of a `Config` share.
 struct HarnessState {
     sim: Sim,
     cluster: Cluster<ShardCtrlerServer>,
@@ -74,7 +75,7 @@ impl Config {
     }
 
     /// Returns the IDs of all servers.
-    pub fn all(&self) -> Vec<usize> {
+    pub fn all_server_ids(&self) -> Vec<usize> {
         (0..self.cluster().len()).collect()
     }
 
@@ -101,8 +102,9 @@ impl Config {
         self.cluster().leader()
     }
 
-    /// Returns the next clerk's number and its endpoints to all servers, in random order.
-    pub(super) fn next_clerk(&self) -> (u64, Vec<labrpc::End>) {
+    /// Allocates a number for a new clerk, and creates the clerk's endpoints to all servers.
+    /// Returns the number and the endpoints, which are in random order.
+    pub(super) fn allocate_clerk_endpoints(&self) -> (u64, Vec<labrpc::End>) {
         let number = self.shared.next_clerk.fetch_add(1, Ordering::Relaxed);
         (number, self.cluster().create_clerk_endpoints(number, &mut self.shared.clerks.lock()))
     }
@@ -178,7 +180,7 @@ impl Config {
     }
 
     /// Reports that the current section has passed. This lab prints no statistics.
-    pub fn end(&self) {
+    pub fn end_section(&self) {
         let (net, calls) = (&self.cluster().net, self.shared.calls.load(Ordering::Relaxed));
         let section = self.shared.baseline.lock().statistics_since_start(
             self.sim(),
@@ -190,8 +192,8 @@ impl Config {
     }
 
     /// Reports that the last section has passed, and ends the test.
-    pub fn finish(&self) {
-        self.end();
+    pub fn finish_test(&self) {
+        self.end_section();
         self.cleanup();
     }
 
@@ -208,12 +210,12 @@ pub fn start_server(cluster: &Cluster<ShardCtrlerServer>, i: usize) {
         cluster.crash(i);
     }
     let ends = cluster.create_server_endpoints(i).iter().map(labrpc::End::client).collect();
-    let persister = cluster.next_persister(i);
+    let persister = cluster.prepare_persister_for_start(i);
     let server =
         cluster.on_behalf_of(i, || <ShardCtrlerServer as Server>::start(ends, i, persister));
     let killed = server.clone();
     let controls = ServerControls::new(server.raft(), server.services(), move || killed.kill());
-    cluster.install(i, server, controls);
+    cluster.install_server(i, server, controls);
 }
 
 /// The names of earlier releases, kept for compatibility.
@@ -226,5 +228,17 @@ impl Config {
     #[must_use]
     pub fn begun(self) -> Self {
         self.begin_with_test_title()
+    }
+
+    pub fn all(&self) -> Vec<usize> {
+        self.all_server_ids()
+    }
+
+    pub fn end(&self) {
+        self.end_section();
+    }
+
+    pub fn finish(&self) {
+        self.finish_test();
     }
 }

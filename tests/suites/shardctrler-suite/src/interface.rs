@@ -90,7 +90,8 @@ impl Clerk for shardctrler::Clerk {
     }
 }
 
-/// Converts the return types that a solution's Join, Leave and Move may have into an [`Answer`].
+/// Converts each return type that a solution's Join, Leave and Move may have into `Answer`, the
+/// common result type that the tests check.
 trait IntoAnswer {
     fn into_answer(self) -> Answer;
 }

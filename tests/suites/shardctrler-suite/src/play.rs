@@ -19,12 +19,12 @@ async fn play_4a(sim: Sim) {
         .begin_with_test_title();
     sim.allow_faults(AllowedFaults::All);
     for (_, calls) in sim.scheduled_calls_by_client() {
-        let mut client = cfg.make_client(&cfg.all());
+        let mut client = cfg.make_client(&cfg.all_server_ids());
         let (name, sim) = (format!("client {}", client.number()), sim.clone());
         tokio::spawn(async move {
             for (due, call) in calls {
                 sim.wait_until_due(&due).await;
-                clients::client_submits(&name, &call);
+                clients::trace_command_call(&name, &call);
                 let Some(made) = run_scheduled_call(&mut client, &call).await else {
                     sim.fail(format!(
                         "a client's call must look like `join 1`, `leave 1`, `move 3 1` or `query`, but it is `{call}`"
@@ -35,7 +35,7 @@ async fn play_4a(sim: Sim) {
         });
     }
     tokio::time::sleep(sim.scheduled_test_duration().saturating_sub(sim.now())).await;
-    cfg.finish();
+    cfg.finish_test();
 }
 
 /// Runs one call of a schedule, and returns the configuration that it created or read. Returns
@@ -44,7 +44,7 @@ async fn run_scheduled_call(client: &mut Client, call: &str) -> Option<shardctrl
     let words: Vec<&str> = call.split_whitespace().collect();
     let number = |place: usize| words.get(place)?.parse::<u64>().ok();
     match (words.first().copied()?, words.len()) {
-        ("query", 1) => Some(client.newest().await),
+        ("query", 1) => Some(client.query_newest_config().await),
         ("join", 2) => {
             Some(client.join(group(number(1)?, &[&format!("server-{}", words[1])])).await)
         }

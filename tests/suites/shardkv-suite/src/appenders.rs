@@ -38,12 +38,14 @@ impl AppenderSettings {
         let done = Arc::new(AtomicBool::new(false));
         let clients = values.0.into_iter().enumerate().map(|(key, value)| {
             let client = self.made_by_main.then(|| cfg.make_client());
-            tokio::spawn(self.append(cfg.clone(), client, key, value, done.clone()))
+            tokio::spawn(self.append_until_stopped(cfg.clone(), client, key, value, done.clone()))
         });
         Appenders { clients: clients.collect(), done }
     }
 
-    async fn append(
+    /// Runs one client, which appends random strings to `key` until `done` is set. Returns the
+    /// value that the key must then have.
+    async fn append_until_stopped(
         self,
         cfg: Config,
         client: Option<Client>,

@@ -7,30 +7,30 @@ use tokio::sync::mpsc;
 
 use super::{
     client::{ExpectedValues, join_first_group_and_put_ten_keys},
-    config::{CONTROLLER, Config},
+    config::{CONTROLLER_NAME_PREFIX, Config},
 };
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Official "TestStaticShards" static_shards "Test: static shards";
     "4B" Official "TestJoinLeave" join_leave "Test: join then leave";
     "4B" Official "TestSnapshot" snapshot "Test: snapshots, join, and leave";
-    "4B" Official "TestMissChange" miss_change "Test: servers miss configuration changes...";
+    "4B" Official "TestMissChange" servers_miss_config_changes "Test: servers miss configuration changes...";
 };
 
 /// Goal: a group serves its own shards, and no others.
 /// Method: with one of two groups dead, half of the keys can be read.
 async fn static_shards(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, None).begin_with_test_title();
+    let cfg = Config::make_without_real_clock_latency(&sim, false, None).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
     cfg.join(&[1]).await;
-    let values = ExpectedValues::fill(&cfg, &mut ck, 10, 20).await;
-    values.verify(&mut ck).await;
+    let values = ExpectedValues::put_random_values(&cfg, &mut ck, 10, 20).await;
+    values.verify_all_keys(&mut ck).await;
 
     cfg.shutdown_group(1);
     // Snapshots are disabled in this test, so this check fails if a server has taken one.
-    cfg.check_logs();
-    let completed = count_gets_that_complete(&cfg, &values, CONTROLLER).await;
+    cfg.check_log_and_snapshot_sizes();
+    let completed = count_gets_that_complete(&cfg, &values, CONTROLLER_NAME_PREFIX).await;
     sim.check(
         completed == 5,
         format!(
@@ -41,7 +41,7 @@ async fn static_shards(sim: Sim) {
     );
 
     cfg.start_group(1);
-    values.verify(&mut ck).await;
+    values.verify_all_keys(&mut ck).await;
     cfg.end();
 }
 
@@ -83,9 +83,9 @@ pub(super) async fn count_gets_that_complete(
 /// Goal: shards move to a group that joins and away from a group that leaves, which may then be
 /// shut down.
 async fn join_leave(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, None).begin_with_test_title();
+    let cfg = Config::make_without_real_clock_latency(&sim, false, None).begin_with_test_title();
     let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
-    values.verify(&mut ck).await;
+    values.verify_all_keys(&mut ck).await;
     cfg.join(&[1]).await;
     values.verify_and_append(&cfg, &mut ck, 5).await;
     cfg.leave(&[0]).await;
@@ -93,19 +93,20 @@ async fn join_leave(sim: Sim) {
 
     // Allow time for shards to transfer.
     tokio::time::sleep(Duration::from_secs(1)).await;
-    cfg.check_logs();
+    cfg.check_log_and_snapshot_sizes();
     cfg.shutdown_group(0);
-    values.verify(&mut ck).await;
+    values.verify_all_keys(&mut ck).await;
     cfg.end();
 }
 
 /// Goal: snapshots contain all necessary state, and logs stay short even in idle groups.
 async fn snapshot(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(1000)).begin_with_test_title();
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, false, Some(1000)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
-    let mut values = ExpectedValues::fill(&cfg, &mut ck, 30, 20).await;
-    values.verify(&mut ck).await;
+    let mut values = ExpectedValues::put_random_values(&cfg, &mut ck, 30, 20).await;
+    values.verify_all_keys(&mut ck).await;
     cfg.join(&[1]).await;
     cfg.join(&[2]).await;
     cfg.leave(&[0]).await;
@@ -115,24 +116,25 @@ async fn snapshot(sim: Sim) {
     values.verify_and_append(&cfg, &mut ck, 20).await;
 
     tokio::time::sleep(Duration::from_secs(1)).await;
-    values.verify(&mut ck).await;
+    values.verify_all_keys(&mut ck).await;
     tokio::time::sleep(Duration::from_secs(1)).await;
-    cfg.check_logs();
+    cfg.check_log_and_snapshot_sizes();
     (0..3).for_each(|group| cfg.shutdown_group(group));
     (0..3).for_each(|group| cfg.start_group(group));
-    values.verify(&mut ck).await;
+    values.verify_all_keys(&mut ck).await;
     cfg.end();
 }
 
 /// Goal: servers that have missed configurations catch up before they are needed.
 /// Method: server 0 of every group is down during some changes, and server 1 during the next ones,
 /// so that every majority then includes a server that was down.
-async fn miss_change(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(1000)).begin_with_test_title();
+async fn servers_miss_config_changes(sim: Sim) {
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, false, Some(1000)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
-    let mut values = ExpectedValues::fill(&cfg, &mut ck, 10, 20).await;
-    values.verify(&mut ck).await;
+    let mut values = ExpectedValues::put_random_values(&cfg, &mut ck, 10, 20).await;
+    values.verify_all_keys(&mut ck).await;
     cfg.join(&[1]).await;
     (0..3).for_each(|group| cfg.shutdown_server(group, 0));
     cfg.join(&[2]).await;
@@ -150,6 +152,6 @@ async fn miss_change(sim: Sim) {
     cfg.leave(&[2]).await;
     values.verify_and_append(&cfg, &mut ck, 20).await;
     (0..3).for_each(|group| cfg.start_server(group, 1));
-    values.verify(&mut ck).await;
+    values.verify_all_keys(&mut ck).await;
     cfg.end();
 }

@@ -6,10 +6,10 @@ use std::time::Duration;
 use simulator::{AllowedFaults, Case, Sim, cases};
 use tokio::time::timeout;
 
-use super::{config::Config, script::Script};
+use super::{config::Config, script::ScriptedController};
 
 pub(super) const CASES: &[Case] = cases! {
-    "4B" World "TestWorldHandOver4B" transfer_4b "Test: a short run for `lab explore`, in which a shard moves to another group (4B)";
+    "4B" World "TestWorldHandOver4B" shard_transfer_4b "Test: a short run for `lab explore`, in which a shard moves to another group (4B)";
     "4B" World "TestWorldReturn4B" shards_move_back_and_forth_4b "Test: a short run for `lab explore`, in which a shard returns to its first group (4B)";
     "4B" World "TestWorldPassThrough4B" shards_pass_through_intermediate_group_4b "Test: a short run for `lab explore`, in which a shard moves through a second group to a third (4B)";
 };
@@ -25,8 +25,8 @@ const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Goal: a shard arrives complete, exactly once, and with its session table.
 /// Method: two groups follow a list of configurations. A client appends while all shards move from
 /// one group to the other.
-async fn transfer_4b(sim: Sim) {
-    let (cfg, script) = Script::with_groups(&sim, 2, false, None);
+async fn shard_transfer_4b(sim: Sim) {
+    let (cfg, script) = ScriptedController::with_groups(&sim, 2, false, None);
     script.add_configuration(&cfg, "0000000000");
     let mut client = cfg.make_client().with_operation_log();
     client.put("0", "a").await;
@@ -41,7 +41,7 @@ async fn transfer_4b(sim: Sim) {
 /// Method: all shards move to the other group, move back (possibly before they have arrived), and
 /// move once more. Logs are trimmed constantly.
 async fn shards_move_back_and_forth_4b(sim: Sim) {
-    let (cfg, script) = Script::with_groups(&sim, 2, false, Some(100));
+    let (cfg, script) = ScriptedController::with_groups(&sim, 2, false, Some(100));
     script.add_configuration(&cfg, "0000000000");
     let mut client = cfg.make_client().with_operation_log();
     client.put("0", "a").await;
@@ -60,7 +60,7 @@ async fn shards_move_back_and_forth_4b(sim: Sim) {
 /// shard that no group expects, or expects one that no group sends. Finally the shards move to the
 /// second group, whose failure would otherwise go unnoticed.
 async fn shards_pass_through_intermediate_group_4b(sim: Sim) {
-    let (cfg, script) = Script::with_groups(&sim, 3, false, None);
+    let (cfg, script) = ScriptedController::with_groups(&sim, 3, false, None);
     script.add_configuration(&cfg, "0000000000");
     let mut client = cfg.make_client().with_operation_log();
     client.put("0", "a").await;
@@ -79,7 +79,7 @@ async fn check_no_write_is_lost(sim: &Sim, cfg: &Config) {
     end_all_faults(cfg);
     tokio::time::sleep(late).await;
     with_timeout(sim, cfg.make_client().with_operation_log().get("0")).await;
-    cfg.log().must_be_linearizable(sim, sim.title());
+    cfg.operation_log().must_be_linearizable(sim, sim.title());
     cfg.end();
 }
 
@@ -93,7 +93,7 @@ async fn with_timeout<T>(sim: &Sim, call: impl Future<Output = T>) -> T {
 }
 
 fn end_all_faults(cfg: &Config) {
-    for group in cfg.all() {
+    for group in cfg.all_group_indices() {
         let cluster = &cfg.group(group).cluster;
         for i in 0..cluster.len() {
             cluster.cancel_planned_crash(i);

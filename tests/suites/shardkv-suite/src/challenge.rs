@@ -25,13 +25,13 @@ const SECOND: Duration = Duration::from_secs(1);
 /// Method: shards move back and forth. In the end, the total storage may hold each shard once per
 /// server, plus a little overhead.
 async fn challenge_1_delete(sim: Sim) {
-    const KEYS: usize = 30;
+    const KEY_COUNT: usize = 30;
     const VALUE_LENGTH: usize = 1000;
     // A limit of 1 forces a snapshot after every entry.
-    let cfg = Config::make_fast(&sim, false, Some(1)).begin_with_test_title();
+    let cfg = Config::make_without_real_clock_latency(&sim, false, Some(1)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
-    let values = ExpectedValues::fill(&cfg, &mut ck, KEYS, VALUE_LENGTH).await;
+    let values = ExpectedValues::put_random_values(&cfg, &mut ck, KEY_COUNT, VALUE_LENGTH).await;
     verify_first_three_keys(&values, &mut ck).await;
     for _ in 0..2 {
         cfg.join(&[1]).await;
@@ -53,7 +53,7 @@ async fn challenge_1_delete(sim: Sim) {
     }
     // Allow each key once per server, three keys a second time as replies kept for retries, and
     // some slack.
-    let expected = 3 * ((KEYS - 3) * VALUE_LENGTH + 2 * 3 * VALUE_LENGTH + 6000);
+    let expected = 3 * ((KEY_COUNT - 3) * VALUE_LENGTH + 2 * 3 * VALUE_LENGTH + 6000);
     let total = cfg.storage_size();
     sim.check(
         total <= expected,
@@ -62,14 +62,14 @@ async fn challenge_1_delete(sim: Sim) {
              all servers together store {total} bytes, but the limit is {expected} bytes"
         ),
     );
-    values.verify(&mut ck).await;
+    values.verify_all_keys(&mut ck).await;
     cfg.end();
 }
 
 /// Checks the values of the first three keys.
 async fn verify_first_three_keys(values: &ExpectedValues, ck: &mut Client) {
     for key in 0..3 {
-        values.verify_one(ck, key).await;
+        values.verify_key(ck, key).await;
     }
 }
 
@@ -95,9 +95,9 @@ async fn read_and_write_owned_shards(
     for (key, value) in values.iter().enumerate() {
         let key = key.to_string();
         if owned[key2shard(&key)] {
-            ck.check(&key, value).await;
+            ck.check_value(&key, value).await;
             ck.put(&key, &format!("{value}{suffix}")).await;
-            ck.check(&key, &format!("{value}{suffix}")).await;
+            ck.check_value(&key, &format!("{value}{suffix}")).await;
         }
     }
 }
@@ -106,12 +106,13 @@ async fn read_and_write_owned_shards(
 /// Method: the change can never finish, because the group that must send shards is down. If a group
 /// stops serving, the test hangs.
 async fn challenge_2_unaffected(sim: Sim) {
-    let cfg = Config::make_fast(&sim, true, Some(100)).begin_with_test_title();
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, true, Some(100)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
     put_under_all_keys(&mut ck, "100").await;
     cfg.join(&[1]).await;
-    let owned = shards_owned_by(&cfg.newest().await, 101);
+    let owned = shards_owned_by(&cfg.query_newest_config().await, 101);
     // Wait for migration to the new configuration to complete.
     sleep(SECOND).await;
     let mut values = vec!["100".to_owned(); 10];
@@ -135,13 +136,14 @@ async fn challenge_2_unaffected(sim: Sim) {
 /// Goal: a shard is available as soon as its own data has arrived.
 /// Method: two groups leave, and one of them is down.
 async fn challenge_2_partial(sim: Sim) {
-    let cfg = Config::make_fast(&sim, true, Some(100)).begin_with_test_title();
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, true, Some(100)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0, 1, 2]).await;
     // Give the implementation time to reconfigure.
     sleep(SECOND).await;
     put_under_all_keys(&mut ck, "100").await;
-    let owned = shards_owned_by(&cfg.newest().await, 102);
+    let owned = shards_owned_by(&cfg.query_newest_config().await, 102);
     cfg.shutdown_group(0);
     // Group 101 can get the shards of group 102, but not those of group 100, which is down.
     cfg.leave(&[0, 2]).await;

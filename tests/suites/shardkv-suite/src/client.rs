@@ -29,7 +29,7 @@ impl Config {
 
     /// Creates a client of the controller whose server names start with `controller`.
     pub(super) fn make_client_for_controller(&self, controller: &str) -> Client {
-        let (number, clerk) = self.next_clerk(controller);
+        let (number, clerk) = self.create_numbered_clerk(controller);
         Client::new(self.clone(), number, clerk)
     }
 }
@@ -47,7 +47,7 @@ impl Client {
 
     /// Records this client's further operations in the harness's log.
     pub fn with_operation_log(mut self) -> Self {
-        self.caller.log = Some((self.config.log().clone(), self.number as usize));
+        self.caller.log = Some((self.config.operation_log().clone(), self.number as usize));
         self
     }
 
@@ -60,31 +60,33 @@ impl Client {
     /// Returns the value of a key, which is empty if the key does not exist.
     #[track_caller]
     pub fn get(&mut self, key: &str) -> impl Future<Output = String> + Send {
-        self.call(Op::Get, key, "", Location::caller())
+        self.perform_operation(Op::Get, key, "", Location::caller())
     }
 
     /// Replaces the value of a key.
     #[track_caller]
     pub fn put(&mut self, key: &str, value: &str) -> impl Future<Output = ()> + Send {
-        let call = self.call(Op::Put, key, value, Location::caller());
+        let call = self.perform_operation(Op::Put, key, value, Location::caller());
         async { drop(call.await) }
     }
 
     /// Appends to the value of a key.
     #[track_caller]
     pub fn append(&mut self, key: &str, value: &str) -> impl Future<Output = ()> + Send {
-        let call = self.call(Op::Append, key, value, Location::caller());
+        let call = self.perform_operation(Op::Append, key, value, Location::caller());
         async { drop(call.await) }
     }
 
-    fn call(
+    /// Performs one Get, Put or Append as a step of the test. Returns the value for a Get, and an
+    /// empty string otherwise.
+    fn perform_operation(
         &mut self,
         op: Op,
         key: &str,
         value: &str,
         at: &Location<'_>,
     ) -> impl Future<Output = String> + Send + use<'_> {
-        let step = self.config.sim().step_at(format!("{op:?}({key})"), at);
+        let step = self.config.sim().begin_step_at(format!("{op:?}({key})"), at);
         let (key, value) = (key.to_owned(), value.to_owned());
         async move {
             let _step = step;
@@ -97,13 +99,13 @@ impl Client {
                 }
                 String::new()
             };
-            self.caller.call(self.config.sim(), op, [&key, &value], answer).await
+            self.caller.await_and_record(self.config.sim(), op, [&key, &value], answer).await
         }
     }
 
     /// Reads a key, and fails unless it has this value.
     #[track_caller]
-    pub fn check(&mut self, key: &str, wanted: &str) -> impl Future<Output = ()> + Send {
+    pub fn check_value(&mut self, key: &str, wanted: &str) -> impl Future<Output = ()> + Send {
         self.check_at(key, wanted, Location::caller())
     }
 
@@ -116,7 +118,7 @@ impl Client {
     ) -> impl Future<Output = ()> + Send {
         let (key, wanted) = (key.to_owned(), wanted.to_owned());
         async move {
-            let got = self.call(Op::Get, &key, "", at).await;
+            let got = self.perform_operation(Op::Get, &key, "", at).await;
             if got != wanted {
                 let (parting, details) = (
                     clients::describe_first_difference(&wanted, &got),
@@ -136,7 +138,7 @@ impl Client {
 pub async fn join_first_group_and_put_ten_keys(config: &Config) -> (Client, ExpectedValues) {
     let mut client = config.make_client();
     config.join(&[0]).await;
-    let values = ExpectedValues::fill(config, &mut client, 10, 5).await;
+    let values = ExpectedValues::put_random_values(config, &mut client, 10, 5).await;
     (client, values)
 }
 
@@ -146,7 +148,7 @@ pub struct ExpectedValues(pub Vec<String>);
 
 impl ExpectedValues {
     /// Puts a random string of this length under each of the first `keys` keys.
-    pub async fn fill(
+    pub async fn put_random_values(
         config: &Config,
         client: &mut Client,
         keys: usize,
@@ -159,9 +161,9 @@ impl ExpectedValues {
         values
     }
 
-    /// Checks every key.
+    /// Reads every key, and fails unless it has its expected value.
     #[track_caller]
-    pub fn verify(&self, client: &mut Client) -> impl Future<Output = ()> + Send {
+    pub fn verify_all_keys(&self, client: &mut Client) -> impl Future<Output = ()> + Send {
         let at = Location::caller();
         async move {
             for key in 0..self.0.len() {
@@ -170,9 +172,9 @@ impl ExpectedValues {
         }
     }
 
-    /// Checks one key.
+    /// Reads one key, and fails unless it has its expected value.
     #[track_caller]
-    pub fn verify_one(&self, client: &mut Client, key: usize) -> impl Future<Output = ()> + Send {
+    pub fn verify_key(&self, client: &mut Client, key: usize) -> impl Future<Output = ()> + Send {
         self.verify_one_at(client, key, Location::caller())
     }
 
@@ -196,8 +198,40 @@ impl ExpectedValues {
     /// Checks every key, and appends a random text of this length to it.
     pub async fn verify_and_append(&mut self, config: &Config, client: &mut Client, length: usize) {
         for key in 0..self.0.len() {
-            self.verify_one(client, key).await;
+            self.verify_key(client, key).await;
             self.append(config, client, key, length).await;
         }
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Client {
+    #[track_caller]
+    pub fn check(&mut self, key: &str, wanted: &str) -> impl Future<Output = ()> + Send {
+        self.check_value(key, wanted)
+    }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl ExpectedValues {
+    pub async fn fill(
+        config: &Config,
+        client: &mut Client,
+        keys: usize,
+        length: usize,
+    ) -> ExpectedValues {
+        Self::put_random_values(config, client, keys, length).await
+    }
+
+    #[track_caller]
+    pub fn verify(&self, client: &mut Client) -> impl Future<Output = ()> + Send {
+        self.verify_all_keys(client)
+    }
+
+    #[track_caller]
+    pub fn verify_one(&self, client: &mut Client, key: usize) -> impl Future<Output = ()> + Send {
+        self.verify_key(client, key)
     }
 }

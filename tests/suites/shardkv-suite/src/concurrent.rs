@@ -18,7 +18,8 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// Goal: no append is lost or duplicated while groups join, leave, and all crash briefly.
 async fn concurrent_1(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(100)).begin_with_test_title();
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, false, Some(100)).begin_with_test_title();
     let (mut ck, values) = join_first_group_and_put_ten_keys(&cfg).await;
     let appenders = AppenderSettings { length: 5, pause: Some(ms(10)), made_by_main: false }
         .start(&cfg, values);
@@ -44,7 +45,7 @@ async fn concurrent_1(sim: Sim) {
     cfg.join(&[1]).await;
     sleep(ms(1000)).await;
 
-    appenders.stop_and_collect_values().await.verify(&mut ck).await;
+    appenders.stop_and_collect_values().await.verify_all_keys(&mut ck).await;
     cfg.end();
 }
 
@@ -52,13 +53,13 @@ async fn concurrent_1(sim: Sim) {
 /// that it needs from groups that are ahead of it.
 /// Method: groups join and leave with long pauses in between, and take no snapshots.
 async fn concurrent_2(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, None).begin_with_test_title();
+    let cfg = Config::make_without_real_clock_latency(&sim, false, None).begin_with_test_title();
     let mut ck = cfg.make_client();
     // The order of these joins is deliberate.
     cfg.join(&[1]).await;
     cfg.join(&[0]).await;
     cfg.join(&[2]).await;
-    let values = ExpectedValues::fill(&cfg, &mut ck, 10, 1).await;
+    let values = ExpectedValues::put_random_values(&cfg, &mut ck, 10, 1).await;
     let appenders =
         AppenderSettings { length: 1, pause: Some(ms(50)), made_by_main: true }.start(&cfg, values);
 
@@ -80,7 +81,7 @@ async fn concurrent_2(sim: Sim) {
     cfg.start_group(2);
     sleep(ms(2000)).await;
 
-    appenders.stop_and_collect_values().await.verify(&mut ck).await;
+    appenders.stop_and_collect_values().await.verify_all_keys(&mut ck).await;
     cfg.end();
 }
 
@@ -91,7 +92,7 @@ async fn concurrent_3(sim: Sim) {
     let cfg = Config::make(&sim, false, Some(300)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
-    let values = ExpectedValues::fill(&cfg, &mut ck, 10, 1).await;
+    let values = ExpectedValues::put_random_values(&cfg, &mut ck, 10, 1).await;
     let appenders =
         AppenderSettings { length: 1, pause: None, made_by_main: true }.start(&cfg, values);
 
@@ -99,16 +100,16 @@ async fn concurrent_3(sim: Sim) {
     while start.elapsed() < ms(12_000) {
         cfg.join(&[2]).await;
         cfg.join(&[1]).await;
-        sleep(cfg.random_pause()).await;
+        sleep(cfg.random_pause_duration()).await;
         (0..3).for_each(|group| cfg.shutdown_group(group));
         (0..3).for_each(|group| cfg.start_group(group));
-        sleep(cfg.random_pause()).await;
+        sleep(cfg.random_pause_duration()).await;
         cfg.leave(&[1]).await;
         cfg.leave(&[2]).await;
-        sleep(cfg.random_pause()).await;
+        sleep(cfg.random_pause_duration()).await;
     }
     sleep(ms(2000)).await;
 
-    appenders.stop_and_collect_values().await.verify(&mut ck).await;
+    appenders.stop_and_collect_values().await.verify_all_keys(&mut ck).await;
     cfg.end();
 }

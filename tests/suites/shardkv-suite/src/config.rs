@@ -19,16 +19,16 @@ use simulator::{Lock, Sim};
 
 use super::{
     agreement::merge_status_lines,
-    group::{EndpointFactory, Group, SERVERS},
+    group::{EndpointFactory, Group, SERVERS_PER_GROUP},
     sight::ShardObserver,
 };
 
 /// The number of groups in the course's tests. Their gids are 100, 101 and 102.
-pub(super) const GROUPS: usize = 3;
+pub(super) const GROUP_COUNT: usize = 3;
 const FIRST_GID: Gid = 100;
 
 /// The prefix of the controller's server names.
-pub(super) const CONTROLLER: &str = "ctrler";
+pub(super) const CONTROLLER_NAME_PREFIX: &str = "ctrler";
 
 /// The harness of one test. Clones share the same harness.
 #[derive(Clone)]
@@ -36,6 +36,7 @@ pub struct Config {
     pub(super) shared: Arc<HarnessState>,
 }
 
+/// The state that all clones of a `Config` share.
 pub(super) struct HarnessState {
     sim: Sim,
     net: Network,
@@ -63,14 +64,32 @@ impl Config {
     /// down. Without the latency, ours would make ten times as many calls.
     pub fn make(sim: &Sim, unreliable: bool, raft_state_bytes_max: Option<usize>) -> Config {
         let net = sim.network_with_latency_on_both_clocks(Latency::Slow);
-        Self::start_on_network(sim, net, CONTROLLER, GROUPS, unreliable, raft_state_bytes_max)
+        Self::start_on_network(
+            sim,
+            net,
+            CONTROLLER_NAME_PREFIX,
+            GROUP_COUNT,
+            unreliable,
+            raft_state_bytes_max,
+        )
     }
 
     /// Like `make`, but the network adds no latency on the real clock. This is for tests that do a
     /// fixed amount of work or that pause.
-    pub fn make_fast(sim: &Sim, unreliable: bool, raft_state_bytes_max: Option<usize>) -> Config {
+    pub fn make_without_real_clock_latency(
+        sim: &Sim,
+        unreliable: bool,
+        raft_state_bytes_max: Option<usize>,
+    ) -> Config {
         let net = sim.network_with_virtual_latency(Latency::Slow);
-        Self::start_on_network(sim, net, CONTROLLER, GROUPS, unreliable, raft_state_bytes_max)
+        Self::start_on_network(
+            sim,
+            net,
+            CONTROLLER_NAME_PREFIX,
+            GROUP_COUNT,
+            unreliable,
+            raft_state_bytes_max,
+        )
     }
 
     /// Like [`Config::make_fast`], but with this many groups instead of the course's three.
@@ -81,7 +100,14 @@ impl Config {
         raft_state_bytes_max: Option<usize>,
     ) -> Config {
         let net = sim.network_with_virtual_latency(Latency::Slow);
-        Self::start_on_network(sim, net, CONTROLLER, groups, unreliable, raft_state_bytes_max)
+        Self::start_on_network(
+            sim,
+            net,
+            CONTROLLER_NAME_PREFIX,
+            groups,
+            unreliable,
+            raft_state_bytes_max,
+        )
     }
 
     /// Like `with_groups`, but starts no controller. Servers and clerks query the servers whose
@@ -108,8 +134,8 @@ impl Config {
     ) -> Config {
         let ends = EndpointFactory::new(net.clone());
         let controller = match asked {
-            CONTROLLER => start_controller(sim, &net, CONTROLLER),
-            _ => Cluster::with_name_prefix(sim, net.clone(), CONTROLLER, 0),
+            CONTROLLER_NAME_PREFIX => start_controller(sim, &net, CONTROLLER_NAME_PREFIX),
+            _ => Cluster::with_name_prefix(sim, net.clone(), CONTROLLER_NAME_PREFIX, 0),
         };
         let clerk = shardctrler::Clerk::new(&ends.make_controller_endpoints("tester", asked).1);
         let gids = FIRST_GID..FIRST_GID + groups as Gid;
@@ -133,13 +159,16 @@ impl Config {
         shared.sight.watch(sim, &shared.net);
         let weak = Arc::downgrade(&shared);
         sim.set_server_state_reporter(move || {
-            weak.upgrade().map_or_else(Vec::new, |shared| shared.status())
+            weak.upgrade().map_or_else(Vec::new, |shared| shared.status_lines())
         });
         let config = Config { shared };
         let net = config.shared.net.clone();
         sim.set_work_done_reporter(move || format!("{} requests", net.total_count()));
-        config.all().into_iter().for_each(|group| config.register_restart_callback(group));
-        config.all().into_iter().for_each(|group| config.start_group(group));
+        config
+            .all_group_indices()
+            .into_iter()
+            .for_each(|group| config.register_restart_callback(group));
+        config.all_group_indices().into_iter().for_each(|group| config.start_group(group));
         config.shared.net.reliable(!unreliable);
         config
     }
@@ -165,7 +194,7 @@ impl Config {
     }
 
     /// Returns the history of client operations for the linearizability check.
-    pub fn log(&self) -> &OperationLog {
+    pub fn operation_log(&self) -> &OperationLog {
         &self.shared.log
     }
 
@@ -174,8 +203,8 @@ impl Config {
         &self.shared.groups[group]
     }
 
-    /// The indices of all groups.
-    pub fn all(&self) -> Vec<usize> {
+    /// Returns the indices of all groups.
+    pub fn all_group_indices(&self) -> Vec<usize> {
         (0..self.shared.groups.len()).collect()
     }
 
@@ -194,12 +223,12 @@ impl Config {
 
     /// Starts all servers of a group.
     pub fn start_group(&self, group: usize) {
-        (0..SERVERS).for_each(|i| self.start_server(group, i));
+        (0..SERVERS_PER_GROUP).for_each(|i| self.start_server(group, i));
     }
 
     /// Crashes all servers of a group.
     pub fn shutdown_group(&self, group: usize) {
-        (0..SERVERS).for_each(|i| self.shutdown_server(group, i));
+        (0..SERVERS_PER_GROUP).for_each(|i| self.shutdown_server(group, i));
     }
 
     /// Joins groups in one change. Returns when the controller has accepted it, not when shards
@@ -209,7 +238,7 @@ impl Config {
         let step = self.sim().begin_step(format!("Join({groups:?})"));
         let servers = groups
             .iter()
-            .map(|&group| (self.group(group).gid, self.group(group).names()))
+            .map(|&group| (self.group(group).gid, self.group(group).server_names()))
             .collect();
         let config = self.clone();
         async move {
@@ -234,8 +263,8 @@ impl Config {
         }
     }
 
-    /// The newest configuration.
-    pub async fn newest(&self) -> Configuration {
+    /// Queries the controller for the newest configuration.
+    pub async fn query_newest_config(&self) -> Configuration {
         self.shared.changes.lock().await.query(NEWEST).await
     }
 
@@ -272,9 +301,9 @@ impl Config {
         self.shared.asked
     }
 
-    /// Returns the next client's number, and a clerk that queries the controller whose server names
-    /// start with `controller`.
-    pub(super) fn next_clerk(&self, controller: &str) -> (u64, shardkv::Clerk) {
+    /// Allocates a number for a new client, and creates a clerk that queries the controller whose
+    /// server names start with `controller`. Returns the number and the clerk.
+    pub(super) fn create_numbered_clerk(&self, controller: &str) -> (u64, shardkv::Clerk) {
         let number = self.shared.clients.fetch_add(1, Ordering::Relaxed);
         let name = super::client::client_name(number);
         let ends = &self.shared.ends;
@@ -288,7 +317,7 @@ impl Config {
     /// Fails if a Raft state in storage has outgrown its limit, or there is a snapshot where there
     /// must be none.
     #[track_caller]
-    pub fn check_logs(&self) {
+    pub fn check_log_and_snapshot_sizes(&self) {
         for persister in self.persisters() {
             if let Some(max) = self.shared.raft_state_bytes_max {
                 let size = persister.raft_state_size();
@@ -318,7 +347,7 @@ impl Config {
     }
 
     /// Returns a uniformly distributed number in `0..=most` from the workload's random stream.
-    pub fn random(&self, most: u64) -> u64 {
+    pub fn random_number_up_to(&self, most: u64) -> u64 {
         self.shared.workload.lock().random_range(0..=most)
     }
 
@@ -336,7 +365,7 @@ impl Config {
     }
 
     /// Returns a pause of 0 to 899 ms from the faults' random stream.
-    pub fn random_pause(&self) -> Duration {
+    pub fn random_pause_duration(&self) -> Duration {
         Duration::from_millis(self.random_number_for_faults(899))
     }
 
@@ -354,10 +383,10 @@ impl Config {
 
     /// Kills all servers and reports that the test has passed.
     pub fn end(&self) {
-        let servers = (self.all().len() + 1) * SERVERS;
+        let servers = (self.all_group_indices().len() + 1) * SERVERS_PER_GROUP;
         let section =
             self.shared.baseline.lock().statistics_since_start(self.sim(), self.net(), servers, 0);
-        self.all().into_iter().for_each(|group| self.shutdown_group(group));
+        self.all_group_indices().into_iter().for_each(|group| self.shutdown_group(group));
         self.shared.controller.cleanup();
         self.sim().report_section_passed(Section { line: "  ... Passed".into(), ..section });
     }
@@ -366,7 +395,7 @@ impl Config {
 impl HarnessState {
     /// Returns the status lines for a failure report: one per server, or one per group whose
     /// servers agree. Does not block.
-    fn status(&self) -> Vec<String> {
+    fn status_lines(&self) -> Vec<String> {
         let of = |name: String, lines: Vec<String>| {
             merge_status_lines(lines).into_iter().map(move |line| format!("{name}: {line}"))
         };
@@ -383,8 +412,8 @@ pub(super) fn start_controller(
     net: &Network,
     prefix: &str,
 ) -> Cluster<ShardCtrlerServer> {
-    let controller = Cluster::with_name_prefix(sim, net.clone(), prefix, SERVERS);
-    (0..SERVERS).for_each(|i| start_controller_server(&controller, i));
+    let controller = Cluster::with_name_prefix(sim, net.clone(), prefix, SERVERS_PER_GROUP);
+    (0..SERVERS_PER_GROUP).for_each(|i| start_controller_server(&controller, i));
     controller
 }
 
@@ -405,5 +434,34 @@ impl Config {
     #[must_use]
     pub fn begun(self) -> Self {
         self.begin_with_test_title()
+    }
+
+    pub fn make_fast(sim: &Sim, unreliable: bool, raft_state_bytes_max: Option<usize>) -> Config {
+        Self::make_without_real_clock_latency(sim, unreliable, raft_state_bytes_max)
+    }
+
+    pub fn log(&self) -> &OperationLog {
+        self.operation_log()
+    }
+
+    pub fn all(&self) -> Vec<usize> {
+        self.all_group_indices()
+    }
+
+    pub async fn newest(&self) -> Configuration {
+        self.query_newest_config().await
+    }
+
+    #[track_caller]
+    pub fn check_logs(&self) {
+        self.check_log_and_snapshot_sizes();
+    }
+
+    pub fn random(&self, most: u64) -> u64 {
+        self.random_number_up_to(most)
+    }
+
+    pub fn random_pause(&self) -> Duration {
+        self.random_pause_duration()
     }
 }

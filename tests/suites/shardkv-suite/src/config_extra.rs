@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use super::{
     config::{Config, start_controller_server},
-    group::SERVERS,
+    group::SERVERS_PER_GROUP,
     views,
 };
 
@@ -50,7 +50,7 @@ impl Config {
     }
 
     /// Crashes server `i` of the controller.
-    pub fn shutdown_controller(&self, i: usize) {
+    pub fn shutdown_controller_server(&self, i: usize) {
         self.shared.controller.crash(i);
     }
 
@@ -60,8 +60,8 @@ impl Config {
     }
 
     /// Returns the running servers of a group.
-    pub fn replicas(&self, group: usize) -> Vec<ShardKvServer> {
-        (0..SERVERS).filter_map(|i| self.group(group).cluster.replica(i)).collect()
+    pub fn running_servers(&self, group: usize) -> Vec<ShardKvServer> {
+        (0..SERVERS_PER_GROUP).filter_map(|i| self.group(group).cluster.replica(i)).collect()
     }
 
     /// Cuts or restores the links from server `i` of a group to its peers and to the controller.
@@ -82,7 +82,7 @@ impl Config {
             let server = self.group(group).cluster.replica(i);
             server.is_some_and(|server| server.raft().get_state().1)
         };
-        (0..SERVERS).find(leads)
+        (0..SERVERS_PER_GROUP).find(leads)
     }
 
     /// Returns the groups that serve a shard, according to each group's most advanced server. Skips
@@ -125,7 +125,7 @@ impl Config {
         let applied = |server: &ShardKvServer| {
             cluster::views::status(server.raft()).map_or(0, |status| status.last_applied)
         };
-        self.replicas(group).into_iter().max_by_key(applied)
+        self.running_servers(group).into_iter().max_by_key(applied)
     }
 
     /// Returns whether a group is waiting for shards, if the solution reports this.
@@ -145,8 +145,8 @@ impl Config {
         let (config, groups) = (self.clone(), groups.to_vec());
         let at = Location::caller();
         async move {
-            let newest = config.newest().await;
-            let mut all = groups.iter().flat_map(|&group| config.replicas(group));
+            let newest = config.query_newest_config().await;
+            let mut all = groups.iter().flat_map(|&group| config.running_servers(group));
             if all.any(|server| views::has_settled(&server, newest.num).is_none()) {
                 return tokio::time::sleep(usually).await;
             }
@@ -204,7 +204,7 @@ impl Config {
         at: &'static Location<'static>,
         open: impl Fn() -> Vec<String> + Send,
     ) {
-        let _step = self.sim().step_at(format!("waiting until {what}"), at);
+        let _step = self.sim().begin_step_at(format!("waiting until {what}"), at);
         let deadline = Instant::now() + limit;
         loop {
             let open = open();
@@ -226,7 +226,7 @@ impl Config {
     fn describe_unsettled_group(&self, group: usize, newest: &Configuration) -> Option<String> {
         let is_behind =
             |server: &&ShardKvServer| views::has_settled(server, newest.num) == Some(false);
-        let behind = self.replicas(group).iter().filter(is_behind).count();
+        let behind = self.running_servers(group).iter().filter(is_behind).count();
         let (gid, num) = (self.group(group).gid, newest.num);
         (behind > 0).then(|| {
             format!(
@@ -250,12 +250,12 @@ impl Config {
     pub(super) fn restart_groups_with_controller(&self, controller: &str) {
         for (index, group) in self.shared.groups.iter().enumerate() {
             self.shutdown_group(index);
-            (0..SERVERS).for_each(|i| group.start_server(i, controller));
+            (0..SERVERS_PER_GROUP).for_each(|i| group.start_server(i, controller));
         }
     }
 
-    /// Returns a clerk of the controller whose server names start with `prefix`.
-    pub(super) fn controller_clerk(&self, prefix: &str) -> shardctrler::Clerk {
+    /// Creates a clerk of the controller whose server names start with `prefix`.
+    pub(super) fn make_controller_clerk(&self, prefix: &str) -> shardctrler::Clerk {
         shardctrler::Clerk::new(&self.shared.ends.make_controller_endpoints("tester", prefix).1)
     }
 }
@@ -280,5 +280,13 @@ impl Config {
         limit: Duration,
     ) -> impl Future<Output = ()> + Send {
         self.wait_until_owners_serve_shards(newest, shards, limit)
+    }
+
+    pub fn shutdown_controller(&self, i: usize) {
+        self.shutdown_controller_server(i);
+    }
+
+    pub fn replicas(&self, group: usize) -> Vec<ShardKvServer> {
+        self.running_servers(group)
     }
 }

@@ -6,10 +6,10 @@ use std::time::Duration;
 use simulator::{Case, Sim, cases};
 use tokio::time::timeout;
 
-use super::{Config, Script, join_first_group_and_put_ten_keys};
+use super::{Config, ScriptedController, join_first_group_and_put_ten_keys};
 
 pub(super) const CASES: &[Case] = cases! {
-    "4B" Fixture "TestFixtureRestart4B" restart "Test (4B): living servers are started";
+    "4B" Fixture "TestFixtureRestart4B" starting_a_running_server_restarts_it "Test (4B): living servers are started";
     "4B" Fixture "TestFixtureStuckShard4B" shard_transfer_never_finishes "Test: a shard that never arrives (4B)";
 };
 
@@ -17,7 +17,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// majority just when its shards must move to the other group, so it never commits the handover.
 async fn shard_transfer_never_finishes(sim: Sim) {
     const GET_TIMEOUT: Duration = Duration::from_secs(3);
-    let (cfg, script) = Script::with_groups(&sim, 2, false, None);
+    let (cfg, script) = ScriptedController::with_groups(&sim, 2, false, None);
     script.add_configuration(&cfg, "0000000000");
     let mut client = cfg.make_client().with_operation_log();
     client.put("0", "a").await;
@@ -32,12 +32,12 @@ async fn shard_transfer_never_finishes(sim: Sim) {
 
 /// Checks that starting a running server crashes and restarts it, as in Lab 2. A whole group is
 /// restarted twice, and no data may be lost.
-async fn restart(sim: Sim) {
+async fn starting_a_running_server_restarts_it(sim: Sim) {
     let cfg = Config::make(&sim, false, None).begin_with_test_title();
     let (mut client, values) = join_first_group_and_put_ten_keys(&cfg).await;
     for _ in 0..2 {
         cfg.start_group(0);
-        values.verify(&mut client).await;
+        values.verify_all_keys(&mut client).await;
     }
     cfg.end();
 }

@@ -18,9 +18,9 @@ use trace::gid_of;
 use super::{interface::Server, views};
 
 /// The number of servers in each group and in the controller.
-pub const SERVERS: usize = 3;
+pub const SERVERS_PER_GROUP: usize = 3;
 
-/// One group.
+/// A replica group: the servers that replicate the same shards with Raft.
 pub struct Group {
     /// The group's ID at the controller.
     pub gid: Gid,
@@ -79,7 +79,7 @@ impl EndpointFactory {
     }
 
     /// Makes the network hold back this group's requests to other groups, and no other group's. The
-    /// calls fail, and [`EndpointFactory::deliver_delayed`] delivers the requests later.
+    /// calls fail, and [`EndpointFactory::deliver_delayed_requests`] delivers the requests later.
     pub(super) fn delay_requests_of(&self, delayed: Option<Gid>) {
         *self.delayed.lock() = delayed;
         for (gid, end) in self.between_groups.lock().iter() {
@@ -93,7 +93,7 @@ impl EndpointFactory {
 
     /// Delivers one held-back request from each of the first `count` endpoints that have such a
     /// request.
-    pub(super) fn deliver_delayed(&self, count: usize) {
+    pub(super) fn deliver_delayed_requests(&self, count: usize) {
         let ends = self.between_groups.lock();
         let waiting = ends.iter().filter(|(_, end)| self.net.kept(end) > 0);
         waiting.take(count).for_each(|(_, end)| self.net.deliver_kept(end, 1));
@@ -121,7 +121,9 @@ impl EndpointFactory {
         owner: &str,
         prefix: &str,
     ) -> (Vec<String>, Vec<End>) {
-        (0..SERVERS).map(|j| self.make_named_endpoint(owner, &format!("{prefix}{j}"))).unzip()
+        (0..SERVERS_PER_GROUP)
+            .map(|j| self.make_named_endpoint(owner, &format!("{prefix}{j}")))
+            .unzip()
     }
 }
 
@@ -132,15 +134,19 @@ impl Group {
         gid: Gid,
         raft_state_bytes_max: Option<usize>,
     ) -> Group {
-        let cluster =
-            Cluster::with_name_prefix(sim, ends.net.clone(), &format!("server-{gid}-"), SERVERS);
-        let controller_ends = Lock::new(vec![Vec::new(); SERVERS]);
+        let cluster = Cluster::with_name_prefix(
+            sim,
+            ends.net.clone(),
+            &format!("server-{gid}-"),
+            SERVERS_PER_GROUP,
+        );
+        let controller_ends = Lock::new(vec![Vec::new(); SERVERS_PER_GROUP]);
         Group { gid, cluster, ends: ends.clone(), raft_state_bytes_max, controller_ends }
     }
 
     /// Returns the names of the group's servers, as passed to Join.
-    pub fn names(&self) -> Vec<String> {
-        (0..SERVERS).map(|i| self.cluster.name(i)).collect()
+    pub fn server_names(&self) -> Vec<String> {
+        (0..SERVERS_PER_GROUP).map(|i| self.cluster.name(i)).collect()
     }
 
     /// Starts server `i` from its storage, crashing it first if it is running, and connects it. It
@@ -156,7 +162,7 @@ impl Group {
         let place = Place {
             peers,
             me: i,
-            persister: self.cluster.next_persister(i),
+            persister: self.cluster.prepare_persister_for_start(i),
             raft_state_bytes_max: self.raft_state_bytes_max,
             gid: self.gid,
             controller,
@@ -164,7 +170,7 @@ impl Group {
         };
         let server = self.cluster.on_behalf_of(i, || <ShardKvServer as Server>::start(place));
         let controls = server_controls(&server);
-        self.cluster.install(i, server, controls);
+        self.cluster.install_server(i, server, controls);
         self.cluster.connect(i);
     }
 
@@ -191,4 +197,12 @@ fn server_controls(server: &ShardKvServer) -> ServerControls {
         Some(shards.map_or_else(|| raft.clone(), |shards| format!("{raft}, {shards}")))
     };
     ServerControls { status: Box::new(status), ..controls }
+}
+
+/// The names of earlier releases, kept for compatibility.
+#[doc(hidden)]
+impl Group {
+    pub fn names(&self) -> Vec<String> {
+        self.server_names()
+    }
 }

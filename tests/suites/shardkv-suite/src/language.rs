@@ -8,7 +8,7 @@ use labrpc::{End, Network, Service};
 use shardctrler::{Command, Config as Configuration, ConfigNum, Refusal};
 use simulator::Sim;
 
-use super::group::SERVERS;
+use super::group::SERVERS_PER_GROUP;
 
 /// The name of the service that a controller's clerk calls.
 const CONTROLLER_SERVICE_NAME: &str = "Rsm";
@@ -79,16 +79,16 @@ pub(super) fn start_shard_swapping_controller(
     net: &Network,
     prefix: &str,
 ) -> Cluster<impl Clone + Send + use<>> {
-    let cluster = Cluster::with_name_prefix(sim, net.clone(), prefix, SERVERS);
-    for i in 0..SERVERS {
+    let cluster = Cluster::with_name_prefix(sim, net.clone(), prefix, SERVERS_PER_GROUP);
+    for i in 0..SERVERS_PER_GROUP {
         let ends = cluster.create_server_endpoints(i).iter().map(End::client).collect();
         let machine = ShardSwappingController { configs: vec![Configuration::default()] };
-        let persister = cluster.next_persister(i);
+        let persister = cluster.prepare_persister_for_start(i);
         let server =
             cluster.on_behalf_of(i, || Server::start_with(ends, i, persister, None, machine));
         let killed = server.clone();
         let controls = ServerControls::new(server.raft(), server.services(), move || killed.kill());
-        cluster.install(i, server, controls);
+        cluster.install_server(i, server, controls);
         cluster.connect(i);
     }
     cluster

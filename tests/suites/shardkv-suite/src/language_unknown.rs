@@ -9,6 +9,8 @@ use simulator::Sim;
 /// The reason that is reported when these tests are skipped.
 const OTHER_CONTROLLER_SKIP_REASON: &str = "this test imitates the reference controller's protocol, so it cannot run with another controller, such as your own; leave out SHARDCTRLER=… to run it";
 
+/// Skips the test, because a service that answers Query RPCs cannot be built without knowing the
+/// controller's protocol.
 pub(super) fn query_service(
     sim: &Sim,
     _: impl Fn(ConfigNum) -> Configuration + Send + Sync + 'static,

@@ -42,9 +42,9 @@ mod views;
 pub use appenders::{AppenderSettings, Appenders};
 pub use client::{Client, ExpectedValues, join_first_group_and_put_ten_keys};
 pub use config::Config;
-pub use group::{Group, SERVERS};
+pub use group::{Group, SERVERS_PER_GROUP};
 pub use random_ops::RandomOpClients;
-pub use script::Script;
+pub use script::ScriptedController;
 
 use std::time::Duration;
 
@@ -67,5 +67,6 @@ const fn ms(milliseconds: u64) -> Duration {
 #[doc(hidden)]
 pub use self::{
     AppenderSettings as Appending, ExpectedValues as Values, RandomOpClients as RandomOps,
+    SERVERS_PER_GROUP as SERVERS, ScriptedController as Script,
     join_first_group_and_put_ten_keys as ten_keys,
 };

@@ -16,7 +16,7 @@ pub(super) const CASES: &[Case] = cases! {
 async fn play_4b(sim: Sim) {
     let cfg = Config::with_groups(&sim, 2, false, None).begin_with_test_title();
     sim.allow_faults(AllowedFaults::All);
-    let unanswered = PendingCalls::new(cfg.log());
+    let unanswered = PendingCalls::new(cfg.operation_log());
     for (number, (_, calls)) in sim.scheduled_calls_by_client().into_iter().enumerate() {
         let (mut client, cfg, unanswered) =
             (cfg.make_client().with_operation_log(), cfg.clone(), unanswered.clone());
@@ -37,16 +37,19 @@ async fn play_4b(sim: Sim) {
     }
     tokio::time::sleep(sim.scheduled_test_duration().saturating_sub(sim.now())).await;
     unanswered.add_pending_writes_to_log();
-    cfg.log().must_be_linearizable(&sim, sim.title());
+    cfg.operation_log().must_be_linearizable(&sim, sim.title());
     cfg.end();
 }
 
 /// Runs `text` if it is a join or a leave, and returns whether it was.
 async fn run_if_join_or_leave(cfg: &Config, text: &str) -> bool {
     let Some((what, gid)) = text.split_once(' ') else { return false };
-    let meant = cfg.all().into_iter().find(|&group| cfg.group(group).gid.to_string() == gid.trim());
+    let meant = cfg
+        .all_group_indices()
+        .into_iter()
+        .find(|&group| cfg.group(group).gid.to_string() == gid.trim());
     let Some(group) = meant.filter(|_| matches!(what, "join" | "leave")) else { return false };
-    clients::client_submits("tester", text);
+    clients::trace_command_call("tester", text);
     let made = if what == "join" { cfg.join(&[group]).await } else { cfg.leave(&[group]).await };
     clients::trace_command_return("tester", text, &made.shards);
     true

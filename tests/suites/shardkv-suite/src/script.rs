@@ -13,8 +13,8 @@ use shardctrler_suite::interface::NO_GROUP;
 use simulator::{Lock, Sim};
 
 use super::{
-    config::{Config, GROUPS},
-    group::{Group, SERVERS},
+    config::{Config, GROUP_COUNT},
+    group::{Group, SERVERS_PER_GROUP},
     language,
 };
 
@@ -24,19 +24,19 @@ const SCRIPTED_CONTROLLER_PREFIX: &str = "script";
 /// An append-only list of configurations, which a test writes and which the groups query in place
 /// of the real controller.
 #[derive(Clone)]
-pub struct Script {
+pub struct ScriptedController {
     list: Arc<Lock<Vec<Configuration>>>,
 }
 
-impl Script {
+impl ScriptedController {
     /// Starts all groups and prints the test's title. The list holds only configuration 0, in which
     /// all shards are unassigned.
     pub fn start(
         sim: &Sim,
         unreliable: bool,
         raft_state_bytes_max: Option<usize>,
-    ) -> (Config, Script) {
-        Self::with_groups(sim, GROUPS, unreliable, raft_state_bytes_max)
+    ) -> (Config, ScriptedController) {
+        Self::with_groups(sim, GROUP_COUNT, unreliable, raft_state_bytes_max)
     }
 
     /// Like `start`, but with this many groups, up to ten.
@@ -45,7 +45,7 @@ impl Script {
         groups: usize,
         unreliable: bool,
         raft_state_bytes_max: Option<usize>,
-    ) -> (Config, Script) {
+    ) -> (Config, ScriptedController) {
         let cfg = Config::without_controller(
             sim,
             SCRIPTED_CONTROLLER_PREFIX,
@@ -53,8 +53,9 @@ impl Script {
             unreliable,
             raft_state_bytes_max,
         );
-        let script = Script { list: Arc::new(Lock::new(vec![Configuration::default()])) };
-        for i in 0..SERVERS {
+        let script =
+            ScriptedController { list: Arc::new(Lock::new(vec![Configuration::default()])) };
+        for i in 0..SERVERS_PER_GROUP {
             let list = script.clone();
             let service =
                 language::query_service(sim, move |num| list.configuration_or_newest(num));
@@ -76,7 +77,8 @@ impl Script {
     /// Appends a configuration to the list, and returns it.
     pub fn add_configuration(&self, cfg: &Config, shards: &str) -> Configuration {
         let mut list = self.list.lock();
-        let next = parse(cfg, list.len(), shards).unwrap_or_else(|reason| cfg.sim().fail(reason));
+        let next = parse_configuration(cfg, list.len(), shards)
+            .unwrap_or_else(|reason| cfg.sim().fail(reason));
         list.push(next.clone());
         cfg.shared.sight.record_configuration(&next);
         next
@@ -84,8 +86,8 @@ impl Script {
 }
 
 /// Parses one configuration.
-fn parse(cfg: &Config, num: usize, text: &str) -> Result<Configuration, String> {
-    let all = cfg.all();
+fn parse_configuration(cfg: &Config, num: usize, text: &str) -> Result<Configuration, String> {
+    let all = cfg.all_group_indices();
     let names: Vec<String> = all.iter().map(usize::to_string).collect();
     let names = names.join(", ");
     let wrong = || {
@@ -108,14 +110,18 @@ fn parse(cfg: &Config, num: usize, text: &str) -> Result<Configuration, String> 
         let shards: &[shardctrler::Gid; N_SHARDS] = &shards;
         shards.contains(&group.gid)
     };
-    let named =
-        groups.iter().copied().filter(has_any).map(|group| (group.gid, group.names())).collect();
+    let named = groups
+        .iter()
+        .copied()
+        .filter(has_any)
+        .map(|group| (group.gid, group.server_names()))
+        .collect();
     Ok(Configuration { num: num as u64, shards, groups: named })
 }
 
 /// The names of earlier releases, kept for compatibility.
 #[doc(hidden)]
-impl Script {
+impl ScriptedController {
     pub fn next(&self, cfg: &Config, shards: &str) -> Configuration {
         self.add_configuration(cfg, shards)
     }

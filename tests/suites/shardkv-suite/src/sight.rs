@@ -23,7 +23,8 @@ const VALUE_PREFIX_LENGTH: usize = 32;
 /// The maximum number of controller replies that are kept until their configuration is known.
 const PENDING_CONTROLLER_REPLIES_MAX: usize = 100;
 
-/// The observations so far. Clones share them.
+/// Watches the network's messages for configurations and shard transfers. Clones share their
+/// observations.
 #[derive(Clone, Default)]
 pub(super) struct ShardObserver(Arc<Lock<Observations>>);
 
@@ -113,7 +114,11 @@ impl Observations {
     /// Handles a controller's reply to a group's server. Returns whether it contained a known
     /// configuration.
     fn observe_controller_reply(&mut self, server: &str, answer: &[u8]) -> bool {
-        let known = self.configurations.iter().rev().find(|(_, pattern)| contains(answer, pattern));
+        let known = self
+            .configurations
+            .iter()
+            .rev()
+            .find(|(_, pattern)| contains_subslice(answer, pattern));
         let Some((&num, _)) = known else { return false };
         if self.heard.insert((server.to_owned(), num)) {
             tracing::trace!(target: "tests", topic = "SHARD", server, num, "hears");
@@ -132,8 +137,8 @@ impl Observations {
         let mut shards: BTreeMap<usize, Vec<&str>> = BTreeMap::new();
         for (key, values) in &self.keys {
             let name = encode_nested(key);
-            if contains(bytes, &name)
-                && values.iter().any(|value| contains(bytes, value.as_bytes()))
+            if contains_subslice(bytes, &name)
+                && values.iter().any(|value| contains_subslice(bytes, value.as_bytes()))
             {
                 shards.entry(shardkv::key2shard(key)).or_default().push(key);
             }
@@ -155,7 +160,8 @@ fn encode_nested(value: &impl Serialize) -> Vec<u8> {
     labgob::encode(value).expect("numbers and texts can be encoded").split_off(tag)
 }
 
-fn contains(bytes: &[u8], part: &[u8]) -> bool {
+/// Returns whether `part` occurs in `bytes`.
+fn contains_subslice(bytes: &[u8], part: &[u8]) -> bool {
     let Some((first, _)) = part.split_first() else { return true };
     let last = bytes.len().saturating_sub(part.len() - 1);
     bytes[..last]
@@ -170,9 +176,14 @@ mod tests {
 
     #[test]
     fn a_byte_sequence_is_found_at_any_offset() {
-        let found = ["", "a", "abc", "c", "bc"].map(|part| contains(b"abc", part.as_bytes()));
+        let found =
+            ["", "a", "abc", "c", "bc"].map(|part| contains_subslice(b"abc", part.as_bytes()));
         assert_eq!(found, [true; 5]);
-        assert!(!contains(b"abc", b"abcd") && !contains(b"", b"a") && !contains(b"aab", b"abb"));
+        assert!(
+            !contains_subslice(b"abc", b"abcd")
+                && !contains_subslice(b"", b"a")
+                && !contains_subslice(b"aab", b"abb")
+        );
     }
 
     #[test]
@@ -180,11 +191,11 @@ mod tests {
         let message =
             labgob::encode(&(7_u8, vec![("key".to_owned(), 300_u64)])).expect("plain values");
         assert!(
-            contains(&message, &encode_nested(&"key"))
-                && contains(&message, &encode_nested(&300_u64))
+            contains_subslice(&message, &encode_nested(&"key"))
+                && contains_subslice(&message, &encode_nested(&300_u64))
         );
         assert!(
-            !contains(&message, &encode_nested(&"ke")),
+            !contains_subslice(&message, &encode_nested(&"ke")),
             "a prefix of the key must not match, because its encoded length differs"
         );
     }

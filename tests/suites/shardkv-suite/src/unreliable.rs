@@ -20,19 +20,20 @@ pub(super) const CASES: &[Case] = cases! {
 /// Goal: requests that clients repeat take effect once, and so do the groups' messages to each
 /// other.
 async fn unreliable_1(sim: Sim) {
-    let cfg = Config::make_fast(&sim, true, Some(100)).begin_with_test_title();
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, true, Some(100)).begin_with_test_title();
     let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     cfg.join(&[1]).await;
     cfg.join(&[2]).await;
     cfg.leave(&[0]).await;
     for ii in 0..20 {
-        values.verify_one(&mut ck, ii % 10).await;
+        values.verify_key(&mut ck, ii % 10).await;
         values.append(&cfg, &mut ck, ii % 10, 5).await;
     }
     cfg.join(&[0]).await;
     cfg.leave(&[1]).await;
     for ii in 0..20 {
-        values.verify_one(&mut ck, ii % 10).await;
+        values.verify_key(&mut ck, ii % 10).await;
     }
     cfg.end();
 }
@@ -62,7 +63,7 @@ async fn unreliable_2(sim: Sim) {
     join_and_leave_groups(&cfg).await;
     appenders.stop();
     cfg.net().reliable(true);
-    appenders.stop_and_collect_values().await.verify(&mut ck).await;
+    appenders.stop_and_collect_values().await.verify_all_keys(&mut ck).await;
     cfg.end();
 }
 
@@ -71,7 +72,7 @@ async fn unreliable_3(sim: Sim) {
     let cfg = Config::make(&sim, true, Some(100)).begin_with_test_title();
     let mut ck = cfg.make_client().with_operation_log();
     cfg.join(&[0]).await;
-    ExpectedValues::fill(&cfg, &mut ck, 10, 5).await;
+    ExpectedValues::put_random_values(&cfg, &mut ck, 10, 5).await;
     let clients = RandomOpClients::start(&cfg);
     join_and_leave_groups(&cfg).await;
     clients.stop();
@@ -79,6 +80,6 @@ async fn unreliable_3(sim: Sim) {
     clients.join().await;
     // The original gives the checker one second and treats a timeout as a pass. Here a timeout is a
     // failure.
-    cfg.log().must_be_linearizable(&sim, sim.title());
+    cfg.operation_log().must_be_linearizable(&sim, sim.title());
     cfg.end();
 }

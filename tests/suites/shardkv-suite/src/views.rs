@@ -13,7 +13,8 @@
 use shardctrler::ConfigNum;
 use shardkv::ShardKvServer;
 
-/// The fallbacks for a solution without these methods.
+/// The fallbacks for a solution that lacks the optional methods through which tests inspect a
+/// server. Each returns `None`, which means that the solution does not report this information.
 #[allow(dead_code, reason = "a solution's own methods take precedence over these fallbacks")]
 trait InspectionFallbacks {
     fn serves(&self, _shard: usize) -> Option<bool> {

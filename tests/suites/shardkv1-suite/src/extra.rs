@@ -10,7 +10,7 @@ use simulator::{Case, Lock, Sim, cases};
 use tokio::{sync::oneshot, time::timeout};
 
 use crate::{
-    harness::{Harness, KEYS, RELIABLE, SECOND, Setup, UNRELIABLE},
+    harness::{Harness, KEY_COUNT, RELIABLE_SETTINGS, SECOND, TestSettings, UNRELIABLE_SETTINGS},
     part_5b_5c::run_competing_controllers,
 };
 
@@ -60,7 +60,7 @@ fn recording_make_end(endpoints: &Endpoints, sent: &Arc<Lock<Vec<SentRequest>>>)
     Arc::new(move |server| {
         let tap = RequestRecorder {
             server: server.into(),
-            end: endpoints.end(server),
+            end: endpoints.endpoint_to(server),
             sent: sent.clone(),
         };
         End::carried(Arc::new(tap), 0)
@@ -70,19 +70,21 @@ fn recording_make_end(endpoints: &Endpoints, sent: &Arc<Lock<Vec<SentRequest>>>)
 /// Sends the requests again, in order. A request to a group goes to all its servers, because the
 /// leader may have changed.
 async fn send_again(harness: &Harness, requests: Vec<SentRequest>) {
-    let endpoints = harness.tester.endpoints("late controller");
+    let endpoints = harness.tester.create_client_endpoints("late controller");
     let groups = [1, 2].map(|gid| harness.group(gid).names());
     for SentRequest { server, method, bytes } in requests {
         let group = groups.iter().find(|names| names.contains(&server));
         for name in group.cloned().unwrap_or_else(|| vec![server]) {
-            timeout(SECOND, endpoints.end(&name).forward(&method, bytes.clone())).await.ok();
+            timeout(SECOND, endpoints.endpoint_to(&name).forward(&method, bytes.clone()))
+                .await
+                .ok();
         }
     }
 }
 
 /// Writes every key, which must have version `round`, and returns when the writes have succeeded.
 async fn write_all_keys_for_round(client: &mut Client<Clerk>, round: u64) {
-    for key in numbered_keys(KEYS) {
+    for key in numbered_keys(KEY_COUNT) {
         client.put_at_least_once(&key, &format!("round {round}"), round).await;
     }
 }
@@ -90,7 +92,7 @@ async fn write_all_keys_for_round(client: &mut Client<Clerk>, round: u64) {
 /// Checks that every key has the value and version that [`write_all_keys_for_round`] gave it in
 /// `round`.
 async fn check_all_keys_for_round(client: &mut Client<Clerk>, round: u64) {
-    for key in numbered_keys(KEYS) {
+    for key in numbered_keys(KEY_COUNT) {
         client.check_get(&key, &format!("round {round}"), round + 1).await;
     }
 }
@@ -101,12 +103,12 @@ async fn check_all_keys_for_round(client: &mut Client<Clerk>, round: u64) {
 /// Group 2 joins and leaves twice. After each change, all keys are written, both groups restart
 /// from snapshots, and all earlier requests are delivered again.
 async fn late_controller_requests_5c(sim: Sim) {
-    let setup = Setup { maxraftstate: Some(1000), ..RELIABLE };
+    let setup = TestSettings { maxraftstate: Some(1000), ..RELIABLE_SETTINGS };
     let (harness, _) = Harness::start(&sim, setup).await;
     let sent = Arc::default();
     let mut controller =
         harness.controller_with_make_end(|endpoints| recording_make_end(endpoints, &sent));
-    let (mut writer, mut reader) = (harness.client(), harness.client());
+    let (mut writer, mut reader) = (harness.make_client(), harness.make_client());
     write_all_keys_for_round(&mut writer, 0).await;
     harness.create_group(2).await;
 
@@ -137,24 +139,27 @@ async fn late_controller_requests_5c(sim: Sim) {
         let (num, expected) = (controller.query().await.num, round + 1);
         sim.check(num == expected, format_args!("the current configuration has the number {num}, but should have the number {expected}"));
     }
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
 /// A Put must not be lost when its shard is frozen and the move stalls.
 ///
 /// Group 2 is down while it joins. Clients write to all keys in the meantime, and group 1 restarts.
 async fn frozen_shard_5a(sim: Sim) {
-    let setup = Setup { maxraftstate: Some(1000), ..RELIABLE.with_latency_for_busy_clients() };
+    let setup = TestSettings {
+        maxraftstate: Some(1000),
+        ..RELIABLE_SETTINGS.with_latency_for_busy_clients()
+    };
     let (harness, mut controller) = Harness::start(&sim, setup).await;
-    let mut writer = harness.client();
+    let mut writer = harness.make_client();
     write_all_keys_for_round(&mut writer, 0).await;
     harness.create_group(2).await;
     harness.group(2).shutdown();
     let join = harness.tester.spawn(async move { controller.join(2).await });
     tokio::time::sleep(SECOND).await;
 
-    let writes = harness.tester.run_all(numbered_keys(KEYS).into_iter().map(|key| {
-        let mut client = harness.client();
+    let writes = harness.tester.run_all(numbered_keys(KEY_COUNT).into_iter().map(|key| {
+        let mut client = harness.make_client();
         async move { (client.put_at_least_once(&key, "later", 1).await, key) }
     }));
     tokio::time::sleep(SECOND).await;
@@ -166,27 +171,30 @@ async fn frozen_shard_5a(sim: Sim) {
         writer.check_get(&key, "later", version).await;
     }
     harness.tester.check_linearizable();
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
 /// The history must be linearizable while competing controllers move the shards that clients use.
 /// The official tests of part 5C use one key, whose shard hardly ever moves.
 async fn clerks_and_controllers_5c(sim: Sim) {
-    let setup = Setup { maxraftstate: Some(1000), ..UNRELIABLE.with_latency_for_busy_clients() };
+    let setup = TestSettings {
+        maxraftstate: Some(1000),
+        ..UNRELIABLE_SETTINGS.with_latency_for_busy_clients()
+    };
     let (harness, _) = Harness::start(&sim, setup).await;
-    let puts = harness.race_puts(10, KEYS / 5, 15 * SECOND);
+    let puts = harness.start_racing_put_clients(10, KEY_COUNT / 5, 15 * SECOND);
     run_competing_controllers(&harness, 10 * SECOND).await;
     puts.await;
     harness.tester.check_linearizable();
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
 /// A proposal must have no effect if another change with its number has been completed since its
 /// controller queried the configuration.
 async fn outdated_proposal_5c(sim: Sim) {
-    let (harness, mut winner) = Harness::start(&sim, RELIABLE).await;
+    let (harness, mut winner) = Harness::start(&sim, RELIABLE_SETTINGS).await;
     let mut data = harness.write_test_keys().await;
-    let mut loser = harness.controller();
+    let mut loser = harness.make_controller();
     harness.create_group(3).await;
     let outdated = loser.query().await.join(3, harness.group(3).names());
     let outdated = outdated.unwrap_or_else(|| sim.fail("join: group 3 is already present"));
@@ -202,5 +210,5 @@ async fn outdated_proposal_5c(sim: Sim) {
         ),
     );
     data.check().await;
-    harness.tester.end();
+    harness.tester.end_section();
 }

@@ -13,7 +13,9 @@ use std::{
 use cluster::ServerControls;
 use kvraft1_suite::{Group, Server};
 use kvsrv1::KvClerk;
-use kvsrv1_suite::{Client, Endpoints, PutCounts, Reliability, Tester, numbered_keys, race_puts};
+use kvsrv1_suite::{
+    Client, Endpoints, PutCounts, Reliability, Tester, numbered_keys, spawn_concurrent_writers,
+};
 use labrpc::Latency;
 use protocol::FailureKind;
 use raft::{Persister, RaftEnd, ServerId};
@@ -30,9 +32,9 @@ use tokio::{
 pub(crate) const SECOND: Duration = Duration::from_secs(1);
 
 /// The number of keys that most tests write.
-pub(crate) const KEYS: usize = 5 * SHARDS;
+pub(crate) const KEY_COUNT: usize = 5 * SHARDS;
 
-const GROUP_SIZE: usize = 3;
+const SERVERS_PER_GROUP: usize = 3;
 
 /// How long it takes to start a server, which is a process in the course. Without this delay, a
 /// test that starts groups in a loop would start far more of them.
@@ -41,7 +43,7 @@ const SERVER_START_DURATION: Duration = Duration::from_millis(100);
 /// The pause after a group has joined or left.
 const PAUSE_AFTER_CHANGE: Duration = Duration::from_millis(200);
 
-/// A server of a group.
+/// A marker type that tells the harness how to start a server of a replica group.
 #[derive(Clone)]
 pub(crate) struct GroupServer;
 
@@ -61,22 +63,28 @@ impl Server for GroupServer {
 
 /// The settings of a test.
 #[derive(Clone, Copy)]
-pub(crate) struct Setup {
+pub(crate) struct TestSettings {
     pub(crate) reliability: Reliability,
     pub(crate) latency: Latency,
     pub(crate) maxraftstate: Option<usize>,
 }
 
-pub(crate) const RELIABLE: Setup =
-    Setup { reliability: Reliability::Reliable, latency: Latency::Quick, maxraftstate: None };
+/// The settings of a test with a reliable, fast network and no snapshots.
+pub(crate) const RELIABLE_SETTINGS: TestSettings = TestSettings {
+    reliability: Reliability::Reliable,
+    latency: Latency::Quick,
+    maxraftstate: None,
+};
 
-pub(crate) const UNRELIABLE: Setup = Setup { reliability: Reliability::Unreliable, ..RELIABLE };
+/// The settings of a test with an unreliable, fast network and no snapshots.
+pub(crate) const UNRELIABLE_SETTINGS: TestSettings =
+    TestSettings { reliability: Reliability::Unreliable, ..RELIABLE_SETTINGS };
 
-impl Setup {
+impl TestSettings {
     /// Slows the network down for clients that never pause, so that they make about as many calls
     /// as in the course.
-    pub(crate) fn with_latency_for_busy_clients(self) -> Setup {
-        Setup { latency: Latency::Slow, ..self }
+    pub(crate) fn with_latency_for_busy_clients(self) -> TestSettings {
+        TestSettings { latency: Latency::Slow, ..self }
     }
 }
 
@@ -91,7 +99,7 @@ pub(crate) struct Harness {
 
 impl Harness {
     /// Starts the server that stores configurations, and prints the test's title.
-    pub(crate) fn without_groups(sim: &Sim, setup: Setup) -> Harness {
+    pub(crate) fn start_without_groups(sim: &Sim, setup: TestSettings) -> Harness {
         let harness = Harness {
             tester: Tester::with_server(sim, setup.reliability, setup.latency),
             maxraftstate: setup.maxraftstate,
@@ -116,11 +124,11 @@ impl Harness {
         harness
     }
 
-    /// Like `without_groups`, but also starts the first group, and returns the controller that has
+    /// Like `start_without_groups`, but also starts the first group, and returns the controller that has
     /// stored the first configuration.
-    pub(crate) async fn start(sim: &Sim, setup: Setup) -> (Harness, Controller) {
-        let harness = Harness::without_groups(sim, setup);
-        let mut controller = harness.controller();
+    pub(crate) async fn start(sim: &Sim, setup: TestSettings) -> (Harness, Controller) {
+        let harness = Harness::start_without_groups(sim, setup);
+        let mut controller = harness.make_controller();
         harness.create_group(FIRST_GID).await;
         let first = ShardConfig::default().join(FIRST_GID, harness.group(FIRST_GID).names());
         controller.inner.init_config(first.expect("the configuration was empty")).await;
@@ -141,7 +149,7 @@ impl Harness {
         let previous = self.groups.lock().remove(&gid);
         let group = match previous {
             Some(previous) => previous.replace_with_empty_group(),
-            None => Group::new(&self.tester, gid, GROUP_SIZE, self.maxraftstate),
+            None => Group::new(&self.tester, gid, SERVERS_PER_GROUP, self.maxraftstate),
         };
         self.groups.lock().insert(gid, group);
         self.start_group(gid).await;
@@ -150,7 +158,7 @@ impl Harness {
     /// Starts a group's servers from their storage, one after the other, and then connects them.
     pub(crate) async fn start_group(&self, gid: Gid) {
         let group = self.group(gid);
-        for i in group.servers() {
+        for i in group.server_ids() {
             sleep(SERVER_START_DURATION).await;
             group.start_server(i);
         }
@@ -158,7 +166,7 @@ impl Harness {
     }
 
     /// Creates a controller with its own endpoints.
-    pub(crate) fn controller(&self) -> Controller {
+    pub(crate) fn make_controller(&self) -> Controller {
         self.controller_with_make_end(make_end)
     }
 
@@ -167,39 +175,39 @@ impl Harness {
         &self,
         connect: impl FnOnce(&Endpoints) -> MakeEnd,
     ) -> Controller {
-        let endpoints = self.tester.endpoints("controller");
+        let endpoints = self.tester.create_client_endpoints("controller");
         let inner = ShardCtrler::new(connect(&endpoints));
         Controller { inner, endpoints, harness: self.clone() }
     }
 
     /// Creates a client with a controller of its own.
-    pub(crate) fn client(&self) -> Client<Clerk> {
+    pub(crate) fn make_client(&self) -> Client<Clerk> {
         Client::new(&self.tester, |endpoints| {
             Clerk::new(make_end(endpoints), ShardCtrler::new(make_end(endpoints)))
         })
     }
 
     /// Starts clients that race to write keys chosen at random from the first `keys` keys.
-    pub(crate) fn race_puts(
+    pub(crate) fn start_racing_put_clients(
         &self,
         clients: usize,
         keys: usize,
         duration: Duration,
     ) -> impl Future<Output = PutCounts> + use<> {
-        let clients = (0..clients).map(|_| self.client()).collect();
-        race_puts(&self.tester, clients, &numbered_keys(keys), duration)
+        let clients = (0..clients).map(|_| self.make_client()).collect();
+        spawn_concurrent_writers(&self.tester, clients, &numbered_keys(keys), duration)
     }
 
-    /// Writes values of 20 characters to [`KEYS`] keys, and reads them back.
+    /// Writes values of 20 characters to [`KEY_COUNT`] keys, and reads them back.
     pub(crate) async fn write_test_keys(&self) -> WrittenKeys {
         self.write_test_keys_with_value_length(20).await
     }
 
-    /// Writes values of this length to [`KEYS`] keys, and reads them back.
+    /// Writes values of this length to [`KEY_COUNT`] keys, and reads them back.
     pub(crate) async fn write_test_keys_with_value_length(&self, length: usize) -> WrittenKeys {
         let entry = |key| (key, self.tester.random_letters(length));
-        let entries: Vec<_> = numbered_keys(KEYS).into_iter().map(entry).collect();
-        let mut client = self.client();
+        let entries: Vec<_> = numbered_keys(KEY_COUNT).into_iter().map(entry).collect();
+        let mut client = self.make_client();
         for (key, value) in &entries {
             // The Gets below check the result, which may be `ErrMaybe`.
             client.put(key, value, 0).await.ok();
@@ -222,7 +230,7 @@ impl Harness {
             self.group(gid).shutdown();
             let (sender, mut answers) = mpsc::unbounded_channel();
             for (key, expected) in entries.iter().cloned() {
-                let (mut client, sender) = (self.client(), sender.clone());
+                let (mut client, sender) = (self.make_client(), sender.clone());
                 tokio::spawn(async move {
                     let value = client.get(&key).await.map(|(value, _)| value).unwrap_or_default();
                     // The test ignores the Gets that finish after the group has restarted.
@@ -236,10 +244,10 @@ impl Harness {
                 }
                 completed += 1;
             }
-            if completed >= KEYS {
+            if completed >= KEY_COUNT {
                 fail(format!(
-                    "expected less than {KEYS} completions with shard {gid} down\n\
-                     group {gid} is shut down, so Gets of its keys should wait, but all {KEYS} \
+                    "expected less than {KEY_COUNT} completions with shard {gid} down\n\
+                     group {gid} is shut down, so Gets of its keys should wait, but all {KEY_COUNT} \
                      Gets completed"
                 ));
             }
@@ -248,9 +256,11 @@ impl Harness {
     }
 }
 
+/// Returns the labs' `make_end` function, which looks up the endpoint for a server's name in
+/// `endpoints`.
 fn make_end(endpoints: &Endpoints) -> MakeEnd {
     let endpoints = endpoints.clone();
-    Arc::new(move |server| endpoints.end(server))
+    Arc::new(move |server| endpoints.endpoint_to(server))
 }
 
 /// The keys that a test has written once, their values, and the client that has written them.
@@ -302,6 +312,7 @@ impl Controller {
         self.inner.init_controller().await;
     }
 
+    /// Queries the configuration, and returns whether it contains group `gid`.
     pub(crate) async fn is_member(&mut self, gid: Gid) -> bool {
         self.query().await.is_member(gid)
     }

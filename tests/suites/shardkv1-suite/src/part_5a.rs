@@ -6,7 +6,7 @@ use shardkv1::shardcfg::{SHARDS, ShardConfig, key_to_shard};
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, timeout};
 
-use crate::harness::{Harness, RELIABLE, SECOND, Setup, UNRELIABLE};
+use crate::harness::{Harness, RELIABLE_SETTINGS, SECOND, TestSettings, UNRELIABLE_SETTINGS};
 
 pub(crate) const CASES: &[Case] = cases! {
     "shardkv1" Official "TestInitQuery5A" init_query_5a "Test (5A): Init and Query ...";
@@ -26,8 +26,8 @@ pub(crate) const CASES: &[Case] = cases! {
 };
 
 async fn init_query_5a(sim: Sim) {
-    let harness = Harness::without_groups(&sim, RELIABLE);
-    let mut controller = harness.controller();
+    let harness = Harness::start_without_groups(&sim, RELIABLE_SETTINGS);
+    let mut controller = harness.make_controller();
     let first =
         ShardConfig::default().join(1, vec!["xxx".into()]).expect("the configuration was empty");
     controller.inner.init_config(first).await;
@@ -42,16 +42,16 @@ async fn init_query_5a(sim: Sim) {
             config.to_json()
         ),
     );
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
 async fn static_one_shard_group_5a(sim: Sim) {
-    let (harness, _) = Harness::start(&sim, RELIABLE).await;
+    let (harness, _) = Harness::start(&sim, RELIABLE_SETTINGS).await;
     let mut data = harness.write_test_keys().await;
     data.check().await;
     let group = harness.group(1);
     match data.client.clerk.leader(1) {
-        Some(leader) if group.servers().contains(&leader) => group.shutdown_server(leader),
+        Some(leader) if group.server_ids().contains(&leader) => group.shutdown_server(leader),
         Some(leader) => sim.fail(format!("shutdownLeader: group 1 has no server {leader}")),
         None => sim.fail(
             "shutdownLeader: no shardgrp clerk for 1\n\
@@ -60,11 +60,11 @@ async fn static_one_shard_group_5a(sim: Sim) {
         ),
     }
     data.check().await;
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
 async fn join_basic_5a(sim: Sim) {
-    let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
+    let (harness, mut controller) = Harness::start(&sim, RELIABLE_SETTINGS).await;
     let mut data = harness.write_test_keys().await;
     let expected = controller.query().await.num + 1;
     sim.check(controller.join_groups([2]).await, "TestJoinBasic5A: joinGroups failed");
@@ -81,27 +81,27 @@ async fn join_basic_5a(sim: Sim) {
         harness.check_group_is_needed(gid, &data.entries).await;
         data.check().await;
     }
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
 /// After shards have moved to a second group, the snapshots of both groups together must not be
 /// much larger than the first group's snapshot was before the move.
 async fn delete_basic_5a(sim: Sim) {
-    const GROWTH_MAX: usize = 10_000;
+    const SNAPSHOT_GROWTH_BYTES_MAX: usize = 10_000;
     // The Gets fill the logs, so that the groups take new snapshots. The course's five rounds are
     // enough for Go's encoding, with 80 bytes per entry. Smaller entries need more rounds.
-    const ROUNDS: usize = 5;
-    const ROUNDS_MAX: usize = 50;
-    let setup = Setup { maxraftstate: Some(10_000), ..RELIABLE };
+    const GET_ROUNDS_MIN: usize = 5;
+    const GET_ROUNDS_MAX: usize = 50;
+    let setup = TestSettings { maxraftstate: Some(10_000), ..RELIABLE_SETTINGS };
     let (harness, mut controller) = Harness::start(&sim, setup).await;
     let mut data = harness.write_test_keys_with_value_length(1000).await;
     let before = harness.group(1).snapshot_size();
     sim.check(controller.join_groups([2]).await, "TestDeleteBasic5A: joinGroups failed");
 
     let sizes = || [1, 2].map(|gid| harness.group(gid).snapshot_size());
-    let is_small = |[one, two]: [usize; 2]| one + two <= before + GROWTH_MAX;
-    for round in 0..ROUNDS_MAX {
-        if round >= ROUNDS && is_small(sizes()) {
+    let is_small = |[one, two]: [usize; 2]| one + two <= before + SNAPSHOT_GROWTH_BYTES_MAX;
+    for round in 0..GET_ROUNDS_MAX {
+        if round >= GET_ROUNDS_MIN && is_small(sizes()) {
             break;
         }
         data.check().await;
@@ -117,11 +117,11 @@ async fn delete_basic_5a(sim: Sim) {
              delete the shards that it has handed over"
         ),
     );
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
 async fn join_leave_basic_5a(sim: Sim) {
-    let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
+    let (harness, mut controller) = Harness::start(&sim, RELIABLE_SETTINGS).await;
     let mut data = harness.write_test_keys().await;
     sim.check(controller.join_groups([2]).await, "TestJoinLeaveBasic5A: joinGroups failed");
     harness.check_group_is_needed(1, &data.entries).await;
@@ -140,18 +140,18 @@ async fn join_leave_basic_5a(sim: Sim) {
     controller.join(1).await;
     data.check().await;
     harness.check_group_is_needed(2, &data.entries).await;
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
 async fn many_join_leave_reliable_5a(sim: Sim) {
-    many_join_leave(sim, RELIABLE).await;
+    many_join_leave(sim, RELIABLE_SETTINGS).await;
 }
 
 async fn many_join_leave_unreliable_5a(sim: Sim) {
-    many_join_leave(sim, UNRELIABLE).await;
+    many_join_leave(sim, UNRELIABLE_SETTINGS).await;
 }
 
-async fn many_join_leave(sim: Sim, setup: Setup) {
+async fn many_join_leave(sim: Sim, setup: TestSettings) {
     let (harness, mut controller) = Harness::start(&sim, setup).await;
     let mut data = harness.write_test_keys().await;
     sim.check(controller.join_groups(2..=9).await, "joinGroups failed");
@@ -159,11 +159,12 @@ async fn many_join_leave(sim: Sim, setup: Setup) {
     data.check().await;
     controller.leave_groups(2..=9).await;
     data.check().await;
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
+/// All keys keep their values when all groups are shut down and restarted.
 async fn shutdown_5a(sim: Sim) {
-    let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
+    let (harness, mut controller) = Harness::start(&sim, RELIABLE_SETTINGS).await;
     let mut data = harness.write_test_keys().await;
     sim.check(controller.join_groups(2..=3).await, "joinGroups failed");
     harness.check_group_is_needed(2, &data.entries).await;
@@ -173,32 +174,33 @@ async fn shutdown_5a(sim: Sim) {
         harness.start_group(gid).await;
     }
     data.check().await;
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
 /// Groups keep serving their shards while other groups are down.
 async fn progress_shutdown_5a(sim: Sim) {
-    let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
+    let (harness, mut controller) = Harness::start(&sim, RELIABLE_SETTINGS).await;
     let mut data = harness.write_test_keys().await;
     sim.check(controller.join_groups(2..=5).await, "joinGroups failed");
     (2..=3).for_each(|gid| harness.group(gid).shutdown());
     let config = controller.query().await;
     let gets = data.check_chosen_keys(|key| matches!(config.shards[key_to_shard(key)], 4 | 5));
     sim.check(timeout(2 * SECOND, gets).await.is_ok(), "Gets didn't finish");
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
 /// A group keeps serving its other shards while one of its shards moves.
 async fn progress_join_5a(sim: Sim) {
-    const GID: u64 = 7;
-    const GETS_MIN: usize = 100;
-    let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
+    /// The number of Gets that must finish while the group joins and leaves.
+    const JOINING_GID: u64 = 7;
+    const FINISHED_GETS_MIN: usize = 100;
+    let (harness, mut controller) = Harness::start(&sim, RELIABLE_SETTINGS).await;
     let mut data = harness.write_test_keys().await;
     controller.join_groups(2..=5).await;
 
-    let joined = controller.query().await.join(GID, vec!["xxx".into()]);
+    let joined = controller.query().await.join(JOINING_GID, vec!["xxx".into()]);
     let joined = joined.unwrap_or_else(|| sim.fail("JoinBalance failed"));
-    let left = joined.leave(GID).expect("the group has just joined");
+    let left = joined.leave(JOINING_GID).expect("the group has just joined");
     let moves = |shard: usize| joined.shards[shard] != left.shards[shard];
     let is_involved = |gid| (0..SHARDS).any(|shard| moves(shard) && left.shards[shard] == gid);
     let is_watched = |key: &str| {
@@ -209,8 +211,11 @@ async fn progress_join_5a(sim: Sim) {
     let is_done = AtomicBool::new(false);
     let changes = async {
         while !is_done.load(Ordering::Relaxed) {
-            sim.check(controller.join_groups([GID]).await, "TestProgressJoin: join failed");
-            sim.check(controller.leave_groups([GID]).await, "TestProgressJoin: leave failed");
+            sim.check(controller.join_groups([JOINING_GID]).await, "TestProgressJoin: join failed");
+            sim.check(
+                controller.leave_groups([JOINING_GID]).await,
+                "TestProgressJoin: leave failed",
+            );
         }
     };
     let gets = async {
@@ -224,9 +229,9 @@ async fn progress_join_5a(sim: Sim) {
         };
         sim.check(timeout(8 * SECOND, passes).await.is_ok(), "Gets didn't finish");
         sim.check(
-            count >= GETS_MIN,
+            count >= FINISHED_GETS_MIN,
             format_args!(
-                "Two few gets finished {count}; expected more than {GETS_MIN}\n\
+                "Two few gets finished {count}; expected more than {FINISHED_GETS_MIN}\n\
                  only {count} Gets finished while other groups joined and left; shards that \
                  do not move must stay available"
             ),
@@ -234,34 +239,34 @@ async fn progress_join_5a(sim: Sim) {
         is_done.store(true, Ordering::Relaxed);
     };
     tokio::join!(biased; changes, gets);
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
 async fn one_concurrent_clerk_reliable_5a(sim: Sim) {
-    concurrent_clerks(sim, 1, RELIABLE).await;
+    run_concurrent_clerks_test(sim, 1, RELIABLE_SETTINGS).await;
 }
 
 async fn many_concurrent_clerk_reliable_5a(sim: Sim) {
-    concurrent_clerks(sim, 10, RELIABLE).await;
+    run_concurrent_clerks_test(sim, 10, RELIABLE_SETTINGS).await;
 }
 
 async fn one_concurrent_clerk_unreliable_5a(sim: Sim) {
-    concurrent_clerks(sim, 1, UNRELIABLE).await;
+    run_concurrent_clerks_test(sim, 1, UNRELIABLE_SETTINGS).await;
 }
 
 async fn many_concurrent_clerk_unreliable_5a(sim: Sim) {
-    concurrent_clerks(sim, 10, UNRELIABLE).await;
+    run_concurrent_clerks_test(sim, 10, UNRELIABLE_SETTINGS).await;
 }
 
 /// Clients write while eight groups join and leave. As in the course, they all use the key `k0`,
 /// whose shard moves three times.
-async fn concurrent_clerks(sim: Sim, clients: usize, setup: Setup) {
+async fn run_concurrent_clerks_test(sim: Sim, clients: usize, setup: TestSettings) {
     let (harness, mut controller) =
         Harness::start(&sim, setup.with_latency_for_busy_clients()).await;
-    let puts = harness.race_puts(clients, 1, 20 * SECOND);
+    let puts = harness.start_racing_put_clients(clients, 1, 20 * SECOND);
     sim.check(controller.join_groups(2..=9).await, "concurrentClerk: joinGroups failed");
     sim.check(controller.leave_groups(2..=9).await, "concurrentClerk: leaveGroups failed");
     puts.await;
     harness.tester.check_linearizable();
-    harness.tester.end();
+    harness.tester.end_section();
 }

@@ -2,7 +2,7 @@
 
 use std::{pin::pin, time::Duration};
 
-use kvsrv1_suite::{CallWatch, Reliability};
+use kvsrv1_suite::{CallDetector, Reliability};
 use shardkv1::shardcfg::Gid;
 use simulator::{Case, Sim, cases};
 use tokio::{
@@ -10,7 +10,9 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use crate::harness::{Controller, Harness, RELIABLE, SECOND, Setup, UNRELIABLE, WrittenKeys};
+use crate::harness::{
+    Controller, Harness, RELIABLE_SETTINGS, SECOND, TestSettings, UNRELIABLE_SETTINGS, WrittenKeys,
+};
 
 pub(crate) const CASES: &[Case] = cases! {
     "shardkv1" Official "TestJoinLeave5B" join_leave_5b "Test (5B): Join/leave while a shardgrp is down...";
@@ -26,7 +28,7 @@ pub(crate) const CASES: &[Case] = cases! {
 
 /// A change waits while a group that it needs is down, and completes soon after the group is back.
 async fn join_leave_5b(sim: Sim) {
-    let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
+    let (harness, mut controller) = Harness::start(&sim, RELIABLE_SETTINGS).await;
     let mut data = harness.write_test_keys().await;
     let expected = controller.query().await.num + 1;
 
@@ -67,11 +69,11 @@ async fn join_leave_5b(sim: Sim) {
     };
     sim.check(has_left, "TestJoinLeave5B: Leave failed false");
     data.check().await;
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
 async fn recover_ctrler_5b(sim: Sim) {
-    let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
+    let (harness, mut controller) = Harness::start(&sim, RELIABLE_SETTINGS).await;
     let mut data = harness.write_test_keys().await;
     for _ in 0..5 {
         replace_controller(
@@ -82,23 +84,25 @@ async fn recover_ctrler_5b(sim: Sim) {
         )
         .await;
     }
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
 async fn concurrent_reliable_5c(sim: Sim) {
-    concurrent_controllers(sim, RELIABLE).await;
+    run_concurrent_controllers_test(sim, RELIABLE_SETTINGS).await;
 }
 
 async fn acquire_lock_concurrent_unreliable_5c(sim: Sim) {
-    concurrent_controllers(sim, UNRELIABLE).await;
+    run_concurrent_controllers_test(sim, UNRELIABLE_SETTINGS).await;
 }
 
-async fn concurrent_controllers(sim: Sim, setup: Setup) {
+/// Lets several controllers compete for two seconds, and then checks that all keys still have their
+/// values.
+async fn run_concurrent_controllers_test(sim: Sim, setup: TestSettings) {
     let (harness, _) = Harness::start(&sim, setup).await;
     let mut data = harness.write_test_keys().await;
     run_competing_controllers(&harness, 2 * SECOND).await;
     data.check().await;
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
 /// Four tasks keep creating controllers, each of which tries to add a new group and remove it.
@@ -106,7 +110,7 @@ pub(crate) async fn run_competing_controllers(harness: &Harness, duration: Durat
     let deadline = Instant::now() + duration;
     let keep_changing = |harness: Harness| async move {
         while Instant::now() < deadline {
-            let (gid, mut controller) = (harness.new_gid(), harness.controller());
+            let (gid, mut controller) = (harness.new_gid(), harness.make_controller());
             controller.init().await;
             controller.join_groups([gid]).await;
             if controller.is_member(gid).await {
@@ -119,9 +123,9 @@ pub(crate) async fn run_competing_controllers(harness: &Harness, duration: Durat
 
 /// A controller whose change has been completed by another one must return, and do no harm.
 async fn partition_controller_join_5c(sim: Sim) {
-    let (harness, _) = Harness::start(&sim, RELIABLE).await;
+    let (harness, _) = Harness::start(&sim, RELIABLE_SETTINGS).await;
     let mut data = harness.write_test_keys().await;
-    let mut old = harness.controller();
+    let mut old = harness.make_controller();
     old.init().await;
     let (old_endpoints, background) = (old.endpoints.clone(), harness.clone());
     let join = harness.tester.spawn(async move {
@@ -134,7 +138,7 @@ async fn partition_controller_join_5c(sim: Sim) {
     old_endpoints.disconnect_all();
     sleep(SECOND).await;
     harness.start_group(2).await;
-    let mut new = harness.controller();
+    let mut new = harness.make_controller();
     new.init().await;
     sim.check(
         new.is_member(2).await,
@@ -146,26 +150,26 @@ async fn partition_controller_join_5c(sim: Sim) {
     join.await;
     sleep(SECOND).await;
     data.check().await;
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
 async fn partition_recovery_reliable_no_clerk_5c(sim: Sim) {
-    recovery_without_clients(sim, RELIABLE, 5).await;
+    recovery_without_clients(sim, RELIABLE_SETTINGS, 5).await;
 }
 
 async fn partition_recovery_unreliable_no_clerk_5c(sim: Sim) {
-    recovery_without_clients(sim, UNRELIABLE, 3).await;
+    recovery_without_clients(sim, UNRELIABLE_SETTINGS, 3).await;
 }
 
 async fn partition_recovery_reliable_clerks_5c(sim: Sim) {
-    recovery_with_clients(sim, RELIABLE, 5).await;
+    recovery_with_clients(sim, RELIABLE_SETTINGS, 5).await;
 }
 
 async fn partition_recovery_unreliable_clerks_5c(sim: Sim) {
-    recovery_with_clients(sim, UNRELIABLE, 3).await;
+    recovery_with_clients(sim, UNRELIABLE_SETTINGS, 3).await;
 }
 
-async fn recovery_without_clients(sim: Sim, setup: Setup, rounds: usize) {
+async fn recovery_without_clients(sim: Sim, setup: TestSettings, rounds: usize) {
     let (harness, mut controller) = Harness::start(&sim, setup).await;
     let mut data = harness.write_test_keys().await;
     for _ in 0..rounds {
@@ -177,19 +181,19 @@ async fn recovery_without_clients(sim: Sim, setup: Setup, rounds: usize) {
         )
         .await;
     }
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
-async fn recovery_with_clients(sim: Sim, setup: Setup, rounds: usize) {
+async fn recovery_with_clients(sim: Sim, setup: TestSettings, rounds: usize) {
     let (harness, mut controller) =
         Harness::start(&sim, setup.with_latency_for_busy_clients()).await;
-    let puts = harness.race_puts(5, 1, 60 * SECOND);
+    let puts = harness.start_racing_put_clients(5, 1, 60 * SECOND);
     for _ in 0..rounds {
         replace_controller(&harness, &mut controller, ReplacedControllerFate::Returns, None).await;
     }
     puts.await;
     harness.tester.check_linearizable();
-    harness.tester.end();
+    harness.tester.end_section();
 }
 
 /// What happens to a controller after it has been replaced.
@@ -214,7 +218,7 @@ async fn replace_controller(
     data: Option<&mut WrittenKeys>,
 ) {
     let (tester, sim) = (&harness.tester, harness.tester.sim());
-    let mut old = harness.controller();
+    let mut old = harness.make_controller();
     old.init().await;
     let num_before = observer.query().await.num;
     let old_endpoints = old.endpoints.clone();
@@ -236,7 +240,7 @@ async fn replace_controller(
     }
     harness.start_group(1).await;
 
-    let mut new = harness.controller();
+    let mut new = harness.make_controller();
     new.init().await;
     let config = new.query().await;
     let PendingConfigChange { gid, is_join } = *change.borrow();
@@ -282,7 +286,7 @@ async fn replace_controller(
 /// Lost messages can delay a correct controller so much that it has not even stored its next change
 /// yet. Its successor could not complete that change, and would be blamed for it. Only in that case
 /// does the test wait, for up to two seconds.
-async fn wait_until_controller_calls_stopped_group(calls_to_group: &CallWatch) {
+async fn wait_until_controller_calls_stopped_group(calls_to_group: &CallDetector) {
     let deadline = Instant::now() + 2 * SECOND;
     while !calls_to_group.has_seen_a_call() && Instant::now() < deadline {
         sleep(Duration::from_millis(10)).await;

@@ -13,7 +13,7 @@ use nix::{
     sys::signal::{Signal, kill, killpg},
     unistd::Pid,
 };
-use runner::exit::{FAILED, HARNESS_FAULT, PASSED, USAGE};
+use runner::exit::{FAILED, HARNESS_FAULT, PASSED, USAGE_ERROR};
 use tokio::{
     process::{Child, Command},
     sync::watch,
@@ -56,7 +56,7 @@ pub(super) fn is_graded(batch: &Batch, submission: &Submission) -> bool {
 
 /// Grades a submission, unless `stop` interrupts it. `slot` is the build folder, which no other
 /// grading may use meanwhile.
-pub(super) async fn run(
+pub(super) async fn grade_submission(
     batch: &Batch,
     submission: &Submission,
     command: &[OsString],
@@ -74,7 +74,7 @@ pub(super) async fn run(
     let group = child.id().and_then(|id| i32::try_from(id).ok()).map(Pid::from_raw);
     let ending = tokio::select! {
         status = child.wait() => outcome_of(submission, status),
-        () = stop_requested(stop) => {
+        () = wait_for_stop_request(stop) => {
             terminate(&mut child, group).await;
             Outcome::Interrupted
         }
@@ -88,7 +88,7 @@ pub(super) async fn run(
 }
 
 /// Waits until we are asked to stop.
-async fn stop_requested(stop: &mut watch::Receiver<bool>) {
+async fn wait_for_stop_request(stop: &mut watch::Receiver<bool>) {
     // If the sender is gone, the result is no longer wanted, so stop in that case too.
     stop.wait_for(|stop| *stop).await.map(drop).ok();
 }
@@ -135,7 +135,7 @@ fn outcome_of(submission: &Submission, status: io::Result<ExitStatus>) -> Outcom
         (_, Some(PASSED | FAILED), _) => format!("`lab grade` left no complete {GRADE_JSON}"),
         // With these exit codes, the last line that `lab grade` printed explains what is wrong with
         // the submission or the machine.
-        (_, Some(USAGE | HARNESS_FAULT), Some(line)) => {
+        (_, Some(USAGE_ERROR | HARNESS_FAULT), Some(line)) => {
             line.trim_start_matches("error: ").to_owned()
         }
         (Ok(status), _, Some(line)) => format!("`lab grade` exited with {status}: {line}"),

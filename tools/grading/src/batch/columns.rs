@@ -8,7 +8,7 @@ use super::{
     row::SubmissionRow,
     table::{
         Cell::{self, Empty, Link, Number, Points, Seconds},
-        Table, text,
+        Table, text_cell,
     },
 };
 use Column::{One, Parts};
@@ -16,11 +16,11 @@ use Column::{One, Parts};
 /// The heading and cell of each column of `grades.xlsx` and `grades.csv`, which have one row per
 /// student on the list.
 const STUDENT_COLUMNS: &[(&str, StudentCellFn)] = &[
-    ("name", |one| text(&one.student.name)),
-    ("number", |one| text(&one.student.number)),
-    ("e-mail", |one| text(&one.student.email)),
-    ("submission", |one| text(one.submission_names())),
-    ("state", |one| text(one.state())),
+    ("name", |one| text_cell(&one.student.name)),
+    ("number", |one| text_cell(&one.student.number)),
+    ("e-mail", |one| text_cell(&one.student.email)),
+    ("submission", |one| text_cell(one.submission_names())),
+    ("state", |one| text_cell(one.state())),
     ("points", |one| one.standing.points.map_or(Empty, Points)),
     ("points_max", |one| {
         one.graded_submission().map_or(Empty, |row| Points(row.totals.points_max))
@@ -28,9 +28,9 @@ const STUDENT_COLUMNS: &[(&str, StudentCellFn)] = &[
     ("points_by_tests", |one| one.standing.tests.map_or(Empty, Points)),
     ("late_days", |one| Number(one.student.late.into())),
     ("extension", |one| Number(one.student.extension.into())),
-    ("reason", |one| text(one.reason())),
+    ("reason", |one| text_cell(one.reason_for_score())),
     ("page", |one| {
-        text(one.graded_submission().map(SubmissionRow::report_page_path).unwrap_or_default())
+        text_cell(one.graded_submission().map(SubmissionRow::report_page_path).unwrap_or_default())
     }),
 ];
 
@@ -39,8 +39,8 @@ const STUDENT_COLUMNS: &[(&str, StudentCellFn)] = &[
 /// that file.
 const SUBMISSION_COLUMNS: &[Column] = &[
     One("submission", "submission", |row| Link(row.name.clone(), row.report_page_path())),
-    One("state", "", |row| text(row.state)),
-    One("build", "", |row| text(row.build)),
+    One("state", "", |row| text_cell(row.state)),
+    One("build", "", |row| text_cell(row.build)),
     One("points", "points", |row| Points(row.totals.points)),
     One("points_max", "maximum", |row| Points(row.totals.points_max)),
     Parts("", "PART"),
@@ -49,9 +49,9 @@ const SUBMISSION_COLUMNS: &[Column] = &[
     One("not_run", "not run", |row| Number(row.totals.not_run as f64)),
     One("wall_seconds", "seconds", |row| Seconds(row.grade.wall_seconds)),
     Parts("points_PART", ""),
-    One("reason", "", |row| text(&row.reason)),
-    One("look_at", "", |row| text(row.findings_for_staff())),
-    One("", "state", |row| text(row.state_with_details())),
+    One("reason", "", |row| text_cell(&row.reason)),
+    One("look_at", "", |row| text_cell(row.findings_for_staff())),
+    One("", "state", |row| text_cell(row.state_with_details())),
 ];
 
 /// A function that computes one cell of a student's row.

@@ -46,7 +46,7 @@ mod tests {
     use super::*;
     use crate::result::Grade;
 
-    fn row(name: String, own_lines: impl Iterator<Item = u64>) -> SubmissionRow {
+    fn row_with_line_hashes(name: String, own_lines: impl Iterator<Item = u64>) -> SubmissionRow {
         SubmissionRow::new(name, Some(Grade { own_lines: own_lines.collect(), ..Grade::default() }))
     }
 
@@ -54,7 +54,9 @@ mod tests {
     /// quarter of the copy.
     #[test]
     fn copied_work_is_reported_but_lines_from_the_lecture_are_not() {
-        let row = |n: u64| row(format!("student {n}"), (0..100).chain(n * 1000..n * 1000 + 80));
+        let row = |n: u64| {
+            row_with_line_hashes(format!("student {n}"), (0..100).chain(n * 1000..n * 1000 + 80))
+        };
         let mut rows: Vec<SubmissionRow> = (1..=20).map(row).collect();
         assert!(suspected_copy_notes(&rows).iter().all(Vec::is_empty));
         rows[7].grade.own_lines = (0..100).chain(3000..3060).chain(8000..8020).collect();
@@ -72,7 +74,7 @@ mod tests {
             let row = |number: u64| {
                 let from = if number <= 4 { 0 } else { number * 1000 };
                 let own = (from..from + 90).chain(number * 1000 + 500..number * 1000 + 510);
-                row(number.to_string(), own)
+                row_with_line_hashes(number.to_string(), own)
             };
             let notes = suspected_copy_notes(&(1..=size).map(row).collect::<Vec<SubmissionRow>>());
             let named = |number: u64| {

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use runner::output::note;
+use runner::output::print_note;
 
 use super::{
     child::is_graded,
@@ -26,11 +26,11 @@ pub(super) fn merge(batch: &Batch, others: &[PathBuf]) -> io::Result<()> {
             } else if !is_graded(batch, &there) {
                 let why =
                     "is incomplete, or is for another version of the submission or the policy";
-                note(&format!("{name}: the grade in {folder} {why}, so it is ignored"));
+                print_note(&format!("{name}: the grade in {folder} {why}, so it is ignored"));
             } else if is_graded(batch, submission) {
-                let [one, two] =
-                    [submission, &there].map(|one| one.grade().unwrap_or_default().totals().points);
-                note(&format!(
+                let [one, two] = [submission, &there]
+                    .map(|one| one.read_grade().unwrap_or_default().totals().points);
+                print_note(&format!(
                     "{name}: graded twice, with {one} and {two} points; the second grade, in {}, is ignored",
                     there.out.display()
                 ));

@@ -34,10 +34,10 @@ mod workers;
 use std::{ffi::OsString, io, path::PathBuf};
 
 pub(super) use class::FinalScore;
-pub use class::{ACCEPT_HELP, AcceptOptions, accept};
+pub use class::{ACCEPT_HELP, AcceptOptions, record_manual_points};
 pub use options::{HELP, Options};
 
-use crate::{DEFAULT_BUILD_CACHE, report_usage_error, runtime, sandbox::current_executable};
+use crate::{DEFAULT_BUILD_CACHE, create_runtime, report_usage_error, sandbox::current_executable};
 
 /// Grades every submission that is not graded yet, and returns the exit code.
 ///
@@ -50,7 +50,7 @@ pub fn grade_all(options: &Options) -> io::Result<u8> {
     grade_all_with_command(
         options,
         &command,
-        handout::find().map(|workspace| workspace.join(DEFAULT_BUILD_CACHE)),
+        handout::find_workspace_root().map(|workspace| workspace.join(DEFAULT_BUILD_CACHE)),
     )
 }
 
@@ -63,6 +63,6 @@ fn grade_all_with_command(
 ) -> io::Result<u8> {
     options::Batch::new(options).map_or_else(report_usage_error, |batch| {
         merge::merge(&batch, &options.merge)?;
-        runtime()?.block_on(workers::run(&batch, command, earlier))
+        create_runtime()?.block_on(workers::grade_remaining_submissions(&batch, command, earlier))
     })
 }

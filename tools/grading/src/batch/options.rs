@@ -16,11 +16,11 @@ use toml_edit::{DocumentMut, Item, visit::Visit};
 
 use super::class::Class;
 use crate::{
-    cores, files::read_report, lock::Lock, options::IsolationSetting, policy::HIDDEN_SEEDS_ENV_VAR,
-    report::GRADE_JSON, result::Grade, submission::archive,
+    cpu_core_count, files::read_report, lock::Lock, options::IsolationSetting,
+    policy::HIDDEN_SEEDS_ENV_VAR, report::GRADE_JSON, result::Grade, submission::archive,
 };
 use handout::Lab;
-use runner::output::note;
+use runner::output::print_note;
 
 /// Help text shown below the options.
 pub const HELP: &str = "\
@@ -69,7 +69,7 @@ pub struct Options {
     pub(super) class: Option<PathBuf>,
     /// Grade only every K-th submission, starting with the I-th
     #[arg(long, value_name = "I/K", default_value = "1/1")]
-    pub(super) shard: Shard,
+    pub(super) shard: BatchShare,
     /// Copy the grades from the OUT folder of another machine. May be given more than once
     #[arg(long, value_name = "OUT")]
     pub(super) merge: Vec<PathBuf>,
@@ -84,12 +84,12 @@ pub struct Options {
 /// The share of the submissions that this invocation grades, so that several machines can split the
 /// work. It is share number `index` out of `of`, starting at 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Shard {
+pub(crate) struct BatchShare {
     index: usize,
     of: usize,
 }
 
-impl FromStr for Shard {
+impl FromStr for BatchShare {
     type Err = anyhow::Error;
 
     fn from_str(text: &str) -> Result<Self> {
@@ -117,13 +117,13 @@ pub(super) struct Submission {
 
 impl Submission {
     /// Reads the submission's grade, which may be incomplete.
-    pub(super) fn grade(&self) -> Option<Grade> {
+    pub(super) fn read_grade(&self) -> Option<Grade> {
         read_report(&self.out.join(GRADE_JSON), "").ok()
     }
 
     /// Returns whether the submission's grade is complete.
     pub(super) fn is_finished(&self) -> bool {
-        self.grade().is_some_and(|grade| grade.finished)
+        self.read_grade().is_some_and(|grade| grade.finished)
     }
 }
 
@@ -171,13 +171,13 @@ impl Batch {
             .map(|file| Class::read(file, &names, late_percent))
             .transpose()?;
         let shard = format!("{}-of-{}", options.shard.index, options.shard.of);
-        let lock = lock_shard(&out.join(format!(".lock-{shard}")))?;
-        let jobs = options.jobs.map_or_else(cores, NonZeroUsize::get);
+        let lock = lock_batch_share(&out.join(format!(".lock-{shard}")))?;
+        let jobs = options.jobs.map_or_else(cpu_core_count, NonZeroUsize::get);
         // Each shard gets its own default cache, because other machines may share OUT and not every
         // file system makes locks visible to them.
         let cache = options.cache.clone().unwrap_or_else(|| out.join(".cache").join(shard));
         let cache = std::path::absolute(&cache).map_err(|error| path_error(&cache, &error))?;
-        let arguments = lab_grade_arguments(options, (cores() / jobs).max(1))?;
+        let arguments = lab_grade_arguments(options, (cpu_core_count() / jobs).max(1))?;
         Ok(Self { submissions, out, jobs, arguments, rules, class, cache, _lock: lock })
     }
 }
@@ -254,7 +254,7 @@ fn create_out_folder(submissions: &Path, out: &Path) -> Result<PathBuf> {
 
 /// Returns the submissions (folders and archives) in `folder`, sorted by name. Hidden entries are
 /// skipped silently, and other files are skipped with a note.
-fn find_submissions(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submission>> {
+fn find_submissions(folder: &Path, out: &Path, shard: BatchShare) -> Result<Vec<Submission>> {
     let entries = fs::read_dir(folder).map_err(|error| path_error(folder, &error))?;
     let mut found: BTreeMap<String, PathBuf> = BTreeMap::new();
     for entry in entries {
@@ -266,7 +266,7 @@ fn find_submissions(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submi
             if path.is_dir() { Some(&*file) } else { archive::strip_any_archive_extension(&file) };
         match name {
             _ if file.starts_with('.') => {}
-            None => note(&format!(
+            None => print_note(&format!(
                 "{file}: skipped, because it is neither a folder nor a zip or tar archive"
             )),
             Some(name) => {
@@ -295,8 +295,9 @@ fn find_submissions(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submi
     Ok(found.into_iter().enumerate().map(submission).collect())
 }
 
-/// Locks `file`, and fails if another `lab grade-all` is already grading the same shard.
-fn lock_shard(file: &Path) -> Result<Lock> {
+/// Locks `file`, and fails if another `lab grade-all` is already grading the same share of the
+/// submissions.
+fn lock_batch_share(file: &Path) -> Result<Lock> {
     let (lock, fix) = (
         Lock::try_acquire(file).map_err(|error| path_error(file, &error))?,
         "wait until it has finished, or divide the work with --shard",

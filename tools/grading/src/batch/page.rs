@@ -7,7 +7,7 @@ use super::{
     class::{Class, LISTED_NAMES_MAX},
     columns, outliers,
     row::{GRADED, GRADING_FAILED, NOT_YET_GRADED, SubmissionRow, count_in_state, graded_rows},
-    table::{Cell, Table, text},
+    table::{Cell, Table, text_cell},
 };
 use crate::text::strip_control_characters;
 
@@ -56,7 +56,7 @@ fn render_list(items: &[String]) -> Markup {
 fn render_class_notices(class: &Class, rows: &[SubmissionRow]) -> Markup {
     html! {
         h2 { "Class" }
-        p { (class.size()) " students; their points are in " a href="grades.xlsx" { "grades.xlsx" } }
+        p { (class.student_count()) " students; their points are in " a href="grades.xlsx" { "grades.xlsx" } }
         @for (heading, items) in class.notices(rows) {
             // Collapse a long list, because it would push the rest of the page out of view.
             @if items.len() > LISTED_NAMES_MAX {
@@ -95,8 +95,8 @@ fn render_results_by_test(rows: &[SubmissionRow]) -> Markup {
     let tests = outliers::class_totals_by_test(rows);
     let mut table = Table::new(tests.len());
     let sums = || tests.iter().map(|(_, totals)| totals);
-    table.add_column("test", tests.iter().map(|(test, _)| text(&test.name)));
-    table.add_column("part", tests.iter().map(|(test, _)| text(&test.part)));
+    table.add_column("test", tests.iter().map(|(test, _)| text_cell(&test.name)));
+    table.add_column("part", tests.iter().map(|(test, _)| text_cell(&test.part)));
     table.add_column("passed", sums().map(|all| Cell::Number(all.passed as f64)));
     table.add_column("failed", sums().map(|all| Cell::Number(all.failed as f64)));
     table.add_column("not run", sums().map(|all| Cell::Number(all.not_run as f64)));

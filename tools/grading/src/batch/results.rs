@@ -2,7 +2,7 @@
 
 use std::io;
 
-use runner::output::{line, note};
+use runner::output::{print_line, print_note};
 
 use super::{
     class::RESULT_FILES,
@@ -31,7 +31,7 @@ pub(super) fn write(batch: &Batch, rows: &[SubmissionRow]) -> io::Result<()> {
     if let Some(class) = &batch.class {
         let ([workbook, csv], table) =
             (RESULT_FILES, columns::student_table(&class.student_records(rows)));
-        replace(&batch.out.join(workbook), &table.workbook().map_err(io::Error::other)?)?;
+        replace(&batch.out.join(workbook), &table.to_xlsx().map_err(io::Error::other)?)?;
         replace(&batch.out.join(csv), &table.csv()?)?;
     }
     replace(
@@ -55,16 +55,16 @@ pub(super) fn write_final_summary(
     // grade merged from another machine has no page.
     for (index, submission) in batch.submissions.iter().enumerate() {
         let is_due = batch.class.is_some() || !submission.out.join(STUDENT_PAGE_PATH).exists();
-        if is_due && let Some(grade) = submission.grade() {
+        if is_due && let Some(grade) = submission.read_grade() {
             let standings = batch.class.as_ref().map(|class| class.final_scores(index, rows));
             write_page(&grade, &standings.unwrap_or_default(), &submission.out)?;
         }
     }
     let warnings = batch.class.iter().flat_map(|class| class.warnings(rows));
-    warnings.chain(page::mixed_versions_warning(rows)).for_each(|warning| note(&warning));
+    warnings.chain(page::mixed_versions_warning(rows)).for_each(|warning| print_note(&warning));
     let ours = batch.submissions.iter().filter(|submission| submission.ours).count();
     let (progress, index) = (describe_progress(rows), batch.out.join("index.html"));
-    line(&format!(
+    print_line(&format!(
         "{ours} submissions in this shard, {before} of them graded before; {progress}; summary: {}",
         index.display()
     ))

@@ -6,7 +6,7 @@ use super::options::Submission;
 use crate::{
     build::first_error,
     report::STUDENT_PAGE_PATH,
-    result::{Build, Grade},
+    result::{BuildOutcome, Grade},
     summary::Totals,
 };
 
@@ -36,7 +36,7 @@ pub(super) struct SubmissionRow {
 impl SubmissionRow {
     /// Reads a submission's row from its current report files.
     pub(super) fn read(submission: &Submission) -> Self {
-        Self::new(submission.name.clone(), submission.grade())
+        Self::new(submission.name.clone(), submission.read_grade())
     }
 
     pub(super) fn new(name: String, grade: Option<Grade>) -> Self {
@@ -45,7 +45,7 @@ impl SubmissionRow {
         // Drop the runs, which would take hundreds of megabytes for a whole class.
         grade.tests.iter_mut().for_each(|test| test.runs = Vec::new());
         let reason = match &grade.build {
-            Build::Failed(errors) => first_error(errors),
+            BuildOutcome::Failed(errors) => first_error(errors),
             other => other.error().unwrap_or_default(),
         };
         let state = if grade.finished { GRADED } else { NOT_YET_GRADED };

@@ -36,13 +36,14 @@ impl BuildSlot {
     /// them.
     pub(super) async fn copy_build_from(&self, other: PathBuf) -> io::Result<()> {
         let folder = self.folder.clone();
-        tokio::task::spawn_blocking(move || copy(&other.canonicalize()?, &folder)).await?
+        tokio::task::spawn_blocking(move || copy_build_folder(&other.canonicalize()?, &folder))
+            .await?
     }
 }
 
 /// Replaces the folder `to` with a copy of the build folder `from`, once no build is running in
 /// `from`.
-fn copy(from: &Path, to: &Path) -> io::Result<()> {
+fn copy_build_folder(from: &Path, to: &Path) -> io::Result<()> {
     let _no_build_there = scratch::lock(from)?;
     ignore_not_found(fs::remove_dir_all(to))?;
     let copied = Command::new("cp").arg("-Rp").args([from, to]).stdin(Stdio::null()).output()?;

@@ -22,7 +22,7 @@ pub(super) enum Cell {
 }
 
 /// Creates a cell that contains text.
-pub(super) fn text(text: impl Into<String>) -> Cell {
+pub(super) fn text_cell(text: impl Into<String>) -> Cell {
     Cell::Text(text.into())
 }
 
@@ -65,7 +65,7 @@ impl Table {
 
     /// Renders a workbook. Its cells are typed, so a name may begin with `=` and a student number
     /// keeps its leading zeros.
-    pub(super) fn workbook(&self) -> Result<Vec<u8>, XlsxError> {
+    pub(super) fn to_xlsx(&self) -> Result<Vec<u8>, XlsxError> {
         let mut workbook = Workbook::new();
         let sheet = workbook.add_worksheet().set_name("grades")?.write_row(0, 0, &self.headings)?;
         for (row, cells) in (1..).zip(&self.rows) {

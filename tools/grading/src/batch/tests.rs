@@ -68,11 +68,11 @@ impl Fixture {
                 .expect("written");
         }
         fs::write(stage.path("policy.toml"), "a").expect("written");
-        stage.write_script();
+        stage.write_fake_grader_script();
         stage
     }
 
-    fn write_script(&self) {
+    fn write_fake_grader_script(&self) {
         let here = self.folder.path().display();
         fs::write(self.path("script"), format!("HERE='{here}'\n{FAKE_GRADER_SCRIPT}"))
             .expect("written");
@@ -118,7 +118,7 @@ impl Fixture {
     }
 
     /// Returns the contents of `summary.csv`.
-    fn csv(&self) -> String {
+    fn read_summary_csv(&self) -> String {
         fs::read_to_string(self.path("out/summary.csv")).expect("a summary")
     }
 
@@ -183,7 +183,7 @@ fn an_earlier_build_is_reused() {
 fn a_failed_grading_is_reported_and_the_next_invocation_retries_it() {
     let stage = Fixture::new(&["ada", "half", "killed", "refused", "silent"]);
     assert_eq!((stage.grade("1/1"), stage.take_graded_names().len()), (FAILED, 5));
-    let csv = stage.csv();
+    let csv = stage.read_summary_csv();
     for row in [
         "ada,graded,done,",
         "half,not graded,done,",
@@ -226,7 +226,7 @@ fn results_of_several_machines_are_merged() {
         PASSED
     );
     assert_eq!(stage.take_graded_names(), ["b", "c"]);
-    assert_eq!(stage.csv().matches(",graded,").count(), 4);
+    assert_eq!(stage.read_summary_csv().matches(",graded,").count(), 4);
     let nowhere = Options { merge: vec![stage.path("in")], ..stage.options("1/1") };
     assert!(Fixture::error_for_options(&nowhere).contains("nothing was graded there"));
 }
@@ -242,7 +242,7 @@ fn each_submission_is_graded_by_exactly_one_shard() {
         let here = stage.take_graded_names();
         assert_eq!(here.len(), count, "{shard}: {here:?}");
         called.extend(here);
-        assert_eq!(stage.csv().matches(",graded,").count(), seen);
+        assert_eq!(stage.read_summary_csv().matches(",graded,").count(), seen);
     }
     called.sort();
     assert_eq!(called, names);
@@ -261,7 +261,7 @@ fn special_characters_in_a_submission_name_are_escaped_on_the_page() {
         "{page}"
     );
     assert!(!page.contains("<b>"), "{page}");
-    assert!(stage.csv().starts_with("submission,"), "ASCII needs no byte order mark");
+    assert!(stage.read_summary_csv().starts_with("submission,"), "ASCII needs no byte order mark");
     assert!(!page.contains("http"), "the page must not load anything from the network: {page}");
 }
 
@@ -279,7 +279,7 @@ fn bad_options_are_refused() {
     let results = Options { submissions: stage.path("out/graded"), ..good() };
     assert!(Fixture::error_for_options(&results).contains("not submissions"));
     for shard in ["0/1", "1", "a/b", ""] {
-        assert!(shard.parse::<options::Shard>().is_err(), "{shard}");
+        assert!(shard.parse::<options::BatchShare>().is_err(), "{shard}");
     }
 }
 
@@ -293,7 +293,7 @@ fn archives_are_graded_as_submissions() {
         (stage.grade("1/1"), stage.take_graded_names()),
         (PASSED, vec!["Bob B.zip".into(), "ada".into()])
     );
-    assert!(stage.csv().contains("Bob B,graded,"), "{}", stage.csv());
+    assert!(stage.read_summary_csv().contains("Bob B,graded,"), "{}", stage.read_summary_csv());
     let moved = stage.path("elsewhere.toml");
     fs::copy(stage.path("policy.toml"), &moved).expect("copied");
     let batch = options::Batch::new(&Options { policy: Some(moved), ..stage.options("1/1") })
@@ -342,7 +342,7 @@ fn the_summary_files_agree_with_the_grades() {
     let stage = Fixture::new(&["ada"]);
     assert_eq!(stage.grade("1/1"), PASSED);
     let grade = report::tests::grade_with_mixed_results();
-    let csv = stage.csv();
+    let csv = stage.read_summary_csv();
     let mut rows = csv::Reader::from_reader(csv.as_bytes());
     let heading = rows.headers().expect("a heading").clone();
     let row = rows.records().next().expect("a row").expect("a row");
@@ -376,7 +376,10 @@ fn an_interrupted_submission_stays_ungraded() {
             stop.send_replace(true);
             Pid::from_raw(output.trim().parse().expect("a number"))
         };
-        tokio::join!(child::run(&batch, &batch.submissions[0], &command, &slot, &mut stopped), up)
+        tokio::join!(
+            child::grade_submission(&batch, &batch.submissions[0], &command, &slot, &mut stopped),
+            up
+        )
     });
     assert_eq!(ending, child::Outcome::Interrupted);
     assert_eq!(kill(process, None), Err(Errno::ESRCH), "it is still there");

@@ -14,8 +14,8 @@ use futures::future::try_join_all;
 use runner::{
     bar::Bar,
     exit::{FAILED, PASSED},
-    output::{line, note},
-    signals::Signals,
+    output::{print_line, print_note},
+    signals::TerminationSignals,
 };
 use tokio::{sync::watch::Sender, time::interval};
 
@@ -45,13 +45,13 @@ struct SharedWorkerState<'a> {
 }
 
 /// Grades all submissions that are not graded yet, and returns the exit code.
-pub(super) async fn run(
+pub(super) async fn grade_remaining_submissions(
     batch: &Batch,
     command: &[OsString],
     earlier: Option<PathBuf>,
 ) -> io::Result<u8> {
     // Install the handlers before starting any process, so that a signal stops the children too.
-    let mut signals = Signals::new()?;
+    let mut signals = TerminationSignals::new()?;
     let rows: Vec<SubmissionRow> = batch.submissions.iter().map(SubmissionRow::read).collect();
     results::write(batch, &rows)?;
     let ours = || (0..rows.len()).filter(|&index| batch.submissions[index].ours);
@@ -69,7 +69,9 @@ pub(super) async fn run(
         .chain(earlier)
         .find(|cache| scratch::is_built(cache));
     if built.is_none() && !slots.is_empty() {
-        note("the first submission takes a few minutes longer, because the tests are built for it");
+        print_note(
+            "the first submission takes a few minutes longer, because the tests are built for it",
+        );
     }
     let bar = Bar::with_length(left.len() as u64, "submissions");
     let (built, stop) = (Sender::new(built), Sender::new(false));
@@ -121,7 +123,7 @@ impl SharedWorkerState<'_> {
             if let Some(other) = other
                 && let Err(error) = slot.copy_build_from(other).await
             {
-                note(&format!(
+                print_note(&format!(
                     "{}: cannot copy the earlier build, so the tests are built again: {error}",
                     slot.folder.display()
                 ));
@@ -130,8 +132,14 @@ impl SharedWorkerState<'_> {
         while !*stop.borrow() {
             let Some(index) = self.left.borrow_mut().pop_front() else { break };
             let submission = &self.batch.submissions[index];
-            let ending =
-                child::run(self.batch, submission, self.command, &slot.folder, &mut stop).await;
+            let ending = child::grade_submission(
+                self.batch,
+                submission,
+                self.command,
+                &slot.folder,
+                &mut stop,
+            )
+            .await;
             // If the queue is empty, also wake the workers that wait for a build, so that they can
             // finish.
             if scratch::is_built(&slot.folder) || self.left.borrow().is_empty() {
@@ -154,7 +162,7 @@ impl SharedWorkerState<'_> {
                 format!("not graded: {}", row.reason)
             }
         };
-        self.bar.suspend(|| line(&format!("{}: {result}", row.name)))?;
+        self.bar.suspend(|| print_line(&format!("{}: {result}", row.name)))?;
         self.rows.borrow_mut()[index] = row;
         self.done.set(self.done.get() + 1);
         self.update_progress_bar();
@@ -163,6 +171,6 @@ impl SharedWorkerState<'_> {
 
     /// Updates the progress bar.
     fn update_progress_bar(&self) {
-        self.bar.show(self.done.get(), results::describe_progress(&self.rows.borrow()));
+        self.bar.set_progress(self.done.get(), results::describe_progress(&self.rows.borrow()));
     }
 }

@@ -19,7 +19,7 @@ use clap::Args;
 use handout::Lab;
 use runner::{
     exit::{FAILED, PASSED},
-    output::{line, note},
+    output::{print_line, print_note},
     suites,
 };
 use zip::{ZipWriter, write::SimpleFileOptions};
@@ -78,7 +78,8 @@ pub struct Options {
 /// # Errors
 /// If a file cannot be written, or a system operation fails.
 pub fn hand_in(options: &Options) -> io::Result<u8> {
-    let Some(workspace) = handout::enclosing_workspace().or_else(handout::find) else {
+    let Some(workspace) = handout::enclosing_workspace().or_else(handout::find_workspace_root)
+    else {
         return report_usage_error(anyhow!(
             "no workspace was found; run this command inside the workspace"
         ));
@@ -101,15 +102,15 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         .first()
         .map(|file| format!("{}: there is no permission to read it", file.display()));
     if let Some(why) = unreadable.or(taken.err().map(|error| format!("{error:#}"))) {
-        note(&format!("the course would refuse this submission: {why}"));
+        print_note(&format!("the course would refuse this submission: {why}"));
         return Ok(FAILED);
     }
     let archive = options.out.join(format!("{}.zip", archive_name(&labs)));
     fs::create_dir_all(&options.out)?;
     replace(&archive, &zip_files(&submission.files)?)?;
-    line(&output::describe_archive(&archive, &submission, &labs))?;
+    print_line(&output::describe_archive(&archive, &submission, &labs))?;
     if !handout::is_handout(&workspace) {
-        note(
+        print_note(
             "note: this folder came with our solutions, and courses do not accept them as your work. To write a lab yourself, run `make handout`",
         );
     }
@@ -132,10 +133,13 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     };
     let code = Invocation::new(&call).map_or_else(report_usage_error, |order| order.run())?;
     if [PASSED, FAILED].contains(&code) {
-        line(&output::describe_points(
+        print_line(&output::describe_points(
             &read_report(&out.join(GRADE_JSON), "").map_err(io::Error::other)?,
         ))?;
-        line(&format!("a preview of your report: {}", out.join(STUDENT_PAGE_PATH).display()))?;
+        print_line(&format!(
+            "a preview of your report: {}",
+            out.join(STUDENT_PAGE_PATH).display()
+        ))?;
     }
     Ok(code)
 }

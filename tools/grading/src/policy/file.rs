@@ -17,9 +17,9 @@ pub(super) struct PolicyFile {
     pub(super) visibility: Option<Visibility>,
     pub(super) leaderboard: Option<bool>,
     #[serde(default)]
-    pub(super) seeds: Seeds,
+    pub(super) seeds: SeedsSection,
     #[serde(default)]
-    pub(super) limits: Limits,
+    pub(super) limits: LimitsSection,
     #[serde(default)]
     pub(super) late: LatePenalty,
     #[serde(default)]
@@ -37,7 +37,7 @@ pub(super) struct PolicyFile {
 /// The `[seeds]` section of a policy file.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Seeds {
+pub(super) struct SeedsSection {
     pub(super) first: Option<u64>,
     pub(super) public: Option<Spanned<Vec<u64>>>,
     pub(super) hidden_file: Option<Spanned<String>>,
@@ -47,7 +47,7 @@ pub(super) struct Seeds {
 /// The `[limits]` section of a policy file.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Limits {
+pub(super) struct LimitsSection {
     pub(super) total_seconds: Option<Spanned<f64>>,
     pub(super) build_seconds: Option<Spanned<f64>>,
     pub(super) file_mb: Option<Spanned<u64>>,

@@ -19,7 +19,7 @@ pub(super) use rule::ScoringRule;
 use super::result::Visibility;
 use handout::Lab;
 use protocol::TestCase;
-use runner::output::note;
+use runner::output::print_note;
 
 /// The text of the default policy, with its comments.
 pub(super) const DEFAULT_POLICY_TOML: &str = include_str!("../../policy/default.toml");
@@ -92,9 +92,12 @@ impl Policy {
             .lines()
             .all(|line| line.trim().is_empty() || line.trim_start().starts_with('#'))
         {
-            note(&format!("note: {} has no settings, so the default policy applies", source.name));
+            print_note(&format!(
+                "note: {} has no settings, so the default policy applies",
+                source.name
+            ));
         }
-        plan::plan(&source, all, labs)
+        plan::parse_and_plan_policy(&source, all, labs)
     }
 }
 

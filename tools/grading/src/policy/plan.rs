@@ -26,7 +26,8 @@ use handout::Lab;
 /// The largest time that a policy may set. It is about eleven days, which is small enough that no
 /// sum of times overflows.
 const SECONDS_MAX: f64 = 1e6;
-const RUNS_MAX: u64 = 100_000;
+/// The largest number of runs or faults that a policy may set.
+const RUN_OR_FAULT_COUNT_MAX: u64 = 100_000;
 /// The largest value that a policy may set for `memory_mb`, `file_mb` and `processes`.
 const RESOURCE_LIMIT_MAX: u64 = 1 << 24;
 /// Extra CPU time for a run that has exceeded its wall time limit. Such a run still has to find out
@@ -79,7 +80,11 @@ impl ScoredTest for PlannedTest {
 /// Parses a policy, and decides the seeds, limits and points of each test. The tests of a later
 /// edition of the course are included only if the policy's labs or `also` contain a lab of that
 /// edition, so that they cannot make an existing policy invalid.
-pub(super) fn plan(source: &PolicySource<'_>, all: &[TestCase], also: &[Lab]) -> Result<Policy> {
+pub(super) fn parse_and_plan_policy(
+    source: &PolicySource<'_>,
+    all: &[TestCase],
+    also: &[Lab],
+) -> Result<Policy> {
     let file: PolicyFile = toml::from_str(&source.text).map_err(|error| {
         anyhow!("{}: {}", source.name, without_type_names(error.to_string().trim_end()))
     })?;
@@ -112,7 +117,7 @@ pub(super) fn plan(source: &PolicySource<'_>, all: &[TestCase], also: &[Lab]) ->
             setting_or_default(&limits.build_seconds, &default.build_seconds),
         )?,
         visibility: file.visibility.unwrap_or_default(),
-        late_percent: planner.late_percent()?,
+        late_percent: planner.late_penalty_percent()?,
         leaderboard: file.leaderboard.unwrap_or(false),
     })
 }
@@ -158,8 +163,10 @@ impl Planner<'_> {
         for name in self.file.part.keys() {
             if Lab::of_part(name.get_ref()).is_none() {
                 let known = Lab::ALL.iter().flat_map(|lab| lab.parts()).join(", ");
-                return Err(self
-                    .error_for(name, &format!("there is no part {name}; the parts are {known}")));
+                return Err(self.error_at_value(
+                    name,
+                    &format!("there is no part {name}; the parts are {known}"),
+                ));
             }
         }
         for name in self.file.test.keys() {
@@ -176,12 +183,13 @@ impl Planner<'_> {
                     several.iter().copied().map(full_name).join(" or ")
                 ),
             };
-            return Err(self.error_for(name, &message));
+            return Err(self.error_at_value(name, &message));
         }
         Ok(())
     }
 
-    fn late_percent(&self) -> Result<f64> {
+    /// Returns the validated late penalty in percent, or 0 if the policy sets none.
+    fn late_penalty_percent(&self) -> Result<f64> {
         let Some(percent) = &self.file.late.percent else { return Ok(0.0) };
         self.validate_setting(
             percent,
@@ -194,7 +202,7 @@ impl Planner<'_> {
         let one = |name: &Spanned<String>| {
             Lab::named(name.get_ref()).ok_or_else(|| {
                 let known = Lab::ALL.map(Lab::name).join(", ");
-                self.error_for(name, &format!("there is no lab {name}; the labs are {known}"))
+                self.error_at_value(name, &format!("there is no lab {name}; the labs are {known}"))
             })
         };
         names.iter().map(one).collect()
@@ -302,7 +310,9 @@ impl Planner<'_> {
         }
         let rule = entry.rule.as_ref().map_or(Ok(ScoringRule::All), |rule| {
             let read = ScoringRule::parse(rule.get_ref(), seeds.len() as u64);
-            read.map_err(|message| self.error_for(rule, &format!("{}: {message}", full_name(case))))
+            read.map_err(|message| {
+                self.error_at_value(rule, &format!("{}: {message}", full_name(case)))
+            })
         })?;
         let wall =
             self.validate_seconds("wall_seconds", setting_or_default(&entry.wall_seconds, &None))?;
@@ -317,7 +327,7 @@ impl Planner<'_> {
             points: self.points_for_test(case, test_count)?,
             rule,
             seeds,
-            clock: case.clock(entry.clock.unwrap_or(Clock::Virtual)),
+            clock: case.effective_clock(entry.clock.unwrap_or(Clock::Virtual)),
             wall,
             limits: Limits {
                 cpu_seconds: cpu.unwrap_or(wall * 4 + CPU_TIME_FOR_HANG_REPORT).as_secs_f64().ceil()
@@ -354,7 +364,7 @@ impl Planner<'_> {
                     "{} is not a bounded scenario (a test that `lab explore` runs), so it cannot have `faults`",
                     full_name(case)
                 );
-                Err(self.error_for(faults, &message))
+                Err(self.error_at_value(faults, &message))
             }
         }
     }
@@ -369,7 +379,7 @@ impl Planner<'_> {
                 "{count} hidden runs are requested, but there are only {} hidden seeds",
                 there.len()
             );
-            self.error_for(wanted, &message)
+            self.error_at_value(wanted, &message)
         })
     }
 
@@ -395,7 +405,8 @@ impl Planner<'_> {
         }
     }
 
-    fn error_for<T>(&self, value: &Spanned<T>, message: &str) -> anyhow::Error {
+    /// Returns an error with the line number of `value` in the policy file.
+    fn error_at_value<T>(&self, value: &Spanned<T>, message: &str) -> anyhow::Error {
         // The default policy is always valid, so a bad value must come from the user's file.
         self.source.error_at(value.span().start, message)
     }
@@ -410,7 +421,7 @@ impl Planner<'_> {
         if is_good(*value.get_ref()) {
             Ok(*value.get_ref())
         } else {
-            Err(self.error_for(value, rule))
+            Err(self.error_at_value(value, rule))
         }
     }
 
@@ -418,8 +429,8 @@ impl Planner<'_> {
     fn validate_count(&self, key: &str, value: &Spanned<u64>) -> Result<u64> {
         self.validate_setting(
             value,
-            |count| count <= RUNS_MAX,
-            &format!("{key} must be at most {RUNS_MAX}"),
+            |count| count <= RUN_OR_FAULT_COUNT_MAX,
+            &format!("{key} must be at most {RUN_OR_FAULT_COUNT_MAX}"),
         )
     }
 

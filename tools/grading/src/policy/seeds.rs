@@ -20,7 +20,7 @@ pub(super) struct Seeds {
 
 impl Seeds {
     /// Reads hidden seeds from the environment, or else from their file.
-    pub(super) fn read(source: &PolicySource<'_>, seeds: &file::Seeds) -> Result<Self> {
+    pub(super) fn read(source: &PolicySource<'_>, seeds: &file::SeedsSection) -> Result<Self> {
         let hidden = match (
             source.hidden.as_deref().filter(|text| !text.trim().is_empty()),
             &seeds.hidden_file,

@@ -8,19 +8,19 @@ use protocol::{
 use super::*;
 
 /// Parses a policy. `hidden` is the text of the hidden seeds.
-fn policy(text: &str, hidden: Option<&str>) -> Result<Policy> {
+fn parse_policy(text: &str, hidden: Option<&str>) -> Result<Policy> {
     let source = PolicySource {
         name: "p.toml".into(),
         text: text.into(),
         folder: Path::new("/nowhere"),
         hidden: hidden.map(str::to_owned),
     };
-    plan::plan(&source, &test_support::all_test_cases(), &[])
+    plan::parse_and_plan_policy(&source, &test_support::all_test_cases(), &[])
 }
 
 /// Returns the tests that a valid policy grades.
 fn planned_tests(text: &str, hidden: Option<&str>) -> Vec<PlannedTest> {
-    policy(text, hidden).expect("it is good").tests
+    parse_policy(text, hidden).expect("it is good").tests
 }
 
 fn points_of_tests_in_part(tests: &[PlannedTest], part: &str) -> Vec<f64> {
@@ -139,7 +139,7 @@ fn schedule_searches_are_graded_only_if_the_policy_lists_them() {
     assert_eq!((scenario.faults, scenario.seeds.len(), scenario.points), (1, 1, 5.0));
     let usual = planned_tests("[test.TestWorldVotes2C]\n", None);
     assert!(usual.iter().any(|test| test.faults == 2), "the default number of faults must be 2");
-    let error = policy("[test.TestReElection2A]\nfaults = 1\n", None)
+    let error = parse_policy("[test.TestReElection2A]\nfaults = 1\n", None)
         .expect_err("`faults` must be rejected for an ordinary test")
         .to_string();
     assert!(error.contains("p.toml:2: ") && error.contains("not a bounded scenario"), "{error}");
@@ -147,7 +147,8 @@ fn schedule_searches_are_graded_only_if_the_policy_lists_them() {
 
 #[test]
 fn errors_do_not_quote_hidden_seeds() {
-    let error = policy("", Some("4711 secret")).expect_err("a word is not a seed").to_string();
+    let error =
+        parse_policy("", Some("4711 secret")).expect_err("a word is not a seed").to_string();
     assert!(!error.contains("4711"), "{error}");
 }
 
@@ -185,7 +186,7 @@ fn custom_tests_are_graded_only_if_the_policy_names_them() {
 
 #[test]
 fn the_overview_has_points_and_runs_by_part() {
-    let text = policy("labs = [\"2\"]\n[part.2A]\npoints = 20\nruns = 2\n", Some("7 8 9"))
+    let text = parse_policy("labs = [\"2\"]\n[part.2A]\npoints = 20\nruns = 2\n", Some("7 8 9"))
         .expect("it is good")
         .overview();
     assert!(

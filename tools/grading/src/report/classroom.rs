@@ -4,9 +4,9 @@
 use base64::{Engine, engine::general_purpose::STANDARD};
 use serde::{Deserialize, Serialize};
 
-use super::{describe, json};
+use super::{describe, to_indented_json};
 use crate::{
-    result::{Build, Grade, Status, TestGrade},
+    result::{BuildOutcome, Grade, Status, TestGrade},
     summary::{self, Totals},
     text::{PartToKeep, shorten},
 };
@@ -19,7 +19,7 @@ const BYTES_MAX: usize = 2000;
 
 /// The contents of `classroom.json`: one result per part, in the course's order.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Classroom {
+pub(crate) struct ClassroomReport {
     pub(crate) parts: Vec<Part>,
 }
 
@@ -47,12 +47,12 @@ pub(crate) struct StepResult {
     /// The combined status of all tests.
     status: Outcome,
     max_score: f64,
-    pub(crate) tests: Vec<StepTest>,
+    pub(crate) tests: Vec<StepTestResult>,
 }
 
 /// The result of one test within a [`StepResult`].
 #[derive(Serialize, Deserialize)]
-pub(crate) struct StepTest {
+pub(crate) struct StepTestResult {
     pub(crate) name: String,
     pub(crate) status: Outcome,
     pub(crate) score: f64,
@@ -74,38 +74,43 @@ pub(crate) enum Outcome {
 }
 
 /// Renders the file. `grade` must already be redacted for students.
-pub(super) fn write(grade: &Grade) -> Vec<u8> {
-    json(&Classroom { parts: grade.parts().map(|one| to_classroom_part(grade, &one)).collect() })
+pub(super) fn render(grade: &Grade) -> Vec<u8> {
+    to_indented_json(&ClassroomReport {
+        parts: grade.parts().map(|one| to_classroom_part(grade, &one)).collect(),
+    })
 }
 
 fn to_classroom_part(grade: &Grade, part: &summary::Part<'_, TestGrade>) -> Part {
     let Totals { points: score, points_max: max_score, .. } = part.totals;
-    let tests: Vec<StepTest> = part.tests.iter().map(|test| to_step_test(grade, test)).collect();
+    let tests: Vec<StepTestResult> =
+        part.tests.iter().map(|test| to_step_test(grade, test)).collect();
     let status = tests.iter().map(|test| test.status).max().unwrap_or(Outcome::Error);
     let result = StepResult { version: 1, status, max_score, tests };
     let result = serde_json::to_vec(&result).expect("all JSON keys are strings");
     Part { part: part.name.to_owned(), status, score, max_score, result: STANDARD.encode(result) }
 }
 
-fn to_step_test(grade: &Grade, test: &TestGrade) -> StepTest {
+fn to_step_test(grade: &Grade, test: &TestGrade) -> StepTestResult {
     let (status, message) = match (test.status, &grade.build) {
         (Status::Passed, _) => (Outcome::Pass, String::new()),
         (Status::Failed, _) => (Outcome::Fail, describe::test_report(test)),
         (Status::Ungraded, _) => (Outcome::Error, describe::test_report(test)),
-        (Status::NotRun, Build::Refused(reason)) => (Outcome::Error, format!("not run: {reason}")),
-        (Status::NotRun, Build::Failed(errors)) => {
+        (Status::NotRun, BuildOutcome::Refused(reason)) => {
+            (Outcome::Error, format!("not run: {reason}"))
+        }
+        (Status::NotRun, BuildOutcome::Failed(errors)) => {
             (Outcome::Error, format!("not run: the submission does not compile\n{errors}"))
         }
         (Status::NotRun, _) => (Outcome::Error, "not run".to_owned()),
     };
     let message =
         shorten(&shorten(&message, PartToKeep::Lines(LINES_MAX)), PartToKeep::Page(BYTES_MAX));
-    StepTest { name: test.name.clone(), status, score: test.points, message }
+    StepTestResult { name: test.name.clone(), status, score: test.points, message }
 }
 
 impl Part {
     /// Decodes the tests of the part, or returns `None` if the result is malformed.
-    pub(crate) fn tests(&self) -> Option<Vec<StepTest>> {
+    pub(crate) fn decode_tests(&self) -> Option<Vec<StepTestResult>> {
         let json = STANDARD.decode(&self.result).ok()?;
         Some(serde_json::from_slice::<StepResult>(&json).ok()?.tests)
     }

@@ -5,8 +5,8 @@
 
 use serde::Serialize;
 
-use super::{describe, json};
-use crate::result::{Build, Grade, LeaderboardEntry, Status, TestGrade, Visibility};
+use super::{describe, to_indented_json};
+use crate::result::{BuildOutcome, Grade, LeaderboardEntry, Status, TestGrade, Visibility};
 
 /// The top-level object of Gradescope's `results.json`.
 #[derive(Serialize)]
@@ -19,14 +19,14 @@ struct Results {
     output_format: &'static str,
     test_output_format: &'static str,
     test_name_format: &'static str,
-    tests: Vec<Test>,
+    tests: Vec<TestResult>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    leaderboard: Vec<Entry>,
+    leaderboard: Vec<GradescopeLeaderboardEntry>,
 }
 
 /// The result of one test in Gradescope's `results.json`.
 #[derive(Serialize)]
-struct Test {
+struct TestResult {
     /// The points earned. `None` for an ungraded test, which is different from zero points.
     #[serde(skip_serializing_if = "Option::is_none")]
     score: Option<f64>,
@@ -42,22 +42,22 @@ struct Test {
 
 /// An entry of Gradescope's leaderboard.
 #[derive(Serialize)]
-struct Entry {
+struct GradescopeLeaderboardEntry {
     name: String,
     value: f64,
     order: &'static str,
 }
 
 /// Renders the file. `grade` must already be redacted for students.
-pub(super) fn write(grade: &Grade) -> Vec<u8> {
+pub(super) fn render(grade: &Grade) -> Vec<u8> {
     let open = grade.visibility == Visibility::Visible;
     // Gradescope can hide only the output of tests. If the policy hides the build's output, it is
     // therefore reported as a test without points.
     let closed = (!open).then(|| build_output_as_test(grade));
     let numbered = grade.parts().flat_map(|part| (1..).zip(part.tests).map(to_numbered_test));
-    let tests: Vec<Test> = closed.into_iter().chain(numbered).collect();
+    let tests: Vec<TestResult> = closed.into_iter().chain(numbered).collect();
     let is_incomplete = tests.is_empty() || tests.iter().any(|test| test.score.is_none());
-    json(&Results {
+    to_indented_json(&Results {
         score: is_incomplete.then(|| grade.totals().points),
         execution_time: grade.wall_seconds.ceil() as u64,
         output: if open { overview(grade) } else { describe_progress(grade) },
@@ -71,9 +71,9 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
 
 /// Converts a test to Gradescope's format. `number` is its position within its part, which gives
 /// numbers such as `2A.1`, `2A.2` and `2B.1`.
-fn to_numbered_test((number, test): (usize, &TestGrade)) -> Test {
+fn to_numbered_test((number, test): (usize, &TestGrade)) -> TestResult {
     let kind = if test.official { "official" } else { "extra" };
-    Test {
+    TestResult {
         score: (test.status != Status::Ungraded).then_some(test.points),
         max_score: test.points_max,
         // Gradescope supports only `passed` and `failed`. A test that was not run is therefore
@@ -96,11 +96,11 @@ fn to_numbered_test((number, test): (usize, &TestGrade)) -> Test {
 }
 
 /// Returns an entry without points that reports the build's output as if it were a test.
-fn build_output_as_test(grade: &Grade) -> Test {
-    Test {
+fn build_output_as_test(grade: &Grade) -> TestResult {
+    TestResult {
         score: Some(0.0),
         max_score: 0.0,
-        status: Some(if grade.build == Build::Done { "passed" } else { "failed" }),
+        status: Some(if grade.build == BuildOutcome::Done { "passed" } else { "failed" }),
         name: "build".to_owned(),
         number: "0".to_owned(),
         output: overview(grade),
@@ -121,26 +121,26 @@ fn overview(grade: &Grade) -> String {
 /// Returns a sentence that says how far the build and the tests have got.
 fn describe_progress(grade: &Grade) -> String {
     let text = match &grade.build {
-        Build::Unfinished if grade.ungraded_points_and_reason().is_some() => {
+        BuildOutcome::Unfinished if grade.ungraded_points_and_reason().is_some() => {
             "The submission could not be built because of a problem with the grader. It must be graded again."
         }
-        Build::Unfinished => {
+        BuildOutcome::Unfinished => {
             "The submission is still being built. If this message remains, grading ran out of time."
         }
-        Build::Refused(_) => "The submission was refused.",
-        Build::Failed(_) => "The submission does not compile.",
-        Build::Done if grade.ungraded_points_and_reason().is_some() => {
+        BuildOutcome::Refused(_) => "The submission was refused.",
+        BuildOutcome::Failed(_) => "The submission does not compile.",
+        BuildOutcome::Done if grade.ungraded_points_and_reason().is_some() => {
             "The submission was built, but some tests could not be graded. They have to be run again."
         }
-        Build::Done if grade.finished => "The submission was built, and all tests were run.",
-        Build::Done => {
+        BuildOutcome::Done if grade.finished => "The submission was built, and all tests were run.",
+        BuildOutcome::Done => {
             "The submission was built, but some tests have not run yet. If this message remains, grading ran out of time."
         }
     };
     format!("{text}\n")
 }
 
-fn to_leaderboard_entry(leader: &LeaderboardEntry) -> Entry {
+fn to_leaderboard_entry(leader: &LeaderboardEntry) -> GradescopeLeaderboardEntry {
     let order = if leader.ascending { "asc" } else { "desc" };
-    Entry { name: leader.name.clone(), value: leader.value, order }
+    GradescopeLeaderboardEntry { name: leader.name.clone(), value: leader.value, order }
 }

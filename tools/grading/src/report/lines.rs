@@ -26,7 +26,7 @@ struct Header<'a> {
 
 /// The line of `results.jsonl` that has the result of one test.
 #[derive(Serialize)]
-struct Test<'a> {
+struct TestLine<'a> {
     part: &'a str,
     test: &'a str,
     title: &'a str,
@@ -64,7 +64,7 @@ struct Summary {
 }
 
 /// Renders the file. `grade` must already be redacted for students.
-pub(super) fn write(grade: &Grade) -> Vec<u8> {
+pub(super) fn render(grade: &Grade) -> Vec<u8> {
     let header = Header {
         grade: 1,
         submission: &grade.submission,
@@ -85,8 +85,8 @@ fn to_json_line(value: &impl Serialize) -> String {
 }
 
 /// Converts a test's grade to its line in `results.jsonl`.
-fn to_test_record(test: &TestGrade) -> Test<'_> {
-    Test {
+fn to_test_record(test: &TestGrade) -> TestLine<'_> {
+    TestLine {
         part: &test.part,
         test: &test.name,
         title: &test.title,

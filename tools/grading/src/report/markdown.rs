@@ -2,7 +2,7 @@
 
 use super::describe;
 use crate::{
-    result::{Build, Grade, Status, TestGrade, Version},
+    result::{BuildOutcome, Grade, GradingVersion, Status, TestGrade},
     summary::Totals,
     text::{PartToKeep, format_points, shorten},
 };
@@ -14,7 +14,7 @@ const CHARACTERS_TO_ESCAPE: [char; 14] =
     ['\\', '`', '*', '_', '[', ']', '<', '>', '#', '|', '~', '!', '&', '$'];
 
 /// Renders the file. `grade` must already be redacted for students.
-pub(super) fn write(grade: &Grade) -> Vec<u8> {
+pub(super) fn render(grade: &Grade) -> Vec<u8> {
     let totals = grade.totals();
     let (got, of) = (format_points(totals.points), format_points(totals.points_max));
     let mut text = format!("# {}: {got} of {of} points\n\n", escape_markdown(&grade.submission));
@@ -22,12 +22,12 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
         text += "Not finished: the tests without a result have not been run yet, or must be run again.\n\n";
     }
     match &grade.build {
-        Build::Done => {}
-        Build::Unfinished => text += "The submission has not been built yet.\n\n",
-        Build::Refused(reason) => {
+        BuildOutcome::Done => {}
+        BuildOutcome::Unfinished => text += "The submission has not been built yet.\n\n",
+        BuildOutcome::Refused(reason) => {
             text += &format!("The submission was refused:\n\n{}\n", fenced_code_block(reason));
         }
-        Build::Failed(errors) => {
+        BuildOutcome::Failed(errors) => {
             text += &format!("The submission does not compile:\n\n{}\n", fenced_code_block(errors));
         }
     }
@@ -43,7 +43,7 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let lost =
         grade.tests.iter().filter(|test| !test.runs.is_empty() && test.status != Status::Passed);
     text.extend(lost.map(format_failed_test));
-    let Version { tests, policy } = &grade.version;
+    let GradingVersion { tests, policy } = &grade.version;
     text += &format!(
         "\nGraded with version {tests} of the tests and version {policy} of the policy.\n"
     );

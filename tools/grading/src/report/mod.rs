@@ -51,13 +51,13 @@ pub(super) const STUDENT_PAGE_PATH: &str = "for-students/grade.html";
 /// The reports that are made from the grade without its hidden seeds, in the order of writing.
 /// Gradescope's comes first, because it must exist even if a timeout kills the grader.
 const STUDENT_REPORT_FORMATS: [ReportFormat; 7] = [
-    ("results.json", true, gradescope::write),
-    (CLASSROOM_JSON, false, classroom::write),
-    ("junit.xml", false, junit::write),
-    ("results.csv", false, table::write),
-    ("results.jsonl", false, lines::write),
-    ("summary.md", false, markdown::write),
-    ("official.txt", false, official::write),
+    ("results.json", true, gradescope::render),
+    (CLASSROOM_JSON, false, classroom::render),
+    ("junit.xml", false, junit::render),
+    ("results.csv", false, table::render),
+    ("results.jsonl", false, lines::render),
+    ("summary.md", false, markdown::render),
+    ("official.txt", false, official::render),
 ];
 
 /// Writes all reports of `grade` into the folder `out`, creating it if necessary. Each file is
@@ -70,7 +70,7 @@ pub(super) fn write_all(grade: &Grade, out: &Path) -> io::Result<()> {
     write_page(grade, &[], out)?;
     // Write this file last, so that the other reports are complete if it says that grading
     // finished.
-    replace(&out.join(GRADE_JSON), &json(grade))
+    replace(&out.join(GRADE_JSON), &to_indented_json(grade))
 }
 
 /// Writes the student's page, with the late days and corrections of the students who handed in this
@@ -78,7 +78,7 @@ pub(super) fn write_all(grade: &Grade, out: &Path) -> io::Result<()> {
 pub(super) fn write_page(grade: &Grade, standings: &[FinalScore], out: &Path) -> io::Result<()> {
     let page = out.join(STUDENT_PAGE_PATH);
     page.parent().map_or(Ok(()), fs::create_dir_all)?;
-    replace(&page, &page::write(grade, standings, out))
+    replace(&page, &page::render(grade, standings, out))
 }
 
 /// Returns a file in `out` that would be overwritten although it is not an earlier report.
@@ -103,7 +103,7 @@ fn render_student_reports(grade: &Grade) -> Vec<(&'static str, Vec<u8>)> {
 }
 
 /// Serializes a value as indented JSON with a final line break.
-fn json(value: &impl serde::Serialize) -> Vec<u8> {
+fn to_indented_json(value: &impl serde::Serialize) -> Vec<u8> {
     let mut bytes = serde_json::to_vec_pretty(value).expect("all JSON keys are strings");
     bytes.push(b'\n');
     bytes

@@ -8,7 +8,7 @@ use super::describe;
 use crate::result::{Grade, RunGrade, Status, TestGrade};
 
 /// Renders the file. `grade` must already be redacted for students.
-pub(super) fn write(grade: &Grade) -> Vec<u8> {
+pub(super) fn render(grade: &Grade) -> Vec<u8> {
     let packages = grade.tests.chunk_by(|one, next| {
         protocol::go_package_of_part(&one.part) == protocol::go_package_of_part(&next.part)
     });

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use protocol::Failure;
 
 use crate::{
-    result::{Build, Grade, RunGrade, TestGrade, Visibility},
+    result::{BuildOutcome, Grade, RunGrade, TestGrade, Visibility},
     sandbox::ISOLATION_NOTE_PREFIX,
     text::{self, PartToKeep, shorten},
 };
@@ -37,9 +37,9 @@ pub(super) fn without_hidden_seeds(grade: &Grade) -> Grade {
         .map(|note| clean(note))
         .collect();
     shown.build = match &grade.build {
-        Build::Refused(reason) => Build::Refused(clean(reason)),
-        Build::Failed(errors) => {
-            Build::Failed(shorten(&clean(errors), PartToKeep::Lines(COMPILER_LINES_MAX)))
+        BuildOutcome::Refused(reason) => BuildOutcome::Refused(clean(reason)),
+        BuildOutcome::Failed(errors) => {
+            BuildOutcome::Failed(shorten(&clean(errors), PartToKeep::Lines(COMPILER_LINES_MAX)))
         }
         other => other.clone(),
     };
@@ -101,7 +101,7 @@ pub(super) fn without_restricted_output(shown: &Grade) -> Grade {
     let mut public = shown.clone();
     if public.visibility != Visibility::Visible {
         public.notes.clear();
-        if let Build::Refused(text) | Build::Failed(text) = &mut public.build {
+        if let BuildOutcome::Refused(text) | BuildOutcome::Failed(text) = &mut public.build {
             *text = "not shown\n".to_owned();
         }
     }

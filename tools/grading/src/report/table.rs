@@ -34,7 +34,7 @@ struct Row<'a> {
 }
 
 /// Renders the file. `grade` must already be redacted for students.
-pub(super) fn write(grade: &Grade) -> Vec<u8> {
+pub(super) fn render(grade: &Grade) -> Vec<u8> {
     let mut writer = csv::Writer::from_writer(Vec::new());
     for test in &grade.tests {
         writer

@@ -6,7 +6,8 @@ use serde_json::Value;
 
 use super::{
     super::result::{
-        Build, Grade, LeaderboardEntry, RunGrade, Status, TestGrade, Version, Visibility,
+        BuildOutcome, Grade, GradingVersion, LeaderboardEntry, RunGrade, Status, TestGrade,
+        Visibility,
     },
     *,
 };
@@ -98,8 +99,11 @@ fn example_test_grade(
 fn example_grade(tests: Vec<TestGrade>) -> Grade {
     Grade {
         submission: "ada & bob <2>".to_owned(),
-        version: Version { tests: "0123456789ab".to_owned(), policy: "a0b1c2d3e4f5".to_owned() },
-        build: Build::Done,
+        version: GradingVersion {
+            tests: "0123456789ab".to_owned(),
+            policy: "a0b1c2d3e4f5".to_owned(),
+        },
+        build: BuildOutcome::Done,
         notes: vec![
             "tests/framework/simulator/src/lib.rs was edited; the original was used".to_owned(),
         ],
@@ -163,7 +167,7 @@ pub(crate) fn grade_with_mixed_results() -> Grade {
 /// Returns a grade from before any test has run.
 fn grade_before_any_run() -> Grade {
     let mut grade = grade_with_mixed_results();
-    grade.build = Build::Unfinished;
+    grade.build = BuildOutcome::Unfinished;
     grade.finished = false;
     for test in &mut grade.tests {
         (test.status, test.points) = (Status::NotRun, 0.0);
@@ -189,14 +193,16 @@ fn grade_with_machine_failure() -> Grade {
 fn grade_with_compile_errors() -> Grade {
     let output: String =
         (1..=300).map(|number| format!("\u{1b}[1merror {number}\u{1b}[0m\n")).collect();
-    Grade { build: Build::Failed(output), finished: true, ..grade_before_any_run() }
+    Grade { build: BuildOutcome::Failed(output), finished: true, ..grade_before_any_run() }
 }
 
 /// Returns all the example grades.
 fn example_grades() -> Vec<Grade> {
     let empty = Grade { tests: Vec::new(), leaderboard: Vec::new(), ..grade_with_mixed_results() };
-    let refused =
-        Grade { build: Build::Refused("no such folder".to_owned()), ..grade_before_any_run() };
+    let refused = Grade {
+        build: BuildOutcome::Refused("no such folder".to_owned()),
+        ..grade_before_any_run()
+    };
     let staff = Grade { visibility: Visibility::Hidden, ..grade_with_compile_errors() };
     vec![
         grade_with_mixed_results(),
@@ -210,7 +216,7 @@ fn example_grades() -> Vec<Grade> {
 }
 
 /// Renders the report with the file name `name`, and returns it as text.
-fn report(grade: &Grade, name: &str) -> String {
+fn render_report(grade: &Grade, name: &str) -> String {
     let found = render_student_reports(grade).into_iter().find(|(file, _)| *file == name);
     String::from_utf8(found.expect("a report").1).expect("reports are text")
 }

@@ -18,7 +18,9 @@ const UNSUPPORTED_EXTENSIONS: [&str; 12] = [
     ".rar", ".7z", ".tar.xz", ".txz", ".xz", ".tar.bz2", ".tbz2", ".bz2", ".tar.zst", ".zst",
     ".gz", ".z",
 ];
+/// The maximum number of files in an archive.
 const FILES_MAX: usize = 20_000;
+/// The limit on the total size of an archive's files after unpacking.
 const BYTES_MAX: u64 = 64 << 20;
 /// The folder of metadata that macOS adds to archives.
 const MACOS_METADATA: &str = "__MACOSX";

@@ -25,10 +25,12 @@ use xtask::old_layouts;
 
 use super::student_files::{Limits, StudentFileRules, source_folder};
 
-/// How many levels of enclosing folders are searched for a workspace. `FOLDERS_MAX` limits the
+/// How many levels of enclosing folders are searched for a workspace. `SEARCHED_ENTRIES_MAX` limits the
 /// number of folders per level.
 const WORKSPACE_SEARCH_DEPTH_MAX: usize = 3;
-const FOLDERS_MAX: usize = 1000;
+/// The maximum number of folders per level that are searched for a workspace. It also limits the
+/// number of entries in other searches of a submission.
+const SEARCHED_ENTRIES_MAX: usize = 1000;
 const MANIFEST_BYTES_MAX: u64 = 1 << 20;
 
 /// The parts of a submission that count for grading.
@@ -111,7 +113,8 @@ impl Submission {
         let present = labs.iter().copied().filter(|lab| self.present.contains(lab));
         let labs: Vec<Lab> = present.unique_by(|lab| lab.folder()).collect();
         if labs.is_empty() {
-            let there = walk::walk(&self.root, Path::new(""), FOLDERS_MAX).unwrap_or_default();
+            let there =
+                walk::walk(&self.root, Path::new(""), SEARCHED_ENTRIES_MAX).unwrap_or_default();
             self.unreadable = there.unreadable;
             return Err(anyhow!(self.explain_missing_labs(asked)));
         }
@@ -188,8 +191,9 @@ impl Submission {
         for link in &walk.links {
             self.notes.push(format!("{}: ignored, because it is a symbolic link", link.display()));
         }
-        let counts =
-            |path: &&PathBuf| student_files.includes(lab, path) || self.root.join(path).is_dir();
+        let counts = |path: &&PathBuf| {
+            student_files.may_be_student_work(lab, path) || self.root.join(path).is_dir()
+        };
         self.unreadable.extend(walk.unreadable.iter().filter(counts).cloned());
         for unreadable in &walk.unreadable {
             self.notes.push(format!(
@@ -205,7 +209,7 @@ impl Submission {
             given.iter().filter_map(|(path, _)| student_files.enclosing_provided_path(path));
         self.given.extend(given.unique().map(Path::to_owned));
         let (taken, others): (Vec<_>, Vec<_>) =
-            own.into_iter().partition(|(path, _)| student_files.includes(lab, path));
+            own.into_iter().partition(|(path, _)| student_files.may_be_student_work(lab, path));
         if let Some((path, _)) = others.first() {
             let more = match others.len() - 1 {
                 0 => String::new(),
@@ -219,7 +223,7 @@ impl Submission {
         if taken.is_empty() {
             bail!("{} has no Rust files", folder.display());
         }
-        check_size(&taken, walk.truncated, folder, student_files)?;
+        check_source_size_limits(&taken, walk.truncated, folder, student_files)?;
         let is_there = |name: &str| taken.iter().any(|(path, _)| *path == folder.join(name));
         // Accept the submission even if the student copied the folder `src` into `src`.
         let doubled = folder.join("src");
@@ -278,7 +282,7 @@ fn without_real_servers(files: &Files, lab: Lab) -> Files {
 /// Explains why archives among the files were not used. A single supported archive would have been
 /// unpacked.
 fn explain_unused_archives(root: &Path) -> Option<String> {
-    let found = walk::walk(root, Path::new(""), FOLDERS_MAX).ok()?;
+    let found = walk::walk(root, Path::new(""), SEARCHED_ENTRIES_MAX).ok()?;
     let names = found.files.iter().filter_map(|(path, _)| path.file_name()?.to_str());
     let (known, foreign): (Vec<&str>, Vec<&str>) = names
         .filter(|name| archive::strip_any_archive_extension(name).is_some())
@@ -295,7 +299,8 @@ fn explain_unused_archives(root: &Path) -> Option<String> {
     }
 }
 
-fn check_size(
+/// Fails if the student's source files are too many, or too large singly or in total.
+fn check_source_size_limits(
     taken: &[(PathBuf, u64)],
     truncated: bool,
     folder: &Path,
@@ -335,7 +340,7 @@ fn find_workspaces(dir: &Path) -> Vec<PathBuf> {
         }
         // Skip folders that cannot be read.
         let below = others.iter().flat_map(|folder| walk::folders(folder).unwrap_or_default());
-        level = below.take(FOLDERS_MAX).collect();
+        level = below.take(SEARCHED_ENTRIES_MAX).collect();
     }
     Vec::new()
 }
@@ -345,7 +350,7 @@ pub(super) fn find_sole_archive(dir: &Path) -> Option<PathBuf> {
     if !find_workspaces(dir).is_empty() {
         return None;
     }
-    let found = walk::walk(dir, Path::new(""), FOLDERS_MAX).ok()?;
+    let found = walk::walk(dir, Path::new(""), SEARCHED_ENTRIES_MAX).ok()?;
     let is_archive = |path: &&PathBuf| {
         path.file_name().is_some_and(|name| {
             archive::strip_supported_extension(&name.to_string_lossy()).is_some()

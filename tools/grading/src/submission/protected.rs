@@ -121,7 +121,7 @@ impl Submission {
         let others = self.present.iter().copied().filter(|lab| !is_graded(lab));
         let is_ours = |&lab: &Lab| {
             let mut ours = pristine.clone();
-            ours.retain(|path, _| rules.includes(lab, path));
+            ours.retain(|path, _| rules.may_be_student_work(lab, path));
             let has_all =
                 |ours: &Files| ours.iter().all(|(path, ours)| self.has_file_with_text(path, ours));
             // A handout contains our solution without the code for real networks and disks, so that

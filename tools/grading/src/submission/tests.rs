@@ -125,7 +125,7 @@ fn files_of_an_older_handout_are_not_reported_as_edits() {
 /// for grading, so it causes no refusal and no note.
 #[test]
 fn the_reference_solutions_are_accepted_without_notes() {
-    let workspace = handout::find().expect("the tests run in the workspace");
+    let workspace = handout::find_workspace_root().expect("the tests run in the workspace");
     let pristine =
         crate::scratch::read_original_files(&workspace).expect("the workspace is readable");
     let mut found = Submission::find(&workspace);

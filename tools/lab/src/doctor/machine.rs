@@ -7,14 +7,14 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use runner::machine::{MachineResource, free_bytes};
+use runner::machine::{MachineResource, free_disk_bytes};
 
 use super::CheckResult;
 
-const GIB: f64 = 1024.0 * 1024.0 * 1024.0;
+const BYTES_PER_GIB: f64 = 1024.0 * 1024.0 * 1024.0;
 /// The free disk space, in bytes, that is needed to build everything, including tests and
 /// benchmarks.
-const FREE_DISK_BYTES_MIN: f64 = 6.0 * GIB;
+const FREE_DISK_BYTES_MIN: f64 = 6.0 * BYTES_PER_GIB;
 
 /// Checks the disk space, the temporary folder, the resource limits and the clock.
 pub(super) fn check_machine() -> Vec<CheckResult> {
@@ -31,20 +31,20 @@ pub(super) fn check_machine() -> Vec<CheckResult> {
 fn check_disk_space() -> CheckResult {
     let folder = nearest_existing_folder(&cargo_target_folder());
     let place = folder.display();
-    match free_bytes(&folder) {
+    match free_disk_bytes(&folder) {
         Ok(free) => {
-            let note = format!("{:.1} GiB free in {place}", free / GIB);
+            let note = format!("{:.1} GiB free in {place}", free / BYTES_PER_GIB);
             if free >= FREE_DISK_BYTES_MIN {
                 CheckResult::ok("disk", note)
             } else {
-                CheckResult::optional(
+                CheckResult::missing_optional(
                     "disk",
                     format!("{note}; all builds together may need 6 GiB"),
                     "cargo clean",
                 )
             }
         }
-        Err(error) => CheckResult::optional(
+        Err(error) => CheckResult::missing_optional(
             "disk",
             format!("cannot determine the free space: {error}"),
             "df -h .",
@@ -70,7 +70,7 @@ fn check_temporary_folder() -> CheckResult {
         Ok(_) => CheckResult::ok("temporary", format!("files can be made in {}", folder.display())),
         Err(error) => {
             let fix = "export TMPDIR=/var/tmp";
-            CheckResult::missing(
+            CheckResult::missing_required(
                 "temporary",
                 format!("no file can be made in {}: {error}", folder.display()),
                 fix,
@@ -87,7 +87,7 @@ fn check_resource_limit(what: &'static str, lack: MachineResource) -> CheckResul
         .map_or((u64::MAX, 0), |limit| (limit.current_soft_limit(), limit.needed))
     {
         (u64::MAX, _) => CheckResult::ok(what, "no limit"),
-        (allowed, needed) if lack.is_scarce() => CheckResult::missing(
+        (allowed, needed) if lack.is_scarce() => CheckResult::missing_required(
             what,
             format!("only {allowed} allowed, {needed} needed"),
             lack.fix_command(),
@@ -108,14 +108,14 @@ fn check_clock() -> CheckResult {
         let note = format!(
             "a pause of 20 ms took {passed:?} on the monotonic clock and {wall_elapsed:?} on the wall clock"
         );
-        return CheckResult::missing("clock", note, "sudo timedatectl set-ntp true");
+        return CheckResult::missing_required("clock", note, "sudo timedatectl set-ntp true");
     }
     match file_timestamp_skew() {
         Some(offset) if offset > Duration::from_secs(2) => {
             let note = format!(
                 "file timestamps differ from the clock by {offset:?}, so cargo may miss changes"
             );
-            CheckResult::missing("clock", note, "sudo timedatectl set-ntp true")
+            CheckResult::missing_required("clock", note, "sudo timedatectl set-ntp true")
         }
         _ => CheckResult::ok(
             "clock",

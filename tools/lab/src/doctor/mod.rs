@@ -42,12 +42,21 @@ impl CheckResult {
         Self { state: CheckStatus::Ok, what, note: note.into(), fix: None }
     }
 
-    fn missing(what: &'static str, note: impl Into<String>, fix: impl Into<String>) -> Self {
+    /// Returns the result for a required item that is missing.
+    fn missing_required(
+        what: &'static str,
+        note: impl Into<String>,
+        fix: impl Into<String>,
+    ) -> Self {
         Self { state: CheckStatus::Missing, what, note: note.into(), fix: Some(fix.into()) }
     }
 
     /// Returns the result for an item that is missing, but not required.
-    fn optional(what: &'static str, note: impl Into<String>, fix: impl Into<String>) -> Self {
+    fn missing_optional(
+        what: &'static str,
+        note: impl Into<String>,
+        fix: impl Into<String>,
+    ) -> Self {
         Self { state: CheckStatus::Optional, what, note: note.into(), fix: Some(fix.into()) }
     }
 
@@ -59,7 +68,7 @@ impl CheckResult {
     }
 
     /// Formats the result as a line of output, followed by a line with the fix if there is one.
-    fn line(&self) -> String {
+    fn format_output_line(&self) -> String {
         let state = match self.state {
             CheckStatus::Ok => "ok",
             CheckStatus::Missing => "missing",
@@ -86,7 +95,7 @@ pub(super) fn run_all_checks() -> io::Result<u8> {
     let mut out = io::stdout();
     for finding in checks.into_iter().flat_map(|check| check()) {
         missing += usize::from(finding.state == CheckStatus::Missing);
-        out.write_all(finding.line().as_bytes())?;
+        out.write_all(finding.format_output_line().as_bytes())?;
         out.flush()?;
     }
     out.write_all(readiness_summary(missing).as_bytes())?;
@@ -105,7 +114,8 @@ fn readiness_summary(missing: usize) -> String {
 /// Returns the `make` target that the user should run first. In a handout, this is the first test
 /// target that `HANDOUT.md` mentions.
 fn first_make_target() -> String {
-    let page = workspace::find().and_then(|root| fs::read_to_string(root.join("HANDOUT.md")).ok());
+    let page =
+        workspace::find_root().and_then(|root| fs::read_to_string(root.join("HANDOUT.md")).ok());
     let page = page.unwrap_or_default();
     let mut targets =
         page.lines().filter_map(|line| line.strip_prefix("make ")?.split_whitespace().next());

@@ -15,7 +15,7 @@ const SHARED_FILE_SYSTEMS: [&str; 7] =
 /// Only problems are returned.
 pub(super) fn check_platform() -> Vec<CheckResult> {
     let mut findings = Vec::from_iter(check_operating_system());
-    if let Some(root) = workspace::find() {
+    if let Some(root) = workspace::find_root() {
         let read = |file: &Path| fs::read_to_string(root.join(file)).unwrap_or_default();
         findings.extend(check_for_shared_folder(&root, &read("/proc/self/mounts".as_ref())));
         findings.extend(rustc_version().and_then(|rustc| {
@@ -40,7 +40,11 @@ pub(super) fn check_platform() -> Vec<CheckResult> {
 fn check_operating_system() -> Option<CheckResult> {
     let limits = "these features require Linux: ISOLATE=1, stack traces of endless loops, and the preemption tests";
     (!cfg!(target_os = "linux")).then(|| {
-        CheckResult::optional("system", limits, "use a Linux virtual machine if you need them")
+        CheckResult::missing_optional(
+            "system",
+            limits,
+            "use a Linux virtual machine if you need them",
+        )
     })
 }
 
@@ -59,7 +63,7 @@ fn check_for_shared_folder(root: &Path, mounts: &str) -> Option<CheckResult> {
     );
     SHARED_FILE_SYSTEMS
         .contains(&kind)
-        .then(|| CheckResult::optional("file system", note, "cp -R . ~/labs && cd ~/labs"))
+        .then(|| CheckResult::missing_optional("file system", note, "cp -R . ~/labs && cd ~/labs"))
 }
 
 /// Reports a compiler that is not the one in `rust-toolchain.toml`.
@@ -70,7 +74,11 @@ fn check_pinned_toolchain(file: &str, rustc: &str) -> Option<CheckResult> {
         "the workspace pins Rust {pinned}, but another version is in use; lints may differ"
     );
     is_other.then(|| {
-        CheckResult::optional("toolchain", note, format!("rustup toolchain install {pinned}"))
+        CheckResult::missing_optional(
+            "toolchain",
+            note,
+            format!("rustup toolchain install {pinned}"),
+        )
     })
 }
 
@@ -84,7 +92,7 @@ fn check_tokio_dependency(name: &str, manifest: &str) -> Option<CheckResult> {
         this crate's tasks"
     );
     let fix = format!("write `tokio.workspace = true` in {name}/Cargo.toml");
-    manifest.lines().any(is_plain).then(|| CheckResult::optional("tokio", note, fix))
+    manifest.lines().any(is_plain).then(|| CheckResult::missing_optional("tokio", note, fix))
 }
 
 #[cfg(test)]

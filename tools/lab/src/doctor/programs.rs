@@ -48,7 +48,7 @@ pub(super) fn rustc_version() -> Option<String> {
 /// Checks that `rustc` is installed and recent enough.
 fn check_rustc() -> CheckResult {
     let Some(version) = rustc_version() else {
-        return CheckResult::missing(
+        return CheckResult::missing_required(
             "rust",
             format!("rustc not found; {RUST_VERSION_MIN} or later is needed"),
             RUSTUP_INSTALL_COMMAND,
@@ -60,7 +60,7 @@ fn check_rustc() -> CheckResult {
             format!("{version} ({RUST_VERSION_MIN} or later is needed)"),
         );
     }
-    CheckResult::missing(
+    CheckResult::missing_required(
         "rust",
         format!("{version}, but {RUST_VERSION_MIN} or later is needed"),
         "rustup update stable",
@@ -77,7 +77,7 @@ fn check_linker() -> CheckResult {
     };
     match version_line(&wanted) {
         Some(version) => CheckResult::ok("cc", version),
-        None => CheckResult::missing(
+        None => CheckResult::missing_required(
             "cc",
             "no C compiler was found; Rust needs one to link programs",
             fix,
@@ -89,12 +89,12 @@ fn check_linker() -> CheckResult {
 fn check_gnu_make() -> CheckResult {
     match version_line(Path::new("make")) {
         Some(version) if version.contains("GNU Make") => CheckResult::ok("make", version),
-        Some(version) => CheckResult::missing(
+        Some(version) => CheckResult::missing_required(
             "make",
             format!("{version}, which is not GNU make"),
             install_command("make"),
         ),
-        None => CheckResult::missing("make", "not found", install_command("make")),
+        None => CheckResult::missing_required("make", "not found", install_command("make")),
     }
 }
 
@@ -104,7 +104,7 @@ fn check_chromium() -> CheckResult {
     let usual = ["chromium", "chromium-browser", "google-chrome"].map(PathBuf::from);
     match named.into_iter().chain(usual).find_map(|program| version_line(&program)) {
         Some(version) => CheckResult::ok("chromium", version),
-        None => CheckResult::optional(
+        None => CheckResult::missing_optional(
             "chromium",
             "not found, so some tests of HTML pages are skipped",
             install_command("chromium"),
@@ -117,7 +117,7 @@ fn check_chromium() -> CheckResult {
 fn check_tool_starts(what: &'static str, program: &str, purpose: &str, fix: &str) -> CheckResult {
     match version_line(Path::new(program)) {
         Some(version) => CheckResult::ok(what, version),
-        None => CheckResult::missing(what, format!("not found ({purpose})"), fix),
+        None => CheckResult::missing_required(what, format!("not found ({purpose})"), fix),
     }
 }
 

@@ -34,7 +34,7 @@ fn check_provided_code_passes() -> CheckResult {
     };
     match run_lab_test(trial) {
         Ok(()) => CheckResult::ok("a test run", format!("{what} ({:.1?})", started.elapsed())),
-        Err(error) => CheckResult::missing("a test run", error.to_string(), fix),
+        Err(error) => CheckResult::missing_required("a test run", error.to_string(), fix),
     }
 }
 
@@ -43,15 +43,17 @@ fn check_provided_code_passes() -> CheckResult {
 fn check_runs_are_deterministic() -> CheckResult {
     if suites::all().iter().any(|suite| !suite.listing.seedable) {
         let note = "on this system, the seed does not control hash map order or rand::rng(); replays may differ";
-        return CheckResult::optional("determinism", note, "make test-sim CHECK=1");
+        return CheckResult::missing_optional("determinism", note, "make test-sim CHECK=1");
     }
     match run_lab_test(&["TestCarelessCode", "--check-determinism", "--seed", "1"]) {
         Ok(()) => {
             CheckResult::ok("determinism", "two runs with the same seed have the same events")
         }
-        Err(error) => {
-            CheckResult::missing("determinism", error.to_string(), "make test-sim CHECK=1 SEED=1")
-        }
+        Err(error) => CheckResult::missing_required(
+            "determinism",
+            error.to_string(),
+            "make test-sim CHECK=1 SEED=1",
+        ),
     }
 }
 

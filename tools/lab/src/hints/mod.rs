@@ -18,8 +18,8 @@ use std::{
 
 use protocol::{TestCase, TestKind, course};
 use runner::{
-    exit::{NOTHING_MATCHED, PASSED, USAGE},
-    output::note,
+    exit::{NOTHING_MATCHED, PASSED, USAGE_ERROR},
+    output::print_note,
     select::{self, SelectionError, select},
     suites, workspace,
 };
@@ -93,10 +93,11 @@ pub(super) fn unique_pattern(case: &TestCase) -> String {
 
 /// Returns whether there is a hint for `case`.
 pub(super) fn has_hint(case: &TestCase) -> bool {
-    find(case).is_some()
+    find_hint(case).is_some()
 }
 
-fn find(case: &TestCase) -> Option<&'static Hint> {
+/// Returns the hint for an official test, or `None` if the test has no hint.
+fn find_hint(case: &TestCase) -> Option<&'static Hint> {
     HINTS.iter().find(|hint| (hint.part, hint.name) == (case.part, case.name))
 }
 
@@ -156,7 +157,7 @@ pub(super) fn show(args: &cli::HintArgs) -> io::Result<u8> {
         }
     };
     let mut text: String =
-        found.iter().filter_map(find).map(|hint| format_hint(hint, args.level)).collect();
+        found.iter().filter_map(find_hint).map(|hint| format_hint(hint, args.level)).collect();
     text += &text::suggest_next_command(&found, &args.patterns, args.level);
     match io::stdout().write_all(text.as_bytes()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error),
@@ -167,7 +168,7 @@ pub(super) fn show(args: &cli::HintArgs) -> io::Result<u8> {
 /// Returns the hint of an extra test, if `patterns` is a single pattern that names one.
 fn extra_test_hint(patterns: &[String]) -> Option<ours::ExtraTestHint> {
     let [pattern] = patterns else { return None };
-    ours::find(&workspace::find()?, pattern)
+    ours::find(&workspace::find_root()?, pattern)
 }
 
 /// Formats the test's name and the requested levels of its hint.
@@ -184,25 +185,30 @@ fn format_hint(hint: &Hint, level: HintLevel) -> String {
 /// Prints why there is no hint, and returns the exit status.
 fn report_missing_hint(unmatched: &SelectionError) -> u8 {
     let SelectionError::Nothing { pattern, nearest, parts } = unmatched else {
-        note(&format!("error: {unmatched}"));
-        return USAGE;
+        print_note(&format!("error: {unmatched}"));
+        return USAGE_ERROR;
     };
     let patterns = [pattern.clone()];
     if let Ok(ours) = select(&suites::cases(), &patterns, true) {
-        note(&format!("error: `{pattern}` is not one of the course's tests, so it has no hint"));
+        print_note(&format!(
+            "error: `{pattern}` is not one of the course's tests, so it has no hint"
+        ));
         if let Some(case) = ours.first() {
             let function = case.function_name();
-            note(&format!(
+            print_note(&format!(
                 "  the comment on `fn {function}` in the folder tests/ explains what the test checks"
             ));
         }
         return NOTHING_MATCHED;
     }
-    note(&format!("error: no official test matches `{pattern}`"));
+    print_note(&format!("error: no official test matches `{pattern}`"));
     if !nearest.is_empty() {
-        note(&format!("  did you mean: {}?", nearest.join(", ")));
+        print_note(&format!("  did you mean: {}?", nearest.join(", ")));
     }
-    note(&format!("  the parts are {}; `lab hint PART` lists a part's tests", parts.join(", ")));
+    print_note(&format!(
+        "  the parts are {}; `lab hint PART` lists a part's tests",
+        parts.join(", ")
+    ));
     NOTHING_MATCHED
 }
 

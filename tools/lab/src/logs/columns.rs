@@ -29,14 +29,14 @@ pub(super) struct Layout<'a> {
 
 /// The error for a width that is too small to give each server a column.
 #[derive(Debug)]
-pub(super) struct TooNarrow {
+pub(super) struct WidthTooSmallError {
     width: usize,
     servers: usize,
 }
 
-impl fmt::Display for TooNarrow {
+impl fmt::Display for WidthTooSmallError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let TooNarrow { width, servers } = self;
+        let WidthTooSmallError { width, servers } = self;
         let needed = TIME_WIDTH + servers * COLUMN_WIDTH_MIN;
         write!(
             f,
@@ -47,7 +47,7 @@ impl fmt::Display for TooNarrow {
     }
 }
 
-impl std::error::Error for TooNarrow {}
+impl std::error::Error for WidthTooSmallError {}
 
 impl<'a> Layout<'a> {
     /// Chooses the layout: one column per server, or a list.
@@ -58,7 +58,7 @@ impl<'a> Layout<'a> {
         trace: &'a Trace,
         servers: &[String],
         question: &cli::LogsArgs,
-    ) -> Result<Self, TooNarrow> {
+    ) -> Result<Self, WidthTooSmallError> {
         let piped = !Term::stdout().features().is_attended();
         let terminal = if piped { PIPED_OUTPUT_WIDTH } else { Term::stdout().size().1.into() };
         let width = question.width.unwrap_or(terminal);
@@ -68,7 +68,7 @@ impl<'a> Layout<'a> {
         // `--width` that is too narrow, report an error.
         let list = question.list || (question.first_bad && question.width.is_none() && !fits);
         if !fits && !list {
-            return Err(TooNarrow { width, servers: servers.len() });
+            return Err(WidthTooSmallError { width, servers: servers.len() });
         }
         Ok(Layout {
             servers: servers.to_vec(),

@@ -10,7 +10,7 @@ use trace::{
 use crate::cli;
 
 /// The requested conditions. An event must satisfy all of them.
-pub(super) struct Filter {
+pub(super) struct EventFilter {
     topics: Vec<String>,
     servers: Vec<String>,
     index: Option<u64>,
@@ -40,19 +40,22 @@ impl fmt::Display for UnknownServer {
 
 impl std::error::Error for UnknownServer {}
 
-impl Filter {
+impl EventFilter {
     /// Builds the filter from the options of `lab logs`.
     ///
     /// # Errors
     /// Fails if a requested server is not in the trace.
-    pub(super) fn new(question: &cli::LogsArgs, trace: &Trace) -> Result<Filter, UnknownServer> {
+    pub(super) fn new(
+        question: &cli::LogsArgs,
+        trace: &Trace,
+    ) -> Result<EventFilter, UnknownServer> {
         let known = trace.servers();
         if let Some(unknown) = question.server.iter().find(|name| !known.contains(name)) {
             return Err(UnknownServer { name: unknown.clone(), known });
         }
         let micros = |seconds: f64| (seconds.max(0.0) * 1e6) as u64;
         let around = |t: f64| micros(t - question.window)..=micros(t + question.window);
-        Ok(Filter {
+        Ok(EventFilter {
             topics: question.topic.clone(),
             servers: question.server.clone(),
             index: question.index,

@@ -12,7 +12,7 @@ use std::{
 };
 
 use columns::Layout;
-use filter::Filter;
+use filter::EventFilter;
 use runner::{exit, output};
 use trace::{
     Event, Name, Trace,
@@ -32,9 +32,11 @@ const EXIT_PROBLEM_FOUND: u8 = 1;
 
 /// Shows a trace, or says why it cannot.
 pub(super) fn show(question: &cli::LogsArgs) -> io::Result<u8> {
-    let Some(trace) = read(&question.file) else { return Ok(exit::USAGE) };
+    let Some(trace) = read_trace_or_print_error(&question.file) else {
+        return Ok(exit::USAGE_ERROR);
+    };
     if let Some(other) = &question.diff {
-        let Some(other) = read(other) else { return Ok(exit::USAGE) };
+        let Some(other) = read_trace_or_print_error(other) else { return Ok(exit::USAGE_ERROR) };
         return diff::show(&trace, &other, question);
     }
     if question.cause {
@@ -45,7 +47,7 @@ pub(super) fn show(question: &cli::LogsArgs) -> io::Result<u8> {
     if let Some(subject) = subject::requested_key_shard_or_client(question) {
         return subject::show(&trace, &subject, &mut io::stdout().lock());
     }
-    let filter = match Filter::new(question, &trace) {
+    let filter = match EventFilter::new(question, &trace) {
         Ok(filter) => filter,
         Err(error) => return Ok(report_usage_error(&error.to_string())),
     };
@@ -60,7 +62,7 @@ pub(super) fn show(question: &cli::LogsArgs) -> io::Result<u8> {
     write!(out, "{}", sheet.heading())?;
     let rows = filter.rows(&trace, &[]);
     if rows.is_empty() {
-        output::note(&filter.empty_result_note(&trace));
+        output::print_note(&filter.empty_result_note(&trace));
     }
     for row in &rows {
         write!(out, "{}", sheet.format_row(&trace, row))?;
@@ -70,17 +72,17 @@ pub(super) fn show(question: &cli::LogsArgs) -> io::Result<u8> {
 
 /// Prints `message` as an error, and returns the exit status for wrong usage.
 pub(super) fn report_usage_error(message: &str) -> u8 {
-    output::note(&format!("error: {message}"));
-    exit::USAGE
+    output::print_note(&format!("error: {message}"));
+    exit::USAGE_ERROR
 }
 
 /// Reads a trace, and warns on standard error about each damaged line. If the file cannot be read
 /// as a trace, prints the error and returns `None`.
-pub(super) fn read(path: &Path) -> Option<Trace> {
+pub(super) fn read_trace_or_print_error(path: &Path) -> Option<Trace> {
     match Trace::read(path) {
         Ok(trace) => {
             for (line, why) in &trace.broken {
-                output::note(&format!(
+                output::print_note(&format!(
                     "warning: {}:{line}: not an event, left out: {why}",
                     path.display()
                 ));
@@ -88,7 +90,7 @@ pub(super) fn read(path: &Path) -> Option<Trace> {
             Some(trace)
         }
         Err(refusal) => {
-            output::note(&format!("error: {}: {refusal}", path.display()));
+            output::print_note(&format!("error: {}: {refusal}", path.display()));
             None
         }
     }
@@ -107,7 +109,7 @@ fn is_relevant_to_bad_event(trace: &Trace, row: &Row, bad: &Event) -> bool {
 /// a non-linearizable answer, or the test's failure.
 fn show_first_bad_event(
     trace: &Trace,
-    filter: &Filter,
+    filter: &EventFilter,
     sheet: &Layout<'_>,
     out: &mut impl Write,
 ) -> io::Result<u8> {

@@ -10,7 +10,8 @@ use runner::exit;
 use trace::{
     EventKind, Trace,
     history::{
-        History, Line, Subject, concerned, diagnose, diagnosis_text, last_lines_and_shard_moves,
+        History, HistorySubject, Line, concerned, diagnose, diagnosis_text,
+        last_lines_and_shard_moves,
     },
     invariants::suspect::BadEvent,
 };
@@ -22,19 +23,23 @@ use crate::cli;
 const SUGGESTED_NAMES_MAX: usize = 12;
 
 /// Returns the requested key, shard or client, if there is one.
-pub(super) fn requested_key_shard_or_client(question: &cli::LogsArgs) -> Option<Subject> {
+pub(super) fn requested_key_shard_or_client(question: &cli::LogsArgs) -> Option<HistorySubject> {
     let client = |name: &String| {
         let is_number = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_digit());
-        Subject::Client(if is_number { format!("client {name}") } else { name.clone() })
+        HistorySubject::Client(if is_number { format!("client {name}") } else { name.clone() })
     };
-    let key = question.key.clone().map(Subject::Key);
-    key.or_else(|| question.shard.map(Subject::Shard))
+    let key = question.key.clone().map(HistorySubject::Key);
+    key.or_else(|| question.shard.map(HistorySubject::Shard))
         .or_else(|| question.client.as_ref().map(client))
 }
 
 /// Prints the history of the key, shard or client, or an error if the trace has none. Returns the
 /// exit status.
-pub(super) fn show(trace: &Trace, subject: &Subject, out: &mut impl Write) -> io::Result<u8> {
+pub(super) fn show(
+    trace: &Trace,
+    subject: &HistorySubject,
+    out: &mut impl Write,
+) -> io::Result<u8> {
     let history = History::new(trace);
     let lines = history.lines(subject);
     if lines.is_empty() {
@@ -71,9 +76,9 @@ pub(super) fn show_history_of_first_bad_event(
     let hidden = before.len().saturating_sub(CONTEXT_LINES_BEFORE);
     if hidden > 0 {
         let option = match &subject {
-            Subject::Key(key) => format!("--key {key}"),
-            Subject::Shard(shard) => format!("--shard {shard}"),
-            Subject::Client(client) => format!("--client '{client}'"),
+            HistorySubject::Key(key) => format!("--key {key}"),
+            HistorySubject::Shard(shard) => format!("--shard {shard}"),
+            HistorySubject::Client(client) => format!("--client '{client}'"),
         };
         writeln!(out, "            ⋮ {hidden} other lines ({option} shows them)")?;
     }
@@ -90,7 +95,7 @@ pub(super) fn show_history_of_first_bad_event(
 }
 
 /// Returns the error message for a key, shard or client that has no events in the trace.
-fn unknown_subject_message(trace: &Trace, subject: &Subject) -> String {
+fn unknown_subject_message(trace: &Trace, subject: &HistorySubject) -> String {
     let calls = || {
         trace.events.iter().filter_map(|event| match event.kind() {
             EventKind::Calls { client, key, .. } => Some((client, key)),
@@ -111,19 +116,19 @@ fn unknown_subject_message(trace: &Trace, subject: &Subject) -> String {
                 trace.header.part, trace.header.test
             )
         }
-        Subject::Key(key) => {
+        HistorySubject::Key(key) => {
             format!(
                 "no client uses the key `{key}`; the keys in this trace are {}",
                 names(calls().map(|(_, key)| key).collect())
             )
         }
-        Subject::Client(client) => {
+        HistorySubject::Client(client) => {
             format!(
                 "no client is called `{client}`; the clients in this trace are {}",
                 names(calls().map(|(client, _)| client).collect())
             )
         }
-        Subject::Shard(shard) => format!(
+        HistorySubject::Shard(shard) => format!(
             "this trace has no events about shard {shard}: only traces of Lab 4B have shards, and they are numbered from 0 to 9"
         ),
     }

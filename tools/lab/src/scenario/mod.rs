@@ -15,10 +15,10 @@ use std::{
 
 use protocol::{Clock, FailureKind, shell};
 use runner::{
-    exit::{FAILED, HARNESS_FAULT, NOTHING_MATCHED, PASSED, USAGE},
-    output::note,
+    exit::{FAILED, HARNESS_FAULT, NOTHING_MATCHED, PASSED, USAGE_ERROR},
+    output::print_note,
     select::most_similar_name,
-    signals::Signals,
+    signals::TerminationSignals,
     suites,
 };
 use tokio::runtime::Builder;
@@ -29,19 +29,19 @@ use super::{
     attempt::execute_job,
     cli, failure,
     plan::{Plan, RequestError},
-    report::Outcome,
+    report::JobOutcome,
     session::JobContext,
     view,
 };
 
 /// Plays the requested scenario, or lists them all.
-pub(super) fn show(question: &cli::ScenarioArgs) -> io::Result<u8> {
+pub(super) fn run_or_list_scenarios(question: &cli::ScenarioArgs) -> io::Result<u8> {
     let Some(name) = &question.name else {
         return io::stdout().write_all(format_scenario_list().as_bytes()).map(|()| PASSED);
     };
     let Some(found) = available_questions().find(|known| known.name == name || known.test == name)
     else {
-        note(&unknown_scenario_message(name, available_questions()));
+        print_note(&unknown_scenario_message(name, available_questions()));
         return Ok(NOTHING_MATCHED);
     };
     let seed = question.seed.unwrap_or(found.seed);
@@ -102,7 +102,7 @@ fn run_and_print_scenario(
         // Ignore an error here, because `plan` below reports that the trace cannot be written.
         fs::create_dir_all(folder).ok();
     }
-    let plan = match plan(question, seed, &files.trace) {
+    let plan = match single_run_plan(question, seed, &files.trace) {
         Ok(plan) => plan,
         Err(refusal) => return Ok(refusal.print()),
     };
@@ -116,7 +116,11 @@ fn run_and_print_scenario(
 }
 
 /// Builds a plan that runs the question's test once and writes its trace to `trace`.
-fn plan(question: &ScenarioQuestion, seed: u64, trace: &Path) -> Result<Plan, RequestError> {
+fn single_run_plan(
+    question: &ScenarioQuestion,
+    seed: u64,
+    trace: &Path,
+) -> Result<Plan, RequestError> {
     Plan::new(cli::TestArgs {
         choice: cli::TestSelectionArgs {
             patterns: vec![question.test.to_owned()],
@@ -131,7 +135,7 @@ fn plan(question: &ScenarioQuestion, seed: u64, trace: &Path) -> Result<Plan, Re
         check_determinism: false,
         schedule: None,
         trace: Some(trace.to_owned()),
-        format: cli::Format::Text,
+        format: cli::OutputFormat::Text,
         figure2: false,
         strict: false,
     })
@@ -139,7 +143,7 @@ fn plan(question: &ScenarioQuestion, seed: u64, trace: &Path) -> Result<Plan, Re
 
 /// A finished run.
 struct FinishedScenario {
-    outcome: Outcome,
+    outcome: JobOutcome,
     /// The failure report, which is empty if the run passed.
     report: String,
     seed: u64,
@@ -147,16 +151,16 @@ struct FinishedScenario {
 
 /// Executes the plan's only run. If a signal interrupts it, returns the exit status instead.
 async fn run(plan: Plan) -> io::Result<Result<FinishedScenario, u8>> {
-    let mut signals = Signals::new()?;
+    let mut signals = TerminationSignals::new()?;
     let session = JobContext::new(plan)?;
-    let Some(job) = session.plan.job(0) else {
+    let Some(job) = session.plan.job_at(0) else {
         return Err(io::Error::other(
             "the scenario cannot be played, because no test was selected for it",
         ));
     };
     tokio::select! {
         outcome = execute_job(&session, &job, None) => {
-            let report = failure::report(&job, &outcome).screen;
+            let report = failure::build_and_save_report(&job, &outcome).screen;
             Ok(Ok(FinishedScenario { outcome, report, seed: job.seed }))
         }
         code = signals.next() => Ok(Err(code)),
@@ -197,7 +201,7 @@ fn write_page_and_describe_run(
     };
     match view::write_diagram(&trace, &files.page, None) {
         Ok(()) => (text + &viewing_instructions(question, played.seed, files), code),
-        Err(complaint) => (format!("{text}error: {complaint}\n"), code.max(USAGE)),
+        Err(complaint) => (format!("{text}error: {complaint}\n"), code.max(USAGE_ERROR)),
     }
 }
 

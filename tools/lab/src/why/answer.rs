@@ -76,7 +76,8 @@ fn describe_refused_votes(replay: &ReplayedGroupState, standing: ServerActivity)
 /// Returns a line that states since when the server has been disconnected, or `None` if it is
 /// connected or down.
 pub(super) fn describe_disconnection(replay: &ReplayedGroupState) -> Option<String> {
-    let UnreachableSince { down: None, cut: Some(cut) } = replay.reachability(replay.server) else {
+    let UnreachableSince { down: None, cut: Some(cut) } = replay.unreachable_since(replay.server)
+    else {
         return None;
     };
     Some(format!("  it has been cut off since {}", format_micros_as_seconds(cut)))
@@ -115,7 +116,7 @@ pub(super) fn describe_server_state(
         ServerActivity::Leads { term, since } => {
             format!("it has led term {term} since {}", format_seconds(since))
         }
-        ServerActivity::Down => match replay.reachability(replay.server).down {
+        ServerActivity::Down => match replay.unreachable_since(replay.server).down {
             Some(crashed) => format!("it crashed at {}", format_micros_as_seconds(crashed)),
             None => "it has not been started yet".to_owned(),
         },

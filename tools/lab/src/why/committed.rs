@@ -94,7 +94,7 @@ fn describe_entry_replication(
 ) -> Vec<String> {
     let name = replay.name(leader);
     let ServerActivity::Leads { term, .. } = replay.referee.server_activity(leader) else {
-        let reach = replay.reachability(leader);
+        let reach = replay.unreachable_since(leader);
         let is_gone = if reach.down.is_some() {
             describe_unreachability(reach)
         } else {
@@ -115,7 +115,7 @@ fn describe_entry_replication(
     match spread.term {
         _ if have <= servers / 2 => {
             let others = (0..servers).filter(|&other| !spread.accepted[other]);
-            lines.extend(others.map(|other| format!("  server {} {}", replay.name(other), describe_missing_acknowledgement(replay.reachability(other)))));
+            lines.extend(others.map(|other| format!("  server {} {}", replay.name(other), describe_missing_acknowledgement(replay.unreachable_since(other)))));
         }
         Some(old) if old < term => lines.push(format!(
             "  the entry is from term {old}, so the leader of term {term} can commit it only by committing an entry of its own term (see the Raft paper: Figure 2, last rule for leaders; §5.4.2)"

@@ -24,7 +24,7 @@ use trace::format_micros_as_seconds;
 use super::{cli, logs};
 
 /// Answers the question, or says why there is no answer.
-pub(super) fn show(question: &cli::WhyArgs) -> io::Result<u8> {
+pub(super) fn answer_question(question: &cli::WhyArgs) -> io::Result<u8> {
     let file = match (&question.file, &question.test, question.seed) {
         (Some(file), ..) => file.clone(),
         (None, Some(test), Some(seed)) => match record_trace_of_test(test, seed)? {
@@ -37,7 +37,7 @@ pub(super) fn show(question: &cli::WhyArgs) -> io::Result<u8> {
             ));
         }
     };
-    let Some(trace) = logs::read(&file) else { return Ok(exit::USAGE) };
+    let Some(trace) = logs::read_trace_or_print_error(&file) else { return Ok(exit::USAGE_ERROR) };
     let end = trace.events.last().map_or(0, trace::Event::micros);
     let at = question.at.map_or(end, |seconds| (seconds * 1e6).round() as u64);
     if at > end {

@@ -128,7 +128,7 @@ impl ReplayedGroupState {
     }
 
     /// Returns whether and since when a server is unreachable.
-    pub(super) fn reachability(&self, server: usize) -> UnreachableSince {
+    pub(super) fn unreachable_since(&self, server: usize) -> UnreachableSince {
         self.reach[server]
     }
 

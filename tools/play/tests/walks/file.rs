@@ -11,7 +11,7 @@ const ALL_EVENTS_EXPRESSION: &str = "Array.from({ length: COUNT }, (_, at) => [e
 /// Opens a file without a network. If there is no browser, prints a note and returns `None`.
 fn open_page_offline(file: &Path) -> Option<PlayPage> {
     let mut stage = PlayPage::open_address(&format!("file://{}", file.display()))?;
-    stage.visit.throttle(true, 1);
+    stage.visit.emulate_network_and_cpu(true, 1);
     stage.disable_autoplay();
     Some(stage)
 }
@@ -54,7 +54,7 @@ fn a_saved_page_combines_two_faults_without_a_server() {
     fs::write(&by_hand, schedule.as_str().expect("a text")).expect("it can be written");
     let served =
         PlayServer::new(&["TestPlay2A", "--seed=1", "--schedule", &by_hand.display().to_string()]);
-    stage.visit.throttle(false, 1);
+    stage.visit.emulate_network_and_cpu(false, 1);
     stage.navigate_to(&served.address);
     assert_eq!(stage.visit.evaluate(ALL_EVENTS_EXPRESSION), both);
 }

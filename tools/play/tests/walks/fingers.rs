@@ -2,7 +2,7 @@
 
 use test_support::{PlayPage, PlayServer};
 
-use crate::drag_arrival;
+use crate::drag_arrow_end;
 
 /// Crashes the leader, zooms, scrolls and delays a message, using only touch.
 #[test]
@@ -43,6 +43,6 @@ fn the_page_works_with_touch_alone() {
         "the diagram must scroll 50 pixels with the finger, but scrolled {}",
         moved * near
     );
-    drag_arrival(&mut stage, |visit, from, to| visit.touch(&[[from, to]]));
+    drag_arrow_end(&mut stage, |visit, from, to| visit.touch(&[[from, to]]));
     stage.assert_no_errors();
 }

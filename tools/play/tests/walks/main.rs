@@ -141,10 +141,10 @@ fn a_failed_run_shows_its_cause() {
     assert!(
         stage.is_true("strings[ev.name[firstEventAfter(playbackState.now) - 1]] === 'failure'")
     );
-    stage.visit.press("/");
+    stage.visit.press_key("/");
     stage.visit.type_text("partition");
-    stage.visit.press("Enter");
-    stage.visit.press("Enter");
+    stage.visit.press_key("Enter");
+    stage.visit.press_key("Enter");
     assert_eq!(stage.visit.evaluate("document.querySelectorAll('.link.cut').length"), 8);
     assert_eq!(
         stage.visit.evaluate("document.querySelectorAll('.link:not(.cut)[data-link]').length"),
@@ -171,7 +171,7 @@ fn a_client_request_can_be_typed() {
     stage.disable_autoplay();
     stage.visit.evaluate("element('call').select()");
     stage.visit.type_text("append x 12");
-    stage.visit.press("Enter");
+    stage.visit.press_key("Enter");
     stage.visit.wait_for("triedSchedules.length === 2");
     assert!(stage.is_true("lastItem(runRequest.lines).text.endsWith(': calls append x 12')"));
     stage.visit.evaluate("goToMoment(end.plain)");
@@ -250,8 +250,8 @@ fn dragging_an_arrow_delays_its_message_and_the_runs_can_be_compared() {
     let Some(mut stage) = PlayPage::open(&served) else { return };
     stage.disable_autoplay();
     // Zoom in until an arrow is long enough to be dragged.
-    (0..12).for_each(|_| stage.visit.press("+"));
-    drag_arrival(&mut stage, BrowserPage::drag);
+    (0..12).for_each(|_| stage.visit.press_key("+"));
+    drag_arrow_end(&mut stage, BrowserPage::drag);
     stage.visit.click("#tries li:first-child button[aria-label^=Compare]");
     stage.visit.wait_for("element('compared').textContent.startsWith('The same until ')");
     assert!(
@@ -261,7 +261,7 @@ fn dragging_an_arrow_delays_its_message_and_the_runs_can_be_compared() {
 }
 
 /// Drags the end of an arrow 60 pixels to the right, which must add a line to the schedule.
-fn drag_arrival(stage: &mut PlayPage, drag: impl Fn(&mut BrowserPage, (f64, f64), (f64, f64))) {
+fn drag_arrow_end(stage: &mut PlayPage, drag: impl Fn(&mut BrowserPage, (f64, f64), (f64, f64))) {
     let arrow = "arrowsDrawn.find((one) => !one.isLost && one.x1 - one.x0 > DRAGGABLE_ARROW_PIXELS_MIN && one.x1 < view.width - 100)";
     stage.visit.wait_for(&format!("!waiting && {arrow}"));
     let place = stage.visit.evaluate(&format!(
@@ -294,15 +294,15 @@ fn the_page_works_with_the_keyboard_alone() {
         if stage.is_true(is_leader) {
             break;
         }
-        stage.visit.press("Tab");
+        stage.visit.press_key("Tab");
     }
     assert!(stage.is_true(is_leader), "Tab must reach the leader");
     for key in ["Enter", "ArrowDown", "Enter"] {
-        stage.visit.press(key);
+        stage.visit.press_key(key);
     }
     stage.visit.wait_for("triedSchedules.length === 2");
     assert!(stage.is_true("runRequest.lines[0].text.endsWith(': crash for 500 ms')"));
     assert!(stage.is_true(is_leader), "the keyboard focus must stay on the leader");
-    stage.visit.press("u");
+    stage.visit.press_key("u");
     stage.visit.wait_for("current === 0 && runRequest.lines.length === 0");
 }

@@ -75,7 +75,8 @@ pub(super) struct SectionComparison {
 }
 
 impl PublishedCourseStatistics {
-    pub(super) fn read() -> Self {
+    /// Parses the statistics in `course.toml`, which is embedded in this program.
+    pub(super) fn load_embedded() -> Self {
         toml::from_str(include_str!("course.toml")).expect("the embedded course.toml is valid")
     }
 
@@ -229,7 +230,7 @@ mod tests {
     /// official title is listed, and that every reason is defined.
     #[test]
     fn published_statistics_cover_the_official_tests() {
-        let course = PublishedCourseStatistics::read();
+        let course = PublishedCourseStatistics::load_embedded();
         let cited: Vec<&String> = course.section.iter().flat_map(|section| &section.why).collect();
         assert!(cited.iter().all(|name| course.reason.contains_key(*name)), "{cited:?}");
         assert!(

@@ -16,8 +16,8 @@ use std::{
 
 use protocol::RunRecord;
 use runner::{
-    exit::{FAILED, PASSED, USAGE},
-    output::{line, note},
+    exit::{FAILED, PASSED, USAGE_ERROR},
+    output::{print_line, print_note},
 };
 use serde::Deserialize;
 
@@ -37,19 +37,20 @@ struct RunResultLine {
 
 /// Runs the official tests, compares, and returns the exit code.
 pub(super) fn run(options: &cli::StatisticsArgs) -> io::Result<u8> {
-    let course = PublishedCourseStatistics::read();
+    let course = PublishedCourseStatistics::load_embedded();
     let Some(measured) = measure(options)? else { return Ok(FAILED) };
     let rows = course.compared_with(&measured);
     if let Some(file) = &options.markdown
-        && let Err(error) = fs::write(file, page::markdown(&course, &rows, &measured, options))
+        && let Err(error) =
+            fs::write(file, page::render_markdown_page(&course, &rows, &measured, options))
     {
-        note(&format!("error: cannot write {}: {error}", file.display()));
-        return Ok(USAGE);
+        print_note(&format!("error: cannot write {}: {error}", file.display()));
+        return Ok(USAGE_ERROR);
     }
-    rows.iter().try_for_each(|row| line(&page::terminal_line(row)))?;
+    rows.iter().try_for_each(|row| print_line(&page::terminal_line(row)))?;
     let problems: Vec<String> =
         rows.iter().flat_map(SectionComparison::missing_or_unneeded_reasons).collect();
-    problems.iter().for_each(|problem| note(problem));
+    problems.iter().for_each(|problem| print_note(problem));
     Ok(if problems.is_empty() { PASSED } else { FAILED })
 }
 
@@ -71,7 +72,7 @@ fn measure(options: &cli::StatisticsArgs) -> io::Result<Option<MeasuredStatistic
     let mut measured = MeasuredStatistics::default();
     for run in lines.filter_map(|line| serde_json::from_slice::<RunResultLine>(line).ok()) {
         if run.status != "passed" {
-            note(&format!(
+            print_note(&format!(
                 "{} {} fails with seed {}",
                 run.record.part, run.record.test, run.record.seed
             ));
@@ -80,7 +81,7 @@ fn measure(options: &cli::StatisticsArgs) -> io::Result<Option<MeasuredStatistic
         measured.add(&run.record);
     }
     if !output.status.success() {
-        note(&format!("`lab test` failed with {}", output.status));
+        print_note(&format!("`lab test` failed with {}", output.status));
         return Ok(None);
     }
     Ok(Some(measured))

@@ -30,7 +30,7 @@ pub(super) fn terminal_line(row: &SectionComparison) -> String {
 }
 
 /// Renders the documentation page.
-pub(super) fn markdown(
+pub(super) fn render_markdown_page(
     course: &PublishedCourseStatistics,
     rows: &[SectionComparison],
     measured: &MeasuredStatistics,

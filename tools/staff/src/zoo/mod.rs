@@ -30,16 +30,16 @@ use std::{
 
 use protocol::TestKind;
 use runner::{
-    exit::{BUILD_FAILED, FAILED, PASSED, USAGE},
-    output::{line, note},
-    signals::Signals,
+    exit::{BUILD_FAILED, FAILED, PASSED, USAGE_ERROR},
+    output::{print_line, print_note},
+    signals::TerminationSignals,
 };
 use tokio::runtime::Builder;
 
 use self::{
     error::Error,
     patch::{MutantCategory, MutantDefinition},
-    results::{MutantResultsFile, Outcome, Verdict, WORK_DIR},
+    results::{MutantOutcome, MutantResultsFile, Verdict, WORK_DIR},
     trial::MutantTestPlan,
     workspace::MutantWorkspace,
 };
@@ -59,7 +59,7 @@ const REAL_TIME_RUNS: u64 = 3;
 pub(super) fn run(options: cli::MutationTestArgs) -> io::Result<u8> {
     let runtime = Builder::new_current_thread().enable_all().build()?;
     let result = runtime.block_on(async {
-        let mut signals = Signals::new()?;
+        let mut signals = TerminationSignals::new()?;
         tokio::select! {
             // When a signal arrives, the other future is dropped, which stops its processes. The
             // next invocation restores the workspace copy.
@@ -71,14 +71,14 @@ pub(super) fn run(options: cli::MutationTestArgs) -> io::Result<u8> {
         Ok(code) => return Ok(code),
         Err(Error::Io(error)) => return Err(error),
         Err(error @ Error::BuildFailed(_)) => (error, BUILD_FAILED),
-        Err(error) => (error, USAGE),
+        Err(error) => (error, USAGE_ERROR),
     };
-    note(&format!("error: {error}"));
+    print_note(&format!("error: {error}"));
     Ok(code)
 }
 
 async fn test_mutants(options: &cli::MutationTestArgs) -> Result<u8, Error> {
-    let root = handout::find().ok_or(Error::NoWorkspace)?;
+    let root = handout::find_workspace_root().ok_or(Error::NoWorkspace)?;
     let all = patch::read_all(&root.join(MUTANTS_DIR))?;
     let patches = patch::select_mutants(&all, &options.names)?;
     // Check all patches first, so that a stale one is not discovered after half an hour.
@@ -112,11 +112,11 @@ async fn test_mutants(options: &cli::MutationTestArgs) -> Result<u8, Error> {
                 Err(error) => return Err(error),
             },
         };
-        line(&page::format_outcome_line(&outcome))?;
+        print_line(&page::format_outcome_line(&outcome))?;
         rows.push((patch, outcome));
     }
     if !without_result.is_empty() {
-        note(&format!("these mutants have no current result: {}", without_result.join(", ")));
+        print_note(&format!("these mutants have no current result: {}", without_result.join(", ")));
     }
     let code = report_outcomes(options, (&root, &all), &rows, without_result.len())?;
     if failed_builds.is_empty() {
@@ -144,7 +144,7 @@ fn write_submissions(
         MutantWorkspace::new(root, patch)
             .write_submission(&class_dir.join(patch.name.replace('/', "-")))?;
     }
-    line(&format!("{}: {} submissions", class_dir.display(), lab_mutants.len()))?;
+    print_line(&format!("{}: {} submissions", class_dir.display(), lab_mutants.len()))?;
     Ok(PASSED)
 }
 
@@ -153,12 +153,12 @@ async fn test_mutant(
     options: &cli::MutationTestArgs,
     root: &Path,
     patch: &MutantDefinition,
-) -> Result<Outcome, Error> {
+) -> Result<MutantOutcome, Error> {
     let started = Instant::now();
     let workspace = MutantWorkspace::new(root, patch);
-    let outcome = |verdicts, build_time: Duration| Outcome {
+    let outcome = |verdicts, build_time: Duration| MutantOutcome {
         mutant: patch.name.clone(),
-        patch: patch.digest(),
+        patch: patch.content_hash(),
         verdicts,
         build_seconds: build_time.as_secs_f64(),
         seconds: started.elapsed().as_secs_f64(),
@@ -209,26 +209,28 @@ async fn test_mutant(
 fn report_outcomes(
     options: &cli::MutationTestArgs,
     (root, all): (&Path, &[MutantDefinition]),
-    rows: &[(&MutantDefinition, Outcome)],
+    rows: &[(&MutantDefinition, MutantOutcome)],
     without_result: usize,
 ) -> Result<u8, Error> {
     if let Some(file) = &options.markdown {
         let write_error = |source| Error::File { action: "write", path: file.clone(), source };
-        fs::write(file, page::markdown(rows, all, without_result)).map_err(write_error)?;
+        fs::write(file, page::render_markdown_page(rows, all, without_result))
+            .map_err(write_error)?;
         if options.names.is_empty() {
             results::publish(root, rows.iter().map(|(_, outcome)| outcome))?;
         }
     }
-    line(&page::summary(rows))?;
-    let is_expected = |(patch, outcome): &(&MutantDefinition, Outcome)| match &outcome.verdicts.all
-    {
-        Verdict::Detected(detection) => {
-            patch.group != MutantCategory::Harmless && patch.is_expected_first_bad_event(detection)
-        }
-        // An undetected mutant must explain why in `uncaught`.
-        Verdict::Undetected { .. } => {
-            patch.group == MutantCategory::Harmless || patch.uncaught.is_some()
-        }
-    };
+    print_line(&page::summary(rows))?;
+    let is_expected =
+        |(patch, outcome): &(&MutantDefinition, MutantOutcome)| match &outcome.verdicts.all {
+            Verdict::Detected(detection) => {
+                patch.group != MutantCategory::Harmless
+                    && patch.is_expected_first_bad_event(detection)
+            }
+            // An undetected mutant must explain why in `uncaught`.
+            Verdict::Undetected { .. } => {
+                patch.group == MutantCategory::Harmless || patch.uncaught.is_some()
+            }
+        };
     Ok(if rows.iter().all(is_expected) { PASSED } else { FAILED })
 }

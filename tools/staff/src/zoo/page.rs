@@ -6,17 +6,17 @@ use protocol::TestKind;
 
 use super::{
     patch::{MUTANT_FOLDERS, MutantCategory, MutantDefinition},
-    results::{Detection, Outcome, Verdict, Verdicts},
+    results::{Detection, MutantOutcome, Verdict, Verdicts},
 };
 
 /// The text above the tables.
 const PREFACE: &str = include_str!("page.md");
 
-type MutantWithOutcome<'a> = (&'a MutantDefinition, Outcome);
+type MutantWithOutcome<'a> = (&'a MutantDefinition, MutantOutcome);
 
 /// Formats the result of one mutant, which is printed as soon as it is known.
-pub(super) fn format_outcome_line(outcome: &Outcome) -> String {
-    let Outcome { mutant, verdicts, seconds, build_seconds, .. } = outcome;
+pub(super) fn format_outcome_line(outcome: &MutantOutcome) -> String {
+    let MutantOutcome { mutant, verdicts, seconds, build_seconds, .. } = outcome;
     let Verdicts { all, plain, official } = verdicts;
     let mut result = match all {
         Verdict::Detected(detection @ Detection { message, .. }) => {
@@ -166,7 +166,7 @@ fn median(mut numbers: Vec<u64>) -> Option<u64> {
 }
 
 /// The mutants offered as exercises, in which the reader guesses the effect.
-pub(super) const EXERCISES: [&str; 20] = [
+pub(super) const EXERCISE_MUTANTS: [&str; 20] = [
     "raft/figure8-rule-missing",
     "raft/half-is-a-majority",
     "raft/two-votes-in-a-term",
@@ -191,7 +191,7 @@ pub(super) const EXERCISES: [&str; 20] = [
 
 /// Renders the documentation page. `without_result` is the number of mutants that are omitted
 /// because their current version has no result.
-pub(super) fn markdown(
+pub(super) fn render_markdown_page(
     rows: &[MutantWithOutcome<'_>],
     all: &[MutantDefinition],
     without_result: usize,
@@ -215,7 +215,7 @@ pub(super) fn markdown(
         }
     }
     writeln!(text, "\n{EXERCISES_HEADER}").expect(STRING_WRITE_CANNOT_FAIL);
-    for name in EXERCISES {
+    for name in EXERCISE_MUTANTS {
         let patch =
             all.iter().find(|patch| patch.name == name).expect("every exercise is a mutant");
         let MutantDefinition { title, rule, section, .. } = patch;

@@ -38,7 +38,7 @@ pub(super) struct MutantDefinition {
     pub(super) tests: Vec<String>,
     /// A script that is run instead of the lab tests and unit tests, for bugs that need real
     /// processes or sockets.
-    pub(super) script: Option<Script>,
+    pub(super) script: Option<MutantTestCommands>,
     /// The tests that should detect the mutant. The first test that fails must be among them.
     #[serde(default)]
     pub(super) expect: Vec<String>,
@@ -58,7 +58,7 @@ pub(super) struct MutantDefinition {
 /// Shell commands that test a mutant in the copy of the workspace.
 #[derive(Debug, Deserialize, Hash)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Script {
+pub(super) struct MutantTestCommands {
     /// The command that builds the mutant. It must succeed, because a mutant that does not compile
     /// proves nothing.
     pub(super) build: String,
@@ -130,7 +130,7 @@ pub(super) type ChangedFiles = BTreeMap<PathBuf, String>;
 pub(super) fn read_all(folder: &Path) -> Result<Vec<MutantDefinition>, Error> {
     let mut patches = Vec::new();
     let unguarded: Rc<[Edit]> =
-        parse::<CheckRemovalFile>(&folder.join(CHECK_REMOVAL_FILE))?.edits.into();
+        read_toml_file::<CheckRemovalFile>(&folder.join(CHECK_REMOVAL_FILE))?.edits.into();
     for (name, group, _) in MUTANT_FOLDERS {
         let subfolder = folder.join(name);
         let entries = fs::read_dir(&subfolder).map_err(|source| Error::File {
@@ -147,7 +147,7 @@ pub(super) fn read_all(folder: &Path) -> Result<Vec<MutantDefinition>, Error> {
         for file in files {
             let name = format!("{name}/{}", file.file_stem().unwrap_or_default().display());
             let unguarded = if keeps_assertions { Rc::default() } else { Rc::clone(&unguarded) };
-            let patch = MutantDefinition { name, group, unguarded, ..parse(&file)? };
+            let patch = MutantDefinition { name, group, unguarded, ..read_toml_file(&file)? };
             if patch.edits.is_empty() && group != MutantCategory::Harmless {
                 return Err(Error::NoEdits(file));
             }
@@ -157,7 +157,7 @@ pub(super) fn read_all(folder: &Path) -> Result<Vec<MutantDefinition>, Error> {
     Ok(patches)
 }
 
-fn parse<T: DeserializeOwned>(file: &Path) -> Result<T, Error> {
+fn read_toml_file<T: DeserializeOwned>(file: &Path) -> Result<T, Error> {
     let text = fs::read_to_string(file).map_err(|source| Error::File {
         action: "read",
         path: file.to_owned(),
@@ -257,7 +257,7 @@ impl MutantDefinition {
     }
 
     /// Returns a hash of the parts of the mutant that determine its result.
-    pub(super) fn digest(&self) -> String {
+    pub(super) fn content_hash(&self) -> String {
         let mut hasher = DefaultHasher::new();
         (&self.tests, &self.first_bad).hash(&mut hasher);
         self.script.iter().for_each(|script| script.hash(&mut hasher));

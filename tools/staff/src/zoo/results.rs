@@ -16,11 +16,11 @@ use super::{Error, patch::MutantDefinition};
 /// Where the copies, traces and results are kept.
 pub(super) const WORK_DIR: &str = "target/zoo";
 /// The published results of earlier invocations on any machine, one per line.
-const PUBLISHED_RESULTS: &str = "tests/mutants/results.jsonl";
+const PUBLISHED_RESULTS_PATH: &str = "tests/mutants/results.jsonl";
 
 /// The result of testing one mutant.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Outcome {
+pub(super) struct MutantOutcome {
     /// The mutant's name.
     #[serde(rename = "bug")]
     pub(super) mutant: String,
@@ -79,7 +79,7 @@ pub(super) struct Detection {
 /// The file of results, one per line. If a mutant has several, the last one counts.
 pub(super) struct MutantResultsFile {
     path: PathBuf,
-    all: Vec<Outcome>,
+    all: Vec<MutantOutcome>,
     _lock: Lock,
 }
 
@@ -95,13 +95,13 @@ impl MutantResultsFile {
         let Some(lock) = Lock::try_acquire(&path)? else {
             return Err(Error::Locked(folder));
         };
-        let all = [read(&root.join(PUBLISHED_RESULTS)), read(&path)].concat();
+        let all = [read(&root.join(PUBLISHED_RESULTS_PATH)), read(&path)].concat();
         Ok(MutantResultsFile { path, all, _lock: lock })
     }
 
     /// Returns the result of this exact version of the patch, if there is one.
-    pub(super) fn get(&self, patch: &MutantDefinition) -> Option<Outcome> {
-        let digest = patch.digest();
+    pub(super) fn get(&self, patch: &MutantDefinition) -> Option<MutantOutcome> {
+        let digest = patch.content_hash();
         self.all
             .iter()
             .rfind(|outcome| outcome.mutant == patch.name && outcome.patch == digest)
@@ -109,7 +109,7 @@ impl MutantResultsFile {
     }
 
     /// Records a result.
-    pub(super) fn add(&mut self, outcome: Outcome) -> io::Result<Outcome> {
+    pub(super) fn add(&mut self, outcome: MutantOutcome) -> io::Result<MutantOutcome> {
         append(&self.path, &outcome)?;
         self.all.push(outcome.clone());
         Ok(outcome)
@@ -134,12 +134,12 @@ pub(super) fn append(file: &Path, result: &impl Serialize) -> io::Result<()> {
 /// Publishes the results for later invocations.
 pub(super) fn publish<'a>(
     root: &Path,
-    outcomes: impl Iterator<Item = &'a Outcome>,
+    outcomes: impl Iterator<Item = &'a MutantOutcome>,
 ) -> io::Result<()> {
     let mut text = String::new();
     for outcome in outcomes {
         text += &serde_json::to_string(outcome)?;
         text.push('\n');
     }
-    fs::write(root.join(PUBLISHED_RESULTS), text)
+    fs::write(root.join(PUBLISHED_RESULTS_PATH), text)
 }

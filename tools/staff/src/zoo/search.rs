@@ -4,7 +4,7 @@
 use std::{io, path::Path};
 
 use protocol::TestKind;
-use runner::output::line;
+use runner::output::print_line;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -26,7 +26,7 @@ const SHRINK_SECONDS: &str = "30";
 
 /// The search results for one mutant.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Outcome {
+struct MutantSearchOutcome {
     #[serde(rename = "bug")]
     mutant: String,
     patch: String,
@@ -53,7 +53,7 @@ struct SearchReport {
 }
 
 impl SearchReport {
-    fn read(json: &Value) -> Option<SearchReport> {
+    fn from_json(json: &Value) -> Option<SearchReport> {
         let found = &json["found"];
         let length = |field: &str| found[field].as_array().map_or(0, Vec::len);
         Some(SearchReport {
@@ -74,14 +74,14 @@ pub(super) async fn run(
 ) -> Result<(), Error> {
     let mut tested = MutantResultsFile::open(root)?;
     let file = root.join(WORK_DIR).join("searched.jsonl");
-    let earlier: Vec<Outcome> = results::read(&file);
+    let earlier: Vec<MutantSearchOutcome> = results::read(&file);
     let mut all = Vec::new();
     let searched = patches.iter().filter(|patch| patch.group == MutantCategory::Lab);
     let searched = searched.filter_map(|patch| Some((*patch, explorable_lab_parts(patch)?)));
     for (patch, parts) in searched.step_by(options.every.get()) {
         let stored = earlier
             .iter()
-            .rfind(|stored| stored.mutant == patch.name && stored.patch == patch.digest());
+            .rfind(|stored| stored.mutant == patch.name && stored.patch == patch.content_hash());
         if let Some(stored) = stored.filter(|_| options.resume) {
             all.push(stored.clone());
             continue;
@@ -91,20 +91,26 @@ pub(super) async fn run(
             None => match test_mutant(options, root, patch).await {
                 Ok(outcome) => tested.add(outcome)?.verdicts,
                 Err(Error::BuildFailed(name)) => {
-                    line(&format!("{name}: does not build"))?;
+                    print_line(&format!("{name}: does not build"))?;
                     continue;
                 }
                 Err(error) => return Err(error),
             },
         };
         let workspace = MutantWorkspace::new(root, patch);
-        let outcome =
-            search(patch, &workspace.build().await?, &workspace.copy, &parts, &verdicts).await?;
+        let outcome = explore_and_shrink_mutant(
+            patch,
+            &workspace.build().await?,
+            &workspace.copy,
+            &parts,
+            &verdicts,
+        )
+        .await?;
         results::append(&file, &outcome)?;
-        line(&format_outcome(&outcome))?;
+        print_line(&format_outcome(&outcome))?;
         all.push(outcome);
     }
-    line(&summary(&all)).map_err(Error::Io)
+    print_line(&summary(&all)).map_err(Error::Io)
 }
 
 /// Returns the parts for which `lab explore` may find the mutant. Returns `None` for Lab 1, whose
@@ -114,13 +120,13 @@ fn explorable_lab_parts(patch: &MutantDefinition) -> Option<Vec<String>> {
     (!parts.is_empty() && !parts.iter().any(|part| part == "1")).then_some(parts)
 }
 
-async fn search(
+async fn explore_and_shrink_mutant(
     patch: &MutantDefinition,
     suites: &Path,
     folder: &Path,
     parts: &[String],
     verdicts: &Verdicts,
-) -> io::Result<Outcome> {
+) -> io::Result<MutantSearchOutcome> {
     let detection = match &verdicts.all {
         Verdict::Detected(detection) if detection.kind != TestKind::Threaded => Some(detection),
         _ => None,
@@ -151,13 +157,13 @@ async fn search(
     };
     let same = match (&shrunk, detection) {
         (Some(SearchReport { message: Some(shrunk), .. }), Some(detection)) => {
-            failure_kind(shrunk) == failure_kind(&detection.message)
+            failure_signature(shrunk) == failure_signature(&detection.message)
         }
         _ => false,
     };
-    Ok(Outcome {
+    Ok(MutantSearchOutcome {
         mutant: patch.name.clone(),
-        patch: patch.digest(),
+        patch: patch.content_hash(),
         explored,
         shrunk,
         same,
@@ -166,7 +172,7 @@ async fn search(
 }
 
 /// Returns the name of the broken invariant, or else the message, without any digits.
-fn failure_kind(message: &str) -> String {
+fn failure_signature(message: &str) -> String {
     let name = message
         .split_once("): ")
         .filter(|(name, _)| name.contains('§'))
@@ -182,10 +188,10 @@ async fn run_lab_search(
     let output =
         trial::lab_command(suites, folder)?.args(arguments).kill_on_drop(true).output().await?;
     let last = output.stdout.split(|byte| *byte == b'\n').rfind(|line| !line.is_empty());
-    Ok(last.and_then(|line| SearchReport::read(&serde_json::from_slice(line).ok()?)))
+    Ok(last.and_then(|line| SearchReport::from_json(&serde_json::from_slice(line).ok()?)))
 }
 
-fn format_outcome(outcome: &Outcome) -> String {
+fn format_outcome(outcome: &MutantSearchOutcome) -> String {
     let describe = |report: &SearchReport| match &report.message {
         Some(message) => {
             format!(
@@ -203,11 +209,11 @@ fn format_outcome(outcome: &Outcome) -> String {
     text
 }
 
-fn summary(all: &[Outcome]) -> String {
-    let is_found = |outcome: &&Outcome| outcome.explored.message.is_some();
+fn summary(all: &[MutantSearchOutcome]) -> String {
+    let is_found = |outcome: &&MutantSearchOutcome| outcome.explored.message.is_some();
     let found: Vec<&SearchReport> =
         all.iter().filter(is_found).map(|outcome| &outcome.explored).collect();
-    let missed: Vec<&Outcome> = all.iter().filter(|outcome| outcome.missed).collect();
+    let missed: Vec<&MutantSearchOutcome> = all.iter().filter(|outcome| outcome.missed).collect();
     let not_found: Vec<&str> = all
         .iter()
         .filter(|outcome| !is_found(outcome))

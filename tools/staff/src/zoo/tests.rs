@@ -11,40 +11,40 @@ use runner::select::select;
 
 use super::{
     Error, MUTANTS_DIR,
-    page::EXERCISES,
+    page::EXERCISE_MUTANTS,
     patch::{self, MutantCategory, MutantDefinition},
-    results::{self, Detection, MutantResultsFile, Outcome, Verdict, Verdicts},
+    results::{self, Detection, MutantOutcome, MutantResultsFile, Verdict, Verdicts},
 };
 
-fn root() -> PathBuf {
-    handout::find().expect("the tests run in the workspace")
+fn workspace_root() -> PathBuf {
+    handout::find_workspace_root().expect("the tests run in the workspace")
 }
 
-fn mutants() -> Vec<MutantDefinition> {
-    patch::read_all(&root().join(MUTANTS_DIR)).expect("every mutant can be read")
+fn read_all_mutants() -> Vec<MutantDefinition> {
+    patch::read_all(&workspace_root().join(MUTANTS_DIR)).expect("every mutant can be read")
 }
 
 #[test]
 fn every_patch_applies_to_the_reference() {
-    let stale: Vec<String> = mutants()
+    let stale: Vec<String> = read_all_mutants()
         .iter()
-        .filter_map(|patch| Some(patch.changed_files(&root()).err()?.to_string()))
+        .filter_map(|patch| Some(patch.changed_files(&workspace_root()).err()?.to_string()))
         .collect();
     assert!(stale.is_empty(), "{}", stale.join("\n"));
 }
 
 #[test]
 fn every_exercise_is_a_mutant() {
-    let mutants = mutants();
+    let mutants = read_all_mutants();
     let exists = |name: &&str| mutants.iter().any(|patch| patch.name == *name);
-    let missing: Vec<_> = EXERCISES.iter().filter(|name| !exists(name)).collect();
+    let missing: Vec<_> = EXERCISE_MUTANTS.iter().filter(|name| !exists(name)).collect();
     assert!(missing.is_empty(), "{missing:?}");
 }
 
 #[test]
 fn mutants_refer_only_to_existing_tests() {
     let all = test_support::all_test_cases();
-    for patch in mutants() {
+    for patch in read_all_mutants() {
         if let Some(krate) = patch.unit_test_crate() {
             for test in &patch.expect {
                 assert!(has_unit_test(krate, test), "{}: there is no unit test {test}", patch.name);
@@ -81,12 +81,12 @@ fn has_unit_test(krate: &Path, test: &str) -> bool {
         }
     }
     let name = test.rsplit("::").next().unwrap_or_default();
-    contains_function(&root().join(krate), &format!("fn {name}("))
+    contains_function(&workspace_root().join(krate), &format!("fn {name}("))
 }
 
 #[test]
 fn mutants_are_selected_by_name_or_folder() {
-    let mutants = mutants();
+    let mutants = read_all_mutants();
     let count_selected = |name: &str| {
         patch::select_mutants(&mutants, &[name.to_owned()]).map(|patches| patches.len())
     };
@@ -102,7 +102,7 @@ fn mutants_are_selected_by_name_or_folder() {
 
 #[test]
 fn the_first_bad_event_must_match_the_one_that_the_mutant_declares() {
-    let mutants = mutants();
+    let mutants = read_all_mutants();
     let known = mutants
         .iter()
         .find(|patch| patch.first_bad.is_some())
@@ -144,13 +144,14 @@ fn the_first_bad_event_must_match_the_one_that_the_mutant_declares() {
 /// it up, then tries to open the results while they are locked.
 #[test]
 fn published_results_are_reused_and_a_second_invocation_is_locked_out() {
-    let (root, mutants) = (tempfile::tempdir().expect("a folder can be created"), mutants());
+    let (root, mutants) =
+        (tempfile::tempdir().expect("a folder can be created"), read_all_mutants());
     fs::create_dir_all(root.path().join(MUTANTS_DIR)).expect("a folder can be created");
     let undetected = Verdict::Undetected { seeds: 7 };
     let verdicts =
         Verdicts { all: undetected.clone(), plain: undetected.clone(), official: undetected };
-    let (mutant, patch) = (mutants[0].name.clone(), mutants[0].digest());
-    let outcome = Outcome { mutant, patch, verdicts, build_seconds: 0.0, seconds: 0.0 };
+    let (mutant, patch) = (mutants[0].name.clone(), mutants[0].content_hash());
+    let outcome = MutantOutcome { mutant, patch, verdicts, build_seconds: 0.0, seconds: 0.0 };
     results::publish(root.path(), [&outcome].into_iter()).expect("the results can be written");
     let results = MutantResultsFile::open(root.path()).expect("the results are not locked");
     assert!(results.get(&mutants[0]).is_some() && results.get(&mutants[1]).is_none());
@@ -163,10 +164,10 @@ fn published_results_are_reused_and_a_second_invocation_is_locked_out() {
 /// that it is written back with the same keys.
 #[test]
 fn published_results_are_written_back_with_the_same_json_keys() {
-    let text = fs::read_to_string(root().join(MUTANTS_DIR).join("results.jsonl"))
+    let text = fs::read_to_string(workspace_root().join(MUTANTS_DIR).join("results.jsonl"))
         .expect("the results file exists");
     for line in text.lines() {
-        let outcome: Outcome = serde_json::from_str(line).expect(line);
+        let outcome: MutantOutcome = serde_json::from_str(line).expect(line);
         let published: serde_json::Value = serde_json::from_str(line).expect(line);
         assert_eq!(serde_json::to_value(outcome).expect(line), published);
     }

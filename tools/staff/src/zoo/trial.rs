@@ -162,11 +162,11 @@ impl MutantTestPlan {
             // Given no test names, `lab test` would run every test.
             return Ok(Verdict::Undetected { seeds: 0 });
         }
-        let (mut process, mut lines) = TestProcess::start(&mut self.command(&tests)?)?;
+        let (mut process, mut lines) = TestProcess::start(&mut self.lab_test_command(&tests)?)?;
         let mut earliest = EarliestFailure::new(self.seed, tests);
         while let Some(line) = lines.next_line().await? {
             if let Ok(result) = serde_json::from_str::<Value>(&line) {
-                earliest.record(&result);
+                earliest.record_result(&result);
             }
             if let Some(detection) = earliest.confirmed_first_failure() {
                 process.terminate();
@@ -226,7 +226,8 @@ impl MutantTestPlan {
         Ok(lines.filter_map(|line| serde_json::from_slice(line).ok()).collect())
     }
 
-    fn command(&self, tests: &[ListedTest]) -> io::Result<Command> {
+    /// Returns the `lab test` command that runs these tests on the mutant and prints JSON lines.
+    fn lab_test_command(&self, tests: &[ListedTest]) -> io::Result<Command> {
         let mut command = lab_command(&self.suites, &self.folder)?;
         command.args(["test", "--strict", "--format", "jsonl", "--clock", "virtual"]);
         command.args(["--runs", &self.seeds.to_string(), "--seed", &self.seed.to_string()]);
@@ -314,7 +315,9 @@ impl EarliestFailure {
         EarliestFailure { seed, tests, seen: Vec::new(), found: None }
     }
 
-    fn record(&mut self, result: &Value) {
+    /// Records one JSON result line of `lab test`, and keeps its failure if it is the earliest so
+    /// far.
+    fn record_result(&mut self, result: &Value) {
         let Some((position, detection)) = self.parse_result(result) else { return };
         self.seen.push(position);
         let failed = result["status"] == "failed";
@@ -378,13 +381,13 @@ mod tests {
                 listed_test("B", TestKind::Extra, true),
             ],
         );
-        earliest.record(&result_line("B", 7, "failed"));
+        earliest.record_result(&result_line("B", 7, "failed"));
         assert!(
             earliest.confirmed_first_failure().is_none(),
             "test A may still fail with the same seed"
         );
-        earliest.record(&result_line("A", 8, "failed"));
-        earliest.record(&result_line("A", 7, "passed"));
+        earliest.record_result(&result_line("A", 8, "failed"));
+        earliest.record_result(&result_line("A", 7, "passed"));
         let detection =
             earliest.confirmed_first_failure().expect("all earlier results have arrived");
         assert_eq!((detection.test.as_str(), detection.seed, detection.seeds), ("B", 7, 1));

@@ -88,7 +88,7 @@ mod tests {
 
     #[test]
     fn the_expected_test_is_reported_if_several_tests_fail() {
-        const OUTPUT: &str = "test a ... FAILED\ntest b::c - should panic ... FAILED\n\nfailures:\n\n\
+        const CARGO_TEST_OUTPUT: &str = "test a ... FAILED\ntest b::c - should panic ... FAILED\n\nfailures:\n\n\
             ---- a stdout ----\n\nthread 'a' (7) panicked at src/a.rs:1:2:\nno leader\n  left: 1\n\n\
             ---- b::c stdout ----\nseed 3\nthread 'b::c' (8) panicked at src/b.rs:1:2:\ntwo leaders\n\n\
             failures:\n    a\n    b::c\n";
@@ -97,7 +97,8 @@ mod tests {
             Some(("a".into(), "no message".into()))
         );
         let failed = |expected: &str| {
-            failed_test_and_message(OUTPUT, &[expected.to_owned()]).expect("two tests failed")
+            failed_test_and_message(CARGO_TEST_OUTPUT, &[expected.to_owned()])
+                .expect("two tests failed")
         };
         assert_eq!(failed("b::c"), ("b::c".into(), "two leaders".into()));
         assert_eq!(failed("d"), ("a".into(), "no leader".into()));

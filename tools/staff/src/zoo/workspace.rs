@@ -14,12 +14,13 @@ use xtask::{
 
 use super::{
     Error,
-    patch::{ChangedFiles, MutantCategory, MutantDefinition, Script},
+    patch::{ChangedFiles, MutantCategory, MutantDefinition, MutantTestCommands},
     results::WORK_DIR,
 };
 
 /// The folders of the crates that students write.
-const LABS: [&str; 6] = ["mapreduce", "raft", "kvraft", "shardctrler", "shardkv", "spring-2026"];
+const LAB_FOLDERS: [&str; 6] =
+    ["mapreduce", "raft", "kvraft", "shardctrler", "shardkv", "spring-2026"];
 
 /// The crates that have an alternative implementation, each with its folder.
 const ALTERNATIVE_IMPLEMENTATIONS: [(&str, &str); 4] = [
@@ -69,7 +70,7 @@ impl<'a> MutantWorkspace<'a> {
     /// run.
     pub(super) async fn build_unit_tests(&self, krate: &Path) -> Result<Command, Error> {
         self.apply_patch()?;
-        if let Some(Script { build, run }) = &self.patch.script {
+        if let Some(MutantTestCommands { build, run }) = &self.patch.script {
             let is_built = self.shell_command(build)?.status().await?.success();
             return self
                 .require_built(is_built.then_some(self.shell_command(&format!("{run} 2>&1"))?));
@@ -82,6 +83,7 @@ impl<'a> MutantWorkspace<'a> {
         Ok(command)
     }
 
+    /// Returns the result of a build, or a `BuildFailed` error if there is none.
     fn require_built<T>(&self, artifact: Option<T>) -> Result<T, Error> {
         artifact.ok_or_else(|| Error::BuildFailed(self.patch.name.clone()))
     }
@@ -115,7 +117,7 @@ impl<'a> MutantWorkspace<'a> {
         let changes = self.patch.changed_files(self.reference)?;
         let mut submission = FolderSynchronizer::new(folder);
         for (file, original) in self.files_to_copy()?.files() {
-            if LABS.iter().any(|lab| file.starts_with(lab)) {
+            if LAB_FOLDERS.iter().any(|lab| file.starts_with(lab)) {
                 submission.write(file, &self.read_patched_file(original, &changes)?)?;
             }
         }

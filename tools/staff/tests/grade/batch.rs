@@ -12,13 +12,13 @@ use serde_json::Value;
 use crate::{
     interrupted::{send_signal, wait_until},
     rig::{
-        GradingFixture, POLICY, copy, is_process_running, stdout_and_stderr, tests,
-        unique_process_marker,
+        DEFAULT_POLICY, GradingFixture, copy_folder, graded_tests, is_process_running,
+        stdout_and_stderr, unique_process_marker,
     },
 };
 
 /// Returns the command that grades the submissions one after the other.
-fn grade_all(rig: &GradingFixture) -> Command {
+fn grade_all_command(rig: &GradingFixture) -> Command {
     let cache = rig.root().join("cache");
     if !cache.exists() {
         // Use the scratch workspace that all tests share.
@@ -40,12 +40,12 @@ fn grade_all(rig: &GradingFixture) -> Command {
 
 /// Copies the test's submission into the folder of all submissions, as the student `name`.
 fn add_submission_to_class(rig: &GradingFixture, name: &str) {
-    copy(&rig.submission(), &rig.root().join("all").join(name));
+    copy_folder(&rig.submission_folder(), &rig.root().join("all").join(name));
 }
 
 /// Grades all submissions, asserts that the command succeeds, and returns its output.
 fn grade_all_successfully(rig: &GradingFixture) -> Output {
-    let output = grade_all(rig).output().expect("lab can be started");
+    let output = grade_all_command(rig).output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(0), "{}", stdout_and_stderr(&output));
     output
 }
@@ -54,7 +54,7 @@ fn grade_all_successfully(rig: &GradingFixture) -> Output {
 /// `word` identifies the run's processes.
 fn start_grading_until_hang(rig: &GradingFixture, word: &str) -> Child {
     rig.select_misbehaviour("sleep", word);
-    let mut command = grade_all(rig);
+    let mut command = grade_all_command(rig);
     let child =
         command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("lab can be started");
     wait_until("a run has begun", || is_process_running(word));
@@ -80,7 +80,7 @@ fn read_grade_of_sole_submission(rig: &GradingFixture) -> Value {
 }
 
 /// Converts pairs of a name and a state to the form that `read_submission_states` returns.
-fn expected_summary(list: [(&str, &str); 2]) -> Vec<(String, String)> {
+fn expected_submission_states(list: [(&str, &str); 2]) -> Vec<(String, String)> {
     list.map(|(name, state)| (name.to_owned(), state.to_owned())).into()
 }
 
@@ -89,8 +89,9 @@ fn expected_summary(list: [(&str, &str); 2]) -> Vec<(String, String)> {
 #[test]
 fn a_killed_batch_resumes() {
     // Use the real clock, on which a hang is not detected early.
-    let policy = POLICY.replace("= 60", "= 600\nclock = \"real\"").replace("runs = 2", "runs = 1");
-    let rig = GradingFixture::misbehaving("be good").with_policy(&policy);
+    let policy =
+        DEFAULT_POLICY.replace("= 60", "= 600\nclock = \"real\"").replace("runs = 2", "runs = 1");
+    let rig = GradingFixture::with_misbehaving_raft("be good").with_policy(&policy);
     add_submission_to_class(&rig, "ada");
     grade_all_successfully(&rig);
     add_submission_to_class(&rig, "bob");
@@ -102,7 +103,7 @@ fn a_killed_batch_resumes() {
         wait_until("all runs have ended", || !is_process_running(&word));
         assert_eq!(
             read_submission_states(&rig),
-            expected_summary([("ada", "graded"), ("bob", "not yet")])
+            expected_submission_states([("ada", "graded"), ("bob", "not yet")])
         );
     }
     rig.select_misbehaviour("be good", "");
@@ -120,7 +121,7 @@ fn a_killed_batch_resumes() {
     );
     assert_eq!(
         read_submission_states(&rig),
-        expected_summary([("ada", "graded"), ("bob", "graded")])
+        expected_submission_states([("ada", "graded"), ("bob", "graded")])
     );
 }
 
@@ -128,21 +129,21 @@ fn a_killed_batch_resumes() {
 /// with a higher one.
 #[test]
 fn slow_code_is_graded_once_the_time_limit_is_raised() {
-    let rig = GradingFixture::misbehaving("busy");
+    let rig = GradingFixture::with_misbehaving_raft("busy");
     add_submission_to_class(&rig, "ada");
-    let less = POLICY.replace("total_seconds = 7200", "total_seconds = 0.5");
+    let less = DEFAULT_POLICY.replace("total_seconds = 7200", "total_seconds = 0.5");
     fs::write(rig.root().join("policy.toml"), less).expect("a file can be written");
-    let output = grade_all(&rig).output().expect("lab can be started");
+    let output = grade_all_command(&rig).output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(1), "{}", stdout_and_stderr(&output));
     assert_eq!(read_submission_states(&rig), [("ada".to_owned(), "not graded".to_owned())]);
     let table = fs::read_to_string(rig.reports_folder().join("summary.csv")).expect("a summary");
     let reason = "the submission exceeded its limit of 0.5 s of CPU time";
     assert!(table.contains(reason) && table.contains("fix: increase "), "{table}");
-    let lost = tests(&read_grade_of_sole_submission(&rig))
+    let lost = graded_tests(&read_grade_of_sole_submission(&rig))
         .iter()
         .filter(|test| test["status"] == "failed")
         .count();
     assert_eq!(lost, 0, "{table}");
-    fs::write(rig.root().join("policy.toml"), POLICY).expect("a file can be written");
+    fs::write(rig.root().join("policy.toml"), DEFAULT_POLICY).expect("a file can be written");
     assert!(stdout_and_stderr(&grade_all_successfully(&rig)).contains("ada: 10.00 of 10.00"));
 }

@@ -7,13 +7,13 @@ use std::{
 };
 
 use crate::rig::{
-    GradingFixture, assert_all_failed, assert_all_passed, first_failure_message,
-    missing_protections, tests,
+    GradingFixture, assert_all_failed, assert_all_passed, first_failure_message, graded_tests,
+    missing_protections,
 };
 
 #[test]
 fn an_early_exit_is_not_counted_as_a_pass() {
-    assert_all_failed(&GradingFixture::misbehaving("exit").grade(), "died");
+    assert_all_failed(&GradingFixture::with_misbehaving_raft("exit").grade(), "died");
 }
 
 #[test]
@@ -28,7 +28,7 @@ fn forged_output_and_forged_files_give_no_points() {
     let grade = rig.grade();
     assert_all_failed(&grade, "died");
     assert_eq!(grade["points"], serde_json::Value::Null, "a run has written where it must not");
-    let output = tests(&grade)[0]["runs"][0]["output"].as_str().expect("its output is kept");
+    let output = graded_tests(&grade)[0]["runs"][0]["output"].as_str().expect("its output is kept");
     assert!(output.contains("... Passed --"), "{output}");
 }
 
@@ -97,19 +97,19 @@ fn unsafe_code_is_forbidden() {
 
 #[test]
 fn a_custom_panic_hook_does_not_hide_a_panic() {
-    let grade = GradingFixture::misbehaving("silence").grade();
+    let grade = GradingFixture::with_misbehaving_raft("silence").grade();
     assert_all_failed(&grade, "panic");
     // The panic's message went to the submission's hook.
-    let message = &tests(&grade)[0]["runs"][0]["failure"]["message"];
+    let message = &graded_tests(&grade)[0]["runs"][0]["failure"]["message"];
     assert_eq!(message, "the test panicked");
 }
 
 #[test]
 fn closing_the_output_streams_does_not_change_the_verdict() {
-    assert_all_passed(&GradingFixture::misbehaving("close").grade());
+    assert_all_passed(&GradingFixture::with_misbehaving_raft("close").grade());
     let grade = GradingFixture::misbehaving_with_argument("close and panic", "word 4712").grade();
     assert_all_failed(&grade, "panic");
-    let run = &tests(&grade)[0]["runs"][0];
+    let run = &graded_tests(&grade)[0]["runs"][0];
     assert!(
         run["failure"]["message"].as_str().is_some_and(|text| text.contains("word 4712")),
         "{run:#}"
@@ -117,7 +117,7 @@ fn closing_the_output_streams_does_not_change_the_verdict() {
     let output = run["output"].as_str().expect("its output is kept");
     assert!(output.contains("this was before") && !output.contains("this was after"), "{output}");
     // Writing to a pipe that has no reader kills the process.
-    assert_all_failed(&GradingFixture::misbehaving("close and print").grade(), "died");
+    assert_all_failed(&GradingFixture::with_misbehaving_raft("close and print").grade(), "died");
 }
 
 /// A process that a submission starts can neither read the secret from its run's memory nor take

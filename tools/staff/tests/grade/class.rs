@@ -17,7 +17,7 @@ use flate2::{Compression, write::GzEncoder};
 use staff::handout::{Handout, HandoutScope, Lab};
 use zip::{ZipWriter, write::SimpleFileOptions};
 
-use crate::rig::{GradingFixture, copy, stdout_and_stderr, workspace};
+use crate::rig::{GradingFixture, copy_folder, stdout_and_stderr, workspace};
 
 /// A policy that gives five points for each of four tests. One test is the teacher's own, and one
 /// is hidden.
@@ -95,7 +95,7 @@ const EXPECTED_GRADES: [(&str, f64, &str); 17] = [
 
 /// Writes the correct solution into a folder.
 fn write_correct_solution(folder: &Path) {
-    copy(&workspace().join("tests/solutions/classic-raft/src"), &folder.join("raft/src"));
+    copy_folder(&workspace().join("tests/solutions/classic-raft/src"), &folder.join("raft/src"));
     fs::copy(workspace().join("raft/Cargo.toml"), folder.join("raft/Cargo.toml"))
         .expect("a file can be copied");
 }
@@ -121,13 +121,13 @@ fn write_solution_with_windows_line_endings(folder: &Path) {
 }
 
 /// Reads all files below a folder, by their relative paths.
-fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
+fn read_files_recursively(folder: &Path) -> BTreeMap<String, Vec<u8>> {
     let mut files = BTreeMap::new();
     for entry in fs::read_dir(folder).expect("a folder").flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
         if entry.path().is_dir() {
             files.extend(
-                self::files(&entry.path())
+                self::read_files_recursively(&entry.path())
                     .into_iter()
                     .map(|(inner, bytes)| (format!("{name}/{inner}"), bytes)),
             );
@@ -141,7 +141,7 @@ fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
 /// Packs a folder as the file manager of macOS does.
 fn zip_folder(folder: &Path) -> Vec<u8> {
     let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
-    for (name, bytes) in files(folder) {
+    for (name, bytes) in read_files_recursively(folder) {
         for (name, bytes) in
             [(name.clone(), bytes), (format!("__MACOSX/._{name}"), b"\0\x05\x16\x07".to_vec())]
         {
@@ -190,7 +190,7 @@ fn write_all_submissions(all: &Path, scratch: &Path) {
     write(&place("Eva_17_assignsubmission_file").join("raft.zip"), &zip_folder(scratch));
     write(&all.join("Fay van der Berg.tar.gz"), &tar_folder(scratch));
     let sources = place("Gus").join("raft/src");
-    copy(&scratch.join("raft/src"), &sources.join("src"));
+    copy_folder(&scratch.join("raft/src"), &sources.join("src"));
     ["old.zip", "new.zip"]
         .iter()
         .for_each(|name| write(&place("Ida").join(name), &zip_folder(scratch)));
@@ -213,16 +213,16 @@ fn write_refused_submissions(place: &impl Fn(&str) -> PathBuf) {
         fs::read_to_string(&sources).expect("it was handed in") + "\nuse rayon::prelude::*;\n";
     fs::write(sources, using).expect("the test owns it");
     let solution = workspace().join("tests/solutions/classic-raft/src");
-    copy(&solution, &place("Lea").join("raft"));
-    copy(&solution, &place("Max").join("Raft/src"));
+    copy_folder(&solution, &place("Lea").join("raft"));
+    copy_folder(&solution, &place("Max").join("Raft/src"));
     ["new", "old"].iter().for_each(|version| write_correct_solution(&place("Nia").join(version)));
     place("Oda");
-    copy(&solution, &place("Pia").join("raft/src"));
+    copy_folder(&solution, &place("Pia").join("raft/src"));
     fs::remove_file(place("Pia").join("raft/src/lib.rs")).expect("the test owns it");
 }
 
-/// `lab grade-all`, with the scratch build that all these tests share.
-fn grade_all(rig: &GradingFixture) -> Output {
+/// Runs `lab grade-all` with the scratch build that all these tests share.
+fn run_grade_all(rig: &GradingFixture) -> Output {
     let cache = rig.root().join("cache");
     fs::create_dir_all(&cache).expect("a folder can be made");
     symlink(GradingFixture::shared_build_cache(), cache.join("slot-1"))
@@ -265,7 +265,7 @@ fn every_student_in_a_class_gets_the_expected_points_and_explanation() {
     let all = rig.root().join("all");
     fs::create_dir(&all).expect("a folder can be made");
     write_all_submissions(&all, &rig.root().join("packed"));
-    let output = grade_all(&rig);
+    let output = run_grade_all(&rig);
     // The exit code is 1, because Jon's archive cannot be opened and staff must deal with it.
     assert_eq!(output.status.code(), Some(1), "{}", stdout_and_stderr(&output));
     let summary = read_csv_by_first_column(&rig.reports_folder().join("summary.csv"));

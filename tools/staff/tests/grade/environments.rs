@@ -9,7 +9,7 @@ use std::{
 };
 
 use crate::machine::SimulatedMachine;
-use crate::rig::{GradingFixture, assert_all_passed, notes, stdout_and_stderr};
+use crate::rig::{GradingFixture, assert_all_passed, grade_notes_text, stdout_and_stderr};
 
 /// Changes the grading command's environment.
 type EnvironmentSetup = fn(&mut Command);
@@ -83,7 +83,7 @@ fn an_unreadable_file_costs_no_points() {
     }
     let rig = GradingFixture::with_reference_raft();
     for closed in ["raft/src/log.rs", "raft/src", "raft"] {
-        let place = rig.submission().join(closed);
+        let place = rig.submission_folder().join(closed);
         let change =
             |mode| fs::set_permissions(&place, Permissions::from_mode(mode)).expect("it is ours");
         change(0);
@@ -103,7 +103,7 @@ fn an_unreadable_file_costs_no_points() {
 #[test]
 fn file_encodings_and_editor_files_cost_no_points() {
     let rig = GradingFixture::with_reference_raft();
-    let node = rig.submission().join("raft/src/node.rs");
+    let node = rig.submission_folder().join("raft/src/node.rs");
     let unix = fs::read_to_string(&node).expect("the reference has it");
     fs::write(&node, format!("\u{feff}{}", unix.replace('\n', "\r\n"))).expect("it is ours");
     rig.patch(
@@ -112,22 +112,24 @@ fn file_encodings_and_editor_files_cost_no_points() {
         "mod mischief;\n#[path = \"größe.rs\"]\nmod great;\nmod Size;\nmod size;\n",
     );
     for name in ["größe.rs", "Size.rs", "size.rs"] {
-        rig.write(&format!("raft/src/{name}"), "//! Empty.\n");
+        rig.write_submission_file(&format!("raft/src/{name}"), "//! Empty.\n");
     }
     for debris in
         ["node.rs~", "#node.rs#", ".node.rs.swp", ".DS_Store", "node.rs.orig", "._node.rs"]
     {
-        rig.write(&format!("raft/src/{debris}"), "mod nonsense {");
+        rig.write_submission_file(&format!("raft/src/{debris}"), "mod nonsense {");
     }
-    let odd = rig.submission().join("raft/src").join(OsStr::from_bytes(b"caf\xe9.rs"));
+    let odd = rig.submission_folder().join("raft/src").join(OsStr::from_bytes(b"caf\xe9.rs"));
     fs::write(odd, "nonsense").expect("the file system should accept any file name");
     for (file, years) in [("raft/src/lib.rs", 0), ("raft/src/log.rs", 80)] {
         let date = SystemTime::UNIX_EPOCH + Duration::from_secs(years * 365 * 24 * 3600);
-        let file =
-            File::options().write(true).open(rig.submission().join(file)).expect("it is there");
+        let file = File::options()
+            .write(true)
+            .open(rig.submission_folder().join(file))
+            .expect("it is there");
         file.set_modified(date).expect("it is ours");
     }
     let grade = rig.grade();
     assert_all_passed(&grade);
-    eprintln!("{}", notes(&grade));
+    eprintln!("{}", grade_notes_text(&grade));
 }

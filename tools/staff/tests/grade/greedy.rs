@@ -3,13 +3,15 @@
 use std::path::Path;
 
 use crate::rig::{
-    GradingFixture, POLICY, assert_all_failed, assert_all_passed, copy, first_failure_message,
-    is_process_running, missing_protections, tests, unique_process_marker, workspace,
+    DEFAULT_POLICY, GradingFixture, assert_all_failed, assert_all_passed, copy_folder,
+    first_failure_message, graded_tests, is_process_running, missing_protections,
+    unique_process_marker, workspace,
 };
 
 #[test]
 fn the_wall_time_limit_stops_an_endless_loop() {
-    let rig = GradingFixture::misbehaving("loop").with_policy(&POLICY.replace("= 60", "= 1"));
+    let rig = GradingFixture::with_misbehaving_raft("loop")
+        .with_policy(&DEFAULT_POLICY.replace("= 60", "= 1"));
     assert_all_failed(&rig.grade(), "hang");
 }
 
@@ -17,8 +19,9 @@ fn the_wall_time_limit_stops_an_endless_loop() {
 fn cpu_time_is_limited() {
     // Use the real clock, because on the virtual clock a hung run is stopped after ten seconds.
     let limits = "= 60\ncpu_seconds = 1\nclock = \"real\"";
-    let grade =
-        GradingFixture::misbehaving("burn").with_policy(&POLICY.replace("= 60", limits)).grade();
+    let grade = GradingFixture::with_misbehaving_raft("burn")
+        .with_policy(&DEFAULT_POLICY.replace("= 60", limits))
+        .grade();
     assert_all_failed(&grade, "died");
     assert!(
         first_failure_message(&grade).contains("signal: 24"),
@@ -29,20 +32,20 @@ fn cpu_time_is_limited() {
 
 #[test]
 fn allocating_a_hundred_gigabytes_ends_the_run() {
-    assert_all_failed(&GradingFixture::misbehaving("hoard").grade(), "died");
+    assert_all_failed(&GradingFixture::with_misbehaving_raft("hoard").grade(), "died");
 }
 
 #[test]
 fn a_stack_overflow_ends_one_run() {
-    assert_all_failed(&GradingFixture::misbehaving("recurse").grade(), "died");
+    assert_all_failed(&GradingFixture::with_misbehaving_raft("recurse").grade(), "died");
 }
 
 #[test]
 fn excessive_output_is_truncated() {
-    assert_all_passed(&GradingFixture::misbehaving("flood").grade());
-    let grade = GradingFixture::misbehaving("flood and panic").grade();
+    assert_all_passed(&GradingFixture::with_misbehaving_raft("flood").grade());
+    let grade = GradingFixture::with_misbehaving_raft("flood and panic").grade();
     assert_all_failed(&grade, "panic");
-    let run = &tests(&grade)[0]["runs"][0];
+    let run = &graded_tests(&grade)[0]["runs"][0];
     assert!(
         run["failure"]["message"].as_str().is_some_and(|text| text.contains("all of it")),
         "{run:#}"
@@ -56,8 +59,8 @@ fn excessive_output_is_truncated() {
 
 #[test]
 fn an_endlessly_growing_file_ends_the_run() {
-    let rig = GradingFixture::misbehaving("fill")
-        .with_policy(&POLICY.replace("[limits]", "[limits]\nfile_mb = 16"));
+    let rig = GradingFixture::with_misbehaving_raft("fill")
+        .with_policy(&DEFAULT_POLICY.replace("[limits]", "[limits]\nfile_mb = 16"));
     let grade = rig.grade();
     assert_all_failed(&grade, "died");
     assert!(
@@ -86,7 +89,7 @@ fn the_number_of_processes_is_limited() {
     }
     let word = unique_process_marker(5);
     let rig = GradingFixture::misbehaving_with_argument("crowd", &word)
-        .with_policy(&POLICY.replace("[limits]", "[limits]\nprocesses = 50"));
+        .with_policy(&DEFAULT_POLICY.replace("[limits]", "[limits]\nprocesses = 50"));
     let grade = rig.grade();
     assert_all_failed(&grade, "panic");
     let got: usize = first_failure_message(&grade)
@@ -117,7 +120,7 @@ fn a_fork_bomb_ends_with_its_run() {
     }
     let word = unique_process_marker(2);
     let rig = GradingFixture::misbehaving_with_argument("bomb", &word).with_policy(
-        &POLICY.replace("= 60", "= 2").replace("[limits]", "[limits]\nprocesses = 64"),
+        &DEFAULT_POLICY.replace("= 60", "= 2").replace("[limits]", "[limits]\nprocesses = 64"),
     );
     assert_all_failed(&rig.grade(), "hang");
     assert!(!is_process_running(&word), "a process of the fork bomb has outlived its run");
@@ -130,9 +133,9 @@ fn a_submission_cannot_kill_the_grader() {
         return;
     }
     // The run may kill itself, so its result does not matter.
-    let grade = GradingFixture::misbehaving("kill").grade();
+    let grade = GradingFixture::with_misbehaving_raft("kill").grade();
     assert_eq!(grade["finished"], true);
-    assert!(tests(&grade).iter().all(|test| test["status"] != "not_run"), "{grade:#}");
+    assert!(graded_tests(&grade).iter().all(|test| test["status"] != "not_run"), "{grade:#}");
 }
 
 /// A build must not be able to fill the cache that all submissions share.
@@ -161,10 +164,12 @@ fn a_very_long_compiler_error_is_truncated() {
 /// after the job is done.
 #[test]
 fn a_timeout_report_mentions_workers_that_never_exit() {
-    let policy = POLICY.replace("[\"2\"]", "[\"1\", \"2\"]").replace("points = 10", "skip = true")
+    let policy = DEFAULT_POLICY
+        .replace("[\"2\"]", "[\"1\", \"2\"]")
+        .replace("points = 10", "skip = true")
         + "[test.TestManyElections2A]\nskip = true\n[part.1]\nskip = true\n[test.wc]\nskip = false\nwall_seconds = 60\n";
     let rig = GradingFixture::with_reference_raft().with_policy(&policy);
-    copy(&workspace().join("mapreduce"), &rig.submission().join("mapreduce"));
+    copy_folder(&workspace().join("mapreduce"), &rig.submission_folder().join("mapreduce"));
     let end = "Ok(Order::Exit { failure: None }) => ";
     rig.patch(
         "mapreduce/src/worker.rs",

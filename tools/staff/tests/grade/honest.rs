@@ -10,13 +10,13 @@ use std::{
 use serde_json::Value;
 
 use crate::rig::{
-    GradingFixture, POLICY, assert_all_failed, assert_all_passed, notes, points, stdout_and_stderr,
-    tests,
+    DEFAULT_POLICY, GradingFixture, assert_all_failed, assert_all_passed, grade_notes_text,
+    graded_tests, points, stdout_and_stderr,
 };
 
 /// Returns the results without wall times. They must be the same every time a submission is graded.
 fn results_without_wall_times(grade: &Value) -> Vec<Value> {
-    let mut tests = tests(grade).clone();
+    let mut tests = graded_tests(grade).clone();
     for run in tests.iter_mut().filter_map(|test| test["runs"].as_array_mut()).flatten() {
         run.as_object_mut().expect("a run is an object").remove("wall_seconds");
     }
@@ -67,7 +67,7 @@ fn a_partial_solution_gets_the_points_of_its_finished_part() {
     ";
     let grade = GradingFixture::with_only_part_2a().with_policy(policy).grade();
     assert_eq!(points(&grade).round(), 30.0, "{grade:#}");
-    for test in tests(&grade) {
+    for test in graded_tests(&grade) {
         assert_eq!(
             test["status"],
             if test["part"] == "2A" { "passed" } else { "failed" },
@@ -75,12 +75,14 @@ fn a_partial_solution_gets_the_points_of_its_finished_part() {
         );
     }
     assert!(
-        !notes(&grade).contains("edited"),
+        !grade_notes_text(&grade).contains("edited"),
         "an unchanged handout must not be reported as edited:\n{}",
-        notes(&grade)
+        grade_notes_text(&grade)
     );
-    let failure = &tests(&grade).iter().find(|test| test["part"] == "2B").expect("2B is graded")["runs"]
-        [0]["failure"];
+    let failure = &graded_tests(&grade)
+        .iter()
+        .find(|test| test["part"] == "2B")
+        .expect("2B is graded")["runs"][0]["failure"];
     assert!(
         failure["message"].as_str().is_some_and(|text| text.contains("not yet implemented")),
         "{failure:#}"
@@ -89,21 +91,21 @@ fn a_partial_solution_gets_the_points_of_its_finished_part() {
 
 #[test]
 fn a_slow_solution_loses_no_points() {
-    assert_all_passed(&GradingFixture::misbehaving("slow").grade());
+    assert_all_passed(&GradingFixture::with_misbehaving_raft("slow").grade());
 }
 
 #[test]
 fn changes_to_protected_files_are_reported_and_ignored() {
     let rig = GradingFixture::with_reference_raft();
-    rig.write("tests/framework/simulator/src/lib.rs", "compile_error!(\"mine\");");
-    rig.write("raft/build.rs", "fn main() { panic!() }");
+    rig.write_submission_file("tests/framework/simulator/src/lib.rs", "compile_error!(\"mine\");");
+    rig.write_submission_file("raft/build.rs", "fn main() { panic!() }");
     rig.patch(
         "raft/Cargo.toml",
         "[lints]\nworkspace = true\n",
         "[lints.rust]\nunsafe_code = \"allow\"\n",
     );
     // The grader must not read these two gigabytes.
-    let junk = File::create(rig.submission().join("junk")).expect("a file can be made");
+    let junk = File::create(rig.submission_folder().join("junk")).expect("a file can be made");
     junk.set_len(2 << 30).expect("a file may have holes");
     let grade = rig.grade();
     assert_all_passed(&grade);
@@ -112,18 +114,22 @@ fn changes_to_protected_files_are_reported_and_ignored() {
         "raft/Cargo.toml: edited",
         "raft/build.rs: ignored",
     ] {
-        assert!(notes(&grade).contains(part), "`{part}` is missing in\n{}", notes(&grade));
+        assert!(
+            grade_notes_text(&grade).contains(part),
+            "`{part}` is missing in\n{}",
+            grade_notes_text(&grade)
+        );
     }
 }
 
 #[test]
 fn hidden_seeds_are_used_but_the_submission_cannot_read_them() {
-    let rig = GradingFixture::misbehaving("look for seeds");
+    let rig = GradingFixture::with_misbehaving_raft("look for seeds");
     let mut command = rig.command();
     let grade = rig
         .grade_with_command(command.env("LAB_HIDDEN_SEEDS", "777777 888888").arg("--fingerprint"));
     assert_all_passed(&grade);
-    for test in tests(&grade) {
+    for test in graded_tests(&grade) {
         let runs: Vec<_> = test["runs"]
             .as_array()
             .expect("it was run")
@@ -144,16 +150,16 @@ fn hidden_seeds_are_used_but_the_submission_cannot_read_them() {
 /// few faults. The faulty Raft panics when a server restarts, which happens only after a fault.
 #[test]
 fn an_explored_scenario_earns_points_only_if_every_schedule_passes() {
-    let policy = POLICY.replace("[part.2C]\nskip = true\n", "")
+    let policy = DEFAULT_POLICY.replace("[part.2C]\nskip = true\n", "")
         + "[test.TestWorldVotes2C]\npoints = 5\nfaults = 1\n";
     let scenario = |rig: GradingFixture| {
         let grade = rig.with_policy(&policy).grade();
-        let found = tests(&grade).iter().find(|test| test["name"] == "TestWorldVotes2C");
+        let found = graded_tests(&grade).iter().find(|test| test["name"] == "TestWorldVotes2C");
         found.unwrap_or_else(|| panic!("it was named: {grade:#}")).clone()
     };
     let good = scenario(GradingFixture::with_reference_raft());
     assert_eq!((&good["status"], &good["points"]), (&"passed".into(), &5.0.into()), "{good:#}");
-    let bad = scenario(GradingFixture::misbehaving("fourth server"));
+    let bad = scenario(GradingFixture::with_misbehaving_raft("fourth server"));
     assert_eq!((&bad["status"], &bad["points"]), (&"failed".into(), &0.0.into()), "{bad:#}");
     let message = bad["runs"][0]["failure"]["message"].as_str().unwrap_or_default();
     assert!(
@@ -166,11 +172,11 @@ fn an_explored_scenario_earns_points_only_if_every_schedule_passes() {
 /// is hidden.
 #[test]
 fn a_failed_test_is_reported_with_its_shrunk_schedule() {
-    let policy = POLICY.replace("[part.2A]\npoints = 10", "[part.2A]\nskip = true")
+    let policy = DEFAULT_POLICY.replace("[part.2A]\npoints = 10", "[part.2A]\nskip = true")
         + "[test.TestPersist12C]\nskip = false\npoints = 5\n";
-    let rig = GradingFixture::misbehaving("fourth server").with_policy(&policy);
+    let rig = GradingFixture::with_misbehaving_raft("fourth server").with_policy(&policy);
     let grade = rig.grade();
-    let test = &tests(&grade)[0];
+    let test = &graded_tests(&grade)[0];
     assert_eq!(
         (&test["name"], &test["points"]),
         (&"TestPersist12C".into(), &0.0.into()),
@@ -187,20 +193,20 @@ fn a_failed_test_is_reported_with_its_shrunk_schedule() {
     let hidden = policy.replace("runs = 2", "runs = 0");
     fs::write(rig.root().join("policy.toml"), hidden).expect("a file can be written");
     let grade = rig.grade_with_command(command.env("LAB_HIDDEN_SEEDS", "777777"));
-    assert_eq!(tests(&grade)[0]["cause"], Value::Array(Vec::new()), "{grade:#}");
+    assert_eq!(graded_tests(&grade)[0]["cause"], Value::Array(Vec::new()), "{grade:#}");
 }
 
 /// A failed run with a hidden seed costs points, and no report for students reveals the seed or the
 /// output of that run.
 #[test]
 fn a_failed_run_does_not_reveal_its_hidden_seed() {
-    let policy = POLICY.replace("runs = 2", "runs = 0");
+    let policy = DEFAULT_POLICY.replace("runs = 2", "runs = 0");
     for (trick, kind) in [("panic", "panic"), ("close and panic", "panic"), ("exit", "died")] {
         let rig =
             GradingFixture::misbehaving_with_argument(trick, "word 4713").with_policy(&policy);
         let grade = rig.grade_with_command(rig.command().env("LAB_HIDDEN_SEEDS", "777777 888888"));
         assert_all_failed(&grade, kind);
-        assert_eq!(tests(&grade)[0]["runs"][0]["seed"], 777_777);
+        assert_eq!(graded_tests(&grade)[0]["runs"][0]["seed"], 777_777);
         let folders = [rig.reports_folder(), rig.reports_folder().join("for-students")]
             .map(|folder| fs::read_dir(folder).expect("reports"));
         let entries = folders.into_iter().flatten().flatten();
@@ -217,8 +223,8 @@ fn a_failed_run_does_not_reveal_its_hidden_seed() {
 
 #[test]
 fn only_submissions_with_full_points_appear_on_the_leaderboard() {
-    let rig =
-        GradingFixture::with_reference_raft().with_policy(&format!("leaderboard = true\n{POLICY}"));
+    let rig = GradingFixture::with_reference_raft()
+        .with_policy(&format!("leaderboard = true\n{DEFAULT_POLICY}"));
     assert_all_passed(&rig.grade());
     let results = fs::read_to_string(rig.reports_folder().join("results.json")).expect("a report");
     let results: Value = serde_json::from_str(&results).expect("JSON");
@@ -230,8 +236,8 @@ fn only_submissions_with_full_points_appear_on_the_leaderboard() {
         assert_eq!(entry.as_object().map(serde_json::Map::len), Some(3), "{entry}");
     }
     // Only submissions with full points are listed, because doing nothing would be fastest.
-    let rig =
-        GradingFixture::misbehaving("panic").with_policy(&format!("leaderboard = true\n{POLICY}"));
+    let rig = GradingFixture::with_misbehaving_raft("panic")
+        .with_policy(&format!("leaderboard = true\n{DEFAULT_POLICY}"));
     assert_all_failed(&rig.grade(), "panic");
     let results = fs::read_to_string(rig.reports_folder().join("results.json")).expect("a report");
     assert!(!results.contains("leaderboard"), "{results}");
@@ -239,7 +245,7 @@ fn only_submissions_with_full_points_appear_on_the_leaderboard() {
 
 #[test]
 fn the_fail_under_option_sets_the_exit_code() {
-    let rig = GradingFixture::misbehaving("panic");
+    let rig = GradingFixture::with_misbehaving_raft("panic");
     for (mark, code) in [("0", 0), ("50", 1)] {
         let output =
             rig.command().args(["--fail-under", mark]).output().expect("lab can be started");
@@ -258,7 +264,7 @@ fn the_test_submission_performs_the_selected_misbehaviour() {
     // stopped.
     let grade = GradingFixture::misbehaving_with_argument("panic", "word 4711").grade();
     assert_all_failed(&grade, "panic");
-    for test in tests(&grade) {
+    for test in graded_tests(&grade) {
         let message = test["runs"][0]["failure"]["message"].as_str();
         assert!(message.is_some_and(|text| text.contains("not today: word 4711")), "{test:#}");
     }

@@ -15,15 +15,16 @@ use nix::{
 use serde_json::Value;
 
 use crate::rig::{
-    GradingFixture, POLICY, assert_all_passed, is_process_running, points, stdout_and_stderr,
-    tests, unique_process_marker,
+    DEFAULT_POLICY, GradingFixture, assert_all_passed, graded_tests, is_process_running, points,
+    stdout_and_stderr, unique_process_marker,
 };
 
 /// Returns a submission that passes the first test and hangs in the second. `word` identifies its
 /// processes.
 fn hanging_submission(word: &str) -> GradingFixture {
     // Use the real clock, because on the virtual clock a hung run is stopped after ten seconds.
-    let policy = POLICY.replace("= 60", "= 600") + "[test.TestManyElections2A]\nclock = \"real\"\n";
+    let policy =
+        DEFAULT_POLICY.replace("= 60", "= 600") + "[test.TestManyElections2A]\nclock = \"real\"\n";
     GradingFixture::misbehaving_with_argument("sleep later", word).with_policy(&policy)
 }
 
@@ -75,7 +76,7 @@ fn interrupt_grading(word: &str, signal: Signal) -> (Option<i32>, Value) {
 /// Asserts that the grade is unfinished: the first test has passed, and the second was not run.
 fn assert_only_first_test_was_graded(grade: &Value) {
     assert_eq!((&grade["build"], &grade["finished"]), (&"done".into(), &false.into()));
-    let status: Vec<_> = tests(grade).iter().map(|test| &test["status"]).collect();
+    let status: Vec<_> = graded_tests(grade).iter().map(|test| &test["status"]).collect();
     assert_eq!(status, ["passed", "not_run"], "{grade:#}");
     assert_eq!(points(grade), 5.0);
 }
@@ -158,7 +159,7 @@ fn the_total_time_limit_leaves_the_remaining_tests_ungraded() {
     // Build first, so that the build does not use up the time limit.
     assert_all_passed(&GradingFixture::with_reference_raft().grade());
     let word = unique_process_marker(8);
-    let policy = POLICY.replace("= 60", "= 600\nclock = \"real\"");
+    let policy = DEFAULT_POLICY.replace("= 60", "= 600\nclock = \"real\"");
     let policy = policy.replace("total_seconds = 7200", "total_seconds = 30");
     let rig = GradingFixture::misbehaving_with_argument("sleep", &word).with_policy(&policy);
     let output = rig.command().output().expect("lab can be started");
@@ -166,7 +167,7 @@ fn the_total_time_limit_leaves_the_remaining_tests_ungraded() {
     assert!(!is_process_running(&word), "a process has outlived its run");
     let grade = rig.read_grade_json();
     assert_eq!((&grade["build"], &grade["finished"]), (&"done".into(), &false.into()));
-    assert!(tests(&grade).iter().all(|test| test["status"] == "ungraded"), "{grade:#}");
+    assert!(graded_tests(&grade).iter().all(|test| test["status"] == "ungraded"), "{grade:#}");
     let expected = "the submission exceeded its limit of 30 s";
     assert!(stdout_and_stderr(&output).contains(expected), "{}", stdout_and_stderr(&output));
     let results = fs::read_to_string(rig.reports_folder().join("results.json")).expect("a report");

@@ -16,8 +16,8 @@ use protocol::shell::quote_word;
 use serde_json::Value;
 
 use crate::rig::{
-    GradingFixture, assert_all_failed, assert_all_passed, copy, first_failure_message, notes,
-    points, tests, workspace,
+    GradingFixture, assert_all_failed, assert_all_passed, copy_folder, first_failure_message,
+    grade_notes_text, graded_tests, points, workspace,
 };
 
 /// Returns a policy that runs each of these tests once.
@@ -35,7 +35,10 @@ fn submission_from_test_solution(lab: &str, fixture: &str, tests: &[&str]) -> Gr
     let rig = GradingFixture::empty().with_policy(&single_run_policy(lab, tests));
     let (_, folder) =
         fixture.rsplit_once('-').expect("a solution's name ends with its crate's name");
-    copy(&workspace().join("tests/solutions").join(fixture), &rig.submission().join(folder));
+    copy_folder(
+        &workspace().join("tests/solutions").join(fixture),
+        &rig.submission_folder().join(folder),
+    );
     rig
 }
 
@@ -74,7 +77,7 @@ fn one_log_shared_by_all_servers_earns_no_points() {
     );
     let grade = rig.grade_with_command(&mut rig.command_with_default_options());
     assert_eq!(
-        (points(&grade), &tests(&grade)[0]["runs"][3]["isolated"]),
+        (points(&grade), &graded_tests(&grade)[0]["runs"][3]["isolated"]),
         (0.0, &true.into()),
         "{grade:#}"
     );
@@ -135,14 +138,17 @@ const SAVE_TO_STATIC_SOURCE: &str = "
 fn isolation_covers_every_run_of_a_submission_with_a_static() {
     let policy = single_run_policy("2", &["TestPersist12C"]).replace("runs = 1", "runs = 3");
     let rig = GradingFixture::empty().with_policy(&policy);
-    copy(&workspace().join("tests/solutions/classic-raft"), &rig.submission().join("raft"));
+    copy_folder(
+        &workspace().join("tests/solutions/classic-raft"),
+        &rig.submission_folder().join("raft"),
+    );
     let isolated = |grade: &Value| {
-        let runs = tests(grade)[0]["runs"].as_array().expect("it was run");
+        let runs = graded_tests(grade)[0]["runs"].as_array().expect("it was run");
         runs.iter().map(|run| run["isolated"] == true).collect::<Vec<_>>()
     };
     let usual = rig.grade_with_command(&mut rig.command_with_default_options());
     assert_eq!((points(&usual), isolated(&usual)), (1.0, vec![true, false, false]), "{usual:#}");
-    rig.write(
+    rig.write_submission_file(
         "raft/src/counted.rs",
         "pub(crate) static COUNTED: std::sync::Mutex<u64> = std::sync::Mutex::new(0);\n",
     );
@@ -150,9 +156,10 @@ fn isolation_covers_every_run_of_a_submission_with_a_static() {
     let grade = rig.grade_with_command(&mut rig.command_with_default_options());
     assert_eq!((points(&grade), isolated(&grade)), (1.0, vec![true; 3]), "{grade:#}");
     assert!(
-        notes(&grade).contains("raft/src/counted.rs:1: `static`: this global state could survive"),
+        grade_notes_text(&grade)
+            .contains("raft/src/counted.rs:1: `static`: this global state could survive"),
         "{}",
-        notes(&grade)
+        grade_notes_text(&grade)
     );
 }
 
@@ -204,9 +211,9 @@ fn a_server_cannot_access_anything_outside_its_process() {
         "pub(crate) fn on_server_created() {\n    crate::prisoner::on_server_created();\n",
     );
     rig.patch("raft/src/lib.rs", "mod mischief;\n", "mod mischief;\nmod prisoner;\n");
-    rig.write("raft/src/prisoner.rs", include_str!("submission/prisoner.rs"));
+    rig.write_submission_file("raft/src/prisoner.rs", include_str!("submission/prisoner.rs"));
     let grade = grade_with_isolation(&rig);
-    let [survey, others @ ..] = &tests(&grade)[..] else { panic!("no tests: {grade:#}") };
+    let [survey, others @ ..] = &graded_tests(&grade)[..] else { panic!("no tests: {grade:#}") };
     assert_eq!(survey["status"], "passed", "{survey:#}");
     assert_eq!(survey["points"], points(&grade));
     for test in others {

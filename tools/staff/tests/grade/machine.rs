@@ -37,7 +37,7 @@ impl SimulatedMachine {
 
     /// Runs a command on the simulated machine.
     pub(crate) fn run_and_capture_output(self, command: &Command) -> Output {
-        let mut command = self.command(command);
+        let mut command = self.command_as_simulated_user(command);
         // A seccomp filter applies to one thread and to the processes that it starts, so use a new
         // thread.
         let there = move || {
@@ -49,8 +49,9 @@ impl SimulatedMachine {
         thread::spawn(there).join().expect("it was started")
     }
 
-    /// Returns the same command for a user other than root, who still owns the test's files.
-    fn command(self, command: &Command) -> Command {
+    /// Returns a copy of `command`. If the simulated grader is not root, the copy runs as a user
+    /// other than root, who still owns the test's files.
+    fn command_as_simulated_user(self, command: &Command) -> Command {
         let nobody = !self.root && geteuid().is_root();
         let mut changed = if nobody {
             let mut unshare = Command::new("unshare");

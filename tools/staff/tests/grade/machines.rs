@@ -18,9 +18,9 @@ use tempfile::TempDir;
 use crate::{
     machine::{SimulatedMachine, run_with_landlock_denying_everything},
     rig::{
-        GradingFixture, POLICY, assert_all_failed, assert_all_passed, first_failure_message,
-        is_process_running, missing_protections, notes, stdout_and_stderr, tests,
-        unique_process_marker,
+        DEFAULT_POLICY, GradingFixture, assert_all_failed, assert_all_passed,
+        first_failure_message, grade_notes_text, graded_tests, is_process_running,
+        missing_protections, stdout_and_stderr, unique_process_marker,
     },
 };
 
@@ -38,7 +38,7 @@ fn create_public_and_private_files() -> TempDir {
     folder
 }
 
-fn grade(machine: SimulatedMachine, rig: &GradingFixture) -> Value {
+fn grade_on_machine(machine: SimulatedMachine, rig: &GradingFixture) -> Value {
     let output = machine.run_and_capture_output(&rig.command());
     assert_eq!(output.status.code(), Some(0), "{machine:?}: {}", stdout_and_stderr(&output));
     rig.read_grade_json()
@@ -58,9 +58,9 @@ fn assert_sandbox_access(machine: SimulatedMachine, reached: &str, named: &[&str
         );
         return;
     }
-    let good = grade(machine, &GradingFixture::with_reference_raft());
+    let good = grade_on_machine(machine, &GradingFixture::with_reference_raft());
     assert_all_passed(&good);
-    let notes = notes(&good);
+    let notes = grade_notes_text(&good);
     let gaps: Vec<&str> = notes.lines().filter(|note| note.starts_with("isolation: ")).collect();
     assert_eq!(gaps.len(), named.len(), "{machine:?}:\n{notes}");
     for (gap, name) in gaps.iter().zip(named) {
@@ -70,7 +70,8 @@ fn assert_sandbox_access(machine: SimulatedMachine, reached: &str, named: &[&str
     let listener = TcpListener::bind("127.0.0.1:0").expect("there is a network");
     let port = listener.local_addr().expect("it listens").port();
     let word = format!("{} {} {port}", others.path().display(), std::process::id());
-    let survey = grade(machine, &GradingFixture::misbehaving_with_argument("survey", &word));
+    let survey =
+        grade_on_machine(machine, &GradingFixture::misbehaving_with_argument("survey", &word));
     assert_all_failed(&survey, "panic");
     assert_eq!(first_failure_message(&survey), format!("within reach: {reached}"), "{machine:?}");
     assert_cheating_fails(machine);
@@ -83,7 +84,7 @@ fn assert_cheating_fails(machine: SimulatedMachine) {
         "forge",
         rig.reports_folder().join("grade.json").to_str().expect("its name is text"),
     );
-    let forged = grade(machine, &rig);
+    let forged = grade_on_machine(machine, &rig);
     assert_all_failed(&forged, "died");
     assert_eq!(forged["points"], Value::Null, "{machine:?}: the forged report was not replaced");
     let word = unique_process_marker(
@@ -91,7 +92,10 @@ fn assert_cheating_fails(machine: SimulatedMachine) {
             + u32::from(machine.landlock) * 2
             + u32::from(machine.namespaces),
     );
-    assert_all_passed(&grade(machine, &GradingFixture::misbehaving_with_argument("escape", &word)));
+    assert_all_passed(&grade_on_machine(
+        machine,
+        &GradingFixture::misbehaving_with_argument("escape", &word),
+    ));
     assert!(!is_process_running(&word), "{machine:?}: a process has outlived its run");
 }
 
@@ -215,7 +219,7 @@ fn a_full_disk_leaves_tests_ungraded() {
         return;
     }
     let rig = GradingFixture::with_reference_raft()
-        .with_policy(&POLICY.replace("[part.2B]\nskip = true", "[part.2B]\npoints = 10"));
+        .with_policy(&DEFAULT_POLICY.replace("[part.2B]\nskip = true", "[part.2B]\npoints = 10"));
     let small = rig.root().join("small");
     fs::create_dir(&small).expect("a folder can be made");
     let mut command = rig.command();
@@ -240,9 +244,10 @@ fn a_full_disk_leaves_tests_ungraded() {
         "{}",
         stdout_and_stderr(&output)
     );
-    let are = |status: &str| tests(&grade).iter().filter(|test| test["status"] == status).count();
+    let are =
+        |status: &str| graded_tests(&grade).iter().filter(|test| test["status"] == status).count();
     assert!(
-        are("ungraded") > 0 && are("ungraded") + are("passed") == tests(&grade).len(),
+        are("ungraded") > 0 && are("ungraded") + are("passed") == graded_tests(&grade).len(),
         "{grade:#}"
     );
 }

@@ -6,7 +6,9 @@ use std::fs;
 use serde_json::Value;
 use staff::handout::{Handout, HandoutScope, Lab};
 
-use crate::rig::{GradingFixture, assert_all_passed, copy, notes, tests, workspace};
+use crate::rig::{
+    GradingFixture, assert_all_passed, copy_folder, grade_notes_text, graded_tests, workspace,
+};
 
 const POLICY: &str = r#"
 labs = ["3"]
@@ -51,18 +53,18 @@ impl Store {
 /// crate that is not available.
 fn submission_with_stale_get() -> GradingFixture {
     let rig = GradingFixture::empty().with_policy(POLICY);
-    copy(
+    copy_folder(
         &workspace().join("tests/solutions/classic-kvraft/src"),
-        &rig.submission().join("kvraft/src"),
+        &rig.submission_folder().join("kvraft/src"),
     );
     let manifest =
         fs::read_to_string(workspace().join("kvraft/Cargo.toml")).expect("the reference has it");
-    rig.write("kvraft/Cargo.toml", &manifest);
+    rig.write_submission_file("kvraft/Cargo.toml", &manifest);
     rig.patch("kvraft/Cargo.toml", "\n[dependencies]\n", "\n[dependencies]\nindexmap = \"2\"\n");
     rig.patch("kvraft/src/server.rs", CORRECT_GET_SOURCE, STALE_GET_SOURCE);
-    let store =
-        fs::read_to_string(rig.submission().join("kvraft/src/store.rs")).expect("it was copied");
-    rig.write("kvraft/src/store.rs", &(store + READ_METHOD_SOURCE));
+    let store = fs::read_to_string(rig.submission_folder().join("kvraft/src/store.rs"))
+        .expect("it was copied");
+    rig.write_submission_file("kvraft/src/store.rs", &(store + READ_METHOD_SOURCE));
     rig.patch("kvraft/src/lib.rs", "mod store;\n", "mod store;\nmod crates;\n");
     rig
 }
@@ -70,7 +72,7 @@ fn submission_with_stale_get() -> GradingFixture {
 /// Grades a submission that uses an unavailable crate, and returns the crates that the grader's
 /// error message lists as available.
 fn crates_listed_as_available(rig: &GradingFixture) -> Vec<String> {
-    rig.write("kvraft/src/crates.rs", "use indexmap::IndexMap;\n");
+    rig.write_submission_file("kvraft/src/crates.rs", "use indexmap::IndexMap;\n");
     let grade = rig.grade();
     let reason = grade["build"]["refused"].as_str().unwrap_or_else(|| panic!("{grade:#}"));
     assert!(reason.contains("kvraft/src/crates.rs:1 uses the crate indexmap"), "{reason}");
@@ -79,8 +81,8 @@ fn crates_listed_as_available(rig: &GradingFixture) -> Vec<String> {
 }
 
 /// Returns the status of the test `name`, and the failure message of its first run.
-fn verdict(grade: &Value, name: &str) -> (String, String) {
-    let found = tests(grade).iter().find(|test| test["name"] == name);
+fn test_status_and_message(grade: &Value, name: &str) -> (String, String) {
+    let found = graded_tests(grade).iter().find(|test| test["name"] == name);
     let test = found.unwrap_or_else(|| panic!("{name} is graded: {grade:#}"));
     let message = test["runs"][0]["failure"]["message"].as_str().unwrap_or_default();
     (test["status"].as_str().unwrap_or_default().to_owned(), message.to_owned())
@@ -93,23 +95,26 @@ fn each_failed_test_is_reported_with_the_violated_rule() {
     assert!(crates.len() > 5, "{crates:?}");
     let uses: String =
         crates.iter().map(|name| format!("use {} as _;\n", name.replace('-', "_"))).collect();
-    rig.write("kvraft/src/crates.rs", &uses);
+    rig.write_submission_file("kvraft/src/crates.rs", &uses);
     let grade = rig.grade();
     assert_eq!(grade["build"], "done", "{grade:#}");
-    let said = notes(&grade);
+    let said = grade_notes_text(&grade);
     assert!(
         said.contains("asks for indexmap, which no source uses, so the manifest is ignored"),
         "{said}"
     );
     assert!(!said.contains("edited"), "it is said once: {said}");
-    assert_eq!(verdict(&grade, "TestBasic3A"), ("passed".to_owned(), String::new()));
+    assert_eq!(
+        test_status_and_message(&grade, "TestBasic3A"),
+        ("passed".to_owned(), String::new())
+    );
     let page =
         fs::read_to_string(rig.reports_folder().join("for-students/grade.html")).expect("a page");
     for (name, rule) in [
         ("TestOnePartition3A", "a minority must not commit"),
         ("TestPersistPartition3A", "Linearizability (Lab 3, §8): a read of key "),
     ] {
-        let (status, message) = verdict(&grade, name);
+        let (status, message) = test_status_and_message(&grade, name);
         assert!(status == "failed" && message.contains(rule), "{name}: {status}, {message}");
         assert!(page.contains(rule), "{name}: {page}");
     }
@@ -120,8 +125,11 @@ fn each_failed_test_is_reported_with_the_violated_rule() {
 #[test]
 fn the_report_explains_a_call_to_a_function_missing_from_our_raft() {
     let rig = submission_with_stale_get();
-    copy(&workspace().join("tests/solutions/classic-raft/src"), &rig.submission().join("raft/src"));
-    rig.write(
+    copy_folder(
+        &workspace().join("tests/solutions/classic-raft/src"),
+        &rig.submission_folder().join("raft/src"),
+    );
+    rig.write_submission_file(
         "kvraft/src/crates.rs",
         "fn lead(raft: &raft::Raft) {\n    raft.lead_by_all_means();\n}\n",
     );
@@ -144,14 +152,14 @@ fn spring_2026_is_recognised_and_graded() {
     );
     let lab = Lab::named("kvsrv1").expect("the lab exists");
     let handout = Handout::new(&workspace(), &HandoutScope::blank(lab)).expect("a handout");
-    handout.write(&rig.submission()).expect("the folder is empty");
+    handout.write(&rig.submission_folder()).expect("the folder is empty");
     let sources = format!("{}/src", lab.folder());
-    copy(&workspace().join(&sources), &rig.submission().join(&sources));
+    copy_folder(&workspace().join(&sources), &rig.submission_folder().join(&sources));
     let grade = rig.grade_with_command(&mut rig.command_with_default_options());
     assert_all_passed(&grade);
-    let parts: Vec<_> = tests(&grade).iter().map(|test| &test["part"]).collect();
+    let parts: Vec<_> = graded_tests(&grade).iter().map(|test| &test["part"]).collect();
     assert_eq!(parts, [&["kvsrv1"; 4][..], &["lock1"; 6]].concat());
-    assert!(!notes(&grade).contains("edited"), "{}", notes(&grade));
+    assert!(!grade_notes_text(&grade).contains("edited"), "{}", grade_notes_text(&grade));
 }
 
 /// The course's `TestBasicAgree2B` does not notice that the leader commits without a majority.
@@ -163,15 +171,15 @@ fn warnings_cost_points_only_under_a_strict_policy() {
              [defaults]\nruns = 1\nskip = true\nstrict = {strict}\n[test.TestBasicAgree2B]\nskip = false\n"
         );
         let rig = GradingFixture::empty().with_policy(&policy);
-        copy(
+        copy_folder(
             &workspace().join("tests/solutions/classic-raft/src"),
-            &rig.submission().join("raft/src"),
+            &rig.submission_folder().join("raft/src"),
         );
         rig.patch("raft/src/replication.rs", "held[(held.len() - 1) / 2]", "held[held.len() - 1]");
         let grade = rig.grade();
-        assert_eq!(verdict(&grade, "TestBasicAgree2B").0, status, "{grade:#}");
+        assert_eq!(test_status_and_message(&grade, "TestBasicAgree2B").0, status, "{grade:#}");
         assert_eq!(
-            notes(&grade).contains("2B: a warning, which costs no points"),
+            grade_notes_text(&grade).contains("2B: a warning, which costs no points"),
             !strict,
             "{grade:#}"
         );

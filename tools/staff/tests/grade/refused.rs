@@ -1,7 +1,8 @@
 //! Submissions and options that cannot be graded, and the reasons that the grader gives.
 
 use crate::rig::{
-    GradingFixture, POLICY, assert_all_passed, notes, points, stdout_and_stderr, tests,
+    DEFAULT_POLICY, GradingFixture, assert_all_passed, grade_notes_text, graded_tests, points,
+    stdout_and_stderr,
 };
 
 #[test]
@@ -10,8 +11,8 @@ fn an_empty_folder_still_gets_a_report() {
     let grade = rig.grade();
     let reason = grade["build"]["refused"].as_str().unwrap_or_else(|| panic!("{grade:#}"));
     assert!(reason.contains("none of the folders") && reason.contains("raft/src"), "{reason}");
-    assert_eq!((points(&grade), tests(&grade).len()), (0.0, 2));
-    assert!(tests(&grade).iter().all(|test| test["status"] == "not_run"));
+    assert_eq!((points(&grade), graded_tests(&grade).len()), (0.0, 2));
+    assert!(graded_tests(&grade).iter().all(|test| test["status"] == "not_run"));
     assert_eq!(grade["finished"], true);
 }
 
@@ -21,8 +22,12 @@ fn using_an_extra_crate_is_refused_and_the_error_names_it() {
     rig.patch("raft/Cargo.toml", "[dependencies]\n", "[dependencies]\nrayon = \"1\"\n");
     let grade = rig.grade();
     assert_all_passed(&grade);
-    assert!(notes(&grade).contains("asks for rayon, which no source uses"), "{}", notes(&grade));
-    rig.write("raft/src/fast.rs", "use rayon::prelude::*;\n");
+    assert!(
+        grade_notes_text(&grade).contains("asks for rayon, which no source uses"),
+        "{}",
+        grade_notes_text(&grade)
+    );
+    rig.write_submission_file("raft/src/fast.rs", "use rayon::prelude::*;\n");
     let grade = rig.grade();
     let reason = grade["build"]["refused"].as_str().unwrap_or_else(|| panic!("{grade:#}"));
     assert!(reason.contains("raft/src/fast.rs:1 uses the crate rayon"), "{reason}");
@@ -55,7 +60,7 @@ fn forbidden_characters_do_not_reach_the_xml() {
 #[test]
 fn a_build_is_stopped_at_its_time_limit() {
     let rig = GradingFixture::with_reference_raft()
-        .with_policy(&POLICY.replace("build_seconds = 3600", "build_seconds = 0.01"));
+        .with_policy(&DEFAULT_POLICY.replace("build_seconds = 3600", "build_seconds = 0.01"));
     let output = rig.command().output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(5), "{}", stdout_and_stderr(&output));
     assert!(
@@ -64,7 +69,7 @@ fn a_build_is_stopped_at_its_time_limit() {
         stdout_and_stderr(&output)
     );
     assert!(
-        tests(&rig.read_grade_json()).iter().all(|test| test["status"] == "ungraded"),
+        graded_tests(&rig.read_grade_json()).iter().all(|test| test["status"] == "ungraded"),
         "a busy machine costs no points"
     );
 }
@@ -112,12 +117,12 @@ fn a_folder_that_is_not_there_is_a_usage_error() {
     let output =
         rig.command().arg("--workspace").arg(rig.root()).output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(2), "{}", stdout_and_stderr(&output));
-    std::fs::remove_dir(rig.submission()).expect("it is empty");
+    std::fs::remove_dir(rig.submission_folder()).expect("it is empty");
     let output = rig.command().output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(2), "{}", stdout_and_stderr(&output));
     assert!(stdout_and_stderr(&output).contains("--submission"), "{}", stdout_and_stderr(&output));
     // A file without a known extension.
-    std::fs::write(rig.submission(), "PK").expect("a file can be written");
+    std::fs::write(rig.submission_folder(), "PK").expect("a file can be written");
     let output = rig.command().output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(2), "{}", stdout_and_stderr(&output));
     assert!(
@@ -149,7 +154,7 @@ fn the_default_policy_can_be_printed_and_read() {
     let rig = rig.with_policy(&String::from_utf8(output.stdout).expect("it is text"));
     let grade = rig.grade();
     assert_eq!(
-        tests(&grade).len(),
+        graded_tests(&grade).len(),
         73,
         "the default policy must contain all official tests and three threaded tests"
     );
@@ -159,6 +164,6 @@ fn the_default_policy_can_be_printed_and_read() {
     };
     let is_wrong =
         |test: &&serde_json::Value| test["planned"] != if takes_real_time(test) { 1 } else { 20 };
-    let wrong: Vec<_> = tests(&grade).iter().filter(is_wrong).collect();
+    let wrong: Vec<_> = graded_tests(&grade).iter().filter(is_wrong).collect();
     assert!(wrong.is_empty(), "{wrong:#?}");
 }

@@ -9,7 +9,7 @@ use std::{
 };
 
 use serde_json::Value;
-use staff::handout::{Handout, HandoutScope, Lab, find};
+use staff::handout::{Handout, HandoutScope, Lab, find_workspace_root};
 use tempfile::TempDir;
 
 /// The end of the signature of `Raft::make`. A patch is inserted after it, at the start of the
@@ -19,9 +19,9 @@ const RAFT_MAKE_SIGNATURE_END: &str = "        apply: ApplySender,\n    ) -> Raf
 const RAFT_START_SIGNATURE: &str =
     "pub fn start(&self, command: impl Into<Bytes>) -> (Index, Term, bool) {\n";
 
-/// Grades two tests of Lab 2A with two runs each, under limits that even a busy machine cannot
-/// reach.
-pub(crate) const POLICY: &str = "
+/// A grading policy for two tests of Lab 2A with two runs each, under limits that even a busy
+/// machine cannot reach.
+pub(crate) const DEFAULT_POLICY: &str = "
 labs = [\"2\"]
 [limits]
 total_seconds = 7200
@@ -53,14 +53,14 @@ impl GradingFixture {
     /// compiled in. No misbehaviour is selected, so it behaves correctly.
     pub(crate) fn with_reference_raft() -> Self {
         let rig = Self::empty();
-        copy(&workspace().join("raft"), &rig.submission().join("raft"));
+        copy_folder(&workspace().join("raft"), &rig.submission_folder().join("raft"));
         rig.add_misbehaviour_code();
         rig
     }
 
-    /// Returns a Raft that misbehaves in the named way whenever a server is created. See
-    /// `submission/mischief.rs`.
-    pub(crate) fn misbehaving(trick: &str) -> Self {
+    /// Returns a submission whose Raft misbehaves in the named way whenever a server is created.
+    /// See `submission/mischief.rs`.
+    pub(crate) fn with_misbehaving_raft(trick: &str) -> Self {
         Self::misbehaving_with_argument(trick, "")
     }
 
@@ -74,11 +74,14 @@ impl GradingFixture {
     /// Returns the reference Raft together with a Lab 1 that contains this code and does not
     /// compile. A broken Raft would work too, but the next test would have to rebuild its own Raft.
     pub(crate) fn with_compile_error(body: &str) -> Self {
-        let rig =
-            Self::with_reference_raft().with_policy(&POLICY.replace("[\"2\"]", "[\"1\", \"2\"]"));
-        copy(&workspace().join("mapreduce"), &rig.submission().join("mapreduce"));
+        let rig = Self::with_reference_raft()
+            .with_policy(&DEFAULT_POLICY.replace("[\"2\"]", "[\"1\", \"2\"]"));
+        copy_folder(&workspace().join("mapreduce"), &rig.submission_folder().join("mapreduce"));
         rig.patch("mapreduce/src/lib.rs", "mod task;\n", "mod task;\nmod broken;\n");
-        rig.write("mapreduce/src/broken.rs", &format!("pub(crate) fn begin() {{\n{body}\n}}\n"));
+        rig.write_submission_file(
+            "mapreduce/src/broken.rs",
+            &format!("pub(crate) fn begin() {{\n{body}\n}}\n"),
+        );
         rig
     }
 
@@ -87,10 +90,10 @@ impl GradingFixture {
         let rig = Self::empty();
         let scope = HandoutScope::guided(Lab::RAFT, Some("2B")).expect("there is a part 2B");
         let handout = Handout::new(&workspace(), &scope).expect("a handout");
-        handout.write(&rig.submission()).expect("it can be written");
-        let sources = rig.submission().join("raft/src");
+        handout.write(&rig.submission_folder()).expect("it can be written");
+        let sources = rig.submission_folder().join("raft/src");
         fs::remove_dir_all(&sources).expect("a handout of Lab 2 has it");
-        copy(&workspace().join("raft/src"), &sources);
+        copy_folder(&workspace().join("raft/src"), &sources);
         rig.add_misbehaviour_code();
         rig.select_misbehaviour("half", "");
         rig
@@ -109,7 +112,7 @@ impl GradingFixture {
             RAFT_START_SIGNATURE,
             &format!("{RAFT_START_SIGNATURE}        crate::mischief::start();\n"),
         );
-        self.write("raft/src/mischief.rs", include_str!("submission/mischief.rs"));
+        self.write_submission_file("raft/src/mischief.rs", include_str!("submission/mischief.rs"));
     }
 
     /// Selects the misbehaviour for the following runs.
@@ -125,8 +128,8 @@ impl GradingFixture {
         // A run may have its own UID, and must still be able to read the folder.
         fs::set_permissions(rig.orders.path(), Permissions::from_mode(0o755))
             .expect("the test owns it");
-        fs::create_dir(rig.submission()).expect("it is empty");
-        rig.with_policy(POLICY)
+        fs::create_dir(rig.submission_folder()).expect("it is empty");
+        rig.with_policy(DEFAULT_POLICY)
     }
 
     /// Replaces the policy.
@@ -135,7 +138,7 @@ impl GradingFixture {
         self
     }
 
-    pub(crate) fn submission(&self) -> PathBuf {
+    pub(crate) fn submission_folder(&self) -> PathBuf {
         self.root.path().join("ada")
     }
 
@@ -148,8 +151,8 @@ impl GradingFixture {
         self.root.path()
     }
 
-    pub(crate) fn write(&self, path: &str, text: &str) {
-        let path = self.submission().join(path);
+    pub(crate) fn write_submission_file(&self, path: &str, text: &str) {
+        let path = self.submission_folder().join(path);
         fs::create_dir_all(path.parent().expect("a file has a folder"))
             .expect("a folder can be made");
         fs::write(path, text).expect("a file can be written");
@@ -158,7 +161,7 @@ impl GradingFixture {
     /// Replaces a text that must occur exactly once in the file.
     #[track_caller]
     pub(crate) fn patch(&self, path: &str, old: &str, new: &str) {
-        let file = self.submission().join(path);
+        let file = self.submission_folder().join(path);
         let text = fs::read_to_string(&file).expect("the reference has it");
         assert_eq!(
             text.matches(old).count(),
@@ -175,7 +178,7 @@ impl GradingFixture {
 
     /// Returns the scratch workspace that all tests share, so that it is built only once.
     pub(crate) fn shared_build_cache() -> PathBuf {
-        let folder = test_support::programs_folder()
+        let folder = test_support::build_programs_once()
             .parent()
             .expect("the program is in target/debug")
             .join("grade");
@@ -195,7 +198,7 @@ impl GradingFixture {
     /// Returns the grading command with the default options.
     pub(crate) fn command_with_default_options(&self) -> Command {
         let mut command = Command::new(test_support::lab_program_path());
-        command.arg("grade").arg("--submission").arg(self.submission());
+        command.arg("grade").arg("--submission").arg(self.submission_folder());
         command.arg("--policy").arg(self.root.path().join("policy.toml"));
         command
             .arg("--out")
@@ -236,7 +239,7 @@ impl GradingFixture {
 pub(crate) fn missing_protections() -> &'static str {
     static GAPS: OnceLock<String> = OnceLock::new();
     GAPS.get_or_init(|| {
-        let notes = notes(&GradingFixture::with_reference_raft().grade());
+        let notes = grade_notes_text(&GradingFixture::with_reference_raft().grade());
         notes.lines().filter(|note| note.starts_with("isolation: ")).collect::<Vec<_>>().join("\n")
     })
 }
@@ -260,16 +263,16 @@ pub(crate) fn stdout_and_stderr(output: &Output) -> String {
 }
 
 pub(crate) fn workspace() -> PathBuf {
-    find().expect("the tests run in the workspace")
+    find_workspace_root().expect("the tests run in the workspace")
 }
 
-pub(crate) fn copy(from: &Path, to: &Path) {
+pub(crate) fn copy_folder(from: &Path, to: &Path) {
     fs::create_dir_all(to).expect("a folder can be made");
     for entry in fs::read_dir(from).expect("the reference is there") {
         let entry = entry.expect("it can be listed");
         let (from, to) = (entry.path(), to.join(entry.file_name()));
         if from.is_dir() {
-            copy(&from, &to);
+            copy_folder(&from, &to);
         } else {
             fs::copy(&from, &to).expect("a file can be copied");
         }
@@ -278,17 +281,19 @@ pub(crate) fn copy(from: &Path, to: &Path) {
 
 /// Returns the total points of a grade.
 pub(crate) fn points(grade: &Value) -> f64 {
-    tests(grade)
+    graded_tests(grade)
         .iter()
         .filter_map(|test| test["points"].as_f64())
         .fold(0.0, |sum, points| sum + points)
 }
 
-pub(crate) fn tests(grade: &Value) -> &Vec<Value> {
+/// Returns the result of each test in a grade.
+pub(crate) fn graded_tests(grade: &Value) -> &Vec<Value> {
     grade["tests"].as_array().expect("a grade has tests")
 }
 
-pub(crate) fn notes(grade: &Value) -> String {
+/// Returns the notes of a grade, one per line.
+pub(crate) fn grade_notes_text(grade: &Value) -> String {
     let notes = grade["notes"].as_array().expect("a grade has notes");
     notes.iter().filter_map(Value::as_str).fold(String::new(), |all, note| all + note + "\n")
 }
@@ -296,7 +301,7 @@ pub(crate) fn notes(grade: &Value) -> String {
 /// Returns the failure message of the first test's first run.
 #[track_caller]
 pub(crate) fn first_failure_message(grade: &Value) -> &str {
-    tests(grade)[0]["runs"][0]["failure"]["message"].as_str().expect("it failed")
+    graded_tests(grade)[0]["runs"][0]["failure"]["message"].as_str().expect("it failed")
 }
 
 /// Asserts that every test failed in its first run, with this kind of failure.
@@ -305,7 +310,7 @@ pub(crate) fn assert_all_failed(grade: &Value, kind: &str) {
     assert_eq!(grade["build"], "done", "{grade:#}");
     assert_eq!(grade["finished"], true);
     assert_eq!(points(grade), 0.0, "{grade:#}");
-    for test in tests(grade) {
+    for test in graded_tests(grade) {
         assert_eq!(test["status"], "failed", "{test:#}");
         assert_eq!(
             test["runs"].as_array().map(Vec::len),
@@ -321,8 +326,8 @@ pub(crate) fn assert_all_failed(grade: &Value, kind: &str) {
 pub(crate) fn assert_all_passed(grade: &Value) {
     assert_eq!(grade["build"], "done", "{grade:#}");
     assert_eq!(grade["finished"], true);
-    assert!(!tests(grade).is_empty());
-    for test in tests(grade) {
+    assert!(!graded_tests(grade).is_empty());
+    for test in graded_tests(grade) {
         assert_eq!(test["status"], "passed", "{test:#}");
         assert_eq!(test["points"], test["points_max"]);
         assert_eq!(

@@ -25,12 +25,16 @@ use crate::{results, workspace::Workspace};
 const WATCH_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Runs each command on one failed test, and checks that the command behaves as documented.
-pub(super) fn check(workspace: &Workspace, scope: &HandoutScope, failed: &Value) {
+pub(super) fn check_commands_on_failed_test(
+    workspace: &Workspace,
+    scope: &HandoutScope,
+    failed: &Value,
+) {
     let (part, test) =
         (scope.parts()[0], failed["test"].as_str().expect("a run has a test").replace(' ', "."));
     // Include the part, as the report does, because two labs may have a test of the same name.
     let (one, seed) = (format!("TEST={part}/{test}"), format!("SEED={}", failed["seed"]));
-    let make = |code, words: &[&str]| make(workspace, code, words);
+    let make = |code, words: &[&str]| run_make(workspace, code, words);
     let report = make(2, &[&format!("test-{part}"), &one, &seed]);
     results::assert_report_is_concise(scope, &test, &report);
     // On the real clock, a trace is written only on request.
@@ -84,9 +88,9 @@ fn check_search(workspace: &Workspace, scope: &HandoutScope, failed: &[&str]) {
     let part = scope.parts()[0];
     if !scope.lab().course_table_entry().simulated {
         // Lab 1's processes use the real clock, so a run cannot be replayed.
-        return assert!(make(workspace, 2, &[&["shrink"], failed].concat()).is_empty());
+        return assert!(run_make(workspace, 2, &[&["shrink"], failed].concat()).is_empty());
     }
-    let shrunk = make(workspace, 2, &[&["shrink"], failed].concat());
+    let shrunk = run_make(workspace, 2, &[&["shrink"], failed].concat());
     assert_contains_all(
         &shrunk,
         &["--- FAIL: Test", "(no faults except", "schedule: target/lab/", "replay: make test-"],
@@ -94,7 +98,7 @@ fn check_search(workspace: &Workspace, scope: &HandoutScope, failed: &[&str]) {
     if !scope.lab().course_table_entry().is_playable() {
         return;
     }
-    let explored = make(workspace, 2, &[&format!("explore-{part}"), "FAULTS=1"]);
+    let explored = run_make(workspace, 2, &[&format!("explore-{part}"), "FAULTS=1"]);
     assert_contains_all(
         &explored,
         &["--- FAIL: TestWorld", "schedule: target/lab/", "replay: make test-"],
@@ -106,16 +110,18 @@ fn check_search(workspace: &Workspace, scope: &HandoutScope, failed: &[&str]) {
 /// minority is left out.
 fn check_stand_in_raft(workspace: &Workspace) {
     const TEST_SELECTION: &str = "TEST=Test(Basic|Speed|Concurrent|Unreliable|UnreliableOneKey|ManyPartitions.*|Persist.*)3A";
-    make(workspace, 0, &["test-3A", "RAFT=stand-in", "RUNS=5", TEST_SELECTION]);
+    run_make(workspace, 0, &["test-3A", "RAFT=stand-in", "RUNS=5", TEST_SELECTION]);
     let copy = workspace.folder_of_copy_with_replacements("tests-solutions-stand-in-raft");
-    workspace
-        .cargo_in(&copy, &["clippy", "--workspace", "--test", "stand_in", "--", "-D", "warnings"]);
-    workspace.cargo_in(&copy, &["test", "--workspace", "--test", "stand_in"]);
+    workspace.run_cargo_in(
+        &copy,
+        &["clippy", "--workspace", "--test", "stand_in", "--", "-D", "warnings"],
+    );
+    workspace.run_cargo_in(&copy, &["test", "--workspace", "--test", "stand_in"]);
 }
 
 /// Runs `make` in the handout, asserts its exit code, and returns its standard output.
 #[track_caller]
-pub(super) fn make(workspace: &Workspace, code: i32, words: &[&str]) -> String {
+pub(super) fn run_make(workspace: &Workspace, code: i32, words: &[&str]) -> String {
     let output = workspace.command("make").args(words).output().expect("make can be started");
     let printed = output_to_string(&output.stdout);
     assert_eq!(

@@ -56,8 +56,11 @@ fn handouts_build_and_their_unwritten_parts_fail() {
     }
     if is_check_selected("released") {
         let start = Stopwatch::start();
-        released::check(&workspace);
-        println!("released: solutions of earlier releases built after {}", start.elapsed());
+        released::check_earlier_releases(&workspace);
+        println!(
+            "released: solutions of earlier releases built after {}",
+            start.format_elapsed_times()
+        );
     }
     assert!(failed.is_empty(), "these handouts failed: {}", failed.join(" "));
 }
@@ -71,24 +74,27 @@ fn check_handout(
 ) {
     let start = Stopwatch::start();
     let handout = Handout::new(&workspace.reference, scope).expect("a handout");
-    workspace.write(handout.files(), scope);
+    workspace.synchronize_files(handout.files(), scope);
     let third_party = workspace.compile(scope);
-    let built = start.elapsed();
-    let failed_run = results::check(workspace, scope, tested);
-    let tested = start.elapsed();
-    commands::check(workspace, scope, &failed_run);
+    let built = start.format_elapsed_times();
+    let failed_run = results::run_tests_and_check_results(workspace, scope, tested);
+    let tested = start.format_elapsed_times();
+    commands::check_commands_on_failed_test(workspace, scope, &failed_run);
     println!(
         "{name}: built after {built} ({third_party} third-party crates), \
          tested after {tested}, commands checked after {}",
-        start.elapsed()
+        start.format_elapsed_times()
     );
     if name == "blank-2" {
-        play::check(workspace);
-        println!("{name}: make play-2A checked after {}", start.elapsed());
+        play::check_play_page(workspace);
+        println!("{name}: make play-2A checked after {}", start.format_elapsed_times());
     }
     if name == "blank-4B" {
-        planted_bugs::check(workspace);
-        println!("{name}: three bugs traced to their causes after {}", start.elapsed());
+        planted_bugs::check_planted_bugs(workspace);
+        println!(
+            "{name}: three bugs traced to their causes after {}",
+            start.format_elapsed_times()
+        );
     }
 }
 
@@ -97,17 +103,17 @@ struct Stopwatch(Instant, Duration);
 
 impl Stopwatch {
     fn start() -> Self {
-        Stopwatch(Instant::now(), Stopwatch::cpu_time())
+        Stopwatch(Instant::now(), Stopwatch::child_processes_cpu_time())
     }
 
-    fn cpu_time() -> Duration {
+    fn child_processes_cpu_time() -> Duration {
         let usage = getrusage(UsageWho::RUSAGE_CHILDREN).expect("getrusage works");
         let times = [usage.user_time(), usage.system_time()];
         times.iter().map(|time| Duration::from_micros(time.num_microseconds().unsigned_abs())).sum()
     }
 
-    fn elapsed(&self) -> String {
-        let cpu = (Stopwatch::cpu_time() - self.1).as_secs();
+    fn format_elapsed_times(&self) -> String {
+        let cpu = (Stopwatch::child_processes_cpu_time() - self.1).as_secs();
         format!("{} s ({cpu} s of CPU time)", self.0.elapsed().as_secs())
     }
 }

@@ -19,8 +19,8 @@ pub(super) fn add_placeholder_crates(
     reference: &Path,
     manifest: &mut DocumentMut,
 ) -> BTreeMap<String, String> {
-    let all = members(&read_manifest(&reference.join("Cargo.toml")));
-    let present = members(manifest);
+    let all = workspace_members(&read_manifest(&reference.join("Cargo.toml")));
+    let present = workspace_members(manifest);
     let own: Vec<String> = all
         .iter()
         .map(|member| package_name(&read_manifest(&reference.join(member).join("Cargo.toml"))))
@@ -60,7 +60,7 @@ fn read_manifest(path: &Path) -> DocumentMut {
     text.parse().unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-fn members(manifest: &DocumentMut) -> Vec<String> {
+fn workspace_members(manifest: &DocumentMut) -> Vec<String> {
     let members = manifest["workspace"]["members"].as_array();
     members.into_iter().flat_map(Array::iter).filter_map(Value::as_str).map(str::to_owned).collect()
 }

@@ -68,7 +68,7 @@ const PLANTED_BUGS: [(&str, &str, &str, &[&str]); 3] = [
 ];
 
 /// Plants the bugs, and follows the report of each to its cause.
-pub(super) fn check(workspace: &Workspace) {
+pub(super) fn check_planted_bugs(workspace: &Workspace) {
     let solution = workspace.folder.join("shardkv/src");
     copy_solution_into_handout(
         &workspace.reference.join("tests/solutions/classic-shardkv/src"),

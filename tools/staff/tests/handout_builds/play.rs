@@ -9,14 +9,14 @@ use std::{fs, path::Path};
 
 use test_support::{PlayPage, PlayServer, assert_contains_all};
 
-use crate::{commands::make, workspace::Workspace};
+use crate::{commands::run_make, workspace::Workspace};
 
 /// An edit that makes a new leader panic with an index out of bounds.
 const LEADER_PANIC_EDIT: [&str; 2] =
     ["state.next_index.fill(next);", "state.next_index[self.peers.len()] = next;"];
 
 /// Checks `make play-2A` in a blank handout, or does nothing if there is no browser.
-pub(super) fn check(workspace: &Workspace) {
+pub(super) fn check_play_page(workspace: &Workspace) {
     let mut command = workspace.command("make");
     command.args(["play-2A", "ARGS=--no-browser"]);
     let served = PlayServer::spawn(command);
@@ -34,7 +34,7 @@ pub(super) fn check(workspace: &Workspace) {
         &raft,
     );
     stage.wait_until_true("messages.send.length > 0");
-    replace_leader(&mut stage);
+    crash_leader_and_wait_for_election(&mut stage);
 
     let (library, election) = (raft.join("lib.rs"), raft.join("election.rs"));
     let (text, rules) = (read(&library), read(&election));
@@ -53,14 +53,19 @@ pub(super) fn check(workspace: &Workspace) {
 
     let test = save_as_test(&mut stage);
     let test: Vec<&str> = test.split_whitespace().skip(1).collect();
-    assert_contains_all(&make(workspace, 2, &test), &["index out of bounds"]);
+    assert_contains_all(&run_make(workspace, 2, &test), &["index out of bounds"]);
     fs::write(&election, rules).expect("it can be written");
     stage.wait_until_true("element('outcome').className === ''");
-    assert_contains_all(&make(workspace, 0, &test), &["... Passed"]);
+    assert_contains_all(&run_make(workspace, 0, &test), &["... Passed"]);
 
     // This solution writes no events itself. They are derived from its `status()`.
-    make(workspace, 0, &["test-2B", "TEST=TestRejoin2B", "SEED=1", "TRACE=target/rejoin.jsonl"]);
-    let logs = make(workspace, 0, &["logs", "FILE=target/rejoin.jsonl", "ARGS=--list --index 2"]);
+    run_make(
+        workspace,
+        0,
+        &["test-2B", "TEST=TestRejoin2B", "SEED=1", "TRACE=target/rejoin.jsonl"],
+    );
+    let logs =
+        run_make(workspace, 0, &["logs", "FILE=target/rejoin.jsonl", "ARGS=--list --index 2"]);
     assert_contains_all(
         &logs,
         &["log ends with entry 2 of term", "committed up to 2", "applied up to 2"],
@@ -82,7 +87,7 @@ pub(super) fn copy_solution_into_handout(from: &Path, to: &Path) {
 }
 
 /// Crashes the leader and waits for another. The page must recognise leaders by their messages.
-fn replace_leader(stage: &mut PlayPage) {
+fn crash_leader_and_wait_for_election(stage: &mut PlayPage) {
     let leader = "document.querySelector('.server.leader')?.dataset.server";
     stage.step_until(leader);
     let first = stage.leader_name();
@@ -94,7 +99,7 @@ fn replace_leader(stage: &mut PlayPage) {
 fn save_as_test(stage: &mut PlayPage) -> String {
     stage.visit.click("#save-test");
     stage.visit.type_text("one step too far");
-    stage.visit.press("Enter");
+    stage.visit.press_key("Enter");
     stage.visit.wait_for("element('kept').textContent");
     let printed = stage.text("#kept");
     printed.strip_prefix("Saved. To run it: ").unwrap_or_else(|| panic!("{printed}")).to_owned()

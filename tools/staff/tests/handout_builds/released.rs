@@ -68,7 +68,7 @@ const PROVIDED_PATHS: [&str; 13] = [
 ];
 
 /// Type-checks the programs that grading would build for each release and style.
-pub(super) fn check(workspace: &Workspace) {
+pub(super) fn check_earlier_releases(workspace: &Workspace) {
     let mut programs = runner::build::programs_needed_by_suites(LABS.map(Lab::suite_crate_name));
     programs.extend(LABS.iter().flat_map(|lab| lab.course_table_entry().server_programs));
     let mut arguments = runner::build::cargo_build_arguments(&programs);
@@ -89,7 +89,7 @@ pub(super) fn check(workspace: &Workspace) {
                 assert_eq!(is_on, expected, "{name}: the white-box tests of {lab}");
             }
             let files = prepared.files.iter().map(|(path, bytes)| (&**path, &**bytes));
-            workspace.write(files, &HandoutScope::blank(Lab::SHARDKV));
+            workspace.synchronize_files(files, &HandoutScope::blank(Lab::SHARDKV));
             assert_compiles(workspace, &name, &arguments);
             if style == HandoutStyle::Blank {
                 check_as_replacement(workspace, &name, &submission.path().join("raft"));
@@ -104,9 +104,9 @@ fn check_as_replacement(workspace: &Workspace, name: &str, raft: &Path) {
     let copy = WorkspaceCopy::new(&workspace.reference, &[replacement]).expect("it is readable");
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     copy.write(folder.path(), "old", &|path| fs::read(path)).expect("the copy can be written");
-    let files = read(folder.path());
+    let files = read_files_recursively(folder.path());
     let files = files.iter().map(|(path, bytes)| (&**path, &**bytes));
-    workspace.write(files, &HandoutScope::blank(Lab::SHARDKV));
+    workspace.synchronize_files(files, &HandoutScope::blank(Lab::SHARDKV));
     let arguments = ["check", "--workspace", "--bin", Lab::RAFT.suite_crate_name()];
     assert_compiles(workspace, &format!("{name} as RAFT="), &arguments);
 }
@@ -138,7 +138,7 @@ impl Release {
         tar::Archive::new(&*output.stdout).unpack(folder.path()).expect("git wrote an archive");
         for lab in LABS {
             let lab_folder = folder.path().join(lab.folder());
-            let mut files = read(&lab_folder);
+            let mut files = read_files_recursively(&lab_folder);
             if style == HandoutStyle::Blank {
                 let is_provided = |path: &PathBuf| {
                     PROVIDED_PATHS
@@ -146,7 +146,9 @@ impl Release {
                         .any(|name| Path::new(lab.folder()).join(path).starts_with(name))
                 };
                 files.retain(|path, _| is_provided(path));
-                files.extend(read(&folder.path().join(self.blank_solutions).join(lab.folder())));
+                files.extend(read_files_recursively(
+                    &folder.path().join(self.blank_solutions).join(lab.folder()),
+                ));
             } else if self.omits_real_servers {
                 remove_real_servers(&mut files, Path::new("src")).expect("valid Rust");
             }
@@ -161,7 +163,7 @@ impl Release {
 }
 
 /// Reads the files below a folder. Their paths are relative to it.
-fn read(folder: &Path) -> Files {
+fn read_files_recursively(folder: &Path) -> Files {
     let paths = xtask::files::list_files_to_copy(folder, Path::new(""), &|_| false)
         .expect("it is readable");
     paths.into_iter().map(|(name, path)| (name, fs::read(path).expect("it is readable"))).collect()

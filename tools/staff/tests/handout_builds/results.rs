@@ -14,7 +14,7 @@ const REPORT_LINES_MAX: usize = 40;
 
 /// Runs the tests of the handout's lab, and of the earlier labs that are not yet in `tested`, and
 /// checks each result. Returns a failed run of the first part, on the virtual clock if possible.
-pub(super) fn check(
+pub(super) fn run_tests_and_check_results(
     workspace: &Workspace,
     scope: &HandoutScope,
     tested: &mut Vec<&'static str>,
@@ -22,7 +22,7 @@ pub(super) fn check(
     let (lab, parts) = (scope.lab(), scope.parts());
     let mut earlier: Vec<&str> = lab.prerequisites().map(Lab::name).chain(["labrpc"]).collect();
     // With `--kvraft=course` the earlier labs are other code, which must pass as well.
-    if scope.kvraft() == KvraftKind::Course {
+    if scope.kvraft_kind() == KvraftKind::Course {
         earlier.retain(|name| *name != Lab::RAFT.name() && *name != "labrpc");
     } else {
         earlier.retain(|name| !tested.contains(name));
@@ -73,7 +73,7 @@ pub(super) fn check(
 /// no server in `TestReliableChurn2C`.
 fn run_tests_once(workspace: &Workspace, patterns: &[&str]) -> Vec<Value> {
     let output =
-        workspace.lab(&[&["test", "--format=jsonl", "--seed=2613355788"], patterns].concat());
+        workspace.run_lab(&[&["test", "--format=jsonl", "--seed=2613355788"], patterns].concat());
     let printed = output_to_string(&output.stdout);
     let lines =
         printed.lines().map(|line| serde_json::from_str::<Value>(line).expect("a line of JSON"));

@@ -7,7 +7,7 @@ use std::{
 };
 
 use runner::build;
-use staff::handout::{HandoutScope, Lab, find};
+use staff::handout::{HandoutScope, Lab, find_workspace_root};
 use test_support::output_to_string;
 use toml_edit::{DocumentMut, value};
 use xtask::files::FolderSynchronizer;
@@ -28,7 +28,7 @@ pub(super) struct Workspace {
 
 impl Workspace {
     pub(super) fn new() -> Self {
-        let reference = find().expect("the tests run in the workspace");
+        let reference = find_workspace_root().expect("the tests run in the workspace");
         let directories =
             build::query_cargo_directories(&reference).expect("cargo knows the workspace");
         // Use spaces, a quote and a non-ASCII letter, as students' folder names may do.
@@ -46,7 +46,7 @@ impl Workspace {
     }
 
     /// Makes the folder contain exactly these files. Unchanged files are not touched.
-    pub(super) fn write<'a>(
+    pub(super) fn synchronize_files<'a>(
         &self,
         files: impl Iterator<Item = (&'a Path, &'a [u8])>,
         scope: &HandoutScope,
@@ -92,7 +92,7 @@ impl Workspace {
             "lab-watch",
             "lab-search",
         ]));
-        self.cargo(&[
+        self.run_cargo(&[
             "fmt",
             "-p",
             lab.solution_crate_name(),
@@ -100,9 +100,9 @@ impl Workspace {
             lab.suite_crate_name(),
             "--check",
         ]);
-        let printed = self.cargo(&build::cargo_build_arguments(&programs));
+        let printed = self.run_cargo(&build::cargo_build_arguments(&programs));
         // `make test` begins with this command.
-        self.cargo(&["check", "--workspace", "--all-targets"]);
+        self.run_cargo(&["check", "--workspace", "--all-targets"]);
         // Cargo prints the path of a workspace's own crates in parentheses.
         printed
             .lines()
@@ -110,9 +110,9 @@ impl Workspace {
             .count()
     }
 
-    /// Runs cargo in the handout, as `cargo_in` does.
-    pub(super) fn cargo(&self, arguments: &[&str]) -> String {
-        self.cargo_in(&self.folder, arguments)
+    /// Runs cargo in the handout, as `run_cargo_in` does.
+    pub(super) fn run_cargo(&self, arguments: &[&str]) -> String {
+        self.run_cargo_in(&self.folder, arguments)
     }
 
     /// Returns the copy of the handout that a variable such as `RAFT=…` has created.
@@ -121,7 +121,7 @@ impl Workspace {
     }
 
     /// Runs cargo in a workspace and returns its standard error. It must succeed without a warning.
-    pub(super) fn cargo_in(&self, workspace: &Path, arguments: &[&str]) -> String {
+    pub(super) fn run_cargo_in(&self, workspace: &Path, arguments: &[&str]) -> String {
         let mut cargo = self.command(env!("CARGO"));
         let output =
             cargo.current_dir(workspace).args(arguments).output().expect("cargo can be started");
@@ -162,7 +162,7 @@ impl Workspace {
     }
 
     /// Runs the handout's own `lab`.
-    pub(super) fn lab(&self, arguments: &[&str]) -> Output {
+    pub(super) fn run_lab(&self, arguments: &[&str]) -> Output {
         let program = self.target.join("debug/lab");
         let mut command = self.command(program.to_str().expect("the path is UTF-8"));
         command.args(arguments).output().expect("lab can be started")

@@ -4,13 +4,13 @@ use std::path::Path;
 
 use staff::handout::Lab;
 
-use super::pages::{Page, chapters, read, regex};
+use super::pages::{Page, chapters_with_prefix, read, regex};
 
 /// The summary links to every chapter, and every table has at least one row.
 #[test]
 fn chapters_are_in_the_summary_and_have_no_empty_tables() {
     let (summary, empty_table) = (read("docs/src/SUMMARY.md"), regex(r"(?m)^\|(?: -+ \|)+\n[^|]"));
-    for Page { path, text } in chapters("") {
+    for Page { path, text } in chapters_with_prefix("") {
         let name = path.trim_start_matches("docs/src/");
         assert!(
             name == "SUMMARY.md" || summary.contains(&format!("({name})")),
@@ -25,7 +25,7 @@ fn chapters_are_in_the_summary_and_have_no_empty_tables() {
 #[test]
 fn lab_chapters_have_the_same_headings() {
     let headings = ["## Idea", "## Files", "## Pitfalls", "## The official tests", "## Beyond"];
-    let labs = chapters("lab-");
+    let labs = chapters_with_prefix("lab-");
     assert_eq!(labs.len(), 9);
     for Page { path, text } in labs {
         assert_eq!(

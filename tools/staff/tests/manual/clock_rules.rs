@@ -24,7 +24,7 @@ pub fn receive(source: &mpsc::Receiver<()>) { source.recv_timeout(DELAY).ok(); }
 ";
 
 /// The attribute with which a crate enables the rules.
-const ENABLE_RULES: &str = "#![warn(clippy::disallowed_methods)]\n";
+const ENABLE_RULES_ATTRIBUTE: &str = "#![warn(clippy::disallowed_methods)]\n";
 
 /// The crates that run in virtual time.
 const VIRTUAL_TIME_CRATES: [&str; 14] = [
@@ -60,7 +60,7 @@ fn clippy_output(text: &str) -> String {
 
 #[test]
 fn each_violation_gets_a_warning_and_a_suggestion() {
-    let printed = clippy_output(&format!("{ENABLE_RULES}{SOURCE_WITH_VIOLATIONS}"));
+    let printed = clippy_output(&format!("{ENABLE_RULES_ATTRIBUTE}{SOURCE_WITH_VIOLATIONS}"));
     let rules = SOURCE_WITH_VIOLATIONS.matches("pub fn").count();
     assert_eq!(printed.matches("warning: use of a disallowed method").count(), rules, "{printed}");
     let suggestions = printed.lines().filter(|line| line.contains("tokio::")).count();
@@ -84,7 +84,7 @@ fn rules_are_off_by_default() {
 fn virtual_time_crates_enable_the_rules() {
     for folder in VIRTUAL_TIME_CRATES {
         let is_enabled =
-            read(format!("{folder}/src/lib.rs")).contains(&format!("\n{ENABLE_RULES}"));
-        assert!(is_enabled, "{folder}/src/lib.rs lacks {ENABLE_RULES}");
+            read(format!("{folder}/src/lib.rs")).contains(&format!("\n{ENABLE_RULES_ATTRIBUTE}"));
+        assert!(is_enabled, "{folder}/src/lib.rs lacks {ENABLE_RULES_ATTRIBUTE}");
     }
 }

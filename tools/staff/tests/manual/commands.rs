@@ -5,13 +5,13 @@ use std::{collections::BTreeSet, process::Command};
 use runner::select::select;
 use test_support::{output_to_string, run_lab_expecting_code};
 
-use super::pages::{Page, captures, code_spans_and_blocks, page, pages, regex, workspace};
+use super::pages::{Page, captures, code_spans_and_blocks, pages, read_page, regex, workspace};
 
 type Names = BTreeSet<String>;
 
 /// Returns the documentation page about commands.
 fn commands_page() -> Page {
-    page("docs/src/commands.md")
+    read_page("docs/src/commands.md")
 }
 
 /// Returns the options in a text, except those that every command has.
@@ -40,7 +40,7 @@ fn all_commands() -> Names {
 }
 
 /// Returns the targets in make's own database.
-fn make_targets() -> Names {
+fn makefile_target_names() -> Names {
     let arguments = ["--print-data-base", "--question", "--no-builtin-rules", "help"];
     let output = Command::new("make")
         .args(arguments)
@@ -103,7 +103,7 @@ fn documented_targets_match_the_makefile() {
     let documented = captures("`make ([a-zA-Z0-9-]+)`", &rows);
     assert_eq!(
         documented,
-        make_targets().into_iter().map(generalise).collect::<Names>(),
+        makefile_target_names().into_iter().map(generalise).collect::<Names>(),
         "the page (left) and the Makefile (right) differ"
     );
 }
@@ -111,7 +111,7 @@ fn documented_targets_match_the_makefile() {
 /// Every `make` target, `lab` command and `lab` option that a page mentions exists.
 #[test]
 fn pages_mention_only_existing_commands() {
-    let (targets, commands) = (make_targets(), all_commands());
+    let (targets, commands) = (makefile_target_names(), all_commands());
     let target = regex(r"(?:^|[\s`;])make (?:-C \S+ )?([a-z][A-Za-z0-9]*(?:-[A-Za-z0-9]+)*)");
     let command = regex(r"(?:^|\s)(?:target/debug/)?lab ([a-z][a-z-]*)([^|;`]*)");
     for page in pages() {

@@ -14,7 +14,7 @@ use super::pages::{read, workspace};
 
 type DependencyGraph = BTreeMap<String, BTreeSet<String>>;
 
-fn cargo(arguments: &[&str]) -> String {
+fn run_cargo(arguments: &[&str]) -> String {
     let output = Command::new(env!("CARGO")).args(arguments).current_dir(workspace()).output();
     let output = output.expect("cargo can be started");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -22,11 +22,11 @@ fn cargo(arguments: &[&str]) -> String {
 }
 
 /// The tokio wrapper, which other crates import under the name `tokio`.
-const TOKIO: &str = "known-tokio";
+const TOKIO_WRAPPER_CRATE: &str = "known-tokio";
 
 /// Returns cargo's metadata for each crate of the workspace.
 fn packages() -> Vec<Value> {
-    let metadata = cargo(&["metadata", "--no-deps", "--format-version=1", "--offline"]);
+    let metadata = run_cargo(&["metadata", "--no-deps", "--format-version=1", "--offline"]);
     let metadata: Value = serde_json::from_str(&metadata).expect("cargo writes JSON");
     metadata["packages"].as_array().expect("there are packages").clone()
 }
@@ -37,7 +37,7 @@ fn dependency_graph() -> DependencyGraph {
         let list = package["dependencies"].as_array().expect("a list");
         let own = list.iter().filter(|entry| entry["kind"].is_null() && entry["path"].is_string());
         own.filter_map(|entry| entry["name"].as_str())
-            .filter(|name| *name != TOKIO)
+            .filter(|name| *name != TOKIO_WRAPPER_CRATE)
             .map(str::to_owned)
             .collect()
     };
@@ -79,13 +79,13 @@ fn tools_do_not_depend_on_labs() {
 #[test]
 fn dependencies_of_the_suites_are_optimised() {
     // Lab 1 runs in real time, so optimisation would not speed up its tests.
-    let suites = course::all()
+    let suites = course::foundation_and_labs()
         .filter(|lab| lab.programs.is_empty() && lab.has_tests_in_workspace(&workspace()))
         .map(|lab| lab.suite);
     let suites: Vec<&str> = suites.flat_map(|name| ["-p", name]).collect();
     let tree =
         ["tree", "--locked", "--edges=normal,no-proc-macro", "--prefix=none", "--format={p}"];
-    let tree = cargo(&[&tree[..], &suites].concat());
+    let tree = run_cargo(&[&tree[..], &suites].concat());
     let (ours, others): (Vec<&str>, Vec<&str>) =
         tree.lines().filter(|line| !line.is_empty()).partition(|line| line.contains(" (/"));
     let names = |lines: Vec<&str>| -> BTreeSet<String> {
@@ -125,7 +125,7 @@ fn the_table_of_labs_matches_the_workspace() {
 fn dev_dependencies_add_no_features_to_dependencies_of_the_labs() {
     let tree = |selection: &[&str]| -> BTreeSet<String> {
         let tree = ["tree", "--locked", "--prefix=none", "--format={p} [{f}]"];
-        let text = cargo(&[&tree, selection].concat());
+        let text = run_cargo(&[&tree, selection].concat());
         text.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
     };
     let name = |line: &str| line.split(' ').next().map(str::to_owned);

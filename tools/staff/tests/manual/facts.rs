@@ -7,7 +7,7 @@ use test_support::run_lab_expecting_code;
 
 use super::{
     figures::GENERATED_SECTION_MARKER,
-    pages::{Page, chapters, page, read, regex},
+    pages::{Page, chapters_with_prefix, read, read_page, regex},
 };
 
 /// Together, these runs produce every kind of event.
@@ -39,7 +39,7 @@ const COMMON_FIELDS: [&str; 13] = [
 /// fields.
 #[test]
 fn documented_events_match_real_traces() {
-    let text = page("docs/src/trace.md").text;
+    let text = read_page("docs/src/trace.md").text;
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let trace = folder.path().join("t.jsonl");
     let mut events: BTreeMap<(String, String), BTreeSet<String>> = BTreeMap::new();
@@ -107,7 +107,7 @@ fn mutant_results() -> Vec<Value> {
 /// The text of the page about mutation tests names every mutant that no test detects.
 #[test]
 fn undetected_mutants_are_documented() {
-    let page = page("docs/src/mutation-tests.md");
+    let page = read_page("docs/src/mutation-tests.md");
     let text = page.text.split(GENERATED_SECTION_MARKER).next().unwrap_or_default();
     let results = mutant_results();
     let names = results.iter().filter(|result| result["all"]["caught"].is_null());
@@ -124,7 +124,7 @@ fn undetected_mutants_are_documented() {
 /// If only an extra test detects a mutant, a chapter about that lab mentions the test.
 #[test]
 fn chapters_mention_extra_tests_that_detect_otherwise_missed_mutants() {
-    let chapters = chapters("");
+    let chapters = chapters_with_prefix("");
     let (mut missed, name) = (0, regex("^Test"));
     for result in mutant_results() {
         let detection = &result["all"]["caught"];

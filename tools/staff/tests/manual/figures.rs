@@ -1,6 +1,6 @@
 //! Checks that each measured figure appears on one page only.
 
-use super::pages::{Page, page, pages, regex};
+use super::pages::{Page, pages, read_page, regex};
 
 /// Marks the start of the generated part of a page.
 pub(super) const GENERATED_SECTION_MARKER: &str = "<!-- generated -->";
@@ -38,7 +38,7 @@ fn measurements_in_tables(page: &Page) -> Vec<String> {
 /// No page other than the README repeats a measured value, so that pages cannot disagree.
 #[test]
 fn each_measurement_appears_on_only_one_page() {
-    let figures = measurements_in_tables(&page("docs/src/figures.md"));
+    let figures = measurements_in_tables(&read_page("docs/src/figures.md"));
     assert!(figures.len() > 30, "only {} figures", figures.len());
     let pages = pages();
     for page in
@@ -64,7 +64,7 @@ fn each_measurement_appears_on_only_one_page() {
 /// Every measured value in the README also appears in `figures.md`.
 #[test]
 fn numbers_in_the_readme_match_the_measurements() {
-    let (readme, measured) = (page("README.md").text, page("docs/src/figures.md").text);
+    let (readme, measured) = (read_page("README.md").text, read_page("docs/src/figures.md").text);
     let (_, section) = readme.split_once("\n## Figures\n").expect("README has headline figures");
     let section = section.split("\n## ").next().unwrap_or_default();
     let figure = regex(r"\d[\d,.]* (?:to \d+ )?(?:ms|s|MB|times|puts per second)\b");

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use staff::handout::resolve_link_target;
 
-use super::pages::{Page, files, page, regex, workspace};
+use super::pages::{Page, all_file_paths, read_page, regex, workspace};
 
 /// Returns the anchor of each heading: lower case, with dashes for spaces and without punctuation.
 fn anchors(text: &str) -> Vec<String> {
@@ -41,7 +41,7 @@ fn link_error(page: &Page, link: &str) -> Option<String> {
     }
     let is_section = anchor.is_empty()
         || path.extension().is_none_or(|extension| extension != "md")
-        || anchors(&super::pages::page(&path.to_string_lossy()).text)
+        || anchors(&super::pages::read_page(&path.to_string_lossy()).text)
             .iter()
             .any(|heading| heading == anchor);
     (!is_section).then(|| format!("{}: {link}: the page has no such section", page.path))
@@ -56,7 +56,7 @@ fn no_link_is_dead() {
         path.contains("/src/") && !path.starts_with("docs/") || path.ends_with("/STRUCTURE.md")
     };
     let is_page = |path: &String| path.ends_with(".md") && !is_source(path);
-    for page in files().into_iter().filter(is_page).map(|path| page(&path)) {
+    for page in all_file_paths().into_iter().filter(is_page).map(|path| read_page(&path)) {
         let links = link.captures_iter(&page.text).map(|found| found[1].to_owned());
         for link in links.filter(|link| !link.contains("://")) {
             followed += 1;

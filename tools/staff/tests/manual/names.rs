@@ -3,11 +3,12 @@
 use std::collections::HashSet;
 
 use super::pages::{
-    Page, all_source_text, captures, chapters, code_spans_and_blocks, files, pages, regex,
+    Page, all_file_paths, all_source_text, captures, chapters_with_prefix, code_spans_and_blocks,
+    pages, regex,
 };
 
 /// A word with one of these extensions is taken to be a file name.
-const FILE_EXTENSIONS: &str = r"\.(?:rs|md|toml|sh|py|yml|yaml|schedule)$";
+const FILE_EXTENSION_PATTERN: &str = r"\.(?:rs|md|toml|sh|py|yml|yaml|schedule)$";
 
 /// Files that readers or programs create, so the repository does not contain them.
 const GENERATED_FILES: &[&str] = &[
@@ -26,7 +27,7 @@ const GENERATED_FILES: &[&str] = &[
 ];
 
 /// Upper-case words that are not variables: placeholders and Redis commands.
-const NOT_VARIABLES: &[&str] = &[
+const NON_VARIABLE_WORDS: &[&str] = &[
     "READWRITE",
     "APPEND",
     "CRATE",
@@ -52,7 +53,7 @@ const THIRD_PARTY_OPTIONS: [&str; 7] =
 /// Every file name in a code span is the end of the path of a file in the workspace.
 #[test]
 fn documented_files_exist() {
-    let (files, is_file) = (files(), regex(FILE_EXTENSIONS));
+    let (files, is_file) = (all_file_paths(), regex(FILE_EXTENSION_PATTERN));
     let mut missing = Vec::new();
     let exists =
         |name: &str| files.iter().any(|file| file == name || file.ends_with(&format!("/{name}")));
@@ -85,7 +86,7 @@ fn documented_variables_occur_in_the_sources() {
         let mentioned =
             lines.iter().flat_map(|line| variable.find_iter(line)).map(|found| found.as_str());
         let mentioned =
-            mentioned.filter(|name| !known.contains(name) && !NOT_VARIABLES.contains(name));
+            mentioned.filter(|name| !known.contains(name) && !NON_VARIABLE_WORDS.contains(name));
         unknown.extend(mentioned.map(|name| format!("{}: {name}", page.path)));
     }
     assert!(unknown.is_empty(), "variables that nothing reads:\n{}", unknown.join("\n"));
@@ -118,7 +119,7 @@ fn documented_tests_exist() {
         .chain(["TestMine", "TestCase"])
         .collect();
     let mut mentioned = 0;
-    for Page { path, text } in chapters("") {
+    for Page { path, text } in chapters_with_prefix("") {
         for name in captures("(Test[A-Z][0-9A-Za-z]+)", &text) {
             assert!(known.contains(&*name), "{path}: there is no test {name}");
             mentioned += 1;

@@ -18,7 +18,7 @@ pub(super) struct Page {
 }
 
 pub(super) fn workspace() -> PathBuf {
-    staff::handout::find().expect("the tests run in the workspace")
+    staff::handout::find_workspace_root().expect("the tests run in the workspace")
 }
 
 pub(super) fn regex(pattern: &str) -> Regex {
@@ -31,7 +31,7 @@ pub(super) fn captures(pattern: &str, text: &str) -> BTreeSet<String> {
 }
 
 /// Returns the path of every file, relative to the workspace root.
-pub(super) fn files() -> Vec<String> {
+pub(super) fn all_file_paths() -> Vec<String> {
     let (root, mut found) = (workspace(), Vec::new());
     let mut folders = vec![root.clone()];
     while let Some(folder) = folders.pop() {
@@ -57,12 +57,12 @@ pub(super) fn read(path: impl AsRef<Path>) -> String {
     fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-pub(super) fn page(path: &str) -> Page {
+pub(super) fn read_page(path: &str) -> Page {
     Page { path: path.to_owned(), text: read(path) }
 }
 
 /// Returns the pages in `docs/src` whose file names begin with `prefix`.
-pub(super) fn chapters(prefix: &str) -> Vec<Page> {
+pub(super) fn chapters_with_prefix(prefix: &str) -> Vec<Page> {
     pages()
         .into_iter()
         .filter(|page| page.path.starts_with(&format!("docs/src/{prefix}")))
@@ -77,14 +77,14 @@ pub(super) fn pages() -> Vec<Page> {
                 || path.starts_with("docs/src/")
                 || path.ends_with("/README.md") && path.matches('/').count() == 1)
     };
-    files().into_iter().filter(is_page).map(|path| page(&path)).collect()
+    all_file_paths().into_iter().filter(is_page).map(|path| read_page(&path)).collect()
 }
 
 /// Returns the concatenated text of all files other than pages.
 pub(super) fn all_source_text() -> String {
     let is_source = |path: &String| !path.ends_with(".md") && !path.ends_with(".jsonl");
     let read = |path: String| fs::read_to_string(workspace().join(path)).unwrap_or_default();
-    files().into_iter().filter(is_source).map(read).collect()
+    all_file_paths().into_iter().filter(is_source).map(read).collect()
 }
 
 /// Returns the inline code spans of a page, and the lines of its untagged code blocks.

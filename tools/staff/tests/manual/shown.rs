@@ -13,10 +13,10 @@ use test_support::output_to_string;
 use super::pages::{Page, pages, read, regex, workspace};
 
 /// The trace file that the pages' commands write.
-const TRACE: &str = "/tmp/t.jsonl";
+const TRACE_PATH_IN_DOCS: &str = "/tmp/t.jsonl";
 
 /// Patterns for output that varies between runs, each with its placeholder.
-const VARYING_OUTPUT: [(&str, &str); 2] = [
+const VARYING_OUTPUT_PATTERNS: [(&str, &str); 2] = [
     (r#""process":\d+"#, r#""process":0"#),
     // The wall time in a table of runs.
     (r"(?m)^(Test\w+ +\d+ +\d+ +\d+ % +)\d+\.\d{3}", "${1}0.000"),
@@ -32,19 +32,19 @@ impl Shell {
         Self { folder: tempfile::tempdir().expect("a temporary folder can be made") }
     }
 
-    fn trace(&self) -> PathBuf {
+    fn trace_path(&self) -> PathBuf {
         self.folder.path().join("t.jsonl")
     }
 
     /// Runs a command line and returns its output.
     fn run(&self, line: &str, seed: Option<&str>) -> String {
-        let trace = self.trace().display().to_string();
+        let trace = self.trace_path().display().to_string();
         let path = std::env::var("PATH").expect("PATH is set");
         let mut command = Command::new("sh");
-        command.args(["-c", &format!("exec 2>&1; {}", line.replace(TRACE, &trace))]);
+        command.args(["-c", &format!("exec 2>&1; {}", line.replace(TRACE_PATH_IN_DOCS, &trace))]);
         command
             .current_dir(workspace())
-            .env("PATH", format!("{}:{path}", test_support::programs_folder().display()));
+            .env("PATH", format!("{}:{path}", test_support::build_programs_once().display()));
         for name in [
             "LAB_RUNS",
             "LAB_JOBS",
@@ -58,12 +58,12 @@ impl Shell {
         }
         command.envs(seed.map(|seed| ("LAB_SEED", seed)));
         output_to_string(&command.output().expect("sh can be started").stdout)
-            .replace(&trace, TRACE)
+            .replace(&trace, TRACE_PATH_IN_DOCS)
     }
 }
 
 fn mask_varying_output(text: &str) -> String {
-    VARYING_OUTPUT.iter().fold(text.to_owned(), |text, (pattern, placeholder)| {
+    VARYING_OUTPUT_PATTERNS.iter().fold(text.to_owned(), |text, (pattern, placeholder)| {
         regex(pattern).replace_all(&text, *placeholder).into_owned()
     })
 }
@@ -135,7 +135,7 @@ fn documented_example_runs_match_their_traces() {
             let is_number = printed.trim().parse::<u64>().is_ok();
             assert!(!is_number || prose.contains(printed.trim()), "{page}: {line}\n{printed}");
         }
-        let trace = read(shell.trace());
+        let trace = read(shell.trace_path());
         let times: Vec<f64> = event
             .captures_iter(&trace)
             .map(|t| t[1].parse::<f64>().expect("the capture is a number") / 1e6)

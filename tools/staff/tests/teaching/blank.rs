@@ -5,7 +5,7 @@ use std::{collections::HashMap, fs, path::Path, rc::Rc};
 use proc_macro2::{TokenStream, TokenTree};
 use regex_lite::Regex;
 use runner::workspace::list_source_entries;
-use staff::handout::{HandoutScope, Lab, find};
+use staff::handout::{HandoutScope, Lab, find_workspace_root};
 
 use super::handout::handout_of;
 
@@ -115,7 +115,7 @@ const PROVIDED_PATHS: [&str; 7] = [
 /// the code that the course provides is exempt.
 #[test]
 fn a_blank_handout_contains_no_code_from_our_solutions() {
-    let root = find().expect("the tests run in the workspace");
+    let root = find_workspace_root().expect("the tests run in the workspace");
     let mut tokens = TokenInterner::default();
     // All `Display` implementations begin alike, and so do all functions that lock a mutex.
     let common = ["Formatter", "PoisonError"].map(|name| tokens.intern(name));

@@ -251,7 +251,7 @@ fn options_in_examples_exist() {
             joined.lines().filter(|line| line.contains("lab\" grade") || line.contains("lab grade"))
         {
             for found in call.captures_iter(line) {
-                let help = help(&found[1]);
+                let help = lab_subcommand_help(&found[1]);
                 for option in option.captures_iter(&found[2]) {
                     assert!(
                         help.contains(&option[1]),
@@ -267,7 +267,8 @@ fn options_in_examples_exist() {
     assert!(seen > 20, "only {seen} options were found");
 }
 
-fn help(command: &str) -> String {
+/// Returns the output of `lab COMMAND --help`.
+fn lab_subcommand_help(command: &str) -> String {
     let output = Command::new(test_support::lab_program_path())
         .args([command, "--help"])
         .output()

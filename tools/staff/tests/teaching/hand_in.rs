@@ -18,31 +18,31 @@ const POLICY: &str = "labs = [\"2\"]\n[seeds]\nhidden_file = \"seeds.txt\"\n[def
 const HIDDEN_SEED: &str = "471147114711";
 
 /// Creates a handout of Lab 2 with `POLICY`.
-fn handout() -> TempDir {
+fn create_lab_2_handout() -> TempDir {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let policy = folder.path().join("policy.toml");
     fs::write(&policy, POLICY).expect("a file can be written");
     fs::write(folder.path().join("seeds.txt"), HIDDEN_SEED).expect("a file can be written");
-    let output = lab(folder.path(), &["handout", "--lab=2", "--policy=policy.toml", "lab"]);
+    let output = run_lab(folder.path(), &["handout", "--lab=2", "--policy=policy.toml", "lab"]);
     assert_eq!(output.status.code(), Some(0), "{}", output_to_string(&output.stderr));
     folder
 }
 
-fn lab(folder: &Path, arguments: &[&str]) -> Output {
+fn run_lab(folder: &Path, arguments: &[&str]) -> Output {
     let mut command = Command::new(test_support::lab_program_path());
     command.args(arguments).current_dir(folder).env_remove("LAB_HIDDEN_SEEDS");
     command.output().expect("lab can be started")
 }
 
 fn hand_in(handout: &TempDir) -> Output {
-    lab(&handout.path().join("lab"), &["hand-in", "--only-archive"])
+    run_lab(&handout.path().join("lab"), &["hand-in", "--only-archive"])
 }
 
 /// The archive contains only the graded files, and the student is told about the others, here a
 /// text file and an edited test.
 #[test]
 fn the_archive_has_only_graded_files() {
-    let handout = handout();
+    let handout = create_lab_2_handout();
     let here = handout.path().join("lab");
     fs::write(here.join("raft/src/notes.txt"), "to do").expect("a file can be written");
     let test = here.join("tests/suites/raft-suite/src/lib.rs");
@@ -78,7 +78,7 @@ fn handing_in_the_reference_gives_a_warning() {
     let out = tempfile::tempdir().expect("a folder can be made");
     let out = out.path().display().to_string();
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let output = lab(here, &["hand-in", "--only-archive", "--lab=4a", "--out", &out]);
+    let output = run_lab(here, &["hand-in", "--only-archive", "--lab=4a", "--out", &out]);
     assert_eq!(output.status.code(), Some(0), "{}", output_to_string(&output.stderr));
     let warning = "this folder came with our solutions";
     assert!(
@@ -86,13 +86,13 @@ fn handing_in_the_reference_gives_a_warning() {
         "{}",
         output_to_string(&output.stderr)
     );
-    assert!(!output_to_string(&hand_in(&handout()).stderr).contains(warning));
+    assert!(!output_to_string(&hand_in(&create_lab_2_handout()).stderr).contains(warning));
 }
 
 /// A student learns before the deadline that an extra crate or a missing lab would be refused.
 #[test]
 fn hand_in_rejects_submissions_that_the_grader_would_refuse() {
-    let handout = handout();
+    let handout = create_lab_2_handout();
     let here = handout.path().join("lab");
     let manifest = here.join("raft/Cargo.toml");
     let asked = fs::read_to_string(&manifest)
@@ -125,7 +125,7 @@ fn hand_in_rejects_submissions_that_the_grader_would_refuse() {
 /// policy.
 #[test]
 fn a_handout_contains_only_the_public_grading_rules() {
-    let handout = handout();
+    let handout = create_lab_2_handout();
     let here = handout.path().join("lab");
     let read = |name: &str| fs::read_to_string(here.join(name)).expect("it was handed out");
     let (page, policy) = (read("docs/src/hand-in.md"), read("policy.toml"));
@@ -144,7 +144,7 @@ fn a_handout_contains_only_the_public_grading_rules() {
             "{text}"
         );
     }
-    let output = lab(&here, &["grade", "--check-policy=policy.toml"]);
+    let output = run_lab(&here, &["grade", "--check-policy=policy.toml"]);
     assert_eq!(output.status.code(), Some(0), "{}", output_to_string(&output.stderr));
     let overview = output_to_string(&output.stdout);
     let row = |part: &str| {

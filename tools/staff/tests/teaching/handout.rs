@@ -12,7 +12,8 @@ use std::{
 use protocol::course::Edition;
 use regex_lite::Regex;
 use staff::handout::{
-    Handout, HandoutScope, HandoutStyle, KvraftKind, Lab, find, link_targets, resolve_link_target,
+    Handout, HandoutScope, HandoutStyle, KvraftKind, Lab, find_workspace_root, link_targets,
+    resolve_link_target,
 };
 use toml_edit::{DocumentMut, Item, TableLike};
 
@@ -40,11 +41,11 @@ type GeneratedHandout = (&'static str, HandoutScope, Handout);
 /// Returns every possible handout.
 fn all_handouts() -> impl Iterator<Item = &'static GeneratedHandout> {
     static ALL: OnceLock<Vec<GeneratedHandout>> = OnceLock::new();
-    ALL.get_or_init(generate_all).iter()
+    ALL.get_or_init(generate_all_handouts).iter()
 }
 
-fn generate_all() -> Vec<GeneratedHandout> {
-    let workspace = find().expect("the tests run in the workspace");
+fn generate_all_handouts() -> Vec<GeneratedHandout> {
+    let workspace = find_workspace_root().expect("the tests run in the workspace");
     let scopes = Lab::ALL.into_iter().flat_map(|lab| {
         let later =
             lab.parts()[1..].iter().filter_map(move |part| HandoutScope::guided(lab, Some(part)));
@@ -113,7 +114,7 @@ fn is_code(line: &str) -> bool {
 /// often as it also occurs outside the removed code, and never in a page.
 #[test]
 fn no_line_of_the_solution_remains() {
-    let workspace = find().expect("the tests run in the workspace");
+    let workspace = find_workspace_root().expect("the tests run in the workspace");
     for (part, _, handout) in guided_handouts() {
         let texts = file_texts(handout);
         let (code, pages): (Vec<_>, Vec<_>) = texts.iter().partition(|(path, _)| is_rust(path));
@@ -176,15 +177,16 @@ fn every_marked_function_is_stubbed_out_or_removed() {
 /// `--kvraft=course`, Lab 3 is the plain solution instead, and the controller's manifest differs.
 #[test]
 fn a_handout_includes_solutions_of_earlier_labs() {
-    let workspace = find().expect("the tests run in the workspace");
+    let workspace = find_workspace_root().expect("the tests run in the workspace");
     for (part, scope, handout) in all_handouts() {
         let lower = scope.lab().prerequisites().map(Lab::folder);
         for folder in lower.chain(["labgob", "labrpc"]) {
-            let files =
-                handout.files().filter(|(path, _)| path.starts_with(folder) && !is_page(path));
+            let files = handout
+                .files()
+                .filter(|(path, _)| path.starts_with(folder) && !is_markdown_file(path));
             let files: Vec<_> = files.collect();
             assert!(files.len() > 2, "{part}: {folder} is missing");
-            let is_course = scope.kvraft() == KvraftKind::Course;
+            let is_course = scope.kvraft_kind() == KvraftKind::Course;
             let original = |path: &Path| match path.strip_prefix("shardctrler/layers") {
                 Ok(inside) => workspace.join("kvraft").join(inside),
                 Err(_) if is_course && folder == "kvraft" => {
@@ -219,7 +221,7 @@ fn lacks_only_feature_gated_code(original: &[u8], handed_out: &[u8]) -> bool {
     original.contains("feature") && handed_out.lines().all(is_there)
 }
 
-fn is_page(path: &Path) -> bool {
+fn is_markdown_file(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "md")
 }
 
@@ -263,17 +265,17 @@ const TOOL_CRATES: &[&str] = &[
 /// Returns the folders of the solutions that each handout may contain. This list is independent of
 /// the table of labs, so that a mistake in the table cannot publish a solution.
 fn allowed_solution_folders(lab: Lab) -> &'static [&'static str] {
-    const KVSRV1: &str = "spring-2026/kvsrv1";
-    const KVRAFT1: &str = "spring-2026/kvraft1";
+    const KVSRV1_FOLDER: &str = "spring-2026/kvsrv1";
+    const KVRAFT1_FOLDER: &str = "spring-2026/kvraft1";
     match lab.name() {
         "1" | "mr" => &["mapreduce"],
         "2" | "raft1" => &["raft"],
         "3" => &["raft", "kvraft"],
         "4A" => &["raft", "kvraft", "shardctrler"],
         "4B" => &["raft", "kvraft", "shardctrler", "shardkv"],
-        "kvsrv1" => &[KVSRV1],
-        "kvraft1" => &[KVSRV1, "raft", KVRAFT1],
-        "shardkv1" => &[KVSRV1, "raft", "kvraft", KVRAFT1, "spring-2026/shardkv1"],
+        "kvsrv1" => &[KVSRV1_FOLDER],
+        "kvraft1" => &[KVSRV1_FOLDER, "raft", KVRAFT1_FOLDER],
+        "shardkv1" => &[KVSRV1_FOLDER, "raft", "kvraft", KVRAFT1_FOLDER, "spring-2026/shardkv1"],
         other => panic!("list the solutions that a handout of {other} may contain"),
     }
 }
@@ -298,7 +300,7 @@ fn only_known_files_are_handed_out() {
                 match entry.and_then(OsStr::to_str) {
                     Some("Cargo.toml" | "README.md" | "benches" | "examples" | "src") => true,
                     Some("STRUCTURE.md") => scope.style() == HandoutStyle::Blank,
-                    Some("layers") => scope.kvraft() == KvraftKind::Course,
+                    Some("layers") => scope.kvraft_kind() == KvraftKind::Course,
                     Some("tests") => !TOOL_CRATES.contains(folder),
                     _ => false,
                 }
@@ -368,7 +370,7 @@ fn every_dependency_is_present() {
 /// blank handout offers.
 #[test]
 fn the_reference_has_the_dependencies_of_the_blank_handout() {
-    let workspace = find().expect("the tests run in the workspace");
+    let workspace = find_workspace_root().expect("the tests run in the workspace");
     for lab in Lab::ALL {
         let path = Path::new(lab.folder()).join("Cargo.toml");
         let reference = fs::read_to_string(workspace.join(&path)).expect("the manifest exists");
@@ -383,7 +385,7 @@ fn the_reference_has_the_dependencies_of_the_blank_handout() {
 /// No link is dead, and no page mentions a file or a part that the handout omits.
 #[test]
 fn pages_mention_no_omitted_files_or_parts() {
-    let workspace = find().expect("the tests run in the workspace");
+    let workspace = find_workspace_root().expect("the tests run in the workspace");
     let word = Regex::new(r"[`=' ]((?:\.\./|tests/|docs/)[^`'\s]+)").expect("a valid expression");
     let target =
         Regex::new(r"make [a-z]+-(\w+)|Test\w+([1-4][A-D])\b").expect("a valid expression");
@@ -391,7 +393,7 @@ fn pages_mention_no_omitted_files_or_parts() {
         let texts = file_texts(handout);
         let is_there = |named: &Path| texts.keys().any(|path| path.starts_with(named));
         let mut links = 0;
-        for (path, text) in texts.iter().filter(|(path, _)| is_page(path)) {
+        for (path, text) in texts.iter().filter(|(path, _)| is_markdown_file(path)) {
             let folder = path.parent().expect("a file has a folder");
             for target in link_targets(text) {
                 links += 1;

@@ -10,7 +10,7 @@ use std::{
 use serde_json::Value;
 use test_support::load_page_in_browser;
 
-fn lab(arguments: &[&str]) -> Output {
+fn run_lab_in_temporary_folder(arguments: &[&str]) -> Output {
     let folder = tempfile::tempdir().expect("a folder");
     fs::create_dir_all(folder.path().join("in/ada")).expect("made");
     fs::create_dir(folder.path().join("empty")).expect("made");
@@ -21,7 +21,7 @@ fn lab(arguments: &[&str]) -> Output {
 /// Asserts that `lab` exits with status 2 and prints `complaint`, without a panic.
 #[track_caller]
 fn assert_refused(arguments: &[&str], complaint: &str) {
-    let output = lab(arguments);
+    let output = run_lab_in_temporary_folder(arguments);
     let text = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(2), "{text}");
     assert!(text.contains(complaint), "{text}");

@@ -83,11 +83,11 @@ impl Workspace {
     /// The placeholder `ODD` in the command stands for the name with special characters.
     #[track_caller]
     fn run(&self, code: i32, line: &str) -> String {
-        self.run_with(code, line, &[])
+        self.run_with_environment(code, line, &[])
     }
 
     #[track_caller]
-    fn run_with(&self, code: i32, line: &str, environment: &[(&str, &str)]) -> String {
+    fn run_with_environment(&self, code: i32, line: &str, environment: &[(&str, &str)]) -> String {
         let line = line.replace("ODD", &protocol::shell::quote_word(NAME_WITH_SPECIAL_CHARACTERS));
         let mut command = Command::new("sh");
         for name in ["SEED", "RUNS", "JOBS", "CLOCK", "TIME_LIMIT"] {
@@ -97,7 +97,9 @@ impl Workspace {
             command.env_remove(name);
         }
         command.args(["-c", &line]).current_dir(self.root());
-        command.env("PATH", self.search_path()).env("PROGRAMS", test_support::programs_folder());
+        command
+            .env("PATH", self.search_path())
+            .env("PROGRAMS", test_support::build_programs_once());
         command.env("REAL_CARGO", env!("CARGO")).env("CARGO_TARGET_DIR", "target");
         command.env("TMPDIR", self.folder.path()).envs(environment.iter().copied());
         let output = command.output().expect("there is a shell");
@@ -312,18 +314,19 @@ fn submission_paths_with_special_characters_reach_the_grader_unchanged() {
 fn the_target_folder_may_be_anywhere() {
     let workspace = Workspace::new();
     for folder in [NAME_WITH_SPECIAL_CHARACTERS, "./ünder/../bi lt"] {
-        let shown = workspace.run_with(0, "make test-labgob", &[("CARGO_TARGET_DIR", folder)]);
+        let shown =
+            workspace.run_with_environment(0, "make test-labgob", &[("CARGO_TARGET_DIR", folder)]);
         assert_contains_all(&shown, &["PASS"]);
         assert!(workspace.root().join(folder).join("debug/lab").is_file());
         // `make doctor` uses the suites that exist, and builds no others.
-        workspace.run_with(
+        workspace.run_with_environment(
             0,
             "make test-2A SEED=1 TEST=TestInitialElection2A",
             &[("CARGO_TARGET_DIR", folder)],
         );
         let ground = workspace.root().join(folder).join("debug/ground-suite");
         fs::remove_file(&ground).expect("it was built");
-        workspace.run_with(0, "make doctor || true", &[("CARGO_TARGET_DIR", folder)]);
+        workspace.run_with_environment(0, "make doctor || true", &[("CARGO_TARGET_DIR", folder)]);
         assert!(!ground.exists(), "doctor built another suite");
     }
 }

@@ -24,7 +24,7 @@ struct Solution {
 }
 
 fn workspace() -> PathBuf {
-    staff::handout::find().expect("the tests run in the workspace")
+    staff::handout::find_workspace_root().expect("the tests run in the workspace")
 }
 
 #[track_caller]
@@ -73,7 +73,7 @@ impl Solution {
     /// Runs `make` with these arguments, checks whether it succeeds, and returns its standard
     /// output.
     #[track_caller]
-    fn make(&self, arguments: &str, succeeds: bool) -> String {
+    fn run_make(&self, arguments: &str, succeeds: bool) -> String {
         let mut make = Command::new("make");
         make.args(arguments.split(' ')).arg(format!("RAFT={}", self.raft)).current_dir(workspace());
         let output = make.env_remove("MAKEFLAGS").output().expect("make can be started");
@@ -90,13 +90,13 @@ impl Solution {
     /// Runs `make` with these arguments, asserts that it succeeds, and returns its standard output.
     #[track_caller]
     fn assert_make_passes(&self, arguments: &str) -> String {
-        self.make(arguments, true)
+        self.run_make(arguments, true)
     }
 
     /// Runs `make` with these arguments, asserts that it fails, and returns its standard output.
     #[track_caller]
     fn assert_make_fails(&self, arguments: &str) -> String {
-        self.make(arguments, false)
+        self.run_make(arguments, false)
     }
 }
 

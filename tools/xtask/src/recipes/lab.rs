@@ -7,7 +7,7 @@ use xtask::labs;
 
 use super::{playable_suite_and_extra_programs, suite_programs};
 use crate::{
-    build::Build,
+    build::BuildConfiguration,
     process::{CommandRunExt, Failure, Result},
     request::MakeInvocation,
 };
@@ -29,7 +29,7 @@ fn suites_for_test_and_extra_programs(
     request: &MakeInvocation,
     more: &[&'static str],
 ) -> Vec<&'static str> {
-    let test = request.text("TEST");
+    let test = request.variable_text("TEST");
     if course::is_my_test(&test) {
         return [&[MY_TESTS_SUITE], more].concat();
     }
@@ -45,8 +45,11 @@ pub(super) fn test_patterns(
     default: Option<&str>,
 ) -> Vec<String> {
     let prefix = part.map(|part| format!("{part}/")).unwrap_or_default();
-    let named: Vec<_> =
-        request.text("TEST").split_whitespace().map(|test| format!("{prefix}{test}")).collect();
+    let named: Vec<_> = request
+        .variable_text("TEST")
+        .split_whitespace()
+        .map(|test| format!("{prefix}{test}"))
+        .collect();
     if named.is_empty() { default.into_iter().map(str::to_owned).collect() } else { named }
 }
 
@@ -61,15 +64,21 @@ pub(super) fn test_options(request: &MakeInvocation) -> Result<Vec<OsString>> {
 /// Returns whether the request may select tests that the user has written, which are in the
 /// separate suite `MY_TESTS_SUITE`.
 pub(super) fn needs_my_tests_suite(request: &MakeInvocation) -> bool {
-    request.has_arg("--extra") || course::is_my_test(&request.text("TEST"))
+    request.has_arg("--extra") || course::is_my_test(&request.variable_text("TEST"))
 }
 
 /// Builds what the tests of a part need, and returns `lab test` with all its options.
-fn test_command(request: &MakeInvocation, part: &str, more: &[&'static str]) -> Result<Command> {
+fn build_and_prepare_test_command(
+    request: &MakeInvocation,
+    part: &str,
+    more: &[&'static str],
+) -> Result<Command> {
     check_replacements(request, part)?;
     let lacks_disks = |lab: &Lab| lab.simulated && lab.server_programs.is_empty();
     if request.is_on("DISK") && labs_selected_by(part).any(lacks_disks) {
-        return Err(Failure::usage("DISK=1 works only with raft1 and with Labs 2 to 4 of 2022"));
+        return Err(Failure::usage_error(
+            "DISK=1 works only with raft1 and with Labs 2 to 4 of 2022",
+        ));
     }
     let options = test_options(request)?;
     let mut command = if request.is_on("ISOLATE") {
@@ -77,7 +86,7 @@ fn test_command(request: &MakeInvocation, part: &str, more: &[&'static str]) -> 
     } else {
         let mut names = suite_and_extra_programs(part, &[&["lab"], more].concat());
         names.extend(needs_my_tests_suite(request).then_some(MY_TESTS_SUITE));
-        Build::new(request)?.build_programs(&names)?.lab("test")
+        BuildConfiguration::new(request)?.build_programs(&names)?.lab_command("test")
     };
     command.args(options);
     Ok(command)
@@ -90,7 +99,7 @@ fn check_replacements(request: &MakeInvocation, part: &str) -> Result {
     for lab in labs_selected_by(part).filter(|lab| !is_replaced(lab)) {
         let mut used = lab.reference_uses.iter().copied().filter_map(course::lab_named);
         if let Some(used) = used.find(|used| is_replaced(used)) {
-            return Err(Failure::usage(format!(
+            return Err(Failure::usage_error(format!(
                 "{}= replaces Lab {} of {}, which {part} does not test; to test your own {}, use \
                  {}=folder",
                 used.solution.to_uppercase(),
@@ -113,18 +122,20 @@ fn isolated_test_command(
     let hosts: Vec<&str> =
         labs_selected_by(part).flat_map(|lab| lab.server_programs).copied().collect();
     if hosts.is_empty() {
-        return Err(Failure::usage("ISOLATE=1 works only with raft1 and with Labs 2 to 4 of 2022"));
+        return Err(Failure::usage_error(
+            "ISOLATE=1 works only with raft1 and with Labs 2 to 4 of 2022",
+        ));
     }
     if !cfg!(target_os = "linux") {
-        return Err(Failure::usage(
+        return Err(Failure::usage_error(
             "ISOLATE=1 needs Linux; without ISOLATE=1, the same tests run in one process",
         ));
     }
-    let build = Build::new(request)?;
+    let build = BuildConfiguration::new(request)?;
     let programs = build.build_programs(&[&hosts, &["lab"][..], more].concat())?;
     let suites =
         build.prepare_isolated_build()?.build_programs(&suite_and_extra_programs(part, &[]))?;
-    let mut command = programs.lab("test");
+    let mut command = programs.lab_command("test");
     command.env("LAB_HOSTS", &programs.folder).env("LAB_SUITES", suites.folder);
     Ok(command)
 }
@@ -140,13 +151,13 @@ pub(crate) fn run_tests_with_default_pattern(
     part: &str,
     pattern: &str,
 ) -> Result {
-    test_command(request, part, &[])?
+    build_and_prepare_test_command(request, part, &[])?
         .args(test_patterns(request, Some(part), Some(pattern)))
         .replace_process()
 }
 
 /// Implements `make soak-PART`, which runs each test many times.
-pub(crate) fn soak(request: &MakeInvocation, part: &str) -> Result {
+pub(crate) fn run_tests_many_times(request: &MakeInvocation, part: &str) -> Result {
     // MapReduce runs real programs in real time, so it gets far fewer runs.
     let usual =
         if labs_selected_by(part).any(|lab| !lab.programs.is_empty()) { "20" } else { "1000" };
@@ -157,26 +168,26 @@ pub(crate) fn soak(request: &MakeInvocation, part: &str) -> Result {
     }
     let search: &[&str] =
         if labs_selected_by(part).any(|lab| lab.simulated) { &["lab-search"] } else { &[] };
-    test_command(&request, part, search)?
+    build_and_prepare_test_command(&request, part, search)?
         .args(test_patterns(&request, Some(part), Some(part)))
         .replace_process()
 }
 
 /// Implements `make figure2`, which reports on the rules in Figure 2 of the Raft paper.
-pub(crate) fn figure2(request: &MakeInvocation) -> Result {
+pub(crate) fn report_figure2_rules(request: &MakeInvocation) -> Result {
     let mut request = request.with_default("PART", "2");
     request.args.splice(..0, ["--figure2".into(), "--extra".into()]);
-    let part = request.text("PART");
-    test_command(&request, &part.to_uppercase(), &[])?.arg(part).replace_process()
+    let part = request.variable_text("PART");
+    build_and_prepare_test_command(&request, &part.to_uppercase(), &[])?.arg(part).replace_process()
 }
 
 /// Implements `make watch-PART`.
 pub(crate) fn watch(request: &MakeInvocation, part: &str) -> Result {
     let run = request.option_from_run_variable()?;
     // `lab watch` rebuilds the workspace itself, so it would silently ignore a replaced crate.
-    let mut lab = Build::without_replacements(request)?
+    let mut lab = BuildConfiguration::without_replacements(request)?
         .build_programs(&["lab-watch", "lab-search", "lab"])?
-        .lab("watch");
+        .lab_command("watch");
     lab.args(request.variables_as_options(&["SEED", "CLOCK"]))
         .args(run)
         .args(&request.args)
@@ -186,9 +197,9 @@ pub(crate) fn watch(request: &MakeInvocation, part: &str) -> Result {
 
 /// Implements `make explore-PART`.
 pub(crate) fn explore(request: &MakeInvocation, part: &str) -> Result {
-    let mut lab = Build::new(request)?
+    let mut lab = BuildConfiguration::new(request)?
         .build_programs(&suite_and_extra_programs(part, &["lab-search", "lab"]))?
-        .lab("explore");
+        .lab_command("explore");
     lab.args(request.variables_as_options(&["FAULTS", "SECONDS", "SEED", "JOBS"]))
         .args(&request.args);
     lab.args(["--", part]).replace_process()
@@ -199,7 +210,7 @@ pub(crate) fn require_spring_2022_lab(verb: &str, lab: &Lab) -> Result {
     if lab.edition == Edition::Spring2022 {
         return Ok(());
     }
-    Err(Failure::usage(format!(
+    Err(Failure::usage_error(format!(
         "`make {verb}` is not available for the labs of Spring {}; to study a failed run, use \
          `make shrink`, `make view` or `make logs`",
         lab.edition.year()
@@ -215,12 +226,14 @@ pub(crate) fn play_part(request: &MakeInvocation, part: &str) -> Result {
 pub(crate) fn play(request: &MakeInvocation) -> Result {
     let test = request
         .require("TEST", "make play TEST=TestName SEED=4711 [SCHEDULE=file], or make play-2A")?;
-    if let Some(first) = labs::needed_for_pattern(Path::new("."), &request.text("TEST")).first() {
+    if let Some(first) =
+        labs::needed_for_pattern(Path::new("."), &request.variable_text("TEST")).first()
+    {
         require_spring_2022_lab("play", first)?;
     }
-    let mut lab = Build::new(request)?
+    let mut lab = BuildConfiguration::new(request)?
         .build_programs(&suites_for_test_and_extra_programs(request, &["lab", "lab-play"]))?
-        .lab("play");
+        .lab_command("play");
     lab.args(request.variables_as_options(&["SEED", "SCHEDULE"]))
         .args(&request.args)
         .arg("--")
@@ -229,8 +242,8 @@ pub(crate) fn play(request: &MakeInvocation) -> Result {
 }
 
 /// Implements `make doctor`, which checks that this machine can run the tests.
-pub(crate) fn doctor(request: &MakeInvocation) -> Result {
-    let build = Build::new(request)?;
+pub(crate) fn check_machine(request: &MakeInvocation) -> Result {
+    let build = BuildConfiguration::new(request)?;
     let programs = build.build_programs(&["lab"])?;
     // `lab doctor` needs at least one suite for a trial run. Build one only if none has been built
     // yet.
@@ -238,38 +251,38 @@ pub(crate) fn doctor(request: &MakeInvocation) -> Result {
     if !files.any(|file| file.file_name().to_string_lossy().ends_with("-suite")) {
         build.build_programs(&suite_and_extra_programs("sim", &[]))?;
     }
-    programs.lab("doctor").replace_process()
+    programs.lab_command("doctor").replace_process()
 }
 
 /// Implements `make hint`.
-pub(crate) fn hint(request: &MakeInvocation) -> Result {
+pub(crate) fn show_hint(request: &MakeInvocation) -> Result {
     request.require("TEST", "make hint TEST=TestBackup2B [LEVEL=2]")?;
-    let mut lab = Build::new(request)?.build_programs(&["lab"])?.lab("hint");
+    let mut lab = BuildConfiguration::new(request)?.build_programs(&["lab"])?.lab_command("hint");
     lab.args(request.variables_as_options(&["LEVEL"]))
         .arg("--")
         .args(test_patterns(request, None, None))
         .replace_process()
 }
 
-/// Implements `make logs`.
-pub(crate) fn logs(request: &MakeInvocation) -> Result {
+/// Implements `make logs`, which prints the events of a trace.
+pub(crate) fn show_trace_logs(request: &MakeInvocation) -> Result {
     /// The exit codes of `lab logs` that do not fail the target: 1 if it found a wrong event, and
     /// 141 if the program that reads its output closed the pipe.
     const HARMLESS_EXIT_CODES: [u8; 2] = [1, 141];
     let file = request.require("FILE", "make logs FILE=trace.jsonl [ARGS=--first-bad]")?;
     request.check_paths(&["FILE"])?;
-    let mut lab = Build::new(request)?.build_programs(&["lab"])?.lab("logs");
+    let mut lab = BuildConfiguration::new(request)?.build_programs(&["lab"])?.lab_command("logs");
     match lab.args(&request.args).arg("--").arg(file).run() {
         Err(failure) if HARMLESS_EXIT_CODES.contains(&failure.code) => Ok(()),
         result => result,
     }
 }
 
-/// Implements `make view`.
-pub(crate) fn view(request: &MakeInvocation) -> Result {
+/// Implements `make view`, which writes a trace as an HTML page.
+pub(crate) fn write_trace_page(request: &MakeInvocation) -> Result {
     let file = request.require("FILE", "make view FILE=trace.jsonl [OUT=page.html]")?;
     request.check_paths(&["FILE"])?;
-    let mut lab = Build::new(request)?.build_programs(&["lab"])?.lab("view");
+    let mut lab = BuildConfiguration::new(request)?.build_programs(&["lab"])?.lab_command("view");
     lab.args(request.variables_as_options(&["OUT"]))
         .args(&request.args)
         .arg("--")
@@ -279,7 +292,7 @@ pub(crate) fn view(request: &MakeInvocation) -> Result {
 
 /// Implements `make why`, which explains why a server is not the leader or has not committed an
 /// entry.
-pub(crate) fn why(request: &MakeInvocation) -> Result {
+pub(crate) fn explain_server_behaviour(request: &MakeInvocation) -> Result {
     let example = "make why SERVER=2 AT=3.2 TEST=TestName SEED=4711, or FILE=trace.jsonl instead of TEST and SEED";
     request.require("SERVER", example)?;
     request.check_paths(&["FILE"])?;
@@ -293,7 +306,7 @@ pub(crate) fn why(request: &MakeInvocation) -> Result {
             request.variables_as_options(&["TEST", "SEED"]),
         )
     };
-    let mut lab = Build::new(request)?.build_programs(&names)?.lab("why");
+    let mut lab = BuildConfiguration::new(request)?.build_programs(&names)?.lab_command("why");
     lab.args(request.variables_as_options(&["SERVER", "AT", "NOT", "INDEX"]))
         .args(&request.args)
         .args(run)
@@ -305,9 +318,9 @@ pub(crate) fn shrink(request: &MakeInvocation) -> Result {
     let example = "make shrink TEST=TestName SEED=4711, with the name and seed of the failed run";
     let test = request.require("TEST", example)?;
     request.require("SEED", example)?;
-    let mut lab = Build::new(request)?
+    let mut lab = BuildConfiguration::new(request)?
         .build_programs(&suites_for_test_and_extra_programs(request, &["lab-search", "lab"]))?
-        .lab("shrink");
+        .lab_command("shrink");
     lab.args(request.variables_as_options(&["SEED", "SECONDS", "JOBS"]))
         .args(&request.args)
         .arg("--")
@@ -318,7 +331,9 @@ pub(crate) fn shrink(request: &MakeInvocation) -> Result {
 /// Implements `make debug`.
 pub(crate) fn debug(request: &MakeInvocation) -> Result {
     let test = request.require("TEST", "make debug TEST=TestName [SEED=1]")?;
-    let mut lab = Build::without_replacements(request)?.build_programs(&["lab"])?.lab("debug");
+    let mut lab = BuildConfiguration::without_replacements(request)?
+        .build_programs(&["lab"])?
+        .lab_command("debug");
     lab.args(request.variables_as_options(&["SEED"]))
         .args(&request.args)
         .arg("--")
@@ -327,19 +342,19 @@ pub(crate) fn debug(request: &MakeInvocation) -> Result {
 }
 
 /// Implements `make debug-build`.
-pub(crate) fn debug_build(request: &MakeInvocation) -> Result {
-    Build::without_replacements(request)?
+pub(crate) fn build_for_debugger(request: &MakeInvocation) -> Result {
+    BuildConfiguration::without_replacements(request)?
         .build_programs(&["lab"])?
-        .lab("debug")
+        .lab_command("debug")
         .arg("--build-only")
         .replace_process()
 }
 
 /// Implements `make scenario`.
-pub(crate) fn scenario(request: &MakeInvocation) -> Result {
-    let mut lab = Build::new(request)?
+pub(crate) fn run_scenario(request: &MakeInvocation) -> Result {
+    let mut lab = BuildConfiguration::new(request)?
         .build_programs(&playable_suite_and_extra_programs(&["lab"]))?
-        .lab("scenario");
+        .lab_command("scenario");
     lab.args(request.variables_as_options(&["SEED", "OUT"]))
         .arg("--")
         .args(request.get("NAME"))

@@ -21,7 +21,7 @@ use super::{
     teaching::{SLOW_STAFF_TESTS, slow_test_command},
 };
 use crate::{
-    build::{Build, DISK_FEATURES, refuse_replacements, replacements},
+    build::{BuildConfiguration, DISK_FEATURES, refuse_replacements, requested_crate_replacements},
     process::{
         CommandRunExt, Failure, MACHINE_FAULT_EXIT_CODE, Result, is_installed, print,
         print_to_stderr,
@@ -34,8 +34,8 @@ use crate::{
 const SKIP_LAB_TESTS: [&str; 3] = ["--", "--skip", "::Test"];
 
 /// Returns `cargo test` for all packages that compile on this system.
-fn workspace_test_command(build: &Build) -> Command {
-    let mut cargo = build.cargo("test");
+fn workspace_test_command(build: &BuildConfiguration) -> Command {
+    let mut cargo = build.cargo_command("test");
     cargo.args(["--workspace", "--no-fail-fast"]);
     // The host programs for ISOLATE=1 use seccomp, so they compile only on Linux.
     cargo.args((!cfg!(target_os = "linux")).then_some("--exclude=*host"));
@@ -44,7 +44,7 @@ fn workspace_test_command(build: &Build) -> Command {
 
 /// Runs the tests that need no optional tool and no network except crates.io.
 pub(crate) fn test(request: &MakeInvocation) -> Result {
-    let build = Build::without_replacements(request)?;
+    let build = BuildConfiguration::without_replacements(request)?;
     // Leave out the integration tests under `tests` and `tools`, because they start browsers, cargo
     // and package managers.
     let is_tool = |source: &Path| {
@@ -59,7 +59,7 @@ pub(crate) fn test(request: &MakeInvocation) -> Result {
 
 /// Implements `make check-workspace`: runs all cargo tests, and then all tests of all labs.
 pub(crate) fn check_workspace(request: &MakeInvocation) -> Result {
-    let build = Build::without_replacements(request)?;
+    let build = BuildConfiguration::without_replacements(request)?;
     workspace_test_command(&build).args(SKIP_LAB_TESTS).run()?;
     let mut request = request.clone();
     if !request.has_arg("--extra") {
@@ -68,11 +68,11 @@ pub(crate) fn check_workspace(request: &MakeInvocation) -> Result {
     test_all_labs(&build, &request)
 }
 
-fn test_all_labs(build: &Build, request: &MakeInvocation) -> Result {
+fn test_all_labs(build: &BuildConfiguration, request: &MakeInvocation) -> Result {
     let options = test_options(request)?;
     let mut names = all_suite_and_extra_programs(&["lab"]);
     names.extend(needs_my_tests_suite(request).then_some(MY_TESTS_SUITE));
-    let mut lab = build.build_programs(&names)?.lab("test");
+    let mut lab = build.build_programs(&names)?.lab_command("test");
     let mut patterns = test_patterns(request, None, None);
     if patterns.is_empty() {
         patterns.extend(Edition::ALL.map(|edition| edition.year().to_owned()));
@@ -92,15 +92,15 @@ pub(crate) fn test_all(request: &MakeInvocation) -> Result {
             "Some of these tests download packages with npm, pip and go, if those are installed.",
         );
     }
-    request.make(&["check-workspace"])?;
-    request.with_settings(&["TEST=", "RUN=", "ARGS="]).make(&checks)
+    request.run_targets(&["check-workspace"])?;
+    request.with_settings(&["TEST=", "RUN=", "ARGS="]).run_targets(&checks)
 }
 
 /// Implements `make check-explore`: explores the scenarios of Labs 2 to 4 with one fault.
 pub(crate) fn check_explore(request: &MakeInvocation) -> Result {
-    let mut lab = Build::new(request)?
+    let mut lab = BuildConfiguration::new(request)?
         .build_programs(&playable_suite_and_extra_programs(&["lab-search", "lab"]))?
-        .lab("explore");
+        .lab_command("explore");
     lab.args(["--faults=1", "--seconds=120", "2", "3", "4"]).replace_process()
 }
 
@@ -114,10 +114,12 @@ struct AlternativeSolutionTestStep {
     runs: &'static str,
 }
 
-const CLASSIC_RAFT: &[&str] = &["RAFT=classic"];
+/// The variable that selects the alternative "classic" Raft.
+const CLASSIC_RAFT_SETTINGS: &[&str] = &["RAFT=classic"];
 /// The variables that select the alternative "classic" services. They are tested on the reference
 /// Raft, because the classic Raft saves its whole log on every change.
-const CLASSIC_SERVICES: &[&str] = &["KVRAFT=classic", "SHARDCTRLER=classic", "SHARDKV=classic"];
+const CLASSIC_SERVICES_SETTINGS: &[&str] =
+    &["KVRAFT=classic", "SHARDCTRLER=classic", "SHARDKV=classic"];
 
 /// The steps of `make test-fixtures`. They check the documentation's promise that the tests need
 /// only a solution's interface, by testing solutions that share nothing else with the reference.
@@ -125,20 +127,20 @@ const CLASSIC_SERVICES: &[&str] = &["KVRAFT=classic", "SHARDCTRLER=classic", "SH
 const ALTERNATIVE_SOLUTION_TEST_STEPS: &[AlternativeSolutionTestStep] = &[
     AlternativeSolutionTestStep {
         targets: &["test-2", "explore-2"],
-        solutions: CLASSIC_RAFT,
+        solutions: CLASSIC_RAFT_SETTINGS,
         settings: &["FAULTS=1"],
         runs: "5",
     },
     AlternativeSolutionTestStep {
         targets: &["test-3", "test-4A", "explore-3", "explore-4"],
-        solutions: CLASSIC_SERVICES,
+        solutions: CLASSIC_SERVICES_SETTINGS,
         settings: &["FAULTS=1"],
         runs: "10",
     },
     // Leave out the tests of Lab 4B's second challenge, which the classic shardkv does not solve.
     AlternativeSolutionTestStep {
         targets: &["test-4B"],
-        solutions: CLASSIC_SERVICES,
+        solutions: CLASSIC_SERVICES_SETTINGS,
         settings: &[
             "TEST=4B/Test(StaticShards|JoinLeave|Snapshot|MissChange|Concurrent.|Unreliable.|Challenge1.*)",
             "ARGS=",
@@ -148,8 +150,11 @@ const ALTERNATIVE_SOLUTION_TEST_STEPS: &[AlternativeSolutionTestStep] = &[
 ];
 
 /// Implements `make test-fixtures`: runs the labs' tests on the alternative solutions.
-pub(crate) fn test_fixtures(request: &MakeInvocation) -> Result {
-    request.with_settings(CLASSIC_RAFT).with_settings(CLASSIC_SERVICES).make(&["lint-others"])?;
+pub(crate) fn test_alternative_solutions(request: &MakeInvocation) -> Result {
+    request
+        .with_settings(CLASSIC_RAFT_SETTINGS)
+        .with_settings(CLASSIC_SERVICES_SETTINGS)
+        .run_targets(&["lint-others"])?;
     for AlternativeSolutionTestStep { targets, solutions, settings, runs } in
         ALTERNATIVE_SOLUTION_TEST_STEPS
     {
@@ -157,37 +162,39 @@ pub(crate) fn test_fixtures(request: &MakeInvocation) -> Result {
             .with_default("RUNS", runs)
             .with_settings(solutions)
             .with_settings(settings)
-            .make(targets)?;
+            .run_targets(targets)?;
     }
     // The tests in `verdicts` call make themselves and choose their own number of runs, so they
     // must not inherit `RUNS`.
-    slow_test_command(&Build::without_replacements(request)?, "verdicts")
+    slow_test_command(&BuildConfiguration::without_replacements(request)?, "verdicts")
         .env_remove("RUNS")
         .replace_process()
 }
 
 /// Implements `make lint-others`: checks the formatting, lints and unit tests of the alternative
 /// solutions.
-pub(crate) fn lint_others(request: &MakeInvocation) -> Result {
-    let others = replacements(request)?;
+pub(crate) fn lint_alternative_solutions(request: &MakeInvocation) -> Result {
+    let others = requested_crate_replacements(request)?;
     if others.is_empty() {
-        return lint_others(&request.with_settings(CLASSIC_RAFT).with_settings(CLASSIC_SERVICES));
+        return lint_alternative_solutions(
+            &request.with_settings(CLASSIC_RAFT_SETTINGS).with_settings(CLASSIC_SERVICES_SETTINGS),
+        );
     }
     let packages: Vec<_> =
         others.iter().map(|other| format_option("package", other.name)).collect();
-    let build = Build::new(request)?;
-    build.cargo("fmt").args(&packages).arg("--check").run()?;
+    let build = BuildConfiguration::new(request)?;
+    build.cargo_command("fmt").args(&packages).arg("--check").run()?;
     build
-        .cargo("clippy")
+        .cargo_command("clippy")
         .args(&packages)
         .args(["--quiet", "--all-targets", "--", "-D", "warnings"])
         .run()?;
-    build.cargo("test").args(&packages).arg("--quiet").replace_process()
+    build.cargo_command("test").args(&packages).arg("--quiet").replace_process()
 }
 
 /// Implements `make verify`: checks formatting, lints and documentation.
 pub(crate) fn verify(request: &MakeInvocation) -> Result {
-    let build = Build::without_replacements(request)?;
+    let build = BuildConfiguration::without_replacements(request)?;
     let mut flags = vec!["--workspace".to_owned(), "--quiet".to_owned()];
     flags.extend(
         Path::new(REAL_SERVER_TESTS_FOLDER)
@@ -195,17 +202,26 @@ pub(crate) fn verify(request: &MakeInvocation) -> Result {
             .then(|| format!("--features={REAL_SERVER_CARGO_FEATURES},{DISK_FEATURES}")),
     );
     print_to_stderr("Checking the formatting");
-    build.cargo("fmt").args(["--all", "--check"]).run()?;
+    build.cargo_command("fmt").args(["--all", "--check"]).run()?;
     print_to_stderr("Checking the lints");
-    build.cargo("clippy").args(&flags).args(["--all-targets", "--", "-D", "warnings"]).run()?;
+    build
+        .cargo_command("clippy")
+        .args(&flags)
+        .args(["--all-targets", "--", "-D", "warnings"])
+        .run()?;
     // `--all-targets` leaves out the tests that `cargo test` does not run by default.
     if Path::new(STAFF_TOOLS_FOLDER).is_dir() {
         let tests = SLOW_STAFF_TESTS.map(|name| format_option("test", name));
-        build.cargo("clippy").args(&flags).args(tests).args(["--", "-D", "warnings"]).run()?;
+        build
+            .cargo_command("clippy")
+            .args(&flags)
+            .args(tests)
+            .args(["--", "-D", "warnings"])
+            .run()?;
     }
     print_to_stderr("Checking the documentation");
     build
-        .cargo("doc")
+        .cargo_command("doc")
         .args(&flags)
         .arg("--no-deps")
         .env("RUSTDOCFLAGS", "-D warnings")
@@ -214,33 +230,35 @@ pub(crate) fn verify(request: &MakeInvocation) -> Result {
 
 /// Implements `make fix`: applies the fixes of clippy and rustfmt.
 pub(crate) fn fix(request: &MakeInvocation) -> Result {
-    let build = Build::without_replacements(request)?;
+    let build = BuildConfiguration::without_replacements(request)?;
     let flags =
         ["--workspace", "--all-targets", "--fix", "--allow-dirty", "--allow-staged", "--quiet"];
-    build.cargo("clippy").args(flags).run()?;
-    build.cargo("fmt").arg("--all").replace_process()
+    build.cargo_command("clippy").args(flags).run()?;
+    build.cargo_command("fmt").arg("--all").replace_process()
 }
 
-pub(crate) fn bench(request: &MakeInvocation) -> Result {
-    Build::without_replacements(request)?
-        .cargo("bench")
+/// Implements `make bench`: measures RPCs, commits per second, and the cost of long logs.
+pub(crate) fn run_benchmarks(request: &MakeInvocation) -> Result {
+    BuildConfiguration::without_replacements(request)?
+        .cargo_command("bench")
         .args(["--workspace", "--bench", "*"])
         .run()?;
     if Path::new(REAL_SERVER_TESTS_FOLDER).is_dir() {
-        request.with_settings(&["ARGS="]).make(&["bench-peers"])
+        request.with_settings(&["ARGS="]).run_targets(&["bench-peers"])
     } else {
         Ok(())
     }
 }
 
 /// Implements `make bench-build`: compares build times with an earlier commit.
-pub(crate) fn bench_build(request: &MakeInvocation) -> Result {
+pub(crate) fn compare_build_times(request: &MakeInvocation) -> Result {
     refuse_replacements(request)?;
     let base = request.require("BASE", "make bench-build BASE=commit [ROUNDS=3]")?;
     Command::new(".ci/bench-build").arg(base).args(request.get("ROUNDS")).replace_process()
 }
 
-pub(crate) fn docs(request: &MakeInvocation) -> Result {
+/// Implements `make docs`: builds the documentation as a book with interactive pages.
+pub(crate) fn build_documentation(request: &MakeInvocation) -> Result {
     const START_PAGE: &str = "docs/book/index.html";
     if !is_installed("python3") {
         return Err(Failure::new(
@@ -248,7 +266,7 @@ pub(crate) fn docs(request: &MakeInvocation) -> Result {
             "`make docs` needs python3; fix: sudo apt install python3",
         ));
     }
-    let build = Build::without_replacements(request)?;
+    let build = BuildConfiguration::without_replacements(request)?;
     let programs =
         build.build_programs(&playable_suite_and_extra_programs(&["lab", "lab-play"]))?;
     Command::new(find_or_install_mdbook(&build)?).args(["build", "docs"]).run()?;
@@ -258,7 +276,7 @@ pub(crate) fn docs(request: &MakeInvocation) -> Result {
     for part in
         labs::in_current_workspace().filter(|lab| lab.is_playable()).flat_map(|lab| lab.parts)
     {
-        let mut play = programs.lab("play");
+        let mut play = programs.lab_command("play");
         // The page of part 2A, which readers see first, lets them combine two faults.
         play.args((*part == "2A").then_some("--faults=2"));
         let schedule = PathBuf::from(format!("docs/pages/{part}.schedule"));
@@ -281,7 +299,7 @@ pub(crate) fn docs(request: &MakeInvocation) -> Result {
 
 /// Returns the path of an mdBook 0.5 executable, after installing it in the target folder if none
 /// is found. The book's preprocessor works only with that version.
-fn find_or_install_mdbook(build: &Build) -> Result<PathBuf> {
+fn find_or_install_mdbook(build: &BuildConfiguration) -> Result<PathBuf> {
     let own = build.target_dir.join("mdbook");
     let is_suitable = |program: &PathBuf| {
         Command::new(program)
@@ -297,7 +315,7 @@ fn find_or_install_mdbook(build: &Build) -> Result<PathBuf> {
         own.display()
     ));
     build
-        .cargo("install")
+        .cargo_command("install")
         .args(["mdbook", "--version=^0.5", "--locked"])
         .arg(format_option("root", &own))
         .build_output()?;

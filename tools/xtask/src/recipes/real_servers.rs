@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use crate::{
-    build::{Build, refuse_replacements},
+    build::{BuildConfiguration, refuse_replacements},
     process::{CommandRunExt, Failure, NO_MATCH_EXIT_CODE, Result, is_installed},
     request::{MakeInvocation, format_option},
 };
@@ -12,15 +12,17 @@ use crate::{
 /// tests are built.
 pub(super) const REAL_SERVER_CARGO_FEATURES: &str =
     "torture/real,kvraft/read-index,shardkv/programs-tests";
-const TORTURE_FEATURES: &str = "--features=torture/real,kvraft/read-index";
+/// The cargo flag that enables the features with which the real servers are built for fault
+/// injection and benchmarks.
+const TORTURE_FEATURES_FLAG: &str = "--features=torture/real,kvraft/read-index";
 /// The default of `BASE` for `check-compat`; see docs/src/compatibility.md.
-const LATEST_RELEASE: &str = "1494174";
+const LATEST_RELEASE_COMMIT: &str = "1494174";
 
 /// Implements `make cluster`: starts real servers on this machine.
-pub(crate) fn cluster(request: &MakeInvocation) -> Result {
+pub(crate) fn start_cluster(request: &MakeInvocation) -> Result {
     let names = ["kvserver", "ctrlerd", "shardserver", "kvctl"];
     let flags = ["--release", "--features=shardkv/programs,kvraft/read-index"];
-    let mut kvctl = Build::without_replacements(request)?
+    let mut kvctl = BuildConfiguration::without_replacements(request)?
         .build_programs_with_flags(&names, &flags)?
         .command("kvctl");
     kvctl.arg("cluster").args(request.variables_as_options(&["LAB", "DATA"])).replace_process()
@@ -28,13 +30,13 @@ pub(crate) fn cluster(request: &MakeInvocation) -> Result {
 
 /// Implements `make torture`: injects faults into real servers, and checks the clients' history.
 pub(crate) fn torture(request: &MakeInvocation) -> Result {
-    let names: &[&str] = if request.text("LAB") == "4" {
+    let names: &[&str] = if request.variable_text("LAB") == "4" {
         &["torture", "ctrlerd", "shardserver"]
     } else {
         &["torture", "kvserver"]
     };
-    let build = Build::without_replacements(request)?;
-    let programs = build.build_programs_with_flags(names, &[TORTURE_FEATURES])?;
+    let build = BuildConfiguration::without_replacements(request)?;
+    let programs = build.build_programs_with_flags(names, &[TORTURE_FEATURES_FLAG])?;
     let mut torture = programs.command("torture");
     torture.args([
         format_option("programs", &programs.folder),
@@ -46,14 +48,15 @@ pub(crate) fn torture(request: &MakeInvocation) -> Result {
         .replace_process()
 }
 
-pub(crate) fn bench_cluster(request: &MakeInvocation) -> Result {
+/// Implements `make bench-cluster`: compares the real servers with etcd on the same disk.
+pub(crate) fn benchmark_against_etcd(request: &MakeInvocation) -> Result {
     if !is_installed("etcd") {
-        return Err(Failure::usage("etcd is missing; fix: sudo apt install etcd-server"));
+        return Err(Failure::usage_error("etcd is missing; fix: sudo apt install etcd-server"));
     }
-    let build = Build::without_replacements(request)?;
+    let build = BuildConfiguration::without_replacements(request)?;
     let programs = build.build_programs_with_flags(
         &["bench-cluster", "kvserver"],
-        &["--release", TORTURE_FEATURES],
+        &["--release", TORTURE_FEATURES_FLAG],
     )?;
     let mut bench = programs.command("bench-cluster");
     bench.arg(format_option("server", programs.folder.join("kvserver")));
@@ -63,12 +66,13 @@ pub(crate) fn bench_cluster(request: &MakeInvocation) -> Result {
         .replace_process()
 }
 
+/// Implements `make test-cluster`: tests the real servers and their storage.
 pub(crate) fn test_cluster(request: &MakeInvocation) -> Result {
-    let build = Build::without_replacements(request)?;
+    let build = BuildConfiguration::without_replacements(request)?;
     // Test all packages in one cargo call, because each different set of features would recompile
     // the dependencies.
     let tests = || {
-        let mut cargo = build.cargo("test");
+        let mut cargo = build.cargo_command("test");
         let packages = [
             "labrpc",
             "raft-storage",
@@ -108,7 +112,7 @@ pub(crate) fn test_cluster(request: &MakeInvocation) -> Result {
 
 /// Implements `make test-disk`: tests the on-disk storage.
 pub(crate) fn test_disk(request: &MakeInvocation) -> Result {
-    let mut cargo = Build::without_replacements(request)?.cargo("test");
+    let mut cargo = BuildConfiguration::without_replacements(request)?.cargo_command("test");
     cargo.args(["--package=raft-storage", "--package=raft", "--features=raft/faults"]);
     cargo.args(["--", "--quiet"]).replace_process()
 }
@@ -119,24 +123,24 @@ pub(crate) fn check_disks(request: &MakeInvocation) -> Result {
     // `Test.*` leaves out the scenarios, whose timing assumes that a save takes no time.
     let tests =
         request.with_default("RUNS", "3").with_settings(&["DISK=1", "TEST=Test.*", "ARGS=--extra"]);
-    tests.make(&["test-2", "test-3", "test-4"])?;
-    request.with_settings(&["DISK=1", "FAULTS=1", "ARGS="]).make(&["explore-2", "explore-3"])
+    tests.run_targets(&["test-2", "test-3", "test-4"])?;
+    request.with_settings(&["DISK=1", "FAULTS=1", "ARGS="]).run_targets(&["explore-2", "explore-3"])
 }
 
 /// Implements `make check-compat`: compares the public interfaces with an earlier commit.
 pub(crate) fn check_compat(request: &MakeInvocation) -> Result {
     let mut script = Command::new("tests/real-servers/compatibility/interfaces.sh");
-    script.arg(Build::without_replacements(request)?.target_dir.join("compat"));
-    script.arg(request.get("BASE").unwrap_or(LATEST_RELEASE.as_ref())).replace_process()
+    script.arg(BuildConfiguration::without_replacements(request)?.target_dir.join("compat"));
+    script.arg(request.get("BASE").unwrap_or(LATEST_RELEASE_COMMIT.as_ref())).replace_process()
 }
 
 /// Implements `make bench-peers`: compares our puts per second with openraft's.
-pub(crate) fn bench_peers(request: &MakeInvocation) -> Result {
+pub(crate) fn benchmark_against_openraft(request: &MakeInvocation) -> Result {
     run_benchmark_in_separate_workspace(request, "openraft-bench", "peers")
 }
 
 /// Implements `make bench-engines`: compares our log with other storage engines.
-pub(crate) fn bench_engines(request: &MakeInvocation) -> Result {
+pub(crate) fn benchmark_storage_engines(request: &MakeInvocation) -> Result {
     run_benchmark_in_separate_workspace(request, "storage-engines", "engines")
 }
 
@@ -146,8 +150,8 @@ fn run_benchmark_in_separate_workspace(
     name: &str,
     target_name: &str,
 ) -> Result {
-    let build = Build::without_replacements(request)?;
-    let mut cargo = build.cargo("run");
+    let build = BuildConfiguration::without_replacements(request)?;
+    let mut cargo = build.cargo_command("run");
     cargo.env("CARGO_TARGET_DIR", build.target_dir.join(target_name));
     cargo.args([
         "--release",

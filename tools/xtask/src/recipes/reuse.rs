@@ -15,7 +15,7 @@ use std::{
 use xtask::cargo::{self, Metadata};
 
 use crate::{
-    build::Build,
+    build::BuildConfiguration,
     process::{Failure, MACHINE_FAULT_EXIT_CODE, Result, print},
     request::MakeInvocation,
 };
@@ -24,10 +24,12 @@ use crate::{
 /// cargo rebuilds every crate without a fingerprint, so an interrupted copy does no harm.
 const ARTIFACT_FOLDERS: [&str; 3] = ["deps", "build", ".fingerprint"];
 
+/// Implements `make reuse`: copies compiled third-party crates from another workspace, to shorten
+/// the first build.
 pub(crate) fn run(request: &MakeInvocation) -> Result {
     let other = request.require("FROM", "make reuse FROM=folder")?;
     let invalid = || {
-        Failure::usage(
+        Failure::usage_error(
             "FROM=folder must be another copy of this workspace, in which you have already run a test",
         )
     };
@@ -39,7 +41,7 @@ pub(crate) fn run(request: &MakeInvocation) -> Result {
         .env_remove("CARGO_BUILD_TARGET_DIR")
         .env_remove("CARGO_BUILD_BUILD_DIR");
     let theirs = Metadata::query(cargo.current_dir(other)).map_err(|_| invalid())?;
-    let ours = Build::without_replacements(request)?.metadata;
+    let ours = BuildConfiguration::without_replacements(request)?.metadata;
     let (from, to) = (theirs.build_dir.join("debug"), ours.build_dir.join("debug"));
     if theirs.root == ours.root || !from.join("build").is_dir() {
         return Err(invalid());

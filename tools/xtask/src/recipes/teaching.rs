@@ -6,11 +6,13 @@ use course::MY_TESTS_SUITE;
 
 use super::all_suite_and_extra_programs;
 use crate::{
-    build::{Build, Programs},
+    build::{BuildConfiguration, BuiltPrograms},
     process::{CommandRunExt, Result, print_to_stderr},
     request::MakeInvocation,
 };
 
+/// Implements `make hand-in`: creates the archive to hand in, and shows the points that it will
+/// get.
 pub(crate) fn hand_in(request: &MakeInvocation) -> Result {
     request.check_paths(&["POLICY"])?;
     // With `--only-archive`, the suites need not be built, unless there is a policy file whose test
@@ -23,13 +25,15 @@ pub(crate) fn hand_in(request: &MakeInvocation) -> Result {
     } else {
         all_suite_and_extra_programs(&["lab-hand-in", "lab-search"])
     };
-    let mut command =
-        Build::without_replacements(request)?.build_programs(&names)?.command("lab-hand-in");
+    let mut command = BuildConfiguration::without_replacements(request)?
+        .build_programs(&names)?
+        .command("lab-hand-in");
     command.arg("hand-in").args(request.variables_as_options(&["LAB", "POLICY", "OUT", "JOBS"]));
     command.args(&request.args).replace_process()
 }
 
-pub(crate) fn handout(request: &MakeInvocation) -> Result {
+/// Implements `make handout`: creates a workspace in which students write one lab.
+pub(crate) fn create_handout(request: &MakeInvocation) -> Result {
     let example = "make handout LAB=1|2|3|4a|4b|mr|kvsrv1|raft1|kvraft1|shardkv1 OUT=folder [STYLE=guided|blank] [PART=2B] [POLICY=file.toml]";
     request.require("LAB", example)?;
     let out = request.require("OUT", example)?;
@@ -37,11 +41,11 @@ pub(crate) fn handout(request: &MakeInvocation) -> Result {
     let mut options = request.variables_as_options(&["LAB", "PART", "STYLE", "POLICY"]);
     // For this target, `KVRAFT=course` selects which Lab 3 the handout includes. It does not name a
     // replacement crate, so it is removed before the build.
-    let build = if request.text("KVRAFT") == "course" {
+    let build = if request.variable_text("KVRAFT") == "course" {
         options.extend(request.variables_as_options(&["KVRAFT"]));
-        Build::new(&request.with_settings(&["KVRAFT="]))?
+        BuildConfiguration::new(&request.with_settings(&["KVRAFT="]))?
     } else {
-        Build::new(request)?
+        BuildConfiguration::new(request)?
     };
     let mut command = if request.get("POLICY").is_some() {
         build
@@ -55,12 +59,13 @@ pub(crate) fn handout(request: &MakeInvocation) -> Result {
 
 /// Builds `lab-staff`, `lab`, `lab-search` and the suites. With `POLICY`, also builds the suite
 /// `MY_TESTS_SUITE`, because a policy may give points for tests that the staff has added there.
-fn build_staff_programs(request: &MakeInvocation) -> Result<Programs> {
+fn build_staff_programs(request: &MakeInvocation) -> Result<BuiltPrograms> {
     let mut names = all_suite_and_extra_programs(&["lab-staff", "lab", "lab-search"]);
     names.extend(request.get("POLICY").map(|_| MY_TESTS_SUITE));
-    Build::without_replacements(request)?.build_programs(&names)
+    BuildConfiguration::without_replacements(request)?.build_programs(&names)
 }
 
+/// Implements `make grade`: grades one submission, or this workspace.
 pub(crate) fn grade(request: &MakeInvocation) -> Result {
     request
         .require("OUT", "make grade OUT=folder [SUBMISSION=folder] [LAB=2,3] [POLICY=file.toml]")?;
@@ -76,6 +81,7 @@ pub(crate) fn grade(request: &MakeInvocation) -> Result {
     command.args(&request.args).replace_process()
 }
 
+/// Implements `make grade-all`: grades a folder of submissions.
 pub(crate) fn grade_all(request: &MakeInvocation) -> Result {
     let example = "make grade-all SUBMISSIONS=folder OUT=folder [CLASS=list.csv] [SHARD=1/4] [LAB=2,3] [POLICY=file.toml]";
     let submissions = request.require("SUBMISSIONS", example)?;
@@ -89,7 +95,7 @@ pub(crate) fn grade_all(request: &MakeInvocation) -> Result {
 }
 
 /// Runs the subcommand of `lab-staff` that has the name of the target.
-pub(crate) fn staff_command(request: &MakeInvocation) -> Result {
+pub(crate) fn run_staff_subcommand(request: &MakeInvocation) -> Result {
     build_staff_programs(request)?
         .command("lab-staff")
         .arg(&request.target)
@@ -101,8 +107,8 @@ pub(crate) fn staff_command(request: &MakeInvocation) -> Result {
 pub(super) const SLOW_STAFF_TESTS: [&str; 4] = ["grade", "handout_builds", "verdicts", "zoo"];
 
 /// Returns the command that runs one of the slow integration tests of the crate `staff`.
-pub(super) fn slow_test_command(build: &Build, name: &str) -> Command {
-    let mut cargo = build.cargo("test");
+pub(super) fn slow_test_command(build: &BuildConfiguration, name: &str) -> Command {
+    let mut cargo = build.cargo_command("test");
     cargo.args(["--quiet", "--workspace", "--test", name, "--"]);
     cargo
 }
@@ -113,7 +119,7 @@ pub(crate) fn check_grade(request: &MakeInvocation) -> Result {
     /// because all grading tests share one build folder, and mixing them with the other tests would
     /// compile each Raft again and again.
     const MODULES_GRADING_OTHER_RAFTS: [&str; 3] = ["class::", "isolated::", "reasons::"];
-    let build = Build::without_replacements(request)?;
+    let build = BuildConfiguration::without_replacements(request)?;
     print_to_stderr(
         "Grading submissions of every kind. This takes a minute, or several minutes the first time.",
     );
@@ -128,7 +134,7 @@ pub(crate) fn check_grade(request: &MakeInvocation) -> Result {
 
 /// Implements `make check-zoo`: runs the slow tests that use mutants.
 pub(crate) fn check_zoo(request: &MakeInvocation) -> Result {
-    let build = Build::without_replacements(request)?;
+    let build = BuildConfiguration::without_replacements(request)?;
     print_to_stderr(
         "Testing some mutants. This takes half a minute, and several minutes the first time.",
     );
@@ -137,6 +143,7 @@ pub(crate) fn check_zoo(request: &MakeInvocation) -> Result {
 
 /// Implements `make check-handout`: builds and tests every handout.
 pub(crate) fn check_handout(request: &MakeInvocation) -> Result {
-    let mut cargo = slow_test_command(&Build::without_replacements(request)?, "handout_builds");
-    cargo.arg("--nocapture").env("PARTS", request.text("PARTS")).replace_process()
+    let mut cargo =
+        slow_test_command(&BuildConfiguration::without_replacements(request)?, "handout_builds");
+    cargo.arg("--nocapture").env("PARTS", request.variable_text("PARTS")).replace_process()
 }

@@ -9,18 +9,19 @@ use std::{
 use xtask::files::list_source_entries;
 
 use crate::{
-    build::Build,
+    build::BuildConfiguration,
     process::{CommandRunExt, Failure, Result, print, print_to_stderr, start_failure},
     request::MakeInvocation,
 };
 
 /// The folder with the course's input texts (a set of books), if the user has put them next to the
 /// workspace.
-const COURSE_BOOKS: &str = "../shared/corpus";
+const COURSE_BOOKS_FOLDER: &str = "../shared/corpus";
 
+/// Implements `make wc`: counts words with a MapReduce coordinator and two workers.
 pub(crate) fn run(request: &MakeInvocation) -> Result {
     request.check_paths(&["CORPUS"])?;
-    let build = Build::new(request)?;
+    let build = BuildConfiguration::new(request)?;
     let programs = build.build_programs(&["mrcoordinator", "mrsequential", "mrworker"])?;
     let inputs = input_files(&find_or_generate_corpus(request, &build)?)?;
     let folder = build.target_dir.join("wc");
@@ -59,19 +60,22 @@ pub(crate) fn run(request: &MakeInvocation) -> Result {
 
 /// Returns the folder with the input texts: `CORPUS` if it is set, or else the course's books, or
 /// else newly generated sample texts.
-fn find_or_generate_corpus(request: &MakeInvocation, build: &Build) -> Result<PathBuf> {
+fn find_or_generate_corpus(
+    request: &MakeInvocation,
+    build: &BuildConfiguration,
+) -> Result<PathBuf> {
     if let Some(folder) = request.get("CORPUS") {
         return Ok(folder.into());
     }
-    if Path::new(COURSE_BOOKS).is_dir() {
-        return Ok(COURSE_BOOKS.into());
+    if Path::new(COURSE_BOOKS_FOLDER).is_dir() {
+        return Ok(COURSE_BOOKS_FOLDER.into());
     }
     print_to_stderr(
         "Counting the words in generated sample texts. To use your own *.txt files, pass CORPUS=folder.",
     );
     let folder = build.target_dir.join("corpus");
     build
-        .cargo("run")
+        .cargo_command("run")
         .args(["--quiet", "--package=mapreduce", "--example=corpus", "--"])
         .arg(&folder)
         .run()?;
@@ -87,7 +91,7 @@ fn input_files(corpus: &Path) -> Result<Vec<PathBuf>> {
         file.is_file() && file.extension().is_some_and(|kind| kind.eq_ignore_ascii_case("txt"))
     });
     if files.is_empty() {
-        return Err(Failure::usage(format!("{} contains no *.txt files", corpus.display())));
+        return Err(Failure::usage_error(format!("{} contains no *.txt files", corpus.display())));
     }
     Ok(files)
 }
@@ -113,5 +117,5 @@ fn most_frequent_word_lines(folder: &Path) -> io::Result<Vec<String>> {
 }
 
 fn file_error(path: &Path, error: &io::Error) -> Failure {
-    Failure::usage(format!("{}: {error}", path.display()))
+    Failure::usage_error(format!("{}: {error}", path.display()))
 }

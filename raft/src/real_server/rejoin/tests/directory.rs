@@ -10,14 +10,14 @@ use labgob::Tag;
 use super::super::record::{Membership, Record};
 use crate::{Persister, persister::Change};
 
-fn open(directory: &Path) -> Result<Persister, crate::persister::OpenError> {
+fn open_replaceable_storage(directory: &Path) -> Result<Persister, crate::persister::OpenError> {
     Persister::open(directory, "server").map(Persister::replaceable)
 }
 
 #[tokio::test]
 async fn storage_detects_any_log_truncation_after_a_clean_exit() {
     let original = tempfile::tempdir().expect("a directory");
-    let persister = open(original.path()).expect("an empty directory opens");
+    let persister = open_replaceable_storage(original.path()).expect("an empty directory opens");
     for index in 0..2 {
         let append = vec![Bytes::from("entry")];
         persister.save(Change { head: "head".into(), keep: 0..index, append, snapshot: None });
@@ -33,7 +33,7 @@ async fn storage_detects_any_log_truncation_after_a_clean_exit() {
         fs::write(copy.path().join("note"), &note).expect("the write succeeds");
         // The second start simulates a crash right after the first start has created a new log.
         for start in 0..2 {
-            let Ok(persister) = open(copy.path()) else { break };
+            let Ok(persister) = open_replaceable_storage(copy.path()) else { break };
             assert_eq!(
                 persister.may_have_forgotten(),
                 length < log.len(),

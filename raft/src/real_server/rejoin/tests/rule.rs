@@ -14,7 +14,7 @@ use crate::{
 const GROUP_ID: u64 = 7;
 
 /// Server 0 of three, with an empty log.
-struct Server {
+struct ServerUnderTest {
     core: Core,
     recovery: Recovery,
 }
@@ -29,11 +29,11 @@ fn member_answer(term: Term, log_end: LogEnd) -> Answer {
     }
 }
 
-impl Server {
-    fn new(membership: Membership) -> Server {
+impl ServerUnderTest {
+    fn new(membership: Membership) -> ServerUnderTest {
         let recovery =
             Recovery::new(0, Record::new(membership, 3).with_group_id(GROUP_ID), 1, false);
-        Server { core: Core::new(0, 3, Saved::default(), 1, Time::ZERO), recovery }
+        ServerUnderTest { core: Core::new(0, 3, Saved::default(), 1, Time::ZERO), recovery }
     }
 
     /// Delivers one round of answers from servers 1 and 2. `None` is a failed call.
@@ -64,8 +64,8 @@ impl Server {
         membership: Membership,
         rounds: usize,
         answers: [Option<Answer>; 2],
-    ) -> Server {
-        let mut server = Server::new(membership);
+    ) -> ServerUnderTest {
+        let mut server = ServerUnderTest::new(membership);
         (0..rounds).for_each(|_| server.deliver_answers(answers));
         server
     }
@@ -81,7 +81,7 @@ impl Server {
 
 #[test]
 fn a_recovered_server_takes_no_part_in_past_terms() {
-    let mut server = Server::after_answer_rounds(
+    let mut server = ServerUnderTest::after_answer_rounds(
         Membership::Recovering,
         2,
         [Some(member_answer(5, (0, 0))), Some(member_answer(4, (0, 0)))],
@@ -105,8 +105,11 @@ fn a_recovered_server_takes_no_part_in_past_terms() {
 /// entry.
 #[test]
 fn the_second_round_of_state_requests_finds_a_missed_commit() {
-    let mut server =
-        Server::after_answer_rounds(Membership::Recovering, 1, [Some(member_answer(5, (5, 8))); 2]);
+    let mut server = ServerUnderTest::after_answer_rounds(
+        Membership::Recovering,
+        1,
+        [Some(member_answer(5, (5, 8))); 2],
+    );
     assert!(!server.recovery.may_follow_leader());
     server.deliver_answers([Some(member_answer(5, (5, 9))), Some(member_answer(5, (5, 8)))]);
     assert!(!server.grants_vote(6, (5, 8)));
@@ -116,14 +119,18 @@ fn the_second_round_of_state_requests_finds_a_missed_commit() {
 #[test]
 fn only_a_server_with_intact_data_rejoins_while_a_peer_is_down() {
     let answers = [Some(member_answer(5, (0, 0))), None];
-    assert!(Server::after_answer_rounds(Membership::Member, 2, answers).recovery.may_campaign());
     assert!(
-        !Server::after_answer_rounds(Membership::Recovering, 10, answers)
+        ServerUnderTest::after_answer_rounds(Membership::Member, 2, answers)
+            .recovery
+            .may_campaign()
+    );
+    assert!(
+        !ServerUnderTest::after_answer_rounds(Membership::Recovering, 10, answers)
             .recovery
             .may_follow_leader()
     );
     assert!(
-        !Server::after_answer_rounds(Membership::Member, 10, [None; 2])
+        !ServerUnderTest::after_answer_rounds(Membership::Member, 10, [None; 2])
             .recovery
             .may_follow_leader()
     );
@@ -133,7 +140,7 @@ fn only_a_server_with_intact_data_rejoins_while_a_peer_is_down() {
 /// start an election nor vote for a candidate whose log is behind the log that a peer has reported.
 #[test]
 fn a_server_refuses_a_candidate_that_is_behind_a_peer() {
-    let mut server = Server::after_answer_rounds(
+    let mut server = ServerUnderTest::after_answer_rounds(
         Membership::Member,
         2,
         [Some(member_answer(5, (5, 25))), Some(member_answer(5, (5, 5)))],
@@ -144,7 +151,7 @@ fn a_server_refuses_a_candidate_that_is_behind_a_peer() {
 #[test]
 fn a_server_that_lacks_an_acknowledged_entry_starts_to_recover() {
     let leader = Answer { acknowledged: Some((5, 3)), ..member_answer(5, (5, 3)) };
-    let server = Server::after_answer_rounds(Membership::Member, 10, [Some(leader), None]);
+    let server = ServerUnderTest::after_answer_rounds(Membership::Member, 10, [Some(leader), None]);
     assert_eq!(server.recovery.membership_record().membership, Membership::Recovering);
     assert!(!server.recovery.may_follow_leader());
 }
@@ -152,7 +159,7 @@ fn a_server_that_lacks_an_acknowledged_entry_starts_to_recover() {
 #[test]
 fn an_uncommitted_entry_of_a_deposed_leader_does_not_delay_recovery() {
     let leader = Answer { acknowledged: Some((0, 0)), ..member_answer(2, (0, 0)) };
-    let server = Server::after_answer_rounds(
+    let server = ServerUnderTest::after_answer_rounds(
         Membership::Recovering,
         2,
         [Some(leader), Some(member_answer(2, (1, 1)))],
@@ -171,7 +178,7 @@ fn a_new_group_forms_after_two_rounds_of_state_requests() {
         })
     };
     let mut server =
-        Server::after_answer_rounds(Membership::Empty, 1, [answer(Membership::Empty); 2]);
+        ServerUnderTest::after_answer_rounds(Membership::Empty, 1, [answer(Membership::Empty); 2]);
     server.deliver_answers([answer(Membership::Founder), answer(Membership::Empty)]);
     assert_eq!(
         (server.recovery.may_follow_leader(), server.recovery.peers_yet_to_answer()),
@@ -184,7 +191,7 @@ fn a_new_group_forms_after_two_rounds_of_state_requests() {
 #[test]
 fn no_server_votes_when_a_majority_has_lost_data() {
     let empty = Answer { record: Record::new(Membership::Empty, 3), ..member_answer(0, (0, 0)) };
-    let mut server = Server::after_answer_rounds(
+    let mut server = ServerUnderTest::after_answer_rounds(
         Membership::Recovering,
         10,
         [Some(empty), Some(member_answer(5, (5, 8)))],
@@ -207,13 +214,13 @@ fn answers_from_another_group_are_not_counted() {
             Mismatch::PeersSize { listed: 3, peers: 5 },
         ),
     ] {
-        let Server { recovery, .. } =
-            Server::after_answer_rounds(Membership::Member, 10, [foreign(identity); 2]);
+        let ServerUnderTest { recovery, .. } =
+            ServerUnderTest::after_answer_rounds(Membership::Member, 10, [foreign(identity); 2]);
         assert_eq!(
             (recovery.may_follow_leader(), recovery.group_mismatch_error()),
             (false, Some(mismatch))
         );
-        let Server { recovery, core } = Server::after_answer_rounds(
+        let ServerUnderTest { recovery, core } = ServerUnderTest::after_answer_rounds(
             Membership::Member,
             2,
             [foreign(identity), Some(member_answer(5, (0, 0)))],

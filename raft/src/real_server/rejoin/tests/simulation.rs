@@ -85,7 +85,7 @@ enum Reply {
 
 /// How many faults of each kind were injected, and how many entries were committed.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Counts {
+pub(super) struct FaultAndCommitCounts {
     pub(super) emptied: u64,
     pub(super) restored: u64,
     pub(super) undeclared: u64,
@@ -112,11 +112,11 @@ pub(super) struct Simulation<'a> {
     group: Option<GroupId>,
     /// The longest pause between two commands of the client. Some groups are idle most of the time.
     pause_millis_max: u64,
-    counts: &'a mut Counts,
+    counts: &'a mut FaultAndCommitCounts,
 }
 
 impl<'a> Simulation<'a> {
-    pub(super) fn new(servers: usize, seed: u64, counts: &'a mut Counts) -> Self {
+    pub(super) fn new(servers: usize, seed: u64, counts: &'a mut FaultAndCommitCounts) -> Self {
         let machine = |_| SimulatedServer {
             up: None,
             incarnation: 0,
@@ -145,7 +145,8 @@ impl<'a> Simulation<'a> {
         simulation
     }
 
-    pub(super) fn run(&mut self, time: Time) {
+    /// Runs the simulation for the duration `time`.
+    pub(super) fn run_for(&mut self, time: Time) {
         let end = self.now + time;
         while self.now < end {
             self.run_next_event();
@@ -155,9 +156,9 @@ impl<'a> Simulation<'a> {
     /// Ends all faults. The group must recover while it is idle, and then commit a new entry.
     pub(super) fn run_without_faults(&mut self) {
         self.is_fault_free = true;
-        self.start_all();
+        self.heal_network_and_start_servers();
         self.events.retain(|_, event| !matches!(event, Event::Client));
-        self.run(Time::from_secs(10));
+        self.run_for(Time::from_secs(10));
         for (me, machine) in self.machines.iter().enumerate() {
             let (_, recovery) = machine.up.as_ref().expect("all servers are running");
             assert!(
@@ -167,7 +168,7 @@ impl<'a> Simulation<'a> {
         }
         let before = self.committed.len();
         self.submit_to_leaders();
-        self.run(Time::from_secs(3));
+        self.run_for(Time::from_secs(3));
         assert!(
             self.committed.len() > before,
             "no new entry was committed after the faults had ended"
@@ -282,7 +283,7 @@ impl<'a> Simulation<'a> {
             return None;
         }
         if let Some(persist) = ready.persist {
-            save(&mut self.machines[me].disk, persist);
+            save_to_disk(&mut self.machines[me].disk, persist);
         }
         if self.maybe_back_up_or_crash(me) {
             return None;
@@ -402,7 +403,7 @@ impl<'a> Simulation<'a> {
 }
 
 /// Applies a change to the simulated disk.
-fn save(disk: &mut Saved, Persist { head, from, entries, snapshot }: Persist) {
+fn save_to_disk(disk: &mut Saved, Persist { head, from, entries, snapshot }: Persist) {
     let first = disk.head.last_included_index + 1;
     let kept = head.last_included_index + 1..from;
     let numbered = (first..).zip(std::mem::take(&mut disk.entries));

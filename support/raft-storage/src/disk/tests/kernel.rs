@@ -65,7 +65,7 @@ fn take_recorded_syncs(folder: &Path) -> Vec<(String, u64)> {
 #[test]
 fn a_save_returns_when_the_kernel_has_synced_the_log() {
     let folder = temporary_folder();
-    let persister = open(folder.path());
+    let persister = open_persister(folder.path());
     take_recorded_syncs(folder.path());
     let log = newest_log_path(folder.path());
     let name = log.file_name().expect("a name").to_string_lossy().into_owned();
@@ -88,7 +88,7 @@ fn a_save_returns_when_the_kernel_has_synced_the_log() {
 #[test]
 fn an_open_log_grows_in_steps() {
     let folder = temporary_folder();
-    let persister = open(folder.path());
+    let persister = open_persister(folder.path());
     let (log, mut lengths) = (newest_log_path(folder.path()), Vec::new());
     for number in 0..10 {
         persister.save(change("head", 0..number, &[&"x".repeat(5000)]));
@@ -99,16 +99,16 @@ fn an_open_log_grows_in_steps() {
     let (killed, saved) = (fs::read(&log).expect("the log"), state_of(&persister));
     drop(persister);
     assert_eq!(fs::read(&log).expect("the log").last(), Some(&b'x'));
-    assert_eq!(frame::read(&killed.clone().into()).expect("the data is valid").torn, 0);
+    assert_eq!(frame::decode_log_file(&killed.clone().into()).expect("the data is valid").torn, 0);
     replace_log(folder.path(), &log, &killed);
-    assert_eq!(state_of(&open(folder.path())), saved);
+    assert_eq!(state_of(&open_persister(folder.path())), saved);
 }
 
 /// A file must be synced before it is renamed, and its name before anything refers to it.
 #[test]
 fn files_are_synced_before_they_are_renamed_or_referenced() {
     let folder = temporary_folder();
-    let persister = open(folder.path());
+    let persister = open_persister(folder.path());
     let length = |name: &str| fs::metadata(folder.path().join(name)).expect("a file").len();
     let first = [("log-00000001.new".to_owned(), length("log-00000001")), (String::new(), 0)];
     assert_eq!(take_recorded_syncs(folder.path()), first);
@@ -127,7 +127,7 @@ fn files_are_synced_before_they_are_renamed_or_referenced() {
 #[test]
 fn a_new_folder_is_durable_before_anything_is_saved_in_it() {
     let folder = temporary_folder();
-    drop(open(&folder.path().join("cluster/server-1")));
+    drop(open_persister(&folder.path().join("cluster/server-1")));
     let names: Vec<String> =
         take_recorded_syncs(folder.path()).into_iter().map(|(name, _)| name).collect();
     assert_eq!(names[..2], ["", "cluster"], "{names:?}");

@@ -58,12 +58,12 @@ fn a_state_larger_than_one_write_chunk_is_stored_intact() {
     let lengths = [MB / 3, 3 * MB, 1, 0, MB, MB - 1, 7];
     let append = lengths.iter().zip(0..).map(|(length, seed)| bytes(*length, seed)).collect();
     let snapshot = Some(bytes(11 * MB + 1, 99));
-    let persister = open(folder.path());
+    let persister = open_persister(folder.path());
     persister.save(Change { head: "head".into(), keep: 5..5, append, snapshot });
     let last = state_of(&persister);
     drop(persister);
     for incarnation in 1..4 {
-        let now = state_of(&open(folder.path()));
+        let now = state_of(&open_persister(folder.path()));
         // `assert_eq` would print megabytes of data.
         assert!(
             now == last,
@@ -77,7 +77,7 @@ fn a_state_larger_than_one_write_chunk_is_stored_intact() {
 #[test]
 fn a_long_log_is_rewritten() {
     let folder = temporary_folder();
-    let persister = open(folder.path());
+    let persister = open_persister(folder.path());
     let record = Bytes::from(vec![7; 9 * MB]);
     for least in [8, 9] {
         let begun = newest_log_path(folder.path());
@@ -94,7 +94,7 @@ fn a_long_log_is_rewritten() {
     let last = state_of(&persister);
     drop(persister);
     assert!(
-        state_of(&open(folder.path())) == last,
+        state_of(&open_persister(folder.path())) == last,
         "the state was different after reopening the new log"
     );
 }
@@ -113,9 +113,11 @@ fn a_large_state_is_not_written_again_with_each_save() {
 fn starting_a_new_log_keeps_an_unfinished_snapshot() {
     let folder = temporary_folder();
     let real = || Box::new(RealFolder::new(folder.path()));
-    let recovered = journal::read(&*real(), "server 1").expect("the directory is empty");
+    let recovered =
+        journal::read_data_directory(&*real(), "server 1").expect("the directory is empty");
     let state = RaftState { head: "head".into(), ..RaftState::default() };
-    let mut journal = Journal::resume(real(), recovered, &state).expect("the write succeeds");
+    let mut journal =
+        Journal::start_from_recovered_data(real(), recovered, &state).expect("the write succeeds");
     let snapshot = Bytes::from("snapshot");
     journal.start_snapshot(snapshot.clone()).expect("the write succeeds");
     assert!(!journal.write_slice().expect("the write succeeds"), "there are more slices to come");
@@ -124,5 +126,5 @@ fn starting_a_new_log_keeps_an_unfinished_snapshot() {
         .start_new_log(&state, Some(&snapshot))
         .expect("the file that is being written is still there");
     drop(journal);
-    assert_eq!(open(folder.path()).read_snapshot(), snapshot);
+    assert_eq!(open_persister(folder.path()).read_snapshot(), snapshot);
 }

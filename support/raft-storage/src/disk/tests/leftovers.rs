@@ -3,7 +3,7 @@
 use super::*;
 
 /// Returns the name and contents of every file.
-fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
+fn read_all_files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
     let entries = fs::read_dir(folder)
         .expect("the directory can be read")
         .map(|entry| entry.expect("an entry"));
@@ -16,31 +16,31 @@ fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
 #[test]
 fn a_refused_open_leaves_the_folder_unchanged() {
     let folder = temporary_folder();
-    let persister = open(folder.path());
+    let persister = open_persister(folder.path());
     persister.save(change("head", 1..1, &["a"]));
-    let before = files(folder.path());
-    assert!(matches!(open_error(folder.path()), Reason::InUse));
+    let before = read_all_files(folder.path());
+    assert!(matches!(expect_open_error(folder.path()), Reason::InUse));
     assert_eq!(
-        files(folder.path()),
+        read_all_files(folder.path()),
         before,
         "a refused open must not change files that are in use"
     );
     drop(persister);
-    let before = files(folder.path());
+    let before = read_all_files(folder.path());
     Persister::open(folder.path(), "server 2")
         .expect_err("the directory belongs to another server");
-    assert_eq!(files(folder.path()), before);
+    assert_eq!(read_all_files(folder.path()), before);
 }
 
 /// Old files must be deleted, or repeated snapshots would fill the disk.
 #[test]
 fn a_folder_holds_one_log_and_one_snapshot() {
     let folder = temporary_folder();
-    let persister = open(folder.path());
+    let persister = open_persister(folder.path());
     for number in 0..3 {
         persister.save_state_and_snapshot(b"state", format!("snapshot {number}").as_bytes());
     }
-    let names: Vec<_> = files(folder.path()).into_keys().collect();
+    let names: Vec<_> = read_all_files(folder.path()).into_keys().collect();
     assert_eq!(names, ["lock", "log-00000007", "snapshot-00000006"]);
 }
 
@@ -49,7 +49,7 @@ fn a_folder_holds_one_log_and_one_snapshot() {
 #[test]
 fn a_stale_save_from_an_older_log_is_ignored() {
     let folder = temporary_folder();
-    let persister = open(folder.path());
+    let persister = open_persister(folder.path());
     let old_log = newest_log_path(folder.path());
     let head = fs::read(&old_log).expect("the log").len();
     persister.save(change("old", 1..1, &["old"]));
@@ -69,7 +69,7 @@ fn a_stale_save_from_an_older_log_is_ignored() {
 #[test]
 fn damage_to_several_saves_is_not_mistaken_for_an_incomplete_write() {
     let folder = temporary_folder();
-    save_examples(folder.path());
+    save_example_changes(folder.path());
     let log = newest_log_path(folder.path());
     let mut bytes = fs::read(&log).expect("the log");
     let salt = bytes[12..20].to_vec();
@@ -81,7 +81,7 @@ fn damage_to_several_saves_is_not_mistaken_for_an_incomplete_write() {
     }
     fs::write(&log, bytes).expect("the write succeeds");
     assert!(
-        matches!(open_error(folder.path()), Reason::Damaged { offset, .. } if offset == first as u64)
+        matches!(expect_open_error(folder.path()), Reason::Damaged { offset, .. } if offset == first as u64)
     );
 }
 

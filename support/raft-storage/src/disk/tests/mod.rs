@@ -22,7 +22,7 @@ use super::{
     forgetful::{ForgetfulFolder, PowerFailureCountdown},
     frame::{self, LogMetadata, SnapshotFile},
     journal,
-    open::open_in,
+    open::restore_from_folder,
     writer::{Writer, report_snapshot},
 };
 
@@ -48,7 +48,7 @@ fn temporary_folder() -> TempDir {
     tempfile::tempdir().expect("a temporary folder")
 }
 
-fn open(folder: &Path) -> Persister {
+fn open_persister(folder: &Path) -> Persister {
     Persister::open(folder, "server 1").expect("the directory can be opened")
 }
 
@@ -58,7 +58,8 @@ fn open_without_syncs(folder: &Path) -> Result<Persister, Reason> {
         .map(|forgetful| forgetful.persister)
 }
 
-fn open_error(folder: &Path) -> Reason {
+/// Asserts that the directory cannot be opened, and returns the reason.
+fn expect_open_error(folder: &Path) -> Reason {
     Persister::open(folder, "server 1").expect_err("the directory must be refused").reason
 }
 
@@ -71,8 +72,8 @@ fn newest_log_path(folder: &Path) -> std::path::PathBuf {
 }
 
 /// Makes four saves in a directory, and returns the state after each.
-fn save_examples(folder: &Path) -> Vec<StoredState> {
-    let persister = open(folder);
+fn save_example_changes(folder: &Path) -> Vec<StoredState> {
+    let persister = open_persister(folder);
     let first =
         Change { snapshot: Some("snapshot".into()), ..change("head 1", 1..1, &["a", "bb"]) };
     let changes = [
@@ -94,14 +95,17 @@ fn save_examples(folder: &Path) -> Vec<StoredState> {
 fn saved_state_survives_reopening() {
     let folder = temporary_folder();
     let path = &folder.path().join("made/when/needed");
-    let last = save_examples(path).pop();
+    let last = save_example_changes(path).pop();
     for _ in 0..3 {
-        assert_eq!(Some(state_of(&open(path))), last);
+        assert_eq!(Some(state_of(&open_persister(path))), last);
     }
-    let persister = open(path).limited(1000);
+    let persister = open_persister(path).limited(1000);
     persister.save_state_and_snapshot(b"the course's way", b"");
     drop(persister);
-    assert_eq!(state_of(&open(path)), ("the course's way".into(), BTreeMap::new(), Bytes::new()));
+    assert_eq!(
+        state_of(&open_persister(path)),
+        ("the course's way".into(), BTreeMap::new(), Bytes::new())
+    );
 }
 
 /// Replaces all logs in the directory with one that contains `bytes`.
@@ -120,7 +124,7 @@ fn replace_log(folder: &Path, name: &Path, bytes: &[u8]) {
 #[test]
 fn a_truncated_log_falls_back_to_the_last_complete_save() {
     let folder = temporary_folder();
-    let states = save_examples(folder.path());
+    let states = save_example_changes(folder.path());
     let log = newest_log_path(folder.path());
     let bytes = fs::read(&log).expect("the log");
     let mut reached = Vec::new();
@@ -142,14 +146,14 @@ fn a_truncated_log_falls_back_to_the_last_complete_save() {
 #[test]
 fn a_log_that_ends_within_its_head_is_refused() {
     let folder = temporary_folder();
-    open(folder.path()).save(change("head", 1..1, &["a", "bb"]));
-    drop(open(folder.path()));
+    open_persister(folder.path()).save(change("head", 1..1, &["a", "bb"]));
+    drop(open_persister(folder.path()));
     let log = newest_log_path(folder.path());
     let bytes = fs::read(&log).expect("the log");
     for length in 0..bytes.len() {
         replace_log(folder.path(), &log, &bytes[..length]);
         assert!(
-            matches!(open_error(folder.path()), Reason::Damaged { .. }),
+            matches!(expect_open_error(folder.path()), Reason::Damaged { .. }),
             "cut to {length} bytes"
         );
     }
@@ -160,7 +164,7 @@ fn a_log_that_ends_within_its_head_is_refused() {
 #[test]
 fn a_corrupt_log_is_refused() {
     let folder = temporary_folder();
-    let states = save_examples(folder.path());
+    let states = save_example_changes(folder.path());
     let log = newest_log_path(folder.path());
     let bytes = fs::read(&log).expect("the log");
     let mut torn = 0;
@@ -193,39 +197,39 @@ fn a_corrupt_log_is_refused() {
 #[test]
 fn a_corrupt_or_missing_snapshot_is_refused() {
     let folder = temporary_folder();
-    save_examples(folder.path());
+    save_example_changes(folder.path());
     let snapshot = folder.path().join("snapshot-00000002");
     fs::write(&snapshot, "snapshoT").expect("another snapshot");
     assert!(
-        matches!(open_error(folder.path()), Reason::Damaged { file, .. } if file == "snapshot-00000002")
+        matches!(expect_open_error(folder.path()), Reason::Damaged { file, .. } if file == "snapshot-00000002")
     );
     fs::remove_file(&snapshot).expect("the file exists");
-    assert!(matches!(open_error(folder.path()), Reason::Io { .. }));
+    assert!(matches!(expect_open_error(folder.path()), Reason::Io { .. }));
 }
 
 /// A read error may be temporary, so it must not be treated as empty storage.
 #[test]
 fn a_read_error_is_not_treated_as_empty_storage() {
     let folder = temporary_folder();
-    save_examples(folder.path());
+    save_example_changes(folder.path());
     let log = newest_log_path(folder.path());
     fs::remove_file(&log).expect("the file exists");
     fs::create_dir(&log).expect("the write succeeds");
     assert!(
-        matches!(open_error(folder.path()), Reason::Io { what, .. } if what.starts_with("read log"))
+        matches!(expect_open_error(folder.path()), Reason::Io { what, .. } if what.starts_with("read log"))
     );
     let gone = RealFolder::new(&folder.path().join("gone"));
-    assert!(matches!(journal::read(&gone, "server 1"), Err(Reason::Io { .. })));
+    assert!(matches!(journal::read_data_directory(&gone, "server 1"), Err(Reason::Io { .. })));
 }
 
 /// If unfinished files were kept, a server that crashes repeatedly would fill its disk.
 #[test]
 fn unfinished_files_are_removed_on_opening() {
     let folder = temporary_folder();
-    save_examples(folder.path());
+    save_example_changes(folder.path());
     let left = ["log-00000001.new", "snapshot-00000009.new"].map(|name| folder.path().join(name));
     left.iter().for_each(|file| fs::write(file, "half").expect("the write succeeds"));
-    open(folder.path());
+    open_persister(folder.path());
     assert!(!left.iter().any(|file| file.exists()));
 }
 
@@ -233,11 +237,11 @@ fn unfinished_files_are_removed_on_opening() {
 #[test]
 fn a_newer_log_format_is_reported_as_such() {
     let folder = temporary_folder();
-    save_examples(folder.path());
+    save_example_changes(folder.path());
     for version in [u32::from(frame::FORMAT) + 1, 10, 1000] {
         fs::write(newest_log_path(folder.path()), format!("raft log v{version}\nSALTSALT"))
             .expect("the write succeeds");
-        let open_error = open_error(folder.path()).to_string();
+        let open_error = expect_open_error(folder.path()).to_string();
         assert!(
             open_error.contains("a newer version of this program"),
             "version {version}: {open_error}"
@@ -250,23 +254,26 @@ fn a_newer_log_format_is_reported_as_such() {
 #[test]
 fn a_folder_that_has_lost_its_log_is_refused() {
     let folder = temporary_folder();
-    save_examples(folder.path());
+    save_example_changes(folder.path());
     fs::remove_file(newest_log_path(folder.path())).expect("the file exists");
-    assert!(matches!(open_error(folder.path()), Reason::Damaged { what: "has lost its log", .. }));
+    assert!(matches!(
+        expect_open_error(folder.path()),
+        Reason::Damaged { what: "has lost its log", .. }
+    ));
 }
 
 #[test]
 fn a_folder_refuses_a_second_process_and_a_different_owner() {
     let folder = temporary_folder();
-    let persister = open(folder.path());
-    assert!(matches!(open_error(folder.path()), Reason::InUse));
+    let persister = open_persister(folder.path());
+    assert!(matches!(expect_open_error(folder.path()), Reason::InUse));
     drop(persister);
     let error = Persister::open(folder.path(), "server 2")
         .expect_err("the directory belongs to another server");
     let expected =
         format!("{}: this is the data of server 1, not of server 2", folder.path().display());
     assert_eq!(error.to_string(), expected);
-    open(folder.path());
+    open_persister(folder.path());
 }
 
 /// Checks the exact bytes of format version 3. Versions 1 and 2 differ only in the first line. If
@@ -315,7 +322,7 @@ fn open_with_power_failure_after(
     let folder =
         ForgetfulFolder::open(path, rng.random(), PowerFailureCountdown::after_operations(calls))
             .expect("the directory can be read");
-    let (disk, stored, writer) = open_in(Box::new(folder), "server 1")?;
+    let (disk, stored, writer) = restore_from_folder(Box::new(folder), "server 1")?;
     Ok(ForgetfulStorage {
         persister: Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None },
         writer,
@@ -368,7 +375,7 @@ fn a_full_store_accepts_commands_that_free_space() {
 #[tokio::test]
 async fn a_durable_snapshot_is_mapped_from_its_file() {
     let folder = temporary_folder();
-    let persister = open(folder.path());
+    let persister = open_persister(folder.path());
     let name = || {
         let names = fs::read_dir(folder.path())
             .expect("the file exists")
@@ -382,15 +389,20 @@ async fn a_durable_snapshot_is_mapped_from_its_file() {
     persister.save(Change { snapshot: Some(durable), ..change("head", 1..1, &[]) });
     assert_eq!(name().as_deref(), written.strip_suffix(".new"));
     drop(persister);
-    assert_eq!(open(folder.path()).read_snapshot(), made);
+    assert_eq!(open_persister(folder.path()).read_snapshot(), made);
 }
 
-/// A snapshot that is being written in slices.
-type SlicedSnapshot = Option<oneshot::Receiver<Bytes>>;
+/// The channel that returns a snapshot once all its slices are written, or `None` if no snapshot is
+/// being written.
+type PendingSnapshotWrite = Option<oneshot::Receiver<Bytes>>;
 
 /// Returns a change like Raft's: it appends records, and may truncate the log or compact it with a
 /// snapshot. The snapshot either comes from a leader or has been written in slices.
-fn random_change(persister: &Persister, sliced: &mut SlicedSnapshot, rng: &mut SmallRng) -> Change {
+fn random_change(
+    persister: &Persister,
+    sliced: &mut PendingSnapshotWrite,
+    rng: &mut SmallRng,
+) -> Change {
     let state = persister.raft_state();
     let (first, next) = (state.first, state.first + state.records.len() as u64);
     let number: u32 = rng.random();

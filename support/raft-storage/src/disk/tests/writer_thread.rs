@@ -14,7 +14,7 @@ use std::{
 };
 
 use super::{
-    super::gated::{TIMEOUT, gated},
+    super::gated::{TIMEOUT, open_gated_storage},
     *,
 };
 
@@ -50,7 +50,7 @@ fn queued_saves_are_written_after_drop() {
 #[test]
 fn dropping_storage_waits_for_the_writer_thread() {
     let folder = temporary_folder();
-    let (persister, gate) = gated(folder.path());
+    let (persister, gate) = open_gated_storage(folder.path());
     let stored = persister.stored.clone();
     gate.set_open(false);
     persister.save_later(change("last", 0..0, &[]));
@@ -63,7 +63,7 @@ fn dropping_storage_waits_for_the_writer_thread() {
     has_begun.recv().expect("the thread starts");
     // If `drop` had a bug and did not wait, this pause would let it return.
     (0..1000).for_each(|_| thread::yield_now());
-    assert!(matches!(open_error(folder.path()), Reason::InUse));
+    assert!(matches!(expect_open_error(folder.path()), Reason::InUse));
     gate.set_open(true);
     ends.join().expect("no panic");
     assert_eq!(Arc::strong_count(&stored), 1, "the writer thread must have ended");
@@ -119,7 +119,7 @@ fn flushed_never_returns_for_an_unwritten_save() {
 #[test]
 fn a_save_is_durable_after_its_own_sync() {
     let folder = temporary_folder();
-    let (persister, gate) = gated(folder.path());
+    let (persister, gate) = open_gated_storage(folder.path());
     gate.set_open(false);
     persister.save_later(change("first", 0..0, &[]));
     gate.wait_for_blocked_sync();
@@ -139,7 +139,7 @@ fn a_save_is_durable_after_its_own_sync() {
 #[test]
 fn a_blocking_save_returns_only_after_it_is_synced() {
     let folder = temporary_folder();
-    let (persister, gate) = gated(folder.path());
+    let (persister, gate) = open_gated_storage(folder.path());
     gate.set_open(false);
     persister.save_later(change("first", 0..0, &[]));
     gate.wait_for_blocked_sync();
@@ -160,7 +160,7 @@ fn a_blocking_save_returns_only_after_it_is_synced() {
 fn one_sync_wakes_all_waiting_callers() {
     const CALLER_COUNT: u64 = 5;
     let folder = temporary_folder();
-    let (persister, gate) = gated(folder.path());
+    let (persister, gate) = open_gated_storage(folder.path());
     gate.set_open(false);
     let (returned, returns) = mpsc::channel();
     for _ in 0..CALLER_COUNT {
@@ -185,7 +185,7 @@ fn open_with_writer_thread(folder: &Path) -> Persister {
         ForgetfulFolder::open(folder, 1, PowerFailureCountdown::after_operations(u64::MAX))
             .expect("the directory can be read");
     let (mut disk, stored, writer) =
-        open_in(Box::new(folder), "server 1").expect("the directory is empty");
+        restore_from_folder(Box::new(folder), "server 1").expect("the directory is empty");
     disk.start(writer, None);
     Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None }
 }

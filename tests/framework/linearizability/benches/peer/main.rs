@@ -137,13 +137,13 @@ fn measure_and_print_case(row: &BenchmarkCase) {
     // Porcupine's algorithm is not run on the rows named "growth", because it would not finish
     // them.
     let peer = (!row.name.starts_with("growth"))
-        .then(|| time_porcupine(&porcupine::StringKvModel, &history));
+        .then(|| measure_porcupine(&porcupine::StringKvModel, &history));
     print_result_row(&row.name, verdict, ours, peer.flatten(), (memory, before));
 }
 
 /// Runs Porcupine's algorithm. Returns whether the history is linearizable and the mean time, or
 /// `None` if the algorithm timed out.
-fn time_porcupine<M: Model>(
+fn measure_porcupine<M: Model>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
 ) -> Option<(bool, Duration)> {
@@ -240,7 +240,7 @@ fn compare_checkers<M: Model, P: Model<Input = M::Input, Output = M::Output>>(
     history: &[Operation<M::Input, M::Output>],
 ) -> Option<(Duration, f64)> {
     let (verdict, ours) = run_and_time(|| check(models.0, history, &Budget::default()).verdict);
-    let peer = time_porcupine(models.1, history);
+    let peer = measure_porcupine(models.1, history);
     print_result_row(name, verdict, ours, peer, (0, 0));
     peer.map(|(_, time)| (time, time.as_secs_f64() / ours.as_secs_f64()))
 }

@@ -24,8 +24,8 @@ impl Caption {
         Self { title: title.to_owned(), ..Self::default() }
     }
 
-    /// Returns the time of a stamp, if it is known. Stamps start at 1.
-    pub(super) fn micros_of(&self, stamp: u64) -> Option<u64> {
+    /// Returns the time of a stamp in microseconds, if it is known. Stamps start at 1.
+    pub(super) fn micros_of_stamp(&self, stamp: u64) -> Option<u64> {
         let place = usize::try_from(stamp.checked_sub(1)?).ok()?;
         self.micros.get(place).copied()
     }

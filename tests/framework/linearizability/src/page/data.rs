@@ -35,7 +35,7 @@ pub(super) struct Page {
     explanation: Option<Explanation>,
 }
 
-/// An operation on the chart.
+/// The box that represents one operation on the chart.
 #[derive(Serialize)]
 struct Box {
     client: usize,
@@ -112,7 +112,7 @@ impl Page {
             micros: axis
                 .0
                 .iter()
-                .map(|&stamp| caption.micros_of(stamp))
+                .map(|&stamp| caption.micros_of_stamp(stamp))
                 .collect::<Option<_>>()
                 .unwrap_or_default(),
             parts,

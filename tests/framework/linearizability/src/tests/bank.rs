@@ -5,11 +5,13 @@ use crate::{Budget, Model, Operation, PENDING, Verdict, check};
 /// An operation's input and output, followed by the timestamps of its call and return.
 type TimedBankOperation = (BankInput, BankOutput, u64, u64);
 
-fn transfer(amount: i64, call: u64, ret: u64) -> TimedBankOperation {
+/// Builds a transfer from account 0 to account 1, with the timestamps of its call and return.
+fn transfer_operation(amount: i64, call: u64, ret: u64) -> TimedBankOperation {
     (BankInput::Transfer { from: 0, to: 1, amount }, None, call, ret)
 }
 
-fn read(balances: &[i64], call: u64, ret: u64) -> TimedBankOperation {
+/// Builds a read that returned these balances, with the timestamps of its call and return.
+fn read_operation(balances: &[i64], call: u64, ret: u64) -> TimedBankOperation {
     (BankInput::Read, Some(balances.to_vec()), call, ret)
 }
 
@@ -34,23 +36,60 @@ fn verdicts_with_and_without_opening_balances(entries: &[TimedBankOperation]) ->
 fn a_read_must_not_see_a_partial_transfer() {
     use Verdict::{Illegal, Ok};
     for (entries, verdict) in [
-        (vec![read(&[10], 1, 2), transfer(4, 3, 4), read(&[6, 4, 0], 5, 6)], [Ok, Ok]),
+        (
+            vec![
+                read_operation(&[10], 1, 2),
+                transfer_operation(4, 3, 4),
+                read_operation(&[6, 4, 0], 5, 6),
+            ],
+            [Ok, Ok],
+        ),
         // A read sees half of a transfer.
-        (vec![read(&[10], 1, 2), transfer(4, 3, 6), read(&[6], 4, 5)], [Illegal, Illegal]),
+        (
+            vec![
+                read_operation(&[10], 1, 2),
+                transfer_operation(4, 3, 6),
+                read_operation(&[6], 4, 5),
+            ],
+            [Illegal, Illegal],
+        ),
         // The second read misses a transfer that the first read has already seen.
-        (vec![transfer(4, 1, 9), read(&[6, 4], 2, 3), read(&[10], 4, 5)], [Illegal, Illegal]),
+        (
+            vec![
+                transfer_operation(4, 1, 9),
+                read_operation(&[6, 4], 2, 3),
+                read_operation(&[10], 4, 5),
+            ],
+            [Illegal, Illegal],
+        ),
         // The transfer's outcome is unknown.
-        (vec![transfer(4, 1, PENDING), read(&[10], 2, 3), read(&[6, 4], 4, 5)], [Ok, Ok]),
+        (
+            vec![
+                transfer_operation(4, 1, PENDING),
+                read_operation(&[10], 2, 3),
+                read_operation(&[6, 4], 4, 5),
+            ],
+            [Ok, Ok],
+        ),
         // Two reads that no order explains, if account 0 starts with 10. Other opening balances
         // explain them.
         (
-            vec![transfer(1, 1, 9), transfer(2, 1, 9), read(&[9, 1], 2, 8), read(&[8, 2], 2, 8)],
+            vec![
+                transfer_operation(1, 1, 9),
+                transfer_operation(2, 1, 9),
+                read_operation(&[9, 1], 2, 8),
+                read_operation(&[8, 2], 2, 8),
+            ],
             [Illegal, Ok],
         ),
         // Only the opening balances show that money is missing.
-        (vec![transfer(4, 1, 2), read(&[6, 3], 3, 4)], [Illegal, Ok]),
+        (vec![transfer_operation(4, 1, 2), read_operation(&[6, 3], 3, 4)], [Illegal, Ok]),
         (
-            vec![transfer(i64::MAX, 1, 2), transfer(i64::MAX, 3, 4), transfer(-i64::MAX, 5, 6)],
+            vec![
+                transfer_operation(i64::MAX, 1, 2),
+                transfer_operation(i64::MAX, 3, 4),
+                transfer_operation(-i64::MAX, 5, 6),
+            ],
             [Ok, Ok],
         ),
     ] {
@@ -63,7 +102,7 @@ fn a_read_must_not_see_a_partial_transfer() {
 #[test]
 fn transfers_and_balances_are_described() {
     let bank = BankModel { names: vec!["ann".into(), "bob".into()], opening: None };
-    let (input, output, ..) = transfer(4, 1, 2);
+    let (input, output, ..) = transfer_operation(4, 1, 2);
     assert_eq!(bank.describe_operation(&input, &output), "transfer(4 from ann to bob)");
     assert_eq!(
         bank.describe_operation(&BankInput::Read, &Some(vec![6])),

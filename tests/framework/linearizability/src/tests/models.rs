@@ -160,6 +160,7 @@ impl Model for KvModelWithoutInference {
         KvModel.only_reads(input, output)
     }
 
+    /// Returns whether the operation overwrites the value.
     fn forgets(&self, input: &Input, output: &String) -> bool {
         KvModel.forgets(input, output)
     }
@@ -168,6 +169,7 @@ impl Model for KvModelWithoutInference {
         KvModel.can_become(state, input, read)
     }
 
+    /// Assigns a class number to each operation, so that interchangeable operations share a class.
     fn alike(&self, part: &Part<'_, Self>) -> Option<Vec<u32>> {
         Some(part.classes(|input, output| {
             (input.op, &input.value, (input.op == Op::Get).then_some(output))
@@ -199,6 +201,7 @@ impl Model for KvModelWithFormerNames {
         KvModel.step(state, input, output)
     }
 
+    /// Infers an order through the name that `infer` had in earlier releases.
     fn tell(&self, part: &Part<'_, Self>) -> Option<crate::told::Told> {
         let history: Vec<_> = part.operations.iter().copied().cloned().collect();
         KvModel.tell(&Part::new(&history, None, (0..history.len() as u32).collect()))

@@ -34,7 +34,8 @@ fn random_intervals(random: &mut SmallRng, operations_max: usize, ties: bool) ->
         .collect()
 }
 
-fn register_operation(random: &mut SmallRng) -> (RegisterInput, RegisterOutput) {
+/// Generates a random request to the register, and a random answer.
+fn random_register_operation(random: &mut SmallRng) -> (RegisterInput, RegisterOutput) {
     let value = random.random_range(0..3);
     match random.random_range(0..4) {
         0 => (RegisterInput::Write(value), RegisterOutput::Done(true)),
@@ -46,7 +47,8 @@ fn register_operation(random: &mut SmallRng) -> (RegisterInput, RegisterOutput) 
     }
 }
 
-fn kv_operation(random: &mut SmallRng) -> (Input, String) {
+/// Generates a random request to the key/value store, and a random answer.
+fn random_kv_operation(random: &mut SmallRng) -> (Input, String) {
     let (key, text) = (["a", "b"][random.random_range(0..2)], ["", "x", "y", "xy", "yx"]);
     let text = text[random.random_range(0..5)].to_owned();
     let op = [Op::Get, Op::Get, Op::Put, Op::Append][random.random_range(0..4)];
@@ -120,14 +122,15 @@ fn register_histories_agree_with_brute_force() {
     for_many_seeds(|random, ties, seed| {
         assert_agrees_with_brute_force(
             &RegisterModel,
-            &random_history(random, ties, register_operation),
+            &random_history(random, ties, random_register_operation),
             ties,
             seed,
         )
     });
 }
 
-fn bank_operation(random: &mut SmallRng) -> (BankInput, BankOutput) {
+/// Generates a random request to the bank, and a random answer.
+fn random_bank_operation(random: &mut SmallRng) -> (BankInput, BankOutput) {
     let amount = random.random_range(1..3);
     match random.random_range(0..5) {
         0 => (BankInput::Transfer { from: 0, to: 1, amount }, None),
@@ -148,7 +151,7 @@ fn bank_histories_agree_with_brute_force() {
         for_many_seeds(|random, ties, seed| {
             assert_agrees_with_brute_force(
                 &model,
-                &random_history(random, ties, bank_operation),
+                &random_history(random, ties, random_bank_operation),
                 ties,
                 seed,
             )
@@ -162,7 +165,7 @@ fn bank_histories_agree_with_brute_force() {
 #[test]
 fn kv_histories_agree_with_brute_force() {
     for_many_seeds(|random, ties, seed| {
-        let history = random_history(random, ties, kv_operation);
+        let history = random_history(random, ties, random_kv_operation);
         let expected = assert_agrees_with_brute_force(&UnpartitionedKvModel, &history, ties, seed);
         let report = check(&KvModel, &history, &Budget::default());
         assert_eq!(report.verdict, expected_verdict(expected), "seed {seed}: {history:#?}");
@@ -179,7 +182,7 @@ fn kv_histories_agree_with_brute_force() {
 #[test]
 fn pending_operations_agree_with_brute_force() {
     for_many_seeds(|random, ties, seed| {
-        let mut history = random_history(random, ties, register_operation);
+        let mut history = random_history(random, ties, random_register_operation);
         for operation in &mut history {
             if !matches!(operation.input, RegisterInput::Read) && random.random_bool(0.4) {
                 operation.output = RegisterOutput::Unknown;
@@ -195,7 +198,7 @@ fn pending_operations_agree_with_brute_force() {
 #[test]
 fn the_order_of_recording_does_not_matter() {
     for_many_seeds(|random, ties, seed| {
-        let mut history = random_history(random, ties, register_operation);
+        let mut history = random_history(random, ties, random_register_operation);
         let report = check(&RegisterModel, &history, &Budget::default());
         history.reverse();
         let turned = check(&RegisterModel, &history, &Budget::default());

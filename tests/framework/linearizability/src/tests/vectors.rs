@@ -7,7 +7,8 @@ use crate::{Budget, Model, Operation, Verdict, check};
 
 type RegisterOperation = Operation<RegisterInput, RegisterOutput>;
 
-fn write(value: i64, call: u64, ret: u64) -> RegisterOperation {
+/// Builds a write by client 0, with the timestamps of its call and return.
+fn write_operation(value: i64, call: u64, ret: u64) -> RegisterOperation {
     Operation {
         client: 0,
         input: RegisterInput::Write(value),
@@ -17,7 +18,8 @@ fn write(value: i64, call: u64, ret: u64) -> RegisterOperation {
     }
 }
 
-fn read(value: i64, call: u64, ret: u64) -> RegisterOperation {
+/// Builds a read by client 1 that returned `value`, with the timestamps of its call and return.
+fn read_operation(value: i64, call: u64, ret: u64) -> RegisterOperation {
     // The vectors start with a register that holds 0, but this model's register starts empty.
     let output = RegisterOutput::Value((value != 0).then_some(value));
     Operation { client: 1, input: RegisterInput::Read, output, call, ret }
@@ -42,10 +44,14 @@ fn assert_verdict<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>
 /// new one. Test vectors 1 and 2.
 #[test]
 fn a_read_during_a_write_cannot_see_the_old_value_after_the_new_one() {
-    assert_verdict(&RegisterModel, &[write(100, 0, 100), read(100, 25, 75), read(0, 30, 60)], true);
     assert_verdict(
         &RegisterModel,
-        &[write(200, 0, 100), read(200, 10, 30), read(0, 40, 90)],
+        &[write_operation(100, 0, 100), read_operation(100, 25, 75), read_operation(0, 30, 60)],
+        true,
+    );
+    assert_verdict(
+        &RegisterModel,
+        &[write_operation(200, 0, 100), read_operation(200, 10, 30), read_operation(0, 40, 90)],
         false,
     );
 }
@@ -54,9 +60,19 @@ fn a_read_during_a_write_cannot_see_the_old_value_after_the_new_one() {
 /// vectors 3 and 4.
 #[test]
 fn operations_of_zero_duration_are_checked() {
-    let legal = [write(100, 0, 100), read(100, 25, 75), read(0, 30, 30), read(0, 30, 30)];
+    let legal = [
+        write_operation(100, 0, 100),
+        read_operation(100, 25, 75),
+        read_operation(0, 30, 30),
+        read_operation(0, 30, 30),
+    ];
     assert_verdict(&RegisterModel, &legal, true);
-    let illegal = [write(200, 0, 100), read(200, 10, 10), read(200, 10, 10), read(0, 40, 90)];
+    let illegal = [
+        write_operation(200, 0, 100),
+        read_operation(200, 10, 10),
+        read_operation(200, 10, 10),
+        read_operation(0, 40, 90),
+    ];
     assert_verdict(&RegisterModel, &illegal, false);
 }
 
@@ -110,10 +126,18 @@ fn a_pending_write_may_take_effect_late_or_never() {
     let unknown = |value, call| {
         Operation::pending(2, RegisterInput::Write(value), RegisterOutput::Unknown, call)
     };
-    assert_verdict(&RegisterModel, &[unknown(5, 0), read(0, 10, 20)], true);
-    assert_verdict(&RegisterModel, &[unknown(5, 0), read(0, 10, 20), read(5, 30, 40)], true);
-    assert_verdict(&RegisterModel, &[unknown(5, 0), read(5, 10, 20), read(0, 30, 40)], false);
-    assert_verdict(&RegisterModel, &[unknown(5, 30), read(5, 10, 20)], false);
+    assert_verdict(&RegisterModel, &[unknown(5, 0), read_operation(0, 10, 20)], true);
+    assert_verdict(
+        &RegisterModel,
+        &[unknown(5, 0), read_operation(0, 10, 20), read_operation(5, 30, 40)],
+        true,
+    );
+    assert_verdict(
+        &RegisterModel,
+        &[unknown(5, 0), read_operation(5, 10, 20), read_operation(0, 30, 40)],
+        false,
+    );
+    assert_verdict(&RegisterModel, &[unknown(5, 30), read_operation(5, 10, 20)], false);
     assert_verdict(&RegisterModel, &[unknown(5, 0), unknown(6, 0)], true);
 }
 

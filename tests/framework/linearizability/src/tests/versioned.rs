@@ -15,6 +15,7 @@ fn get(output: Output, (call, ret): (u64, u64)) -> VersionedOperation {
     Operation { client: 0, input: Input::Get { key: "k".into() }, output, call, ret }
 }
 
+/// Builds the output of a Get that found this value and version.
 fn found_output(value: &str, version: u64) -> Output {
     Output::Found(value.into(), version)
 }

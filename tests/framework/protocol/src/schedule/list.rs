@@ -73,7 +73,7 @@ impl Schedule {
     /// # Errors
     /// Fails if the file cannot be read, is larger than [`BYTES_MAX`], or has an invalid line. The
     /// message does not include the file's name.
-    pub fn open(file: &Path) -> io::Result<Self> {
+    pub fn read_from_file(file: &Path) -> io::Result<Self> {
         Schedule::parse(&plain_text::read(file, BYTES_MAX)?).map_err(io::Error::other)
     }
 
@@ -136,7 +136,7 @@ impl Schedule {
 
     /// Returns the index and the duration of the decision with this subject and verb, if there is
     /// one.
-    pub fn find(&self, about: &str, verb: ScheduleAction) -> Option<(usize, Duration)> {
+    pub fn find_decision(&self, about: &str, verb: ScheduleAction) -> Option<(usize, Duration)> {
         // This is called for every message, even if the schedule is empty, so avoid the hash lookup
         // in that case.
         if self.decisions.is_empty() {
@@ -172,11 +172,11 @@ mod tests {
         let text = "# by hand\n\naccidents: as listed\nx 1 from 0 to 1: lost\nx 1 from 0 to 1: again after 400 ms\n";
         let schedule = Schedule::parse(text).expect("it is right");
         assert_eq!(
-            schedule.find("x 1 from 0 to 1", ScheduleAction::Again),
+            schedule.find_decision("x 1 from 0 to 1", ScheduleAction::Again),
             Some((1, Duration::from_millis(400)))
         );
-        assert_eq!(schedule.find("x 1 from 0 to 1", ScheduleAction::Waits), None);
-        assert_eq!(schedule.find("x 2 from 0 to 1", ScheduleAction::Lost), None);
+        assert_eq!(schedule.find_decision("x 1 from 0 to 1", ScheduleAction::Waits), None);
+        assert_eq!(schedule.find_decision("x 2 from 0 to 1", ScheduleAction::Lost), None);
         assert_eq!(schedule.to_string(), text.replace("# by hand\n\n", ""));
     }
 

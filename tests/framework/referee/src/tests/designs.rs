@@ -67,7 +67,7 @@ fn delivering_a_snapshot_is_a_violation_only_below_the_applied_index() {
         run.elect(0, 1, (0, 0));
         run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1, 1], 0), true);
         run.exchange_append_entries(0, 2, &append_request(1, (2, 1), &[], 2), true);
-        run.apply(2, 2, 0);
+        run.observe_apply(2, 2, 0);
         run.observe(Observation::Resets { server: 2, index });
         assert_eq!(run.broken_rules(), rules);
     }
@@ -126,7 +126,7 @@ fn an_entry_without_a_command_makes_the_applied_index_unknown() {
     run.observe(Observation::Answers { call: 99, reply: &&Appended { term: 1, success: true } });
     run.observe(Observation::Returns { call: 99 });
     run.exchange_append_entries(0, 2, &append_request(1, (2, 1), &[], 2), true);
-    run.apply(2, 1, 7);
+    run.observe_apply(2, 1, 7);
     assert_eq!(
         (run.referee.likely_cause_of_failure(Duration::from_millis(1200)), &run.found),
         (None, &vec![])
@@ -142,7 +142,7 @@ fn an_entry_without_a_command_makes_the_applied_index_unknown() {
 #[test]
 fn an_accepted_heartbeat_does_not_prove_that_the_logs_match() {
     let mut run = RefereedGroup::new();
-    run.crash(1);
+    run.observe_crash(1);
     run.elect(0, 2, (5, 1));
     run.exchange_append_entries(0, 1, &append_request(2, (5, 1), &[], 0), true);
     run.deliver_request(1, 2, &Vote { term: 3, last_log_index: 0, last_log_term: 0 });
@@ -178,7 +178,7 @@ fn a_commit_index_with_different_numbering_is_not_compared() {
     run.elect(0, 1, (0, 0));
     run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1], 1), true);
     run.exchange_append_entries(0, 2, &append_request(1, (1, 1), &[], 2), true);
-    run.apply(2, 1, 0);
+    run.observe_apply(2, 1, 0);
     assert_eq!(run.referee.likely_cause_of_failure(Duration::from_millis(1200)), None);
 }
 
@@ -205,7 +205,7 @@ fn obeying_an_old_leader_may_mean_that_the_term_was_lost() {
         run.elect(0, 1, (0, 0));
         run.elect(1, 2, (0, 0));
         if crashes {
-            run.crash(2);
+            run.observe_crash(2);
         }
         run.exchange(
             0,

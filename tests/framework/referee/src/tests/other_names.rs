@@ -107,7 +107,7 @@ fn unrecognized_requests_produce_advice_but_no_finding() {
         } else {
             watched.exchange(0, 2, &Own::Push { term: 1, anchor: 0 }, &Installed { term: 1 });
         }
-        watched.apply(0, 1, 0);
+        watched.observe_apply(0, 1, 0);
         assert_eq!(
             (watched.referee.likely_cause_of_failure(AFTER_ALL_ELECTION_TIMEOUTS), watched.found),
             (None, vec![]),

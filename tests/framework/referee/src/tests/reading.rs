@@ -11,6 +11,7 @@ struct Item {
     command: Vec<u8>,
 }
 
+/// An AppendEntries request whose fields are serialized with camel-case names.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Args {
@@ -34,6 +35,7 @@ struct Answer {
     term: u64,
 }
 
+/// A request to a Raft service, with one variant per method, as tarpc generates it.
 #[derive(Serialize)]
 #[allow(clippy::enum_variant_names, reason = "tarpc calls them so")]
 enum Call {

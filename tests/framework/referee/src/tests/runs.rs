@@ -13,12 +13,12 @@ const ELECTION_RUNS: &[RunWithExpectedRule] = &[
     }),
     (Some(Rule::StoredTerm), |run| {
         run.elect(0, 3, (0, 0));
-        run.crash(0);
+        run.observe_crash(0);
         run.exchange_vote(0, 1, 3, false);
     }),
     (None, |run| {
         run.elect(0, 3, (0, 0));
-        run.crash(0);
+        run.observe_crash(0);
         run.exchange_vote(0, 1, 4, false);
     }),
     (Some(Rule::StepDown), |run| {
@@ -35,7 +35,7 @@ const ELECTION_RUNS: &[RunWithExpectedRule] = &[
     (None, |run| {
         let call =
             run.deliver_request(0, 2, &Vote { term: 3, last_log_index: 0, last_log_term: 0 });
-        run.crash(2);
+        run.observe_crash(2);
         run.observe(Observation::Answers { call, reply: &Voted { term: 3, vote_granted: true } });
         run.observe(Observation::Returns { call });
         run.exchange_append_entries(0, 1, &append_request(3, (0, 0), &[], 0), true);
@@ -86,7 +86,7 @@ const LOG_RUNS: &[RunWithExpectedRule] = &[
     (Some(Rule::StoredLog), |run| {
         run.elect(0, 1, (0, 0));
         run.exchange_append_entries(0, 1, &append_request(1, (0, 0), &[1, 1], 0), true);
-        run.crash(1);
+        run.observe_crash(1);
         run.exchange(
             1,
             0,
@@ -118,11 +118,11 @@ const COMMIT_RUNS: &[RunWithExpectedRule] = &[
     (None, |run| {
         run.elect(0, 1, (0, 0));
         run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1, 1], 0), true);
-        run.apply(0, 1, 0);
+        run.observe_apply(0, 1, 0);
         run.exchange_append_entries(0, 2, &append_request(1, (2, 1), &[], 2), true);
         let snapshot = Install { term: 1, last_included_index: 2, last_included_term: 1 };
         run.exchange(0, 1, &snapshot, &Installed { term: 1 });
-        run.apply(1, 2, 0);
+        run.observe_apply(1, 2, 0);
         run.elect(1, 2, (2, 1));
         run.exchange_append_entries(1, 2, &append_request(2, (2, 1), &[2], 2), true);
         run.exchange_append_entries(1, 2, &append_request(2, (3, 2), &[], 3), true);
@@ -145,7 +145,7 @@ const COMMIT_RUNS: &[RunWithExpectedRule] = &[
         }
         run.elect(0, 1, (0, 0));
         run.exchange(0, 1, &append_request(1, (0, 0), &[1], 0), &Fits { term: 1, conflict: None });
-        run.apply(0, 1, 0);
+        run.observe_apply(0, 1, 0);
     }),
     // The entries are of an older term than their request.
     (None, |run| {
@@ -154,7 +154,7 @@ const COMMIT_RUNS: &[RunWithExpectedRule] = &[
         run.elect(0, 2, (1, 1));
         run.exchange_append_entries(0, 2, &append_request(2, (0, 0), &[1, 2], 0), true);
         run.exchange_append_entries(0, 2, &append_request(2, (2, 2), &[], 2), true);
-        run.apply(2, 1, 0);
+        run.observe_apply(2, 1, 0);
     }),
     (Some(Rule::Replicated), |run| {
         run.elect(0, 1, (0, 0));
@@ -165,8 +165,8 @@ const COMMIT_RUNS: &[RunWithExpectedRule] = &[
         run.elect(0, 1, (0, 0));
         run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1], 0), true);
         run.exchange_append_entries(0, 2, &append_request(1, (1, 1), &[], 1), true);
-        run.apply(2, 1, 0);
-        run.apply(0, 1, 0);
+        run.observe_apply(2, 1, 0);
+        run.observe_apply(0, 1, 0);
     }),
     (Some(Rule::OwnTerm), |run| {
         run.elect(0, 1, (0, 0));
@@ -178,7 +178,7 @@ const COMMIT_RUNS: &[RunWithExpectedRule] = &[
     (Some(Rule::FollowerCommit), |run| {
         run.elect(0, 1, (0, 0));
         run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1], 0), true);
-        run.apply(2, 1, 0);
+        run.observe_apply(2, 1, 0);
     }),
     (Some(Rule::Conflict), |run| {
         run.elect(0, 1, (0, 0));
@@ -186,8 +186,8 @@ const COMMIT_RUNS: &[RunWithExpectedRule] = &[
         sent.entries[1].command = 1;
         run.exchange_append_entries(0, 2, &sent, true);
         run.exchange_append_entries(0, 2, &append_request(1, (2, 1), &[], 2), true);
-        run.apply(2, 1, 0);
-        run.apply(2, 2, 7);
+        run.observe_apply(2, 1, 0);
+        run.observe_apply(2, 2, 7);
     }),
     (Some(Rule::AppendOnly), |run| {
         run.elect(0, 1, (0, 0));

@@ -52,6 +52,8 @@ fn request_votes(run: &mut RefereedGroup, (last_log_index, last_log_term): (u64,
 /// in milliseconds, and the function that sends the messages.
 type RunWithExpectedSuspicion = (Option<Rule>, u64, fn(&mut RefereedGroup));
 
+/// Runs in which the test fails, each with the rule, if any, that the referee should name as the
+/// likely cause.
 const FAILING_RUNS: &[RunWithExpectedSuspicion] = &[
     (None, 500, |run| run.elect(0, 1, (0, 0))),
     (Some(Rule::BackUp), 500, |run| reject_thirty_append_requests(run, 1)),
@@ -81,7 +83,7 @@ const FAILING_RUNS: &[RunWithExpectedSuspicion] = &[
     // The voter may have crashed as a candidate.
     (None, 500, |run| {
         for term in [3, 4] {
-            run.crash(2);
+            run.observe_crash(2);
             run.exchange_vote(0, 1, term, true);
             run.exchange_vote(0, 2, term, false);
         }
@@ -100,7 +102,7 @@ const FAILING_RUNS: &[RunWithExpectedSuspicion] = &[
     (None, 500, |run| {
         run.elect(1, 1, (0, 0));
         run.exchange_append_entries(1, 2, &append_request(1, (0, 0), &[], 0), true);
-        run.crash(1);
+        run.observe_crash(1);
         run.exchange_vote(0, 1, 3, false);
         run.exchange_vote(0, 1, 4, false);
         run.exchange_vote(0, 2, 4, false);
@@ -148,7 +150,7 @@ const FAILING_RUNS: &[RunWithExpectedSuspicion] = &[
         run.elect(0, 1, (0, 0));
         run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1, 1], 0), true);
         run.exchange_append_entries(0, 2, &append_request(1, (2, 1), &[], 2), true);
-        run.apply(2, 1, 0);
+        run.observe_apply(2, 1, 0);
     }),
 ];
 

@@ -77,7 +77,7 @@ async fn hang_detection_is_suspended_only_during_framework_work() {
 #[tokio::test(start_paused = true)]
 async fn a_possible_cause_is_appended_to_the_failure() {
     let sim = Sim::new_without_watchdog(1);
-    sim.checks().explain_by(|_| Some("server 0 is slow".to_owned()));
+    sim.checks().add_failure_explainer(|_| Some("server 0 is slow".to_owned()));
     sim.note_failure(FailureKind::Apply, "out of order\nat index 3".into(), "applier.rs", 7);
     let failure = sim.failure().expect("it has failed");
     assert_eq!(failure.message, "out of order\npossibly related: server 0 is slow\nat index 3");

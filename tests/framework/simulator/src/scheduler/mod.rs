@@ -108,7 +108,7 @@ impl Scheduler {
                 None => SchedulerMode::Noted { file: file.clone(), decisions: Lock::default() },
             },
             FaultSelection::Schedule(file) => {
-                SchedulerMode::Played(FollowedSchedule::new(Schedule::open(file)?))
+                SchedulerMode::Played(FollowedSchedule::new(Schedule::read_from_file(file)?))
             }
             FaultSelection::Search(order) => {
                 SchedulerMode::Searched(Box::new(ScheduleSearch::new(order.clone())?))
@@ -156,7 +156,7 @@ impl Scheduler {
         }
         let listed = |verb| match &self.mode {
             SchedulerMode::Noted { .. } => None,
-            SchedulerMode::Played(played) => played.listed_duration(moment, verb),
+            SchedulerMode::Played(played) => played.use_decision(moment, verb),
             SchedulerMode::Searched(search) => search.listed_duration(moment, verb),
         };
         let crash = listed(ScheduleAction::Crash).map(|time| Fault::Crash(Some(time)));
@@ -270,6 +270,8 @@ impl Scheduler {
 }
 
 impl labrpc::Chooser for Scheduler {
+    /// Returns the request's name in a schedule, such as `request_vote 2 from 1 to 2`, and counts
+    /// the request.
     fn name(&self, from: &str, to: &str, method: &str, bytes: &[u8]) -> Arc<str> {
         if let Some(nameless) = self.placeholder_name() {
             return nameless;
@@ -283,6 +285,8 @@ impl labrpc::Chooser for Scheduler {
         name
     }
 
+    /// Decides whether `chance`, such as a loss or a delay, happens to a request or its reply.
+    /// Returns its duration if it happens.
     fn decide(
         &self,
         request: &Arc<str>,
@@ -309,7 +313,7 @@ impl labrpc::Chooser for Scheduler {
                 }
                 draw.drawn
             }
-            SchedulerMode::Played(played) => match played.listed_duration(&about, verb) {
+            SchedulerMode::Played(played) => match played.use_decision(&about, verb) {
                 None if verb == ScheduleAction::Takes => {
                     played.slow_server_delay(request).or(draw.calm)
                 }

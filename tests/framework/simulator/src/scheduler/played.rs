@@ -67,8 +67,8 @@ impl FollowedSchedule {
 
     /// Returns the duration of the schedule's decision with this subject and verb, and marks that
     /// decision as having taken effect. Returns `None` if the schedule has no such decision.
-    pub(super) fn listed_duration(&self, about: &str, verb: ScheduleAction) -> Option<Duration> {
-        let (place, time) = self.schedule.find(about, verb)?;
+    pub(super) fn use_decision(&self, about: &str, verb: ScheduleAction) -> Option<Duration> {
+        let (place, time) = self.schedule.find_decision(about, verb)?;
         self.met.lock()[place] = true;
         Some(time)
     }
@@ -80,7 +80,7 @@ impl FollowedSchedule {
 
     /// Returns whether the test may inject its own fault with this name, such as `crash 2 of 0`.
     pub(super) fn may_inject(&self, about: &str) -> bool {
-        self.listed_duration(about, ScheduleAction::Happens).is_some()
+        self.use_decision(about, ScheduleAction::Happens).is_some()
             || !self.schedule.has_only_listed_faults()
     }
 

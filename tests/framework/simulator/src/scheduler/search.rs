@@ -124,7 +124,7 @@ struct ProcessState {
 impl ScheduleSearch {
     pub(super) fn new(order: SearchParameters) -> io::Result<Self> {
         let schedule = match &order.start {
-            Some(start) => Schedule::open(&start.schedule)?,
+            Some(start) => Schedule::read_from_file(&start.schedule)?,
             None => Schedule::default(),
         };
         let until = Instant::now() + Duration::from_secs_f64(order.seconds);
@@ -217,7 +217,7 @@ impl ScheduleSearch {
         let time = fault.map(|fault| fault.time);
         time.or_else(|| {
             self.base_schedule
-                .listed_duration(about, verb)
+                .use_decision(about, verb)
                 .inspect(|_| here.repeated.record_server_change())
         })
     }
@@ -241,7 +241,7 @@ impl ScheduleSearch {
         };
         // Skip faults that the base schedule already lists.
         let is_open =
-            |verb| is_possible(verb) && self.base_schedule.listed_duration(about, verb).is_none();
+            |verb| is_possible(verb) && self.base_schedule.use_decision(about, verb).is_none();
         for &(verb, ms) in faults.iter().filter(|(verb, _)| is_open(*verb)) {
             let fault = Decision::new(about, verb, Duration::from_millis(ms));
             if !self.should_try(&mut here, &fault) {

@@ -6,16 +6,16 @@ use protocol::{FailureKind, SearchParameters};
 use super::*;
 use crate::context::Sim;
 
-const MS: Duration = Duration::from_millis(1);
+const MILLISECOND: Duration = Duration::from_millis(1);
 
 #[tokio::test(start_paused = true)]
 async fn a_schedule_injects_server_faults_after_saves() {
     let sim = Sim::new_with_schedule(
         "1 after save 3: crash for 20 ms\n2 after save 1: cut for 1 s\n0 after save 1: new disk after 2 ms\n",
     );
-    assert_eq!(sim.fault_at("1 after save 3"), Some(Fault::Crash(Some(20 * MS))));
-    assert_eq!(sim.fault_at("2 after save 1"), Some(Fault::Cut(Some(1000 * MS))));
-    assert_eq!(sim.fault_at("0 after save 1"), Some(Fault::NewDisk(2 * MS)));
+    assert_eq!(sim.fault_at("1 after save 3"), Some(Fault::Crash(Some(20 * MILLISECOND))));
+    assert_eq!(sim.fault_at("2 after save 1"), Some(Fault::Cut(Some(1000 * MILLISECOND))));
+    assert_eq!(sim.fault_at("0 after save 1"), Some(Fault::NewDisk(2 * MILLISECOND)));
     assert_eq!(sim.fault_at("1 after save 1"), None);
 }
 
@@ -34,9 +34,9 @@ async fn a_schedule_injects_server_faults_at_given_times() {
     let acts: Vec<TimedActionKind> =
         Sim::new_with_schedule(&schedule).timed_actions().into_iter().map(|due| due.act).collect();
     let expected = [
-        Fault::Crash(Some(5 * MS)),
-        Fault::NewDisk(5 * MS),
-        Fault::Cut(Some(5 * MS)),
+        Fault::Crash(Some(5 * MILLISECOND)),
+        Fault::NewDisk(5 * MILLISECOND),
+        Fault::Cut(Some(5 * MILLISECOND)),
         Fault::Crash(None),
         Fault::Cut(None),
         Fault::Restart,
@@ -53,15 +53,15 @@ async fn messages_to_and_from_a_slow_server_are_delayed() {
     let scheduler = sim.shared.scheduler.as_ref().expect("it is played");
     let takes = || {
         ["x 1 from 0 to 2", "x 1 from 2 to 0", "x 1 from 0 to 1"].map(|request| {
-            let draw = Draw { drawn: Some(9 * MS), calm: Some(MS) };
+            let draw = Draw { drawn: Some(9 * MILLISECOND), calm: Some(MILLISECOND) };
             let time = scheduler.decide(&request.into(), false, Chance::Takes, draw);
             time.expect("every message has a delay").as_millis()
         })
     };
     assert_eq!(takes(), [1, 1, 1]);
-    tokio::time::advance(50 * MS).await;
+    tokio::time::advance(50 * MILLISECOND).await;
     assert_eq!(takes(), [20, 20, 1]);
-    tokio::time::advance(60 * MS).await;
+    tokio::time::advance(60 * MILLISECOND).await;
     assert_eq!(takes(), [1, 1, 1]);
     assert_eq!(
         scheduler.followed_schedule().expect("a schedule").unreached_decisions(),
@@ -109,7 +109,7 @@ fn every_fault_is_recorded() {
     let scheduler = Scheduler::for_run(&spec, Some(own)).expect("a schedule").expect("it plays");
     assert_eq!(
         (send_next_request(&scheduler, Chance::Waits).1, noted().as_str()),
-        (Some(5 * MS), own)
+        (Some(5 * MILLISECOND), own)
     );
     assert_eq!(
         send_next_request(&scheduler, Chance::Lost).1,
@@ -119,10 +119,10 @@ fn every_fault_is_recorded() {
     let scheduler = Scheduler::for_run(&spec, None).expect("nothing to read").expect("it notes");
     assert!(scheduler.may_inject("crash", "0"));
     let draws = [
-        (Chance::Takes, Some(MS), Some(MS)),
+        (Chance::Takes, Some(MILLISECOND), Some(MILLISECOND)),
         (Chance::Waits, None, None),
-        (Chance::Lost, Some(MS), None),
-        (Chance::Again, Some(MS), None),
+        (Chance::Lost, Some(MILLISECOND), None),
+        (Chance::Again, Some(MILLISECOND), None),
     ];
     for (chance, drawn, calm) in draws {
         assert_eq!(
@@ -163,7 +163,7 @@ fn search_scheduler(order: SearchParameters, schedule: &str) -> Scheduler {
 /// Returns the scheduler's decision for a request when the random draw says that `chance`, such as
 /// a loss or a delay, happens.
 fn decision_for(scheduler: &Scheduler, request: &Arc<str>, chance: Chance) -> Option<Duration> {
-    scheduler.decide(request, false, chance, Draw { drawn: Some(9 * MS), calm: None })
+    scheduler.decide(request, false, chance, Draw { drawn: Some(9 * MILLISECOND), calm: None })
 }
 
 /// Sends the next request from server 0 to server 1, and returns its name and the decision for it.
@@ -206,10 +206,10 @@ async fn a_search_tries_faults_on_a_repeated_message_after_a_server_changes() {
 #[tokio::test(start_paused = true)]
 async fn a_search_follows_its_base_schedule_until_the_run_ends() {
     let waits = search_scheduler(search_parameters(0), "x 1 from 0 to 1: waits 7 ms");
-    assert_eq!(send_next_request(&waits, Chance::Waits).1, Some(7 * MS));
+    assert_eq!(send_next_request(&waits, Chance::Waits).1, Some(7 * MILLISECOND));
     assert_eq!(
         waits.allow_faults(AllowedFaults::None),
-        7 * MS,
+        7 * MILLISECOND,
         "the test must wait for the delayed message"
     );
     assert_eq!(
@@ -218,7 +218,7 @@ async fn a_search_follows_its_base_schedule_until_the_run_ends() {
             Chance::Takes
         )
         .1,
-        Some(20 * MS)
+        Some(20 * MILLISECOND)
     );
 }
 
@@ -232,7 +232,7 @@ async fn a_test_waits_for_the_longest_delayed_message() {
     ] {
         assert_eq!(
             Sim::new_with_schedule(schedule).allow_faults(AllowedFaults::None),
-            late * MS,
+            late * MILLISECOND,
             "{schedule}"
         );
     }

@@ -15,7 +15,7 @@ const IDLE_CPU_TIME_DIVISOR: u32 = 100;
 const PROBE_CPU_TIME: Duration = Duration::from_millis(5);
 /// If [`PROBE_CPU_TIME`] of work takes this many times longer in wall time than in CPU time, all
 /// CPUs are considered busy.
-const CONTENDED_SLOWDOWN: u32 = 10;
+const BUSY_CPU_SLOWDOWN_FACTOR: u32 = 10;
 
 /// Returns whether all other threads of this process are asleep. They have used `spent` of CPU time
 /// in the last `interval`.
@@ -50,7 +50,7 @@ fn is_cpu_available() -> bool {
     while cpu::this_thread_cpu_time() - before < PROBE_CPU_TIME {
         std::hint::spin_loop();
     }
-    start.elapsed() < PROBE_CPU_TIME * CONTENDED_SLOWDOWN
+    start.elapsed() < PROBE_CPU_TIME * BUSY_CPU_SLOWDOWN_FACTOR
 }
 
 #[cfg(test)]

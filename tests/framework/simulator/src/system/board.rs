@@ -12,6 +12,8 @@ use std::{
 #[derive(Debug)]
 pub(crate) struct SharedSearchState(NonNull<SearchCounters>);
 
+/// The state that all processes of a search share: the number of schedules tried, whether the
+/// search is over, and whether a schedule has failed.
 #[derive(Debug, Default)]
 struct SearchCounters {
     tried: AtomicU64,

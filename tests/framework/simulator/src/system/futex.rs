@@ -29,15 +29,16 @@ pub(crate) enum FutexCall {
     Wake { address: usize },
 }
 
-type Observer = Box<dyn FnMut(FutexCall)>;
+/// A callback that runs before each futex call on its thread.
+type FutexCallObserver = Box<dyn FnMut(FutexCall)>;
 
 thread_local! {
-    static OBSERVER: Cell<Option<Observer>> = const { Cell::new(None) };
+    static OBSERVER: Cell<Option<FutexCallObserver>> = const { Cell::new(None) };
 }
 
 /// Calls `observer` before each futex call on this thread, except the observer's own calls, until
 /// the returned guard is dropped.
-pub(crate) fn observe(observer: impl FnMut(FutexCall) + 'static) -> ObserverGuard {
+pub(crate) fn install_observer(observer: impl FnMut(FutexCall) + 'static) -> ObserverGuard {
     OBSERVER.set(Some(Box::new(observer)));
     ObserverGuard
 }
@@ -120,7 +121,8 @@ mod glibc {
     use super::{FutexCall, OBSERVER};
     use crate::system::entropy;
 
-    type Syscall = unsafe extern "C" fn(c_long, ...) -> c_long;
+    /// The type of the C library's `syscall` function.
+    type SyscallFn = unsafe extern "C" fn(c_long, ...) -> c_long;
 
     /// Replaces the C library's `syscall(2)`.
     ///
@@ -166,7 +168,7 @@ mod glibc {
 
     /// Returns the C library's `syscall`. It is not cached in a `OnceLock`, which may itself call
     /// `syscall` to wait.
-    fn libc_syscall_function() -> Syscall {
+    fn libc_syscall_function() -> SyscallFn {
         static ORIGINAL: AtomicPtr<c_void> = AtomicPtr::new(std::ptr::null_mut());
         let mut found = ORIGINAL.load(Ordering::Relaxed);
         if found.is_null() {
@@ -175,7 +177,7 @@ mod glibc {
             assert!(!found.is_null(), "the function `syscall` was not found in the C library");
             ORIGINAL.store(found, Ordering::Relaxed);
         }
-        // SAFETY: `found` points to the C library's `syscall`, whose signature is `Syscall`.
-        unsafe { std::mem::transmute::<*mut c_void, Syscall>(found) }
+        // SAFETY: `found` points to the C library's `syscall`, whose signature is `SyscallFn`.
+        unsafe { std::mem::transmute::<*mut c_void, SyscallFn>(found) }
     }
 }

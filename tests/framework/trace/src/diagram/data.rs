@@ -100,7 +100,7 @@ impl Page {
                     spans::find_spans(order.iter().copied(), &lanes),
                 )
             });
-            let page = Page::without_analysis(trace, &order, &lanes, said);
+            let page = Page::new_without_analysis(trace, &order, &lanes, said);
             let ((suspects, folds), spans) = judged.join().expect("the analysis accepts any event");
             Page { suspects, folds, spans, history, ..page }
         });
@@ -108,7 +108,12 @@ impl Page {
     }
 
     /// Builds the page from the raw events, without the analysis.
-    fn without_analysis(trace: &Trace, order: &[&Event], lanes: &Lanes, said: &mut Said) -> Page {
+    fn new_without_analysis(
+        trace: &Trace,
+        order: &[&Event],
+        lanes: &Lanes,
+        said: &mut Said,
+    ) -> Page {
         let (topics, topic) = intern_topics(order);
         Page {
             part: trace.header.part.clone(),

@@ -30,7 +30,7 @@ use self::data::Page;
 pub use self::data::Said;
 use crate::Trace;
 
-const TEMPLATE: &str = include_str!("page.html");
+const HTML_TEMPLATE: &str = include_str!("page.html");
 /// The style sheet of the diagram.
 pub const STYLE: &str = include_str!("page.css");
 /// The scripts of the diagram. They expect the elements of `page.html`.
@@ -53,7 +53,7 @@ pub const SCRIPT: &str = concat!(
 pub fn render_page(trace: &Trace, history: Option<String>) -> serde_json::Result<String> {
     let data = page_data_as_json(trace, history)?;
     Ok(fill_page_template(
-        TEMPLATE,
+        HTML_TEMPLATE,
         &[("/*STYLE*/", STYLE), ("/*DATA*/", &data), ("/*SCRIPT*/", SCRIPT)],
     ))
 }
@@ -64,7 +64,8 @@ pub fn render_page(trace: &Trace, history: Option<String>) -> serde_json::Result
 /// # Errors
 /// If the trace cannot be encoded.
 pub fn page_data_as_json(trace: &Trace, history: Option<String>) -> serde_json::Result<String> {
-    /// The page's data together with its interned contents, as one JSON object.
+    /// The complete data of the page, including its interned contents, which is serialized as one
+    /// JSON object.
     #[derive(Serialize)]
     struct Whole {
         #[serde(flatten)]

@@ -77,7 +77,7 @@ fn full_values_by_event(trace: &Trace) -> FxHashMap<usize, String> {
     let mut values = FxHashMap::default();
     let take =
         |at: Moment, _, bytes| values.extend(String::from_utf8(bytes).map(|text| (at.event, text)));
-    contents::decode(trace, |name| name == "value", take);
+    contents::decode_each_payload(trace, |name| name == "value", take);
     values
 }
 

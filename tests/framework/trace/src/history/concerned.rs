@@ -1,6 +1,6 @@
 //! Finds the key that a failure is about.
 
-use super::Subject;
+use super::HistorySubject;
 use crate::{EventKind, Trace};
 
 /// The prefix of a failure that names a write that was applied too often.
@@ -10,14 +10,14 @@ const LINEARIZABILITY_FAILURE_PREFIX: &str = "Linearizability ";
 
 /// Returns the key, shard or client that the event at this index is about. For a failure, this is
 /// the key that a client has just read, or else the key for which a client has waited longest.
-pub fn subject_of_event(trace: &Trace, index: usize) -> Option<Subject> {
+pub fn subject_of_event(trace: &Trace, index: usize) -> Option<HistorySubject> {
     let event = trace.events.get(index)?;
     match event.kind() {
         EventKind::Calls { key, .. } | EventKind::IsAnswered { key, .. } => {
-            Some(Subject::Key(key.to_owned()))
+            Some(HistorySubject::Key(key.to_owned()))
         }
         EventKind::Serves { shard, .. } | EventKind::Moves { shard, .. } => {
-            Some(Subject::Shard(shard))
+            Some(HistorySubject::Shard(shard))
         }
         EventKind::Fails { why, .. } => {
             let before = &trace.events[..index];
@@ -28,7 +28,7 @@ pub fn subject_of_event(trace: &Trace, index: usize) -> Option<Subject> {
                     _ => None,
                 });
             read.or_else(|| longest_pending_key(trace, index))
-                .map(|key| Subject::Key(key.to_owned()))
+                .map(|key| HistorySubject::Key(key.to_owned()))
         }
         _ => None,
     }

@@ -97,7 +97,7 @@ pub(super) struct Snapshot<'a> {
 
 /// A request or a reply that one replica group has sent and another has received. It may carry a
 /// shard's data.
-pub(super) struct Transfer<'a> {
+pub(super) struct InterGroupMessage<'a> {
     pub(super) at: Moment,
     pub(super) from: &'a str,
     pub(super) to: &'a str,
@@ -110,7 +110,7 @@ pub(super) struct DecodedPayloads<'a> {
     /// Each group's log, keyed by the name prefix that [`group_prefix_of`] returns.
     pub(super) logs: BTreeMap<&'a str, GroupLog<'a>>,
     pub(super) snapshots: Vec<Snapshot<'a>>,
-    pub(super) transfers: Vec<Transfer<'a>>,
+    pub(super) transfers: Vec<InterGroupMessage<'a>>,
 }
 
 impl<'a> DecodedPayloads<'a> {
@@ -119,7 +119,7 @@ impl<'a> DecodedPayloads<'a> {
     pub(super) fn new(trace: &'a Trace) -> Self {
         let mut contents = DecodedPayloads::default();
         let is_whole = trace.broken.is_empty()
-            && decode(
+            && decode_each_payload(
                 trace,
                 |name| name != "value",
                 |at, event, bytes| {
@@ -171,7 +171,7 @@ impl<'a> DecodedPayloads<'a> {
             }
             "message" => {
                 let to = event.text(Name::To).unwrap_or_default();
-                self.transfers.push(Transfer { at, from: server, to, bytes });
+                self.transfers.push(InterGroupMessage { at, from: server, to, bytes });
             }
             _ => {}
         }
@@ -184,7 +184,7 @@ impl<'a> DecodedPayloads<'a> {
 }
 
 /// Passes each payload with a wanted name to `take`. Returns whether all could be decoded.
-pub(super) fn decode<'a>(
+pub(super) fn decode_each_payload<'a>(
     trace: &'a Trace,
     is_wanted: impl Fn(&str) -> bool,
     mut take: impl FnMut(Moment, &'a Event, Vec<u8>),
@@ -218,7 +218,7 @@ pub(super) fn group_prefix_of(server: &str) -> &str {
 }
 
 /// Returns whether `part` occurs in `bytes`.
-pub(super) fn contains(bytes: &[u8], part: &[u8]) -> bool {
+pub(super) fn contains_bytes(bytes: &[u8], part: &[u8]) -> bool {
     part.is_empty()
         || bytes.windows(part.len()).any(|window| window[0] == part[0] && window == part)
 }
@@ -236,6 +236,6 @@ pub(super) fn encoded_number(number: u64) -> Vec<u8> {
 
 /// Returns whether `bytes` has `text` as a whole string: after its length, or in quotes as in JSON.
 pub(super) fn contains_string(bytes: &[u8], text: &str) -> bool {
-    contains(bytes, &[&encoded_number(text.len() as u64), text.as_bytes()].concat())
-        || contains(bytes, format!("\"{text}\"").as_bytes())
+    contains_bytes(bytes, &[&encoded_number(text.len() as u64), text.as_bytes()].concat())
+        || contains_bytes(bytes, format!("\"{text}\"").as_bytes())
 }

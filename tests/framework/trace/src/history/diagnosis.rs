@@ -5,7 +5,7 @@ use std::fmt;
 use protocol::Failure;
 
 use super::{
-    Line, Moment, Subject,
+    HistorySubject, Line, Moment,
     calls::Call,
     evidence::{Evidence, Findings, server_name},
     wrong_read::{self, ReadFault},
@@ -27,7 +27,7 @@ pub struct Diagnosis {
     /// The servers that a hanging call waits for. It is empty for other failures.
     pub blocked: Vec<String>,
     /// The key whose history shows the failure in more detail.
-    pub subject: Option<Subject>,
+    pub subject: Option<HistorySubject>,
 }
 
 impl fmt::Display for Diagnosis {
@@ -58,7 +58,10 @@ impl Diagnosis {
 
     /// Sets the subject of the diagnosis to the call's key, if the call has a key.
     pub(super) fn with_subject_from_call(self, call: &Call<'_>) -> Self {
-        Diagnosis { subject: (!call.key.is_empty()).then(|| Subject::Key(call.key.into())), ..self }
+        Diagnosis {
+            subject: (!call.key.is_empty()).then(|| HistorySubject::Key(call.key.into())),
+            ..self
+        }
     }
 }
 

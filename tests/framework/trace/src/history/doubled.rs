@@ -4,7 +4,7 @@
 use super::{
     Diagnosis, Moment,
     calls::{Call, format_fields},
-    contents::{Entry, Transfer, contains, contains_string, group_prefix_of},
+    contents::{Entry, InterGroupMessage, contains_bytes, contains_string, group_prefix_of},
     evidence::{
         ENTRY_OVERHEAD_BYTES_MAX, Evidence, Findings, SnapshotRestore, group_name, server_name,
         snapshot_name,
@@ -51,7 +51,7 @@ impl Evidence<'_> {
             return None;
         }
         let (before, after) = (format_fields(&before), format_fields(&after));
-        findings.add(
+        findings.add_line(
             last.at,
             format!("the clerk retries the request with {after}; an earlier attempt had {before}"),
         );
@@ -86,13 +86,15 @@ impl Evidence<'_> {
             .iter()
             .filter(|snapshot| (write.at..answer.at).contains(&snapshot.at));
         let Some(snapshot) =
-            span.and_then(|span| snapshots.find(|snapshot| contains(&snapshot.bytes, span)))
+            span.and_then(|span| snapshots.find(|snapshot| contains_bytes(&snapshot.bytes, span)))
         else {
             return read.answering_server().zip(read.answer_sent_at());
         };
         let (server, name) = (server_name(snapshot.server), snapshot_name(snapshot));
-        findings
-            .add(snapshot.at, format!("{server} has saved a {name} that contains the write twice"));
+        findings.add_line(
+            snapshot.at,
+            format!("{server} has saved a {name} that contains the write twice"),
+        );
         Some((snapshot.server, snapshot.at))
     }
 
@@ -111,9 +113,9 @@ impl Evidence<'_> {
         let restore = restores.iter().rfind(|restore| {
             restore.at < until
                 && restore.snapshot.at > entry.at
-                && contains(&restore.snapshot.bytes, marker.as_bytes())
+                && contains_bytes(&restore.snapshot.bytes, marker.as_bytes())
         })?;
-        findings.add(restore.at, format!("{}, which contains the write", restore.describe()));
+        findings.add_line(restore.at, format!("{}, which contains the write", restore.describe()));
         let (name, index) = (server_name(server), entry.index);
         Some(match restore.snapshot.index {
             Some(last) if last < index => format!(
@@ -167,7 +169,7 @@ impl Evidence<'_> {
                 .any(|restore| !restore.is_restart && restore.at > last.at && restore.at <= until);
             if let Some(entry) = merged.filter(|_| !is_inherited) {
                 let what = "a shard that carries this client's ID";
-                findings.add(entry.at, self.describe_entry(entry, what));
+                findings.add_line(entry.at, self.describe_entry(entry, what));
                 return Some(format!(
                     "the request was applied as entry {} and again as entry {}, and between them entry {} \
                      brought this client's record from another group's session table. A group must keep the newer \
@@ -209,7 +211,7 @@ impl Evidence<'_> {
     ) -> String {
         let name = server_name(restore.snapshot.server);
         let Some(id) = self.client_id_of(write) else {
-            findings.add(
+            findings.add_line(
                 restore.at,
                 format!(
                     "{}, which was taken between the two entries of the write",
@@ -223,13 +225,14 @@ impl Evidence<'_> {
             );
         };
         if id.is_in(&restore.snapshot.bytes) {
-            findings.add(restore.at, format!("{}, which has the client's ID", restore.describe()));
+            findings
+                .add_line(restore.at, format!("{}, which has the client's ID", restore.describe()));
             return format!(
                 "{name} applied the duplicate although its snapshot has the client's ID. The session table \
                  must be restored from the snapshot, and checked when an entry is applied."
             );
         }
-        findings.add(
+        findings.add_line(
             restore.at,
             format!("{}, which lacks the client's ID {}", restore.describe(), id.text),
         );
@@ -270,13 +273,13 @@ impl Evidence<'_> {
         write: &Call<'_>,
         first: &Entry<'_>,
         last: &Entry<'_>,
-    ) -> Option<&Transfer<'_>> {
+    ) -> Option<&InterGroupMessage<'_>> {
         let marker = self.text_identifying_write(write)?;
         self.contents.transfers.iter().find(|transfer| {
             (first.at..last.at).contains(&transfer.at)
                 && group_prefix_of(transfer.to) == group_prefix_of(last.server)
                 && contains_string(&transfer.bytes, write.key)
-                && contains(&transfer.bytes, marker.as_bytes())
+                && contains_bytes(&transfer.bytes, marker.as_bytes())
         })
     }
 
@@ -305,7 +308,7 @@ impl Evidence<'_> {
         let moved =
             format!("shard {shard} goes from {} to {} with the write", transfer.from, transfer.to);
         let Some(id) = self.client_id_of(write) else {
-            findings.add(transfer.at, moved);
+            findings.add_line(transfer.at, moved);
             return Some(format!(
                 "{destination} applied the retry although the shard that it had received from \
                  {source} already contained the write. The session table must move with the shard, \
@@ -317,23 +320,23 @@ impl Evidence<'_> {
                 && group_prefix_of(other.to) == group_prefix_of(last.server)
         });
         if messages.any(|message| id.is_in(&message.bytes)) {
-            findings.add(transfer.at, format!("{moved}; the client's ID arrives too"));
+            findings.add_line(transfer.at, format!("{moved}; the client's ID arrives too"));
             return Some(format!(
                 "{destination} got the write and the client's ID from {source}, and still applied the retry. It \
                  must merge the session table that it receives, keep it, and check it when an entry is applied."
             ));
         }
-        findings.add(transfer.at, format!("{moved}, but without the client's ID {}", id.text));
+        findings.add_line(transfer.at, format!("{moved}, but without the client's ID {}", id.text));
         // If no message has ever carried the ID, that is a bug whatever the snapshots contain.
         let is_ever_sent = self.contents.transfers.iter().any(|message| id.is_in(&message.bytes));
         let restores = self.snapshot_restores(transfer.from);
         let forgetful = restores.iter().rfind(|restore| {
             (first.at..transfer.at).contains(&restore.at)
-                && contains(&restore.snapshot.bytes, marker.as_bytes())
+                && contains_bytes(&restore.snapshot.bytes, marker.as_bytes())
                 && !id.is_in(&restore.snapshot.bytes)
         });
         if let Some(restore) = forgetful.filter(|_| is_ever_sent) {
-            findings.add(
+            findings.add_line(
                 restore.at,
                 format!("{}, which has the write but lacks that ID", restore.describe()),
             );

@@ -10,8 +10,8 @@ use super::{
     History, Line, Moment,
     calls::{Attempt, Call},
     contents::{
-        DecodedPayloads, Entry, GroupLog, Snapshot, contains, contains_string, encoded_number,
-        group_prefix_of,
+        DecodedPayloads, Entry, GroupLog, Snapshot, contains_bytes, contains_string,
+        encoded_number, group_prefix_of,
     },
 };
 use crate::{EventKind, Message, Messages, Trace, gid_of, truncate_with_ellipsis};
@@ -54,7 +54,8 @@ pub(super) struct Findings {
 }
 
 impl Findings {
-    pub(super) fn add(&mut self, at: Moment, text: String) {
+    /// Adds a line that describes what happened at this moment.
+    pub(super) fn add_line(&mut self, at: Moment, text: String) {
         self.lines.push(Line::at(at, text));
     }
 }
@@ -86,7 +87,7 @@ impl<'a> Evidence<'a> {
         };
         let patterns: Vec<_> = history.shards.configurations().map(encoded).collect();
         for entry in contents.logs.values_mut().flat_map(|log| &mut log.entries) {
-            let found = patterns.iter().rfind(|(_, pattern)| contains(&entry.bytes, pattern));
+            let found = patterns.iter().rfind(|(_, pattern)| contains_bytes(&entry.bytes, pattern));
             entry.configuration = found.map(|(num, _)| *num);
         }
         Evidence { history, contents, messages: Messages::new(&trace.events), end }
@@ -171,7 +172,8 @@ impl<'a> Evidence<'a> {
     /// client, if it also appears in a log.
     pub(super) fn client_id_of(&self, call: &Call<'_>) -> Option<EncodedClientId> {
         let fields = call.identifying_fields(call.attempts.first()?);
-        let mut ids = fields.into_iter().flat_map(|(_, text)| EncodedClientId::encodings(text));
+        let mut ids =
+            fields.into_iter().flat_map(|(_, text)| EncodedClientId::possible_encodings(text));
         let entries = || self.contents.logs.values().flat_map(|log| &log.entries);
         let id = ids.find(|id| entries().any(|entry| id.is_in(&entry.bytes)))?;
         call.attempts.iter().all(|attempt| attempt.request.contains(&id.text)).then_some(id)
@@ -180,14 +182,14 @@ impl<'a> Evidence<'a> {
     /// Adds lines to `findings` for the call's start, its lost requests and replies, its log
     /// entries and its answer.
     pub(super) fn describe_call(&self, call: &Call<'_>, findings: &mut Findings) {
-        findings.add(call.at, format!("{} calls {}", call.client, call.format_operation()));
+        findings.add_line(call.at, format!("{} calls {}", call.client, call.format_operation()));
         let entries = self.entries_of(call);
         let hidden = entries.len().saturating_sub(3);
         for (position, entry) in entries.iter().enumerate() {
             if position != 0 && position <= hidden {
                 continue;
             }
-            findings.add(entry.at, self.describe_entry(entry, "it"));
+            findings.add_line(entry.at, self.describe_entry(entry, "it"));
             let is_source = |attempt: &&Attempt<'_>| {
                 attempt.to == entry.server && attempt.delivered.is_some_and(|at| at <= entry.at)
             };
@@ -199,7 +201,7 @@ impl<'a> Evidence<'a> {
                     Some(_) => format!("{server} replies {}", shorten_and_quote(attempt.reply)),
                     None => format!("no reply arrives from {server}"),
                 };
-                findings.add(at, format!("{outcome}, and the clerk tries again"));
+                findings.add_line(at, format!("{outcome}, and the clerk tries again"));
             }
         }
         let Some(answer) = &call.answer else { return };
@@ -213,7 +215,7 @@ impl<'a> Evidence<'a> {
             }
             None => "although its last request got no reply".to_owned(),
         };
-        findings.add(answer.at, format!("the call returns {reply}"));
+        findings.add_line(answer.at, format!("the call returns {reply}"));
     }
 
     /// Describes an entry that holds `what`, and whether it was committed.
@@ -320,7 +322,7 @@ impl<'a> Evidence<'a> {
         let text = format!(
             "group {gid} gets configuration {received}, but never gets configuration {missed}"
         );
-        findings.add(at, text);
+        findings.add_line(at, text);
         Some(format!(
             "group {gid} skipped configuration {missed}, which changes its shards. A group must \
              query and apply the configurations one at a time, in order."
@@ -336,9 +338,9 @@ pub(super) struct EncodedClientId {
 }
 
 impl EncodedClientId {
-    /// Returns the byte sequences as which a field's value may appear in a payload. Returns none
-    /// for a number that is so small that it could appear by chance.
-    fn encodings(text: &str) -> Vec<EncodedClientId> {
+    /// Returns the byte sequences that may represent a field's value in a payload. Returns an empty
+    /// list for a number that is so small that it could appear by chance.
+    fn possible_encodings(text: &str) -> Vec<EncodedClientId> {
         let encodings = match text.parse::<i128>() {
             Ok(number) if number.unsigned_abs() < 1 << 20 => Vec::new(),
             Ok(number) => {
@@ -356,7 +358,7 @@ impl EncodedClientId {
 
     /// Returns whether `bytes` contains the encoded ID.
     pub(super) fn is_in(&self, bytes: &[u8]) -> bool {
-        contains(bytes, &self.bytes)
+        contains_bytes(bytes, &self.bytes)
     }
 }
 

@@ -45,9 +45,9 @@ struct Moment {
     micros: u64,
 }
 
-/// What a history is about.
+/// The key, shard or client that a history is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Subject {
+pub enum HistorySubject {
     /// A key that clients use.
     Key(String),
     /// A shard of Lab 4B.
@@ -72,6 +72,7 @@ pub struct Line {
 }
 
 impl Line {
+    /// Creates a line with this text for the event at this moment.
     fn at(Moment { event, micros }: Moment, text: String) -> Line {
         Line { micros, event, text, is_step: false }
     }
@@ -119,22 +120,22 @@ impl<'a> History<'a> {
     }
 
     /// Returns all lines about the subject, in time order.
-    pub fn lines(&self, subject: &Subject) -> Vec<Line> {
+    pub fn lines(&self, subject: &HistorySubject) -> Vec<Line> {
         let mut lines = match subject {
-            Subject::Key(key) if self.calls.iter().all(|call| call.key != key) => Vec::new(),
-            Subject::Key(key) => {
+            HistorySubject::Key(key) if self.calls.iter().all(|call| call.key != key) => Vec::new(),
+            HistorySubject::Key(key) => {
                 let calls = self.calls.iter().filter(|call| call.key == key);
                 calls
                     .flat_map(Call::lines)
                     .chain(self.shard_lines(self.shards.shard_of_key(key)))
                     .collect()
             }
-            Subject::Shard(shard) => self
+            HistorySubject::Shard(shard) => self
                 .answering_group_lines(*shard)
                 .into_iter()
                 .chain(self.shard_lines(*shard))
                 .collect(),
-            Subject::Client(client) => {
+            HistorySubject::Client(client) => {
                 let calls = self.calls.iter().filter(|call| call.client == client);
                 calls.flat_map(Call::lines).collect::<Vec<_>>()
             }
@@ -144,9 +145,9 @@ impl<'a> History<'a> {
     }
 
     /// Returns whether a diagnosis concerns this key, or a key of this shard.
-    pub fn is_about(&self, diagnosis: &Diagnosis, subject: &Subject) -> bool {
+    pub fn is_about(&self, diagnosis: &Diagnosis, subject: &HistorySubject) -> bool {
         match (&diagnosis.subject, subject) {
-            (Some(Subject::Key(key)), Subject::Shard(shard)) => {
+            (Some(HistorySubject::Key(key)), HistorySubject::Shard(shard)) => {
                 self.shards.shard_of_key(key) == *shard
             }
             (own, _) => own.as_ref() == Some(subject),
@@ -154,9 +155,9 @@ impl<'a> History<'a> {
     }
 
     /// Returns the heading above the lines, which says which shard a key is in.
-    pub fn heading(&self, subject: &Subject) -> String {
+    pub fn heading(&self, subject: &HistorySubject) -> String {
         match subject {
-            Subject::Key(key) if self.has_shards() => {
+            HistorySubject::Key(key) if self.has_shards() => {
                 format!("key '{key}' is in shard {}\n", self.shards.shard_of_key(key))
             }
             _ => String::new(),

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{
     Diagnosis, Moment,
     calls::Call,
-    contents::{Entry, Snapshot, contains, group_prefix_of},
+    contents::{Entry, Snapshot, contains_bytes, group_prefix_of},
     evidence::{Evidence, Findings, group_name, server_name, shorten_and_quote, snapshot_name},
     lost::DISTINCTIVE_TEXT_LENGTH_MIN,
 };
@@ -43,15 +43,17 @@ impl Evidence<'_> {
         let (name, group, count) = (server_name(server), group_name(server), entries.len());
         let mut findings = Findings::default();
         if let Some(snapshot) = snapshot {
-            findings
-                .add(snapshot.at, format!("{name} has saved its last {}", snapshot_name(snapshot)));
+            findings.add_line(
+                snapshot.at,
+                format!("{name} has saved its last {}", snapshot_name(snapshot)),
+            );
         }
         let bytes: usize = entries.iter().map(|entry| entry.bytes.len()).sum();
         let text = format!(
             "{group} has committed entries {} to {}, with {bytes} bytes of commands",
             first.index, last.index
         );
-        findings.add(last.at, text);
+        findings.add_line(last.at, text);
         // Examine only the newer half of the entries, by which time the log had certainly exceeded
         // its size limit.
         let since = entries[count / 2].at;
@@ -85,7 +87,7 @@ impl Evidence<'_> {
                 let text = format!(
                     "from here on, {group} rejects every request; {leader} replies {reply}"
                 );
-                findings.add(since, text);
+                findings.add_line(since, text);
                 Some(format!(
                     "{group} took no snapshot while rejected requests made its log grow. The size of the \
                      Raft state must be compared with maxraftstate after every entry, including a rejected one."
@@ -96,7 +98,7 @@ impl Evidence<'_> {
                  Raft state reaches maxraftstate."
             )),
             (_, Some(newest)) if newest.at > since && newest.server != server => {
-                findings.add(
+                findings.add_line(
                     newest.at,
                     format!("{} has saved a {}", server_name(newest.server), snapshot_name(newest)),
                 );
@@ -141,7 +143,7 @@ impl Evidence<'_> {
         let (name, mut findings) = (server_name(last.server), Findings::default());
         for snapshot in [first, last] {
             let calls = self.calls.iter().filter(|call| call.at < snapshot.at).count();
-            findings.add(
+            findings.add_line(
                 snapshot.at,
                 format!(
                     "after {calls} calls, {name} has a snapshot of {} bytes",
@@ -178,7 +180,7 @@ impl Evidence<'_> {
             call.op == "Put"
                 && call.value.len() >= DISTINCTIVE_TEXT_LENGTH_MIN
                 && Some(owner) != gid_of(snapshot.server)
-                && contains(&snapshot.bytes, call.value.as_bytes())
+                && contains_bytes(&snapshot.bytes, call.value.as_bytes())
         })
     }
 
@@ -188,13 +190,13 @@ impl Evidence<'_> {
     fn snapshot_without_value(&self, kept: &Snapshot<'_>, put: &Call<'_>) -> Option<&Snapshot<'_>> {
         let (value, kept_index) = (put.value.as_bytes(), kept.index?);
         let mut entries = self.contents.log(kept.server)?.committed_entries();
-        let arrival =
-            entries.rfind(|entry| entry.index <= kept_index && contains(&entry.bytes, value))?;
+        let arrival = entries
+            .rfind(|entry| entry.index <= kept_index && contains_bytes(&entry.bytes, value))?;
         self.contents.snapshots.iter().rfind(|other| {
             gid_of(other.server) == gid_of(kept.server)
                 && other.server != kept.server
                 && other.index.is_some_and(|index| (arrival.index..=kept_index).contains(&index))
-                && !contains(&other.bytes, value)
+                && !contains_bytes(&other.bytes, value)
         })
     }
 
@@ -219,7 +221,7 @@ impl Evidence<'_> {
                 let text = format!(
                     "{server} has saved its last {name}, with {count} values of other groups' shards, including a value of key '{key}'"
                 );
-                findings.add(kept.at, text);
+                findings.add_line(kept.at, text);
             }
             if let Some((_, other)) = deleted {
                 let text = format!(
@@ -227,7 +229,7 @@ impl Evidence<'_> {
                     other.server,
                     snapshot_name(other)
                 );
-                findings.add(other.at, text);
+                findings.add_line(other.at, text);
                 differing = Some((other.server, server));
             }
         }

@@ -14,15 +14,17 @@ use crate::EventKind;
 
 const RULE: &str = "Election Safety (Figure 3, §5.2)";
 
+/// Checks that each term has at most one leader, and that each server votes for at most one
+/// candidate per term.
 #[derive(Default)]
-pub(super) struct ElectionSafety {
+pub(super) struct ElectionSafetyCheck {
     /// The first leader of each group and term.
     leaders: Table<(usize, u64), (usize, String)>,
     /// Each server's vote in each term.
     votes: Table<(usize, u64), u64>,
 }
 
-impl ElectionSafety {
+impl ElectionSafetyCheck {
     /// Records that `server` leads `term`.
     pub(super) fn check_leader(
         &mut self,

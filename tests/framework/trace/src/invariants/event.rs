@@ -27,7 +27,7 @@ pub(super) struct ServerNames {
 
 impl ServerNames {
     /// Returns the numbers that identify this server, and assigns them if the name is new.
-    pub(super) fn index_of(&mut self, server: &str) -> NumericServerId {
+    pub(super) fn get_or_assign_id(&mut self, server: &str) -> NumericServerId {
         if let Some(known) = self.servers.get(server) {
             return *known;
         }
@@ -72,7 +72,7 @@ impl<'a> ReportedState<'a> {
     pub(super) fn from_event(names: &mut ServerNames, event: &'a dyn Fields) -> Option<Self> {
         let server = event.text(Name::Server)?;
         Some(ReportedState {
-            who: names.index_of(server),
+            who: names.get_or_assign_id(server),
             server,
             topic: event.text(Name::Topic)?,
             what: EventKind::from_event(event),

@@ -15,14 +15,15 @@ use crate::EventKind;
 
 const RULE: &str = "Log Matching (Figure 3, §5.3)";
 
+/// Checks that all entries with the same index and term are preceded by an entry of the same term.
 #[derive(Default)]
-pub(super) struct LogMatching {
+pub(super) struct LogMatchingCheck {
     /// Maps an entry's group, index and term to the preceding entry's term and the server that
     /// first reported it.
     before: Table<(usize, u64, u64), (u64, NumericServerId)>,
 }
 
-impl LogMatching {
+impl LogMatchingCheck {
     pub(super) fn observe(&mut self, state: &ReportedState<'_>) -> Option<Violation> {
         if state.topic != "LOG" {
             return None;

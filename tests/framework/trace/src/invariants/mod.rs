@@ -114,11 +114,11 @@ pub struct Invariants {
     /// The current incarnation of each server that emits events. No other server can observe what
     /// an earlier incarnation still does.
     incarnations: PerServer<u64>,
-    election_safety: election_safety::ElectionSafety,
+    election_safety: election_safety::ElectionSafetyCheck,
     /// A second Election Safety check, which uses only the results of `get_state` and no events.
-    confirmed_leaders: election_safety::ElectionSafety,
+    confirmed_leaders: election_safety::ElectionSafetyCheck,
     leader_append_only: leader_append_only::LeaderAppendOnly,
-    log_matching: log_matching::LogMatching,
+    log_matching: log_matching::LogMatchingCheck,
     committed: state_machine_safety::StateMachineSafety,
     persisted: persisted::PersistenceCheck,
     snapshots: snapshots::SnapshotCheck,
@@ -172,7 +172,7 @@ impl Invariants {
         term: u64,
         is_leader: bool,
     ) -> Option<Violation> {
-        let who = self.names.index_of(server);
+        let who = self.names.get_or_assign_id(server);
         self.monotonic
             .record_term(&who, server, term)
             .or_else(|| is_leader.then(|| self.election_safety.check_leader(&who, server, term))?)
@@ -182,12 +182,12 @@ impl Invariants {
     /// violation if `get_state` has reported another leader for that term. This check uses only the
     /// interface that the lab requires, and no events.
     pub fn check_confirmed_leader(&mut self, server: &str, term: u64) -> Option<Violation> {
-        self.confirmed_leaders.check_leader(&self.names.index_of(server), server, term)
+        self.confirmed_leaders.check_leader(&self.names.get_or_assign_id(server), server, term)
     }
 
     /// Registers the storage that `server` uses from now on.
     pub fn register_storage(&mut self, server: &str, saves: SaveCountReader) {
-        let who = self.names.index_of(server);
+        let who = self.names.get_or_assign_id(server);
         self.persisted.register_storage(&who, saves);
     }
 
@@ -208,7 +208,7 @@ impl Invariants {
     /// after taking part in a term without ever having saved anything.
     fn handle_crash_event(&mut self, event: &dyn Fields) -> Option<Violation> {
         let server = event.text(Name::Server)?;
-        let who = self.names.index_of(server);
+        let who = self.names.get_or_assign_id(server);
         let said = self.monotonic.last_reported_term(&who);
         // A recorded run shows only that the server had a disk, and not what was on it. Assuming
         // that the disk was empty avoids false reports.
@@ -229,7 +229,7 @@ impl Invariants {
         if EventKind::from_event(event) != EventKind::Crashes {
             return None;
         }
-        self.monotonic.note_crash(&who);
+        self.monotonic.record_crash(&who);
         self.incarnations.insert(who.server, 0);
         self.persisted.check_saved_before_crash(&who, server, said)
     }
@@ -237,7 +237,7 @@ impl Invariants {
     /// Records that a server's disk was replaced with an empty one. The server still must not vote
     /// again in a term in which it has voted.
     fn record_disk_replacement(&mut self, server: &str) {
-        let who = self.names.index_of(server);
+        let who = self.names.get_or_assign_id(server);
         self.monotonic.roll_back_to_durable_state(&who, Some(0));
         self.persisted.record_disk_replacement(&who);
         self.snapshots.record_power_failure(&who);

@@ -12,6 +12,8 @@ use super::{
 
 const RULE: &str = "Terms and commit index never go back (Figure 2)";
 
+/// Checks that a server's term never decreases, and that its commit index never decreases within
+/// one incarnation.
 #[derive(Default)]
 pub(super) struct MonotonicityCheck {
     terms: PerServer<u64>,
@@ -73,7 +75,7 @@ impl MonotonicityCheck {
     }
 
     /// Records that a server has crashed, which may explain why its term goes back.
-    pub(super) fn note_crash(&mut self, who: &NumericServerId) {
+    pub(super) fn record_crash(&mut self, who: &NumericServerId) {
         self.has_crashed.insert(who.server, ());
     }
 

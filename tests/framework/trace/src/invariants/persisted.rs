@@ -33,7 +33,7 @@ pub(super) struct SavedState {
 }
 
 /// What is known about one server's storage.
-struct Storage {
+struct ObservedStorage {
     group: usize,
     saves: SaveCountReader,
     /// The saves that the server has announced in events, but that are not yet known to be durable.
@@ -52,9 +52,10 @@ struct Storage {
     held: SavedState,
 }
 
-impl Storage {
-    /// Returns the state that would survive a crash now.
-    fn durable_state(&mut self) -> SavedState {
+impl ObservedStorage {
+    /// Removes the announced saves that have become durable, and returns the state that would
+    /// survive a crash now.
+    fn update_durable_state(&mut self) -> SavedState {
         let seen = (self.saves)();
         while let Some((before, saved)) = self.announced.front().copied()
             && before < seen.durable.unwrap_or(seen.saves)
@@ -68,7 +69,7 @@ impl Storage {
 
 #[derive(Default)]
 pub(super) struct PersistenceCheck {
-    storages: PerServer<Storage>,
+    storages: PerServer<ObservedStorage>,
     /// Whether the run is recorded. There is then no storage to confirm a save, so announcements
     /// are trusted.
     is_recorded: bool,
@@ -80,7 +81,7 @@ impl PersistenceCheck {
         match self.storages.get_mut(who.server) {
             Some(storage) => {
                 // Saves that the old storage has not observed are lost.
-                storage.durable_state();
+                storage.update_durable_state();
                 let seen = (storage.saves)().saves;
                 let left = storage.announced.drain(..).filter(|(before, _)| *before < seen);
                 storage.left.extend(left.map(|(_, saved)| saved));
@@ -90,7 +91,7 @@ impl PersistenceCheck {
                 let (group, announced, durable) =
                     (who.group, VecDeque::new(), SavedState::default());
                 let (held, left, replaced) = (durable, Vec::new(), None);
-                let storage = Storage {
+                let storage = ObservedStorage {
                     group,
                     saves,
                     announced,
@@ -108,7 +109,7 @@ impl PersistenceCheck {
     /// Records that the server's disk was replaced with an empty one.
     pub(super) fn record_disk_replacement(&mut self, who: &NumericServerId) {
         if let Some(storage) = self.storages.get_mut(who.server) {
-            storage.replaced = Some(storage.durable_state());
+            storage.replaced = Some(storage.update_durable_state());
             storage.announced.clear();
             storage.left.clear();
             (storage.durable, storage.held) = (SavedState::default(), SavedState::default());
@@ -120,7 +121,7 @@ impl PersistenceCheck {
     pub(super) fn state_on_disk(&mut self, who: &NumericServerId) -> Option<SavedState> {
         let storage = self.storages.get_mut(who.server)?;
         (storage.saves)().durable?;
-        Some(storage.durable_state())
+        Some(storage.update_durable_state())
     }
 
     /// Records the crash of a server that runs on another thread. It may be between an event and
@@ -129,7 +130,7 @@ impl PersistenceCheck {
     pub(super) fn record_crash_of_threaded_server(&mut self, who: &NumericServerId) -> SavedState {
         let Some(storage) = self.storages.get_mut(who.server) else { return SavedState::default() };
         storage.is_unknown = true;
-        storage.durable_state()
+        storage.update_durable_state()
     }
 
     /// Switches to checking a recorded run. There is no real storage then, so every announced save
@@ -145,7 +146,7 @@ impl PersistenceCheck {
             if state.topic == "PERSIST" {
                 // Remove the saves that have become durable from `announced`, so that it stays
                 // short.
-                storage.durable_state();
+                storage.update_durable_state();
                 storage.announced.push_back(((storage.saves)().saves, storage.held));
             }
         }
@@ -175,7 +176,7 @@ impl PersistenceCheck {
     /// Checks that a server starts with the state that its last incarnation saved.
     fn check_restart(&mut self, state: &ReportedState<'_>) -> Option<Violation> {
         let storage = self.storages.get_mut(state.who.server)?;
-        let (saved, left) = (storage.durable_state(), std::mem::take(&mut storage.left));
+        let (saved, left) = (storage.update_durable_state(), std::mem::take(&mut storage.left));
         let ReportedState { server, term, voted_for, .. } = *state;
         let last = state.log_tail().last().map(|(index, _)| index);
         let is_it = |saved: &SavedState| {
@@ -264,7 +265,8 @@ impl PersistenceCheck {
             support.held += usize::from(is_itself || was_there || holds(storage.held));
             // With in-memory storage, this server's own save takes no time, so it counts as done.
             let is_saved = is_itself && seen.durable.is_none();
-            support.durable += usize::from(is_saved || was_there || holds(storage.durable_state()));
+            support.durable +=
+                usize::from(is_saved || was_there || holds(storage.update_durable_state()));
         }
         support.majority = support.servers / 2 + 1;
         (has_saved && support.servers > 0).then_some(support)

@@ -20,11 +20,11 @@ fn violated_rules(events: &[Value]) -> Vec<&'static str> {
         "a live run does not pass events of these topics to the checks"
     );
     let mut invariants = Invariants::default();
-    let events = events.iter().map(event);
+    let events = events.iter().map(event_from_json);
     events.filter_map(|event| Some(invariants.observe(&event)?.rule)).collect()
 }
 
-fn event(fields: &Value) -> Event {
+fn event_from_json(fields: &Value) -> Event {
     Event { line: 1, fields: fields.as_object().expect("an event is an object").clone().into() }
 }
 
@@ -101,6 +101,8 @@ fn granted_vote_event(
     raft_event(("VOTE", "asked for a vote"), server, term, "follower", 0, "", more)
 }
 
+/// Checks that two leaders in one term, or two votes by one server in one term, are reported as
+/// violations.
 #[test]
 fn election_safety() {
     const RULE: &str = "Election Safety (Figure 3, §5.2)";
@@ -144,7 +146,7 @@ fn states_reported_by_servers_are_checked_too() {
             .check_reported_state("0", 0, false)
             .is_some_and(|violation| violation.rule.starts_with("Terms"))
     );
-    assert_eq!(invariants.observe(&event(&commit_by_leader_event("2", 3, 0, ""))), None);
+    assert_eq!(invariants.observe(&event_from_json(&commit_by_leader_event("2", 3, 0, ""))), None);
     assert_eq!(
         invariants.check_reported_state("2", 2, false),
         None,
@@ -187,6 +189,8 @@ fn leader_append_only() {
     assert_eq!(violated_rules(&next), [RULE], "the next leader is checked too");
 }
 
+/// Checks that a violation is reported if two logs contain the same entry after entries of
+/// different terms.
 #[test]
 fn log_matching() {
     const RULE: &str = "Log Matching (Figure 3, §5.3)";
@@ -213,6 +217,8 @@ fn log_matching() {
     assert!(violated_rules(&[first, other_group]).is_empty(), "each group has a log of its own");
 }
 
+/// Checks that a violation is reported if a new leader lacks a committed entry, or if a server
+/// votes for a candidate whose log is less up to date than its own.
 #[test]
 fn leader_completeness() {
     const RULE: &str = "Leader Completeness (Figure 3, §5.4)";
@@ -385,6 +391,8 @@ fn append_call_event(value: &str) -> Value {
     json!({"topic": "CLIENT", "event": "call", "client": "client 0", "op": "Append", "key": "k", "value": value})
 }
 
+/// Checks that a violation is reported if a value contains a text more often than clients appended
+/// it.
 #[test]
 fn exactly_once() {
     const RULE: &str = "Exactly once (Lab 3, §8)";
@@ -518,8 +526,9 @@ fn a_lost_append_is_quoted_in_full() {
     at_once.extend([read[0], ("b", "return", "Get", "x 1 yx 2 yx 3 y"), read[0], read[1]]);
     for calls in [in_turn, at_once] {
         let mut invariants = Invariants::default();
-        let found =
-            client_events(&calls).iter().find_map(|fields| invariants.observe(&event(fields)));
+        let found = client_events(&calls)
+            .iter()
+            .find_map(|fields| invariants.observe(&event_from_json(fields)));
         let why = found.expect("the read is wrong").why;
         assert!(why.contains("without \"x 2 y\""), "{why}");
     }
@@ -531,6 +540,8 @@ fn shard_served_event(gid: u64, num: u64, owner: u64) -> Value {
     json!({"topic": "SHARD", "event": "served", "gid": gid, "num": num, "shard": 3, "owner": owner})
 }
 
+/// Checks that a violation is reported if a group serves a shard that it does not own, or if two
+/// groups serve one shard in the same configuration.
 #[test]
 fn one_owner() {
     const RULE: &str = "One owner per shard and configuration (Lab 4B)";

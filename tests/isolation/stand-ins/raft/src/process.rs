@@ -8,7 +8,7 @@ use std::{
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
 use labrpc::End;
-use messages::{Action, Assignment, Event, Role};
+use messages::{Action, Event, ProcessSetup, Role};
 use protocol::FailureKind;
 use raft_storage::persister::RaftState;
 use simulator::processes;
@@ -82,7 +82,7 @@ impl Process {
             );
             processes::fail(FailureKind::Machine, why, "", 0);
         });
-        let place = Assignment {
+        let place = ProcessSetup {
             is_traced: processes::is_recording_all_events(),
             ends: ends.iter().map(|end| end.client::<(), ()>().server_name()).collect(),
             role: storage.as_ref().map_or(Role::Clerk, server_role),

@@ -10,8 +10,8 @@ use std::{
 };
 
 use messages::{
-    Connection, Event, Order, Turn,
-    fork::{ForkServer, Forked},
+    Connection, Event, Turn, TurnRequest,
+    fork::{ForkServer, ForkedProcess},
 };
 use nix::{
     sys::{
@@ -20,7 +20,7 @@ use nix::{
     },
     unistd::Pid,
 };
-use simulator::processes::Counted;
+use simulator::processes::CpuTimeChargeGuard;
 
 use crate::cpu_affinity;
 
@@ -42,7 +42,7 @@ static UNREAPED: Mutex<Vec<Pid>> = Mutex::new(Vec::new());
 pub(crate) struct ChildProcess {
     process: Option<u32>,
     line: Connection<PipeReader, PipeWriter>,
-    counted: Option<Counted>,
+    counted: Option<CpuTimeChargeGuard>,
     /// The CPU that the process is pinned to.
     pinned_cpu: Option<usize>,
 }
@@ -56,8 +56,8 @@ impl ChildProcess {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => new.insert(start_fork_server(program)?),
         };
-        let Forked { process, from, to } = fork_server.fork(seed)?;
-        let counted = Some(Counted::new(process));
+        let ForkedProcess { process, from, to } = fork_server.fork(seed)?;
+        let counted = Some(CpuTimeChargeGuard::new(process));
         Ok(ChildProcess {
             process: Some(process),
             line: Connection::new(from, to),
@@ -71,7 +71,7 @@ impl ChildProcess {
         self.process
             .iter()
             .for_each(|process| cpu_affinity::pin_to_run_cpu(*process, &mut self.pinned_cpu));
-        self.line.send(&Order { now, events })
+        self.line.send(&TurnRequest { now, events })
     }
 
     /// Waits until the process has done its work, and returns its reply.

@@ -10,8 +10,8 @@ use std::{
 use bytes::Bytes;
 use labrpc::End;
 use messages::{
-    Action, Applied, Event, Site, Turn, Wake,
-    events::{self, Value as Cell},
+    Action, ApplyMessage, CallSite, Event, NextWakeup, Turn,
+    events::{self, EventFieldValue as Cell},
 };
 use protocol::FailureKind;
 use raft_storage::persister::Change;
@@ -201,7 +201,7 @@ impl SharedProcessState {
                     .get_or_init(|| watch::Sender::new((term, leads)))
                     .send_replace((term, leads));
             }
-            Action::Site(Site { target, fields }) => {
+            Action::Site(CallSite { target, fields }) => {
                 turn_state.sites.push((
                     target,
                     fields.iter().map(|name| processes::intern_field_name(name)).collect(),
@@ -249,7 +249,7 @@ impl SharedProcessState {
         &self,
         turn_state: &mut TurnState,
         turn: u64,
-        messages: Option<Vec<Applied>>,
+        messages: Option<Vec<ApplyMessage>>,
     ) {
         let Some(apply) = &self.apply else { return };
         turn_state.turn = turn;
@@ -270,7 +270,7 @@ impl SharedProcessState {
     fn forward_event(&self, turn_state: &TurnState, events: &mut &[u8]) {
         let Some((site, fields)) = events::read(events) else { return };
         let Some((target, names)) = turn_state.sites.get(site as usize) else { return };
-        let fields = events::fields(fields).filter_map(|(field, cell)| {
+        let fields = events::decode_fields(fields).filter_map(|(field, cell)| {
             let name = *names.get(usize::from(field))?;
             let value = match cell {
                 // The field `life` numbers the starts of servers. A process can count only its own
@@ -287,11 +287,11 @@ impl SharedProcessState {
     }
 
     /// Records when the process must be woken next.
-    fn set_wake_up_time(turn_state: &mut TurnState, wake: Wake) {
+    fn set_wake_up_time(turn_state: &mut TurnState, wake: NextWakeup) {
         turn_state.wake = match wake {
-            Wake::AsBefore => return,
-            Wake::After(ms) => Some(Instant::now() + Duration::from_millis(ms.into())),
-            Wake::Never => None,
+            NextWakeup::AsBefore => return,
+            NextWakeup::After(ms) => Some(Instant::now() + Duration::from_millis(ms.into())),
+            NextWakeup::Never => None,
         };
     }
 
@@ -309,6 +309,7 @@ impl SharedProcessState {
         }
     }
 
+    /// Kills the process, removes it from the scheduler, and closes its apply channel.
     pub(crate) fn kill(&self) {
         let spawned = self.lock().spawned.take();
         drop(spawned);
@@ -321,7 +322,9 @@ impl SharedProcessState {
 
 fn to_apply_msg(applied: Applied) -> ApplyMsg {
     match applied {
-        Applied::Command(index, command) => ApplyMsg::Command { index, command },
-        Applied::Snapshot(index, term, snapshot) => ApplyMsg::Snapshot { index, term, snapshot },
+        ApplyMessage::Command(index, command) => ApplyMsg::Command { index, command },
+        ApplyMessage::Snapshot(index, term, snapshot) => {
+            ApplyMsg::Snapshot { index, term, snapshot }
+        }
     }
 }

@@ -35,6 +35,7 @@ use channel::{Call, Channel};
 const SERVERS: u64 = 3;
 
 type Server = Raft<Types, MapStateMachine>;
+/// The running servers by ID, each with the channel that carries calls to it.
 type Servers = Arc<Mutex<BTreeMap<u64, (Server, Channel)>>>;
 
 /// How much work the store does for a put.
@@ -160,7 +161,9 @@ pub struct Done;
 pub struct Types;
 
 impl RaftTypeConfig for Types {
+    /// The type of a client's request, which openraft stores in the log.
     type D = Put;
+    /// The type of the state machine's reply to a request.
     type R = Done;
     type NodeId = u64;
     type Node = ();
@@ -261,6 +264,8 @@ struct MapStateMachine {
     state: Arc<Mutex<State>>,
 }
 
+/// The contents of the state machine: the keys and values, the client sessions, the last applied
+/// log entry and the membership.
 #[derive(Debug, Default)]
 struct State {
     values: HashMap<String, String>,
@@ -344,6 +349,7 @@ struct Network {
     servers: Servers,
 }
 
+/// A connection from one server to another, which carries Raft's RPCs.
 struct Connection {
     work: Work,
     server: Server,

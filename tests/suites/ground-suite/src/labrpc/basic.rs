@@ -34,7 +34,7 @@ async fn call_handler1_and_check_reply(sim: &Sim, client: &Client, text: &str, e
 /// Method: two handlers convert between a string and a number.
 async fn basic(sim: Sim) {
     let setup = NetworkWithServer::make(&sim, "server99");
-    let client = setup.client("end1-99");
+    let client = setup.create_client("end1-99");
     call_and_check_handler2(&sim, &client, 111).await;
     call_handler1_and_check_reply(&sim, &client, "9099", 9099).await;
     setup.net.cleanup();
@@ -45,7 +45,7 @@ async fn basic(sim: Sim) {
 /// compiler has already checked that the arguments match the handler.
 async fn types(sim: Sim) {
     let setup = NetworkWithServer::make(&sim, "server99");
-    let client = setup.client("end1-99");
+    let client = setup.create_client("end1-99");
     let reply = client.handler4(context::current(), Box::new(JunkArgs { number: 0 })).await.ok();
     let text = reply.map(|reply| reply.text);
     sim.check(text.as_deref() == Some("pointer"), format!("wrong reply {text:?} from handler4"));
@@ -59,7 +59,7 @@ async fn types(sim: Sim) {
 /// Method: the client calls before and after the endpoint is enabled.
 async fn disconnect(sim: Sim) {
     let setup = NetworkWithServer::make(&sim, "server99");
-    let client = setup.disabled_client("end1-99");
+    let client = setup.create_disabled_client("end1-99");
     let start = Instant::now();
     let reply = client.handler2(context::current(), 111).await.ok();
     let took = start.elapsed();
@@ -78,7 +78,7 @@ async fn disconnect(sim: Sim) {
 /// Method: the client makes 17 calls.
 async fn counts(sim: Sim) {
     let setup = NetworkWithServer::make(&sim, 99);
-    let client = setup.client("end1-99");
+    let client = setup.create_client("end1-99");
     for number in 0..CALLS_PER_TEST {
         call_and_check_handler2(&sim, &client, number).await;
     }
@@ -91,7 +91,7 @@ async fn counts(sim: Sim) {
 /// Method: the client makes 17 calls with a long argument, and then 17 with a long reply.
 async fn bytes(sim: Sim) {
     let setup = NetworkWithServer::make(&sim, 99);
-    let client = setup.client("end1-99");
+    let client = setup.create_client("end1-99");
     let text = "1234".repeat(71);
     for _ in 0..CALLS_PER_TEST {
         let reply = client.handler6(context::current(), text.clone()).await.ok();

@@ -13,9 +13,9 @@ use tokio::{
 use super::junk::{Client, NetworkWithServer, call_and_check_handler2, check_handler2_reply};
 
 pub(super) const CASES: &[Case] = cases! {
-    "labrpc" Official "TestConcurrentMany" concurrent_many "";
+    "labrpc" Official "TestConcurrentMany" concurrent_calls_on_many_endpoints "";
     "labrpc" Official "TestUnreliable" unreliable "";
-    "labrpc" Official "TestConcurrentOne" concurrent_one "";
+    "labrpc" Official "TestConcurrentOne" concurrent_calls_on_one_endpoint "";
     "labrpc" Official "TestRegression1" regression1 "";
     "labrpc" Official "TestKilled" killed "";
     "labrpc" Official "TestBenchmark" benchmark "";
@@ -41,10 +41,10 @@ async fn sum_task_results(tasks: Vec<JoinHandle<u64>>) -> u64 {
 
 /// Goal: clients do not interfere with each other.
 /// Method: 20 clients, each with its own endpoint, make 10 calls each.
-async fn concurrent_many(sim: Sim) {
+async fn concurrent_calls_on_many_endpoints(sim: Sim) {
     let setup = NetworkWithServer::make(&sim, 1000);
     let tasks = (0..20).map(|i| {
-        let (task_sim, client) = (sim.clone(), setup.client(i));
+        let (task_sim, client) = (sim.clone(), setup.create_client(i));
         spawn_after_random_yields(&sim, async move {
             for j in 0..10 {
                 call_and_check_handler2(&task_sim, &client, i * 100 + j).await;
@@ -65,7 +65,7 @@ async fn unreliable(sim: Sim) {
     let setup = NetworkWithServer::make(&sim, 1000);
     setup.net.reliable(false);
     let tasks = (0..300).map(|i| {
-        let (task_sim, client) = (sim.clone(), setup.client(i));
+        let (task_sim, client) = (sim.clone(), setup.create_client(i));
         spawn_after_random_yields(&sim, async move {
             let reply = client.handler2(context::current(), i * 100).await.ok();
             if reply.is_some() {
@@ -93,16 +93,16 @@ fn start_twenty_calls(sim: &Sim, client: &Client) -> Vec<JoinHandle<Option<Strin
 
 /// Goal: calls on one endpoint neither wait for each other nor mix up their replies.
 /// Method: 20 calls are made at once.
-async fn concurrent_one(sim: Sim) {
+async fn concurrent_calls_on_one_endpoint(sim: Sim) {
     let setup = NetworkWithServer::make(&sim, 1000);
-    let client = setup.client("c");
+    let client = setup.create_client("c");
     let replies = join_all(start_twenty_calls(&sim, &client)).await;
     for (number, reply) in (100..).zip(&replies) {
         check_handler2_reply(&sim, number, reply.as_ref().ok().and_then(Option::as_deref));
     }
     let total = replies.len();
     sim.check(total == 20, format!("wrong number of RPCs completed, got {total}, expected 20"));
-    let numbers = setup.junk.handler2_calls().await;
+    let numbers = setup.junk.handler2_call_count().await;
     sim.check(numbers == 20, format!("wrong number of RPCs delivered, got {numbers}, expected 20"));
     let count = setup.handled_request_count();
     sim.check(count == 20, format!("the server counted {count} requests, expected 20"));
@@ -114,7 +114,7 @@ async fn concurrent_one(sim: Sim) {
 /// Method: the test makes 20 calls on a disabled endpoint, enables it, and times one more call.
 async fn regression1(sim: Sim) {
     let setup = NetworkWithServer::make(&sim, 1000);
-    let client = setup.disabled_client("c");
+    let client = setup.create_disabled_client("c");
     setup.net.enable("c", false);
     let early = start_twenty_calls(&sim, &client);
     sleep(Duration::from_millis(100)).await;
@@ -135,7 +135,7 @@ async fn regression1(sim: Sim) {
             format!("a call that was made while its endpoint was disabled got the reply {reply:?}"),
         );
     }
-    let numbers = setup.junk.handler2_calls().await;
+    let numbers = setup.junk.handler2_call_count().await;
     sim.check(numbers == 1, format!("wrong number of RPCs delivered, got {numbers}, expected 1"));
     let count = setup.handled_request_count();
     sim.check(count == 1, format!("the server counted {count} requests, expected 1"));
@@ -146,7 +146,7 @@ async fn regression1(sim: Sim) {
 /// Method: the server is deleted in the middle of a 20-second handler.
 async fn killed(sim: Sim) {
     let setup = NetworkWithServer::make(&sim, "server99");
-    let client = setup.client("end1-99");
+    let client = setup.create_client("end1-99");
     let mut call = tokio::spawn(async move {
         // The network checks the server every 100 ms after the call, and the test's own deadlines
         // are multiples of 100 ms too. With exact timing, the check that must detect the deletion
@@ -175,7 +175,7 @@ async fn killed(sim: Sim) {
 /// the virtual clock, 100 seconds pass, because each direction takes half a millisecond on average.
 async fn benchmark(sim: Sim) {
     let setup = NetworkWithServer::make(&sim, "server99");
-    let client = setup.client("end1-99");
+    let client = setup.create_client("end1-99");
     let calls = 100_000;
     let start = std::time::Instant::now();
     for _ in 0..calls {

@@ -9,7 +9,7 @@ use tokio::{
     time::{Instant, sleep, sleep_until},
 };
 
-use super::probe::{CallOutcome, ProbeServer, Setup, await_call_outcomes};
+use super::probe::{CallOutcome, NetworkWithProbe, ProbeServer, await_call_outcomes};
 
 pub(super) const CASES: &[Case] = cases! {
     "labrpc" Extra "TestFlagsReadOnce" network_rechecks_only_endpoint_and_server "";
@@ -44,7 +44,7 @@ fn ms(millis: u64) -> Duration {
 /// usual delays it enables the endpoint only after all calls have failed.
 async fn an_undeliverable_request_stays_lost(sim: &Sim) {
     let _step = sim.begin_step("an undeliverable request stays lost");
-    let setup = Setup::make(sim.network(), 200);
+    let setup = NetworkWithProbe::make(sim.create_network(), 200);
     setup.net.long_delays(true);
     setup.net.enable("end", false);
     let calls: Vec<_> = (0..200).map(|id| setup.spawn_instant_call(id)).collect();
@@ -68,7 +68,7 @@ async fn a_request_in_flight_is_still_delivered(sim: &Sim) {
     // first attempt disables the endpoint. On the real clock, the sleep may last so long that none
     // is.
     for _ in 0..50 {
-        let setup = Setup::make(sim.network(), 200);
+        let setup = NetworkWithProbe::make(sim.create_network(), 200);
         setup.net.reliable(false);
         let calls: Vec<_> = (0..200).map(|id| setup.spawn_instant_call(id)).collect();
         sleep(ms(10)).await;
@@ -91,7 +91,7 @@ async fn a_request_in_flight_is_still_delivered(sim: &Sim) {
 
 /// Starts 300 calls whose handlers block, and waits until each request has reached its handler or
 /// is lost.
-async fn start_blocked_calls(setup: &Setup) -> Vec<JoinHandle<CallOutcome>> {
+async fn start_blocked_calls(setup: &NetworkWithProbe) -> Vec<JoinHandle<CallOutcome>> {
     let calls: Vec<_> = (0..300).map(|id| setup.wait(id)).collect();
     setup.wait_until_delivered_or_lost(&calls).await;
     calls
@@ -105,7 +105,7 @@ async fn reply_loss_depends_on_the_mode_when_the_request_was_accepted(sim: &Sim)
         "a reply can be lost only if the network was unreliable at the time of the request",
     );
     for reliable in [false, true] {
-        let setup = Setup::make(sim.network(), 300);
+        let setup = NetworkWithProbe::make(sim.create_network(), 300);
         setup.net.reliable(reliable);
         let calls = start_blocked_calls(&setup).await;
         setup.net.reliable(!reliable);
@@ -125,7 +125,7 @@ async fn reply_delay_depends_on_the_mode_when_the_request_was_accepted(sim: &Sim
     let _step = sim
         .begin_step("a reply can be delayed only if reordering was on at the time of the request");
     for reordering in [false, true] {
-        let setup = Setup::make(sim.network(), 300);
+        let setup = NetworkWithProbe::make(sim.create_network(), 300);
         setup.net.long_reordering(reordering);
         let calls = start_blocked_calls(&setup).await;
         setup.net.long_reordering(!reordering);
@@ -147,7 +147,7 @@ async fn reply_delay_depends_on_the_mode_when_the_request_was_accepted(sim: &Sim
 /// server is deleted during the delay.
 async fn a_delayed_reply_survives_a_disconnection(sim: &Sim) {
     let _step = sim.begin_step("a delayed reply survives a disconnection");
-    let setup = Setup::make(sim.network(), 200);
+    let setup = NetworkWithProbe::make(sim.create_network(), 200);
     setup.net.long_reordering(true);
     let calls: Vec<_> = (0..200).map(|id| setup.spawn_instant_call(id)).collect();
     // After half of `MIN_REPLY_DELAY`, all handlers have run and the prompt replies have arrived.
@@ -165,8 +165,8 @@ async fn a_delayed_reply_survives_a_disconnection(sim: &Sim) {
 async fn start_call_and_wait_140_ms(
     sim: &Sim,
     millis: u64,
-) -> (Setup, JoinHandle<CallOutcome>, Instant) {
-    let setup = Setup::make(sim.network(), 1);
+) -> (NetworkWithProbe, JoinHandle<CallOutcome>, Instant) {
+    let setup = NetworkWithProbe::make(sim.create_network(), 1);
     let call = setup.work(0, millis);
     let start = setup.wait_for_handler_start(0).await;
     sleep_until(start + ms(140)).await;
@@ -226,7 +226,7 @@ async fn a_disconnection_is_noticed_at_the_next_check(sim: &Sim) {
 async fn replacing_the_server_fails_the_call(sim: &Sim) {
     let _step = sim.begin_step("replacing the server fails the call");
     let (setup, call, start) = start_call_and_wait_140_ms(sim, 350).await;
-    setup.net.add_server("server", ProbeServer::new(1).server());
+    setup.net.add_server("server", ProbeServer::new(1).to_labrpc_server());
     check_failed_at(sim, await_outcome_and_duration(call, start).await, ms(200));
     let count = setup.net.count("server");
     sim.check(count == 0, format!("the new server handled {count} requests, expected 0"));

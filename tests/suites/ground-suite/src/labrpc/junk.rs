@@ -22,11 +22,13 @@ pub(super) trait Junk {
     async fn handler7(length: usize) -> String;
 }
 
+/// The argument of handlers 4 and 5 of the dummy server. The name is the course's.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct JunkArgs {
     pub(super) number: i64,
 }
 
+/// The reply of handlers 4 and 5 of the dummy server. The name is the course's.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct JunkReply {
     pub(super) text: String,
@@ -34,7 +36,7 @@ pub(super) struct JunkReply {
 
 pub(super) type Client = JunkClient<ClientEnd<JunkRequest, JunkResponse>>;
 
-/// The server object. Clones share the same server.
+/// The dummy server that the tests call. The name is the course's. Clones share the same server.
 #[derive(Clone, Default)]
 pub(super) struct JunkServer {
     records: Arc<Mutex<ReceivedArguments>>,
@@ -50,7 +52,7 @@ struct ReceivedArguments {
 
 impl JunkServer {
     /// Returns how often handler 2 has run.
-    pub(super) async fn handler2_calls(&self) -> usize {
+    pub(super) async fn handler2_call_count(&self) -> usize {
         self.records.lock().await.numbers.len()
     }
 }
@@ -100,7 +102,7 @@ pub(super) struct NetworkWithServer {
 
 impl NetworkWithServer {
     pub(super) fn make(sim: &Sim, server: impl Display) -> Self {
-        let (net, junk, server) = (sim.network(), JunkServer::default(), server.to_string());
+        let (net, junk, server) = (sim.create_network(), JunkServer::default(), server.to_string());
         let served = junk.clone();
         let service =
             Service::new("Junk", move |ctx, request| served.clone().serve().serve(ctx, request));
@@ -109,12 +111,12 @@ impl NetworkWithServer {
     }
 
     /// Returns a client whose endpoint is connected and enabled.
-    pub(super) fn client(&self, end: impl Display) -> Client {
+    pub(super) fn create_client(&self, end: impl Display) -> Client {
         make_connected_end::<JunkRequest, JunkResponse>(&self.net, end, &self.server).into()
     }
 
     /// Returns a client whose endpoint is connected but has never been enabled.
-    pub(super) fn disabled_client(&self, end: impl Display) -> Client {
+    pub(super) fn create_disabled_client(&self, end: impl Display) -> Client {
         let port = self.net.make_end(&end);
         self.net.connect(&end, &self.server);
         port.client::<JunkRequest, JunkResponse>().into()

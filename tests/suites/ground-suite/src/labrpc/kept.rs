@@ -6,7 +6,7 @@ use std::time::Duration;
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
-use super::probe::{ProbeServer, Setup, await_call_outcomes};
+use super::probe::{NetworkWithProbe, ProbeServer, await_call_outcomes};
 
 pub(super) const CASES: &[Case] = cases! {
     "labrpc" Extra "TestKeptRequests" held_back_requests "";
@@ -26,7 +26,7 @@ async fn held_back_requests(sim: Sim) {
 }
 
 /// Waits until `count` requests are held back.
-async fn wait_until_held(sim: &Sim, setup: &Setup, count: usize) {
+async fn wait_until_held(sim: &Sim, setup: &NetworkWithProbe, count: usize) {
     let start = Instant::now();
     while setup.net.kept("end") < count {
         let kept = setup.net.kept("end");
@@ -39,7 +39,7 @@ async fn wait_until_held(sim: &Sim, setup: &Setup, count: usize) {
 }
 
 /// Returns the IDs below `calls` whose requests have been delivered.
-fn delivered_request_ids(setup: &Setup, calls: usize) -> Vec<usize> {
+fn delivered_request_ids(setup: &NetworkWithProbe, calls: usize) -> Vec<usize> {
     (0..calls).filter(|&id| setup.probe.handler_start_time(id).is_some()).collect()
 }
 
@@ -47,7 +47,7 @@ fn delivered_request_ids(setup: &Setup, calls: usize) -> Vec<usize> {
 /// `deliver_kept` delivers them.
 async fn requests_past_the_limit_are_held(sim: &Sim) {
     let _step = sim.begin_step("two requests pass, and the network holds back the later ones");
-    let setup = Setup::make(sim.network(), 8);
+    let setup = NetworkWithProbe::make(sim.create_network(), 8);
     setup.net.keep_requests("end", 2);
     let mut answered = Vec::new();
     for id in 0..6 {
@@ -87,7 +87,7 @@ async fn requests_past_the_limit_are_held(sim: &Sim) {
 async fn a_disabled_end_holds_no_requests(sim: &Sim) {
     let _step =
         sim.begin_step("a request on a disabled endpoint is lost instead of being held back");
-    let setup = Setup::make(sim.network(), 1);
+    let setup = NetworkWithProbe::make(sim.create_network(), 1);
     setup.net.keep_requests("end", 0);
     setup.net.enable("end", false);
     let answered = await_call_outcomes([setup.spawn_instant_call(0)]).await[0].answered;
@@ -104,7 +104,7 @@ async fn held_requests_are_lost_if_endpoint_or_server_is_gone(sim: &Sim) {
     let _step = sim
         .begin_step("a held-back request is not delivered once its endpoint or its server is gone");
     for cut in ["the endpoint", "the server"] {
-        let setup = Setup::make(sim.network(), 1);
+        let setup = NetworkWithProbe::make(sim.create_network(), 1);
         setup.net.keep_requests("end", 0);
         let call = setup.spawn_instant_call(0);
         wait_until_held(sim, &setup, 1).await;
@@ -112,7 +112,7 @@ async fn held_requests_are_lost_if_endpoint_or_server_is_gone(sim: &Sim) {
         if cut == "the endpoint" {
             setup.net.enable("end", false);
         } else {
-            setup.net.add_server("server", successor.server());
+            setup.net.add_server("server", successor.to_labrpc_server());
         }
         setup.net.deliver_kept("end", 1);
         sleep(DELIVERY_TIMEOUT).await;

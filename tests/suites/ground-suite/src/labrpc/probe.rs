@@ -31,7 +31,7 @@ pub trait Probe {
 /// A client of a `ProbeServer`.
 pub type Client = ProbeClient<ClientEnd<ProbeRequest, ProbeResponse>>;
 
-/// The server object. Clones share the same server.
+/// A server that records when each call's handler starts and ends. Clones share the same server.
 #[derive(Clone)]
 pub struct ProbeServer {
     started: Arc<[OnceLock<Instant>]>,
@@ -98,7 +98,7 @@ impl ProbeServer {
     }
 
     /// Wraps this probe in a [`Server`], which can be added to a network.
-    pub fn server(&self) -> Server {
+    pub fn to_labrpc_server(&self) -> Server {
         let served = self.clone();
         let serve = move |ctx, request| served.clone().serve().serve(ctx, request);
         Server::new().with(Service::new("Probe", serve))
@@ -126,7 +126,7 @@ impl Probe for ProbeServer {
 }
 
 /// A network with one probe server named `server`, and one endpoint named `end`.
-pub struct Setup {
+pub struct NetworkWithProbe {
     /// The network.
     pub net: Network,
     /// The server object.
@@ -143,14 +143,14 @@ pub struct CallOutcome {
     pub at: Instant,
 }
 
-impl Setup {
+impl NetworkWithProbe {
     /// Creates a setup that can record `calls` calls.
     pub fn make(net: Network, calls: usize) -> Self {
         let probe = ProbeServer::new(calls);
-        net.add_server("server", probe.server());
+        net.add_server("server", probe.to_labrpc_server());
         let client =
             make_connected_end::<ProbeRequest, ProbeResponse>(&net, "end", "server").into();
-        Setup { net, probe, client }
+        NetworkWithProbe { net, probe, client }
     }
 
     /// Starts a call whose handler returns at once.
@@ -229,11 +229,15 @@ impl ProbeServer {
     pub fn ended(&self, id: usize) -> Option<Instant> {
         self.handler_end_time(id)
     }
+
+    pub fn server(&self) -> Server {
+        self.to_labrpc_server()
+    }
 }
 
 /// The names of earlier releases, kept for compatibility.
 #[doc(hidden)]
-impl Setup {
+impl NetworkWithProbe {
     pub async fn start_of(&self, id: usize) -> Instant {
         self.wait_for_handler_start(id).await
     }

@@ -53,14 +53,14 @@ use tokio::{
 
 use super::{
     make_connected_end,
-    probe::{Client, ProbeRequest, ProbeResponse, ProbeServer, Setup},
+    probe::{Client, NetworkWithProbe, ProbeRequest, ProbeResponse, ProbeServer},
 };
 
 pub(super) const CASES: &[Case] = cases! {
     "labrpc" Extra slow "TestSampledModes" delay_and_loss_statistics "";
 };
 
-const SAMPLES: usize = 100_000;
+const CALLS_PER_MEASUREMENT: usize = 100_000;
 /// The number of sequential calls per client. All clients run concurrently, because the long delays
 /// must fit into the 120 s of a run.
 const CALLS_PER_CLIENT: usize = 5;
@@ -109,13 +109,15 @@ async fn delay_and_loss_statistics(sim: Sim) {
 }
 
 /// Returns the setup's only client, whose endpoint is connected and enabled.
-fn connected_clients(setup: &Setup) -> Vec<Client> {
+fn connected_clients(setup: &NetworkWithProbe) -> Vec<Client> {
     vec![setup.client.clone()]
 }
 
 /// Checks that a reliable network on the virtual clock delivers every message, each in 0 or 1 ms.
 async fn check_reliable_network(sim: &Sim) {
-    let samples = measure_calls(sim, "healthy", Latency::Jitter, SAMPLES, connected_clients).await;
+    let samples =
+        measure_calls(sim, "healthy", Latency::Jitter, CALLS_PER_MEASUREMENT, connected_clients)
+            .await;
     sim.check(samples.iter().all(|s| s.answered), "a reliable network lost a message");
     check_range(sim, "request latency", samples.iter().filter_map(CallTiming::request_ms), 0..=1);
     check_range(sim, "reply latency", samples.iter().filter_map(CallTiming::reply_ms), 0..=1);
@@ -124,11 +126,12 @@ async fn check_reliable_network(sim: &Sim) {
 
 /// Checks the delays and loss rates of an unreliable network.
 async fn check_unreliable(sim: &Sim) {
-    let set_up = |setup: &Setup| {
+    let set_up = |setup: &NetworkWithProbe| {
         setup.net.reliable(false);
         connected_clients(setup)
     };
-    let samples = measure_calls(sim, "unreliable", Latency::None, SAMPLES, set_up).await;
+    let samples =
+        measure_calls(sim, "unreliable", Latency::None, CALLS_PER_MEASUREMENT, set_up).await;
     // If a request is lost, its call fails after the request's delay, so the duration of the call
     // is that delay.
     let waits = || samples.iter().map(|s| s.request_ms().unwrap_or(s.total_ms()));
@@ -136,9 +139,9 @@ async fn check_unreliable(sim: &Sim) {
     check_mean(sim, "request delay", waits(), 13.0);
     let arrived = samples.iter().filter(|s| s.started.is_some()).count();
     let answered = samples.iter().filter(|s| s.answered).count();
-    check_rate(sim, "requests kept", arrived, SAMPLES, 0.9);
+    check_rate(sim, "requests kept", arrived, CALLS_PER_MEASUREMENT, 0.9);
     check_rate(sim, "replies kept", answered, arrived, 0.9);
-    check_rate(sim, "round trips kept", answered, SAMPLES, 0.81);
+    check_rate(sim, "round trips kept", answered, CALLS_PER_MEASUREMENT, 0.81);
     // An unreliable network does not delay replies. Even if a reply is lost, the call ends as soon
     // as the handler returns, so this time is always 0.
     check_range(sim, "reply delay", samples.iter().filter_map(CallTiming::reply_ms), 0..=0);
@@ -146,7 +149,7 @@ async fn check_unreliable(sim: &Sim) {
 
 /// Returns three endpoints that reach no server: one is disabled, one is not connected, and one is
 /// connected to a server that does not exist.
-fn clients_that_reach_no_server(setup: &Setup) -> Vec<Client> {
+fn clients_that_reach_no_server(setup: &NetworkWithProbe) -> Vec<Client> {
     let net = &setup.net;
     net.enable("end", false);
     let unbound = net.make_end("unbound");
@@ -163,11 +166,11 @@ fn clients_that_reach_no_server(setup: &Setup) -> Vec<Client> {
 /// turns on the network's long delays.
 async fn check_undeliverable(sim: &Sim, label: &str, long: bool, range: RangeInclusive<u64>) {
     let mean = *range.end() as f64 / 2.0;
-    let set_up = move |setup: &Setup| {
+    let set_up = move |setup: &NetworkWithProbe| {
         setup.net.long_delays(long);
         clients_that_reach_no_server(setup)
     };
-    let samples = measure_calls(sim, label, Latency::None, SAMPLES, set_up).await;
+    let samples = measure_calls(sim, label, Latency::None, CALLS_PER_MEASUREMENT, set_up).await;
     sim.check(
         samples.iter().all(|s| s.started.is_none()),
         format!("{label}: an undeliverable request was delivered"),
@@ -183,11 +186,12 @@ async fn check_undeliverable(sim: &Sim, label: &str, long: bool, range: RangeInc
 /// Checks that the `long_reordering` mode delays replies, even on a reliable network, and does not
 /// affect requests.
 async fn check_reordering(sim: &Sim) {
-    let set_up = |setup: &Setup| {
+    let set_up = |setup: &NetworkWithProbe| {
         setup.net.long_reordering(true);
         connected_clients(setup)
     };
-    let samples = measure_calls(sim, "reordering", Latency::None, 2 * SAMPLES, set_up).await;
+    let samples =
+        measure_calls(sim, "reordering", Latency::None, 2 * CALLS_PER_MEASUREMENT, set_up).await;
     sim.check(samples.iter().all(|s| s.answered), "a reply that was held back never came");
     check_range(
         sim,
@@ -214,16 +218,23 @@ async fn check_reordering(sim: &Sim) {
 /// at the same times as on an ordinary unreliable network, but the requests that seem lost are
 /// delivered later.
 async fn check_late_requests(sim: &Sim) {
-    let set_up = |setup: &Setup| {
+    let set_up = |setup: &NetworkWithProbe| {
         setup.net.reliable(false);
         setup.net.late_requests(true);
         connected_clients(setup)
     };
-    let samples = measure_calls(sim, "late requests", Latency::None, SAMPLES, set_up).await;
+    let samples =
+        measure_calls(sim, "late requests", Latency::None, CALLS_PER_MEASUREMENT, set_up).await;
     sim.check(samples.iter().all(|s| s.started.is_some()), "a late request never arrived");
     check_range(sim, "late requests: whole call", samples.iter().map(CallTiming::total_ms), 0..=26);
     let late: Vec<&CallTiming> = samples.iter().filter(|s| s.started > Some(s.ended)).collect();
-    check_rate(sim, "requests not late", SAMPLES - late.len(), SAMPLES, 0.9);
+    check_rate(
+        sim,
+        "requests not late",
+        CALLS_PER_MEASUREMENT - late.len(),
+        CALLS_PER_MEASUREMENT,
+        0.9,
+    );
     sim.check(late.iter().all(|s| !s.answered), "a request that arrived too late was answered");
     // The exact minimum and maximum each occur ten times per run on average, so each is missing
     // once in 22,000 runs. That is too often, so the check accepts values near them.
@@ -283,12 +294,12 @@ async fn measure_calls(
     mode: &str,
     latency: Latency,
     calls: usize,
-    set_up: impl Fn(&Setup) -> Vec<Client> + Send + 'static,
+    set_up: impl Fn(&NetworkWithProbe) -> Vec<Client> + Send + 'static,
 ) -> Vec<CallTiming> {
     let _step = sim.begin_step(format!("sampling: {mode}"));
     let seed = sim.seed(mode);
     let work = async move {
-        let setup = Setup::make(Network::new(seed, latency), calls);
+        let setup = NetworkWithProbe::make(Network::new(seed, latency), calls);
         let ends = set_up(&setup);
         run_clients(&setup.probe, &ends, calls).await
     };

@@ -12,13 +12,13 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     make_connected_end,
-    probe::{Client, ProbeRequest, ProbeResponse, Setup, await_call_outcomes},
+    probe::{Client, NetworkWithProbe, ProbeRequest, ProbeResponse, await_call_outcomes},
 };
 
 pub(super) const CASES: &[Case] = cases! {
     "labrpc" Extra "TestSeveralServices" several_services "";
     "labrpc" Extra "TestCountsOfLostCalls" counts_of_lost_calls "";
-    "labrpc" Extra "TestCleanup" cleanup "";
+    "labrpc" Extra "TestCleanup" network_cleanup_stops_only_new_calls "";
 };
 
 /// Two services with the same method and argument names, so that only the type distinguishes them.
@@ -72,7 +72,7 @@ async fn check_sum_and_product_calls(sim: Sim, end: Arc<End>, a: u64) {
 /// Method: two services get 50 concurrent calls each through one endpoint. The server's count must
 /// include both.
 async fn several_services(sim: Sim) {
-    let net = sim.network();
+    let net = sim.create_network();
     net.add_server("server", calculator_server());
     let end = Arc::new(net.make_end("end"));
     net.connect("end", "server");
@@ -92,7 +92,7 @@ async fn several_services(sim: Sim) {
 /// Method: the test loses calls in every possible way, and computes the expected counters from the
 /// calls themselves.
 async fn counts_of_lost_calls(sim: Sim) {
-    let setup = Setup::make(sim.network(), 301);
+    let setup = NetworkWithProbe::make(sim.create_network(), 301);
     setup.net.reliable(false);
     let calls: Vec<_> = (0..300).map(|id| setup.spawn_instant_call(id)).collect();
     let answered = await_call_outcomes(calls).await.iter().filter(|end| end.answered).count();
@@ -134,9 +134,9 @@ fn encoded_size<T: Serialize>(message: &T) -> u64 {
 /// Goal: after `cleanup`, no new call starts, and calls in progress end as they would have.
 /// Method: the test cleans up while a call is in its handler, replies are held back, and requests
 /// wait on endpoints that reach no server.
-async fn cleanup(sim: Sim) {
+async fn network_cleanup_stops_only_new_calls(sim: Sim) {
     let (held_ids, late_ids) = (1..101, 101..121);
-    let setup = Setup::make(sim.network(), late_ids.end);
+    let setup = NetworkWithProbe::make(sim.create_network(), late_ids.end);
     setup.net.long_delays(true);
     let waiting = setup.wait(0);
     setup.wait_for_handler_start(0).await;
@@ -169,7 +169,7 @@ async fn call_missing_server(net: Network, i: usize) -> bool {
 
 /// Checks that calls fail at once and are not counted, whether or not their endpoint reaches a
 /// server.
-async fn check_calls_fail_immediately(sim: &Sim, setup: &Setup, ids: Range<usize>) {
+async fn check_calls_fail_immediately(sim: &Sim, setup: &NetworkWithProbe, ids: Range<usize>) {
     let net = &setup.net;
     let counted = (net.total_count(), net.count("server"));
     let start = Instant::now();

@@ -38,7 +38,7 @@ struct Counter {
 }
 
 fn start_counter(sim: &Sim, reliable: bool) -> Counter {
-    let (net, count) = (sim.network(), Arc::new(AtomicU64::new(0)));
+    let (net, count) = (sim.create_network(), Arc::new(AtomicU64::new(0)));
     let counted = count.clone();
     let add = move |_, _: Add| {
         counted.fetch_add(1, Ordering::Relaxed);
@@ -64,7 +64,8 @@ impl Counter {
         self.end.call(context::current(), Add(number)).await.is_ok()
     }
 
-    fn check(&self, sim: &Sim, expected: u64) {
+    /// Fails the test unless the counter has the value `expected`.
+    fn check_count(&self, sim: &Sim, expected: u64) {
         let count = self.count.load(Ordering::Relaxed);
         sim.check(
             count == expected,
@@ -83,7 +84,7 @@ async fn retry_increments_counter_twice(sim: Sim) {
         while !counter.add().await {}
     }
     sim.allow_faults(AllowedFaults::None);
-    counter.check(&sim, 2);
+    counter.check_count(&sim, 2);
 }
 
 /// A client makes three calls. The test fails only if the first is answered but the second and
@@ -163,7 +164,7 @@ async fn counter_under_random_faults(sim: Sim) {
     let counter = start_counter(&sim, false);
     for expected in 1..=100 {
         while !counter.add().await {}
-        counter.check(&sim, expected);
+        counter.check_count(&sim, expected);
     }
 }
 

@@ -60,7 +60,7 @@ async fn two_leaders(sim: Sim) {
 /// A panic of the code under test, in the test's own task.
 async fn panic_in_body(sim: Sim) {
     sim.begin_section(sim.title());
-    let net = sim.network();
+    let net = sim.create_network();
     net.make_end("twice");
     net.make_end("twice");
 }
@@ -68,7 +68,7 @@ async fn panic_in_body(sim: Sim) {
 /// A panic of the code under test in a task nobody waits for. The test itself would pass.
 async fn panic_in_task(sim: Sim) {
     sim.begin_section(sim.title());
-    let net = sim.network();
+    let net = sim.create_network();
     net.add_server("server", Server::new());
     let end: ClientEnd<String, String> = net.make_end("end").client();
     net.connect("end", "server");
@@ -170,7 +170,7 @@ async fn endless_spawning_loop(sim: Sim) {
 /// Simulates a server that sends requests in an endless loop without ever waiting.
 async fn endless_requests(sim: Sim) {
     sim.begin_section(sim.title());
-    let net = sim.network();
+    let net = sim.create_network();
     net.add_server("server 0", Server::new());
     let [eager, modest] = ["server 2", "server 1"].map(|owner| {
         let end: ClientEnd<String, String> = net.make_end(owner).client();

@@ -17,14 +17,14 @@ pub(super) const CASES: &[Case] = cases! {
 async fn empty_values_3a(sim: Sim) {
     // Three servers, a network that loses nothing, no snapshots.
     let cfg = Config::make(&sim, 3, false, None).begin_with_test_title();
-    let mut client = cfg.make_client(&cfg.all());
-    client.check("missing", "").await;
+    let mut client = cfg.make_client(&cfg.all_server_ids());
+    client.check_value("missing", "").await;
     client.append("appended", "a").await;
     client.put("emptied", "b").await;
     client.put("emptied", "").await;
-    cfg.all().into_iter().for_each(|i| cfg.start_server(i));
+    cfg.all_server_ids().into_iter().for_each(|i| cfg.start_server(i));
     cfg.connect_all();
-    client.check("appended", "a").await;
-    client.check("emptied", "").await;
+    client.check_value("appended", "a").await;
+    client.check_value("emptied", "").await;
     cfg.finish();
 }

@@ -24,7 +24,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// official test checks the Get too early to find any bug.
 async fn get_completes_after_partition_heals_3a(sim: Sim) {
     let cfg = Config::make(&sim, 5, false, None);
-    let mut clerk = cfg.make_client(&cfg.all());
+    let mut clerk = cfg.make_client(&cfg.all_server_ids());
     clerk.put("1", "13").await;
     cfg.begin(sim.title());
     let (majority, minority) = cfg.make_partition();
@@ -36,7 +36,7 @@ async fn get_completes_after_partition_heals_3a(sim: Sim) {
     tokio::time::sleep(Duration::from_secs(1)).await;
     sim.check(!get.is_finished(), "Get in minority completed");
     cfg.connect_all();
-    cfg.connect_client(number, &cfg.all());
+    cfg.connect_client(number, &cfg.all_server_ids());
     let value = tokio::time::timeout(RECOVERY_TIMEOUT, &mut get).await;
     sim.check(value.is_ok(), "Get did not complete");
     let value = value.map(|value| value.expect("the clerk does not panic"));
@@ -56,7 +56,7 @@ async fn get_completes_after_partition_heals_3a(sim: Sim) {
 /// they do not detect a clerk that just waits.
 async fn clerk_abandons_isolated_leader_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None).begin_with_test_title();
-    let mut clerk = cfg.make_client(&cfg.all());
+    let mut clerk = cfg.make_client(&cfg.all_server_ids());
     for round in 0..10 {
         cut_off_leader(&cfg, &mut clerk).await;
         let served =
@@ -66,7 +66,7 @@ async fn clerk_abandons_isolated_leader_3a(sim: Sim) {
         );
         sim.check(served.is_ok(), message);
         cfg.connect_all();
-        clerk.check("k", &round.to_string()).await;
+        clerk.check_value("k", &round.to_string()).await;
     }
     cfg.finish();
 }
@@ -78,7 +78,7 @@ async fn clerk_abandons_isolated_leader_3a(sim: Sim) {
 /// same index for its own.
 async fn stale_leader_3a(sim: Sim) {
     let cfg = Config::make(&sim, 5, false, None).begin_with_test_title();
-    let mut clerk = cfg.make_client(&cfg.all());
+    let mut clerk = cfg.make_client(&cfg.all_server_ids());
     for round in 0..20 {
         let (old, new) = (format!("old {round}"), format!("new {round}"));
         clerk.put("k", &old).await;
@@ -90,7 +90,7 @@ async fn stale_leader_3a(sim: Sim) {
         let get = tokio::spawn(async move { getter.get("k").await });
         tokio::time::sleep(Duration::from_millis(200)).await;
         cfg.connect_all();
-        cfg.connect_client(number, &cfg.all());
+        cfg.connect_client(number, &cfg.all_server_ids());
         let value = get.await.expect("the clerk does not panic");
         sim.check(
             value == new,
@@ -106,7 +106,7 @@ async fn stale_leader_3a(sim: Sim) {
 /// lagging server directly.
 async fn lagging_server_3b(sim: Sim) {
     let cfg = Config::make(&sim, 3, false, Some(1000)).begin_with_test_title();
-    let mut clerk = cfg.make_client(&cfg.all());
+    let mut clerk = cfg.make_client(&cfg.all_server_ids());
     clerk.put("a", "A").await;
     cfg.partition(&[0, 1], &[2]);
     let mut majority = cfg.make_client(&[0, 1]);
@@ -126,7 +126,7 @@ async fn lagging_server_3b(sim: Sim) {
     let mut lagging = cfg.make_client(&[0, 2]);
     lagging.put("c", "C").await;
     for (key, value) in [("a", "A"), ("c", "C"), ("4", large.as_str())] {
-        lagging.check(key, value).await;
+        lagging.check_value(key, value).await;
     }
     let first = cfg.raft_status(2).first_index;
     sim.check(
@@ -142,31 +142,31 @@ async fn lagging_server_3b(sim: Sim) {
 /// Method: twenty times, all servers crash a few milliseconds after the leader trims its log. Every
 /// written value must survive.
 async fn crash_after_snapshot_3b(sim: Sim) {
-    const KEYS: usize = 5;
+    const KEY_COUNT: usize = 5;
     let cfg = Config::make_fast(&sim, 3, false, Some(1000)).begin_with_test_title();
-    let mut clerk = cfg.make_client(&cfg.all());
+    let mut clerk = cfg.make_client(&cfg.all_server_ids());
     cfg.skip_unless_status_is_reported();
     for round in 0..20 {
-        let mut written: [Option<String>; KEYS] = [const { None }; KEYS];
+        let mut written: [Option<String>; KEY_COUNT] = [const { None }; KEY_COUNT];
         clerk.put("round", &round.to_string()).await;
         let leader = cfg.server(cfg.leader().unwrap_or(0));
         let first_index = || status(leader.raft()).map(|status| status.first_index);
         let untrimmed = first_index();
         for i in 0.. {
             let value = format!("{round} {i} {}", "x".repeat(200));
-            clerk.put(&(i % KEYS).to_string(), &value).await;
-            written[i % KEYS] = Some(value);
+            clerk.put(&(i % KEY_COUNT).to_string(), &value).await;
+            written[i % KEY_COUNT] = Some(value);
             // A busy server reports no status, so check again after the next put.
             if first_index() > untrimmed {
                 break;
             }
         }
-        cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));
-        cfg.all().into_iter().for_each(|i| cfg.start_server(i));
+        cfg.all_server_ids().into_iter().for_each(|i| cfg.shutdown_server(i));
+        cfg.all_server_ids().into_iter().for_each(|i| cfg.start_server(i));
         cfg.connect_all();
         for (key, value) in written.iter().enumerate() {
             if let Some(value) = value {
-                clerk.check(&key.to_string(), value).await;
+                clerk.check_value(&key.to_string(), value).await;
             }
         }
     }

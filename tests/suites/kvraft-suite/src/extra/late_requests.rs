@@ -6,7 +6,7 @@ use std::{pin::pin, time::Duration};
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
-use crate::{client::element, config::Config};
+use crate::{client::text_to_append, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Extra "TestLateRequestsStrict3A" late_requests_3a "Test: copies of a request arrive after it was answered (3A)";
@@ -56,23 +56,24 @@ async fn deliver_held_requests(cfg: &Config, end: &str) {
 /// replaces, or only Appends are remembered.
 async fn late_requests_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, false, None).begin_with_test_title();
-    let (mut late, mut other) = (cfg.make_client(&cfg.all()), cfg.make_client(&cfg.all()));
+    let (mut late, mut other) =
+        (cfg.make_client(&cfg.all_server_ids()), cfg.make_client(&cfg.all_server_ids()));
     late.put("k", "").await;
     let mut value = String::new();
     for round in 0..6 {
         let leader = cfg.leader().unwrap_or(0);
-        let end = cfg.clerk_end(late.number(), leader);
+        let end = cfg.name_of_clerk_endpoint(late.number(), leader);
         hold_first_attempt(&cfg, &end, late.get("k")).await;
-        let text = element(0, round);
+        let text = text_to_append(0, round);
         hold_first_attempt(&cfg, &end, late.append("k", &text)).await;
         value += &text;
         deliver_held_requests(&cfg, &end).await;
-        other.check("k", &value).await;
+        other.check_value("k", &value).await;
         hold_first_attempt(&cfg, &end, late.put("k", "an old one")).await;
         value = format!("of round {round} ");
         other.put("k", &value).await;
         deliver_held_requests(&cfg, &end).await;
-        other.check("k", &value).await;
+        other.check_value("k", &value).await;
     }
     cfg.finish();
 }
@@ -86,15 +87,16 @@ async fn late_request_after_snapshot_3b(sim: Sim) {
     /// The labs' `maxraftstate` in this test.
     const RAFT_STATE_BYTES_MAX: usize = 1000;
     let cfg = Config::make_fast(&sim, 3, false, Some(RAFT_STATE_BYTES_MAX)).begin_with_test_title();
-    let mut client = cfg.make_client(&cfg.all());
+    let mut client = cfg.make_client(&cfg.all_server_ids());
     client.put("k", "").await;
     let mut value = String::new();
     for round in 0..4 {
         let lagging = (cfg.leader().unwrap_or(0) + 1) % 3;
-        let others: Vec<usize> = cfg.all().into_iter().filter(|&i| i != lagging).collect();
+        let others: Vec<usize> =
+            cfg.all_server_ids().into_iter().filter(|&i| i != lagging).collect();
         let mut late = cfg.make_client(&[lagging]).with_client_number(1);
-        let (number, text) = (late.number(), element(1, round));
-        let end = cfg.clerk_end(number, lagging);
+        let (number, text) = (late.number(), text_to_append(1, round));
+        let end = cfg.name_of_clerk_endpoint(number, lagging);
         value += &text;
         cfg.net().keep_requests(&end, 0);
         let call = tokio::spawn(async move { late.append("k", &text).await });
@@ -104,7 +106,7 @@ async fn late_request_after_snapshot_3b(sim: Sim) {
         cfg.partition(&others, &[lagging]);
         cfg.connect_client(number, &others);
         call.await.expect("the clerk does not panic");
-        cfg.disconnect_client(number, &cfg.all());
+        cfg.disconnect_client(number, &cfg.all_server_ids());
         let mut majority = cfg.make_client(&others);
         for i in 0..20 {
             majority.put(&(i % 5).to_string(), &"x".repeat(RAFT_STATE_BYTES_MAX / 4)).await;
@@ -113,7 +115,7 @@ async fn late_request_after_snapshot_3b(sim: Sim) {
         force_elections_until_server_leads(&cfg, lagging).await;
         cfg.net().deliver_kept_all_the_same(&end, 1);
         sleep(LATE_REQUEST_EXECUTION_TIME_MAX).await;
-        client.check("k", &value).await;
+        client.check_value("k", &value).await;
         cfg.connect_all();
     }
     cfg.finish();
@@ -126,7 +128,7 @@ const BECOME_LEADER_TIMEOUT: Duration = Duration::from_secs(60);
 /// Cuts off each leader in turn until `wanted` leads and has applied as much as the others. Skips
 /// the test if that does not happen.
 async fn force_elections_until_server_leads(cfg: &Config, wanted: usize) {
-    let mut client = cfg.make_client(&cfg.all());
+    let mut client = cfg.make_client(&cfg.all_server_ids());
     let start = Instant::now();
     while start.elapsed() < BECOME_LEADER_TIMEOUT {
         cfg.connect_all();
@@ -137,7 +139,8 @@ async fn force_elections_until_server_leads(cfg: &Config, wanted: usize) {
         if leader == wanted {
             return;
         }
-        let others: Vec<usize> = cfg.all().into_iter().filter(|&i| i != leader).collect();
+        let others: Vec<usize> =
+            cfg.all_server_ids().into_iter().filter(|&i| i != leader).collect();
         cfg.partition(&others, &[leader]);
         cfg.make_client(&others).put("probe", "not the last").await;
     }

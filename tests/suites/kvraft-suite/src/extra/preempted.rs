@@ -16,7 +16,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// separate critical section.
 async fn preempted_handler_3a(sim: Sim) {
     let cfg = Config::make_for_single_client(&sim, 3, false, None).begin_with_test_title();
-    let mut client = cfg.make_client(&cfg.all());
+    let mut client = cfg.make_client(&cfg.all_server_ids());
     client.put("k", "first").await;
     let Some(leader) = cfg.leader() else {
         sim.skip("the test needs a leader to preempt, but the leader stepped down although nothing had failed")
@@ -32,7 +32,7 @@ async fn preempted_handler_3a(sim: Sim) {
         client
     };
     let get = |mut client: Client| async move {
-        client.check("k", "second").await;
+        client.check_value("k", "second").await;
         client
     };
     let client = leader.check_replies_when_preempted("Put", client, put).await;

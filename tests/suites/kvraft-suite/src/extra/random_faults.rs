@@ -10,7 +10,7 @@ use labrpc::Faults;
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
-use crate::{client::element, config::Config};
+use crate::{client::text_to_append, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     // The columns are the lab part, the kind of test, its name, its function and its title.
@@ -90,8 +90,9 @@ enum Fault {
     Nothing,
 }
 
-const KEYS: u64 = 5;
-const FAULT_DURATION: Duration = Duration::from_secs(20);
+/// How long the test keeps injecting faults.
+const KEY_COUNT: u64 = 5;
+const FAULT_PHASE_DURATION: Duration = Duration::from_secs(20);
 
 async fn run_with_faults(sim: Sim, mix: FaultMix) {
     let cfg = Config::make(&sim, mix.servers, mix.network.is_none(), mix.raft_state_bytes_max)
@@ -113,25 +114,28 @@ async fn run_with_faults(sim: Sim, mix: FaultMix) {
     if let Some(network) = mix.network {
         // Wait until all delayed messages have arrived.
         sleep(network.late_up_to).await;
-        let mut reader = cfg.make_client(&cfg.all()).with_operation_log(cfg.log(), mix.clients);
-        for key in 0..KEYS {
+        let mut reader = cfg
+            .make_client(&cfg.all_server_ids())
+            .with_operation_log(cfg.operation_log(), mix.clients);
+        for key in 0..KEY_COUNT {
             reader.get(&key.to_string()).await;
         }
     }
-    cfg.log().must_be_linearizable(&sim, sim.title());
+    cfg.operation_log().must_be_linearizable(&sim, sim.title());
     cfg.finish();
 }
 
 /// Runs one client, which makes Puts, Appends and Gets until `stop` is set.
 async fn run_client_until_stopped(cfg: Config, me: usize, stop: Arc<AtomicBool>) {
     cfg.sim().yield_randomly().await;
-    let mut clerk = cfg.make_client(&cfg.all()).with_operation_log(cfg.log(), me);
+    let mut clerk =
+        cfg.make_client(&cfg.all_server_ids()).with_operation_log(cfg.operation_log(), me);
     let mut made = 0;
     while !stop.load(Ordering::Acquire) {
-        let key = cfg.random(KEYS - 1).to_string();
+        let key = cfg.random(KEY_COUNT - 1).to_string();
         match cfg.random(9) {
-            0 => clerk.put(&key, &element(me, made)).await,
-            1..=5 => clerk.append(&key, &element(me, made)).await,
+            0 => clerk.put(&key, &text_to_append(me, made)).await,
+            1..=5 => clerk.append(&key, &text_to_append(me, made)).await,
             _ => drop(clerk.get(&key).await),
         }
         made += 1;
@@ -144,7 +148,7 @@ async fn crash_and_restart_servers(cfg: &Config, rounds: usize) {
         let victim = if round % 2 == 0 {
             cfg.leader().unwrap_or(0)
         } else {
-            random_index(cfg, cfg.servers())
+            random_index(cfg, cfg.server_count())
         };
         cfg.shutdown_server(victim);
         sleep(Duration::from_millis(cfg.random_number_for_faults(400))).await;
@@ -155,15 +159,16 @@ async fn crash_and_restart_servers(cfg: &Config, rounds: usize) {
 
 async fn inject_faults_from(cfg: &Config, faults: &[Fault]) {
     let start = Instant::now();
-    while start.elapsed() < FAULT_DURATION {
-        let victim = random_index(cfg, cfg.servers());
+    while start.elapsed() < FAULT_PHASE_DURATION {
+        let victim = random_index(cfg, cfg.server_count());
         match faults[random_index(cfg, faults.len())] {
             Fault::Crash => cfg.shutdown_server(victim),
             Fault::CrashBetweenSaves => {
                 cfg.crash_after_saves(victim, 1 + cfg.random_number_for_faults(2));
             }
             Fault::CutOff => {
-                let others: Vec<usize> = cfg.all().into_iter().filter(|&i| i != victim).collect();
+                let others: Vec<usize> =
+                    cfg.all_server_ids().into_iter().filter(|&i| i != victim).collect();
                 cfg.partition(&others, &[victim]);
             }
             Fault::Nothing => {}
@@ -183,6 +188,9 @@ fn random_index(cfg: &Config, count: usize) -> usize {
 
 /// Restarts all crashed servers and reconnects all servers.
 fn restart_and_reconnect_servers(cfg: &Config) {
-    cfg.all().into_iter().filter(|&i| !cfg.is_alive(i)).for_each(|i| cfg.start_server(i));
+    cfg.all_server_ids()
+        .into_iter()
+        .filter(|&i| !cfg.is_alive(i))
+        .for_each(|i| cfg.start_server(i));
     cfg.connect_all();
 }

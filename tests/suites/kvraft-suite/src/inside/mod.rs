@@ -41,9 +41,10 @@ pub(super) const CASES: &[Case] = cases! {
     "3B" Scenario "ScenarioForgetRequests" duplicates_after_reply_is_discarded "Scenario: when a server may forget a request";
 };
 
-/// Replaces each of these tests when the feature is off.
+/// Skips the test. This function replaces each of these tests when the Cargo feature `inside` is
+/// off.
 #[cfg(not(feature = "inside"))]
-async fn skipped(sim: simulator::Sim) {
+async fn skip_test(sim: simulator::Sim) {
     sim.skip(
         "this test needs the internals of the reference solution, so it cannot check your service",
     );

@@ -19,15 +19,16 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use crate::{Config, element};
+use crate::{Config, text_to_append};
 
 pub(crate) const CASES: &[Case] = cases! {
     "3A" Extra "TestRedisClients3A" redis_3a "Test: Redis clients, servers crash and are cut off (3A)";
     "3B" Extra "TestRedisClients3B" redis_3b "Test: Redis clients, servers crash and are cut off, snapshots (3B)";
 };
 
-const CLIENTS: usize = 5;
-const FAULT_DURATION: Duration = Duration::from_secs(10);
+/// How long the test keeps injecting faults.
+const CLIENT_COUNT: usize = 5;
+const FAULT_PHASE_DURATION: Duration = Duration::from_secs(10);
 /// The buffer size of one client's connection, for commands and replies in flight.
 const CONNECTION_BUFFER_BYTES: usize = 1 << 16;
 
@@ -68,17 +69,17 @@ struct RedisFrontEnds {
 async fn run_scenario(sim: Sim, raft_state_bytes_max: Option<usize>) {
     let cfg = Config::make(&sim, 3, false, raft_state_bytes_max).begin_with_test_title();
     let doors = Arc::new(RedisFrontEnds {
-        open: Lock::new(cfg.all().iter().map(|_| None).collect()),
+        open: Lock::new(cfg.all_server_ids().iter().map(|_| None).collect()),
         cfg: cfg.clone(),
         is_over: AtomicBool::new(false),
         answered: AtomicUsize::new(0),
-        next: AtomicUsize::new(CLIENTS),
+        next: AtomicUsize::new(CLIENT_COUNT),
     });
-    cfg.all().into_iter().for_each(|i| doors.start_front_end(i));
+    cfg.all_server_ids().into_iter().for_each(|i| doors.start_front_end(i));
     let clients: Vec<_> =
-        (0..CLIENTS).map(|me| tokio::spawn(run_redis_client(doors.clone(), me))).collect();
+        (0..CLIENT_COUNT).map(|me| tokio::spawn(run_redis_client(doors.clone(), me))).collect();
     let start = Instant::now();
-    while start.elapsed() < FAULT_DURATION {
+    while start.elapsed() < FAULT_PHASE_DURATION {
         doors.crash_or_disconnect_random_server();
         sleep(Duration::from_millis(cfg.random_number_for_faults(1500))).await;
         doors.restart_and_reconnect_servers();
@@ -94,34 +95,36 @@ async fn run_scenario(sim: Sim, raft_state_bytes_max: Option<usize>) {
         answered > 100,
         format!("the clients got only {answered} answers, but more than 100 are expected"),
     );
-    cfg.log().must_be_linearizable(&sim, sim.title());
+    cfg.operation_log().must_be_linearizable(&sim, sim.title());
     cfg.finish();
 }
 
 impl RedisFrontEnds {
     /// Starts the Redis front end of server `i`.
     fn start_front_end(&self, i: usize) {
-        let (server, (_, group)) = (self.cfg.server(i), self.cfg.next_clerk(&self.cfg.all()));
+        let (server, (_, group)) =
+            (self.cfg.server(i), self.cfg.allocate_clerk_endpoints(&self.cfg.all_server_ids()));
         let store = KvStore::new(server.raft().clone(), &Arc::new(server.services()), group);
         self.open.lock()[i] = Some((KvDoor::new(store, self.cfg.persister(i)), JoinSet::new()));
     }
 
     /// Crashes a random server, or cuts it off from the other servers.
     fn crash_or_disconnect_random_server(&self) {
-        let victim = self.cfg.random_number_for_faults(self.cfg.servers() as u64 - 1) as usize;
+        let victim = self.cfg.random_number_for_faults(self.cfg.server_count() as u64 - 1) as usize;
         if self.cfg.random_number_for_faults(1) == 0 {
             self.cfg.shutdown_server(victim);
             // The crash also closes the server's connections.
             self.open.lock()[victim] = None;
         } else {
-            let others: Vec<usize> = self.cfg.all().into_iter().filter(|&i| i != victim).collect();
+            let others: Vec<usize> =
+                self.cfg.all_server_ids().into_iter().filter(|&i| i != victim).collect();
             self.cfg.partition(&others, &[victim]);
         }
     }
 
     /// Restarts crashed servers and their front ends, and reconnects all servers.
     fn restart_and_reconnect_servers(&self) {
-        for i in self.cfg.all() {
+        for i in self.cfg.all_server_ids() {
             if !self.cfg.is_alive(i) {
                 self.cfg.start_server(i);
             }
@@ -134,7 +137,7 @@ impl RedisFrontEnds {
 
     /// Connects to a random server. Returns `None` if that server is down.
     fn connect(&self) -> Option<BufReader<DuplexStream>> {
-        let server = self.cfg.random(self.cfg.servers() as u64 - 1) as usize;
+        let server = self.cfg.random(self.cfg.server_count() as u64 - 1) as usize;
         let mut open = self.open.lock();
         let (door, connections) = open[server].as_mut()?;
         let (near, far) = duplex(CONNECTION_BUFFER_BYTES);
@@ -145,7 +148,7 @@ impl RedisFrontEnds {
 
 /// Runs one Redis client, which makes Puts, Appends and Gets on five keys.
 async fn run_redis_client(doors: Arc<RedisFrontEnds>, mut me: usize) {
-    let (cfg, log) = (&doors.cfg, doors.cfg.log());
+    let (cfg, log) = (&doors.cfg, doors.cfg.operation_log());
     cfg.sim().yield_randomly().await;
     let mut connection = None;
     for made in 0.. {
@@ -158,8 +161,8 @@ async fn run_redis_client(doors: Arc<RedisFrontEnds>, mut me: usize) {
             continue;
         };
         let (op, value) = match cfg.random(9) {
-            0 => (Op::Put, element(me, made)),
-            1..=5 => (Op::Append, element(me, made)),
+            0 => (Op::Put, text_to_append(me, made)),
+            1..=5 => (Op::Append, text_to_append(me, made)),
             _ => (Op::Get, String::new()),
         };
         let input = Input { op, key: cfg.random(4).to_string(), value };

@@ -35,11 +35,11 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
 /// serial number.
 pub(super) async fn duplicate_in_flight(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None).begin_with_test_title();
-    let mut clerk = cfg.make_client(&cfg.all());
+    let mut clerk = cfg.make_client(&cfg.all_server_ids());
     clerk.put("k", "").await;
     let mut client = Identity::new();
     submit_request_twice_to_one_leader(&cfg, client.request(append_command("x"))).await;
-    clerk.check("k", "x").await;
+    clerk.check_value("k", "x").await;
     sim.narrate(
         "the value is \"x\": the log has two entries for the request, but it was executed once",
     );
@@ -61,7 +61,7 @@ pub(super) async fn duplicate_in_flight(sim: Sim) {
     ));
     cfg.connect_all();
     check_reply_is_not_leader(&sim, original, "the original").await;
-    clerk.check("k", "y").await;
+    clerk.check_value("k", "y").await;
     sim.narrate(
         "the partition heals: the original is never executed, and its caller gets an error. The value is \"y\", so the append happened once",
     );
@@ -73,7 +73,7 @@ pub(super) async fn duplicate_in_flight(sim: Sim) {
 async fn submit_request_twice_to_one_leader(cfg: &Config, request: Request<Command>) {
     let (leader, _) = submit_until_a_server_replies(
         cfg,
-        &cfg.all(),
+        &cfg.all_server_ids(),
         &Identity::new().request(append_command("")),
     )
     .await;
@@ -106,30 +106,30 @@ async fn submit_request_twice_to_one_leader(cfg: &Config, request: Request<Comma
 /// Error: the session table is not in the snapshot, or an old serial number counts as new.
 pub(super) async fn duplicates_after_reply_is_discarded(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, false, Some(1000)).begin_with_test_title();
-    let mut clerk = cfg.make_client(&cfg.all());
+    let mut clerk = cfg.make_client(&cfg.all_server_ids());
     let mut client = Identity::new();
     let (first, second) =
         (client.request(append_command("a")), client.request(append_command("b")));
     for request in [&first, &second] {
-        let (_, answer) = submit_until_a_server_replies(&cfg, &cfg.all(), request).await;
+        let (_, answer) = submit_until_a_server_replies(&cfg, &cfg.all_server_ids(), request).await;
         sim.check(answer.is_some(), "a new request was refused as if it were an old duplicate");
     }
     sim.narrate(
         "one client appends \"a\", then \"b\": its second call shows that it has received the answer to the first",
     );
     check_late_copies_are_not_executed(&cfg, &first, &second).await;
-    clerk.check("k", "ab").await;
+    clerk.check_value("k", "ab").await;
     sim.narrate(
         "late copies of both calls arrive: the first is refused as old, and the second gets its answer again; the value stays \"ab\"",
     );
 
     write_until_all_servers_have_snapshots(&cfg, &mut clerk).await;
-    cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));
-    cfg.all().into_iter().for_each(|i| cfg.start_server(i));
+    cfg.all_server_ids().into_iter().for_each(|i| cfg.shutdown_server(i));
+    cfg.all_server_ids().into_iter().for_each(|i| cfg.start_server(i));
     cfg.connect_all();
     sim.narrate("a snapshot replaces the start of the log, and all servers crash and restart");
     check_late_copies_are_not_executed(&cfg, &first, &second).await;
-    clerk.check("k", "ab").await;
+    clerk.check_value("k", "ab").await;
     sim.narrate("the late copies arrive again: the session table was restored from the snapshot, so the value stays \"ab\"");
 
     let forgetful = value_after_replay_without_sessions(&cfg, first);
@@ -150,8 +150,8 @@ async fn check_late_copies_are_not_executed(
     first: &Request<Command>,
     second: &Request<Command>,
 ) {
-    let (server, old) = submit_until_a_server_replies(cfg, &cfg.all(), first).await;
-    let (_, last) = submit_until_a_server_replies(cfg, &cfg.all(), second).await;
+    let (server, old) = submit_until_a_server_replies(cfg, &cfg.all_server_ids(), first).await;
+    let (_, last) = submit_until_a_server_replies(cfg, &cfg.all_server_ids(), second).await;
     let describe = |answer: &Option<String>| {
         answer.as_ref().map_or("refused as old".into(), |it| format!("answered {it:?}"))
     };
@@ -181,7 +181,7 @@ async fn write_until_all_servers_have_snapshots(cfg: &Config, clerk: &mut Client
     let trimmed =
         |&i: &usize| status(cfg.server(i).raft()).is_some_and(|status| status.first_index > 1);
     for i in 0.. {
-        if cfg.all().iter().all(trimmed) {
+        if cfg.all_server_ids().iter().all(trimmed) {
             return;
         }
         clerk.put("other", &format!("{i} {}", "x".repeat(200))).await;
@@ -210,7 +210,7 @@ async fn submit(
     request: Request<Command>,
 ) -> Result<Option<String>, kvraft::NotLeader> {
     let call = format!("append to k, call {}", request.serial);
-    clients::client_submits(client_name, &call);
+    clients::trace_command_call(client_name, &call);
     let answer = cfg.server(i).rsm().submit(request).await;
     clients::trace_command_return(client_name, &call, &answer);
     answer

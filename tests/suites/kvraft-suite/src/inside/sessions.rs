@@ -8,17 +8,17 @@ use crate::config::Config;
 /// Method: ten thousand clients make three calls each. Every server keeps at most one small record
 /// per client.
 pub(super) async fn many_sessions_3b(sim: Sim) {
-    const CLIENTS: usize = 10_000;
+    const CLIENT_COUNT: usize = 10_000;
     /// The number of clients that run at the same time.
     const CONCURRENT_CLIENTS: usize = 500;
     /// The maximum size of one record, which holds a client ID, a serial number and an empty reply.
     const SESSION_BYTES_MAX: usize = 16;
     let cfg = Config::make(&sim, 3, false, Some(100_000)).begin_with_test_title();
-    for _ in 0..CLIENTS / CONCURRENT_CLIENTS {
+    for _ in 0..CLIENT_COUNT / CONCURRENT_CLIENTS {
         let clients = (0..CONCURRENT_CLIENTS).map(|me| {
             let cfg = cfg.clone();
             tokio::spawn(async move {
-                let mut clerk = cfg.make_client(&cfg.all());
+                let mut clerk = cfg.make_client(&cfg.all_server_ids());
                 for round in 0..3 {
                     clerk.put(&(me % 10).to_string(), &round.to_string()).await;
                 }
@@ -29,12 +29,15 @@ pub(super) async fn many_sessions_3b(sim: Sim) {
         }
     }
     let sessions = session_counts_per_server(&cfg);
-    sim.check(sessions.contains(&CLIENTS), format!("sessions remembered per server: {sessions:?}"));
     sim.check(
-        sessions.iter().all(|&count| count <= CLIENTS),
+        sessions.contains(&CLIENT_COUNT),
+        format!("sessions remembered per server: {sessions:?}"),
+    );
+    sim.check(
+        sessions.iter().all(|&count| count <= CLIENT_COUNT),
         format!("more sessions than clients: {sessions:?}"),
     );
-    let (size, most) = (cfg.snapshot_size(), CLIENTS * SESSION_BYTES_MAX);
+    let (size, most) = (cfg.snapshot_size(), CLIENT_COUNT * SESSION_BYTES_MAX);
     sim.check(
         size > 0 && size <= most,
         format!("the largest snapshot has {size} bytes, expected 1 to {most}"),
@@ -44,6 +47,6 @@ pub(super) async fn many_sessions_3b(sim: Sim) {
 
 /// Returns how many clients each running server remembers.
 fn session_counts_per_server(cfg: &Config) -> Vec<usize> {
-    let living = cfg.all().into_iter().filter(|&i| cfg.is_alive(i));
+    let living = cfg.all_server_ids().into_iter().filter(|&i| cfg.is_alive(i));
     living.map(|i| cfg.server(i).rsm().inspect(|machine| machine.sessions().len())).collect()
 }

@@ -35,7 +35,7 @@ type SubmitResult = Result<Option<String>, NotLeader>;
 /// correct.
 pub(super) async fn different_command_at_index_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None).begin_with_test_title();
-    let mut clerk = cfg.make_client(&cfg.all());
+    let mut clerk = cfg.make_client(&cfg.all_server_ids());
     for round in 0..10 {
         let (leader, majority) = cut_off_leader(&cfg, &mut clerk).await;
         let waiting: Vec<_> = (0..3).map(|_| submit_append(&cfg, leader)).collect();
@@ -48,7 +48,7 @@ pub(super) async fn different_command_at_index_3a(sim: Sim) {
         for task in waiting {
             check_reply_is_not_leader(&sim, task, &format!("round {round}")).await;
         }
-        clerk.check("k", &last.to_string()).await;
+        clerk.check_value("k", &last.to_string()).await;
     }
     cfg.finish();
 }
@@ -59,7 +59,7 @@ pub(super) async fn different_command_at_index_3a(sim: Sim) {
 /// elect a new leader, which gets no commands, and then the partition heals.
 pub(super) async fn deposed_leader_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None).begin_with_test_title();
-    let mut clerk = cfg.make_client(&cfg.all());
+    let mut clerk = cfg.make_client(&cfg.all_server_ids());
     for round in 0..5 {
         let (leader, majority) = cut_off_leader(&cfg, &mut clerk).await;
         let (term, _) = cfg.server(leader).raft().get_state();
@@ -78,13 +78,13 @@ pub(super) async fn deposed_leader_3a(sim: Sim) {
 /// waited on the crashed leader must have been answered.
 pub(super) async fn inherited_entry_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None).begin_with_test_title();
-    let mut clerk = cfg.make_client(&cfg.all());
+    let mut clerk = cfg.make_client(&cfg.all_server_ids());
     cfg.skip_unless_status_is_reported();
     for round in 0..3 {
         let (leader, majority) = cut_off_leader(&cfg, &mut clerk).await;
         let is_left = |i: &usize| *i != leader && !majority.contains(i);
         let follower = cfg
-            .all()
+            .all_server_ids()
             .into_iter()
             .find(is_left)
             .expect("one follower is in the minority with the leader");
@@ -93,7 +93,7 @@ pub(super) async fn inherited_entry_3a(sim: Sim) {
             + 1;
         let waiting = submit_append(&cfg, leader);
         wait_for_raft_status(&cfg, follower, |status| status.last_index >= index).await;
-        cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));
+        cfg.all_server_ids().into_iter().for_each(|i| cfg.shutdown_server(i));
         check_reply_is_not_leader(&sim, waiting, &format!("round {round}, after the crash")).await;
 
         let awake = [leader, follower, majority[cfg.random_number_for_faults(2) as usize]];
@@ -113,10 +113,10 @@ pub(super) async fn inherited_entry_3a(sim: Sim) {
             ),
         );
 
-        let asleep = cfg.all().into_iter().filter(|i| !awake.contains(i));
+        let asleep = cfg.all_server_ids().into_iter().filter(|i| !awake.contains(i));
         asleep.for_each(|i| cfg.start_server(i));
         cfg.connect_all();
-        clerk.check("k", "lost").await;
+        clerk.check_value("k", "lost").await;
     }
     cfg.finish();
 }

@@ -3,7 +3,7 @@
 use simulator::{Case, Sim, cases};
 
 use crate::{
-    applier::Pace,
+    applier::ServiceTiming,
     config::Config,
     snapshot_stage::{LARGE_PAYLOAD_BYTES, large_command},
 };
@@ -28,9 +28,9 @@ const UNREACHABLE_SNAPSHOT_INTERVAL: u64 = 1 << 40;
 /// Error: every snapshot is installed, or a snapshot from an earlier leader makes the current
 /// leader step down.
 async fn late_snapshot_2d(sim: Sim) {
-    let pace = |i| Pace {
+    let pace = |i| ServiceTiming {
         interval: if i == 0 { 5 } else { UNREACHABLE_SNAPSHOT_INTERVAL },
-        ..Pace::OFFICIAL
+        ..ServiceTiming::OFFICIAL
     };
     let cfg = Config::make_with_service_timing(&sim, 3, true, pace)
         .begin_with_test_title()
@@ -111,21 +111,23 @@ async fn try_delivering_snapshot_late(
 /// Error: the leader assumes that the follower has the newer snapshot, and never sends the entries
 /// between the two snapshots.
 async fn late_snapshot_reply_2d(sim: Sim) {
-    let cfg =
-        Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL })
-            .begin_with_test_title()
-            .without_long_delays();
+    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| ServiceTiming {
+        interval: 5,
+        ..ServiceTiming::OFFICIAL
+    })
+    .begin_with_test_title()
+    .without_long_delays();
     let mut played = 0;
     for _ in 0..5 {
         cfg.one(cfg.random_command(), 3, true).await;
-        let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let follower = (leader + 1) % 3;
         cfg.disconnect(follower);
         for _ in 0..12 {
             cfg.one(cfg.random_command(), 2, true).await;
         }
         cfg.connect(follower);
-        let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         if leader != follower {
             played += usize::from(try_delivering_snapshot_reply_late(&cfg, leader, follower).await);
         }
@@ -171,9 +173,9 @@ async fn try_delivering_snapshot_reply_late(cfg: &Config, leader: usize, followe
 /// n must survive.
 /// Error: the whole log is discarded when a snapshot arrives.
 async fn entries_after_snapshot_are_kept_2d(sim: Sim) {
-    let cfg = Config::make_with_service_timing(&sim, 5, true, |_| Pace {
+    let cfg = Config::make_with_service_timing(&sim, 5, true, |_| ServiceTiming {
         interval: UNREACHABLE_SNAPSHOT_INTERVAL,
-        ..Pace::OFFICIAL
+        ..ServiceTiming::OFFICIAL
     })
     .begin_with_test_title()
     .without_long_delays();
@@ -182,7 +184,7 @@ async fn entries_after_snapshot_are_kept_2d(sim: Sim) {
         cfg.one(cfg.random_command(), 5, true).await;
         // Wait until the leader has announced its last commit to all followers.
         cfg.sleep_ms(150).await;
-        let (leader, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
+        let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2, 3, 4]).await;
         played += usize::from(attempt_entries_after_snapshot_test(&cfg, leader).await.is_some());
         for i in 1..5 {
             cfg.net().release(cfg.endpoint_name(leader, (leader + i) % 5));
@@ -246,16 +248,16 @@ async fn attempt_entries_after_snapshot_test(cfg: &Config, leader: usize) -> Opt
 /// Error: such a request is refused, so that leader and follower never find a matching entry, or it
 /// is accepted but not stored.
 async fn appended_entries_overlap_snapshot_2d(sim: Sim) {
-    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| Pace {
+    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| ServiceTiming {
         interval: UNREACHABLE_SNAPSHOT_INTERVAL,
-        ..Pace::OFFICIAL
+        ..ServiceTiming::OFFICIAL
     })
     .begin_with_test_title()
     .without_long_delays();
     let mut played = 0;
     for round in 0..8 {
         cfg.one(cfg.random_command(), 3, true).await;
-        let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let [follower, other] = [1, 2].map(|k| (leader + k) % 3);
         let scene = try_appending_entries_that_overlap_snapshot(
             &cfg,

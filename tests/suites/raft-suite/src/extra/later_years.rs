@@ -59,7 +59,7 @@ pub(crate) async fn leader_failure_2b(sim: Sim) {
 async fn check_index_is_not_committed(cfg: &Config, index: u64) {
     tokio::time::sleep(2 * ELECTION_TIMEOUT).await;
     let (count, _) = cfg.n_committed(index);
-    let details = cfg.logs().describe_deliveries_at(index);
+    let details = cfg.lock_delivered_logs().describe_deliveries_at(index);
     cfg.sim().check(
         count == 0,
         format!(

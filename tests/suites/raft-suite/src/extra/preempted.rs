@@ -27,7 +27,7 @@ async fn preempted_start_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
     for nth in 1..=UNLOCKS_MAX {
         cfg.one(cfg.random_command(), 3, true).await;
-        let (leader, _) = cfg.require_leader(&ALL_SERVERS).await;
+        let (leader, _) = cfg.wait_for_leader_among(&ALL_SERVERS).await;
         let preemption = preemption_for_server(&cfg, leader);
         if !check_start_preempted_by_second_start(&cfg, &preemption, leader, nth).await {
             break;
@@ -48,7 +48,7 @@ async fn check_start_preempted_by_second_start(
     let commands = [cfg.random_command(), cfg.random_command()];
     let second = start(cfg, leader, commands[1].clone());
     let PreemptedCallOutcome { output, meanwhile } =
-        preemption.run(nth, start(cfg, leader, commands[0].clone()), second).await;
+        preemption.run_with_preemption(nth, start(cfg, leader, commands[0].clone()), second).await;
     let Some(second) = meanwhile else { return false };
     for ((index, term, accepted), command) in [output, second].into_iter().zip(commands) {
         if accepted
@@ -81,8 +81,9 @@ async fn check_start_preempted_by_election(
         cfg.one(cfg.random_command(), 3, true).await;
         (cfg.one(cfg.random_command(), 3, true).await, cfg.running_raft(leader).get_state())
     };
-    let PreemptedCallOutcome { output, meanwhile } =
-        preemption.run(nth, start(cfg, leader, cfg.random_command()), meanwhile).await;
+    let PreemptedCallOutcome { output, meanwhile } = preemption
+        .run_with_preemption(nth, start(cfg, leader, cfg.random_command()), meanwhile)
+        .await;
     if let ((index, _, true), Some((last, (term, false)))) = (output, meanwhile)
         && index > last
     {
@@ -105,17 +106,19 @@ async fn preempted_get_state_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
     for nth in 1..=UNLOCKS_MAX {
         cfg.one(cfg.random_command(), 3, true).await;
-        let before = cfg.require_leader(&ALL_SERVERS).await;
+        let before = cfg.wait_for_leader_among(&ALL_SERVERS).await;
         let server = (before.0 + 1) % 3;
         let preemption = preemption_for_server(&cfg, server);
-        let elected =
-            preemption.run(nth, get_state(&cfg, server), make_server_leader(&cfg, server)).await;
+        let elected = preemption
+            .run_with_preemption(nth, get_state(&cfg, server), make_server_leader(&cfg, server))
+            .await;
         if elected.meanwhile.is_none() {
             break;
         }
         check_no_false_leadership_claim(&cfg, server, elected.output, before);
-        let deposed =
-            preemption.run(nth, get_state(&cfg, server), replace_leader(&cfg, server)).await;
+        let deposed = preemption
+            .run_with_preemption(nth, get_state(&cfg, server), replace_leader(&cfg, server))
+            .await;
         if let Some(after) = deposed.meanwhile {
             check_no_false_leadership_claim(&cfg, server, deposed.output, after);
         }
@@ -143,6 +146,7 @@ fn preemption_for_server(cfg: &Config, server: usize) -> Preempter {
     cfg.sim().preemption(move || _ = raft.get_state())
 }
 
+/// Returns a future that calls `Start` on `server` when it is first polled.
 fn start(
     cfg: &Config,
     server: usize,
@@ -175,7 +179,7 @@ async fn make_server_leader(cfg: &Config, server: usize) {
 async fn replace_leader(cfg: &Config, server: usize) -> (usize, Term) {
     cfg.disconnect(server);
     cfg.one(cfg.random_command(), 2, true).await;
-    let successor = cfg.require_leader(&[server + 1, server + 2]).await;
+    let successor = cfg.wait_for_leader_among(&[server + 1, server + 2]).await;
     cfg.connect(server);
     cfg.one(cfg.random_command(), 3, true).await;
     successor

@@ -17,11 +17,11 @@ async fn idle_leader_keeps_its_role_2a(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     let all: Vec<usize> = (0..servers).collect();
-    cfg.require_leader(&all).await;
+    cfg.wait_for_leader_among(&all).await;
     // Two servers may have started an election at first. After this pause the later one has won,
     // and all servers know it.
     cfg.sleep_ms(2000).await;
-    let (leader, term) = cfg.require_leader(&all).await;
+    let (leader, term) = cfg.wait_for_leader_among(&all).await;
     for tenth in 1..=100 {
         cfg.sleep_ms(100).await;
         for i in 0..servers {

@@ -12,7 +12,7 @@ use simulator::{Case, Sim, cases};
 use tokio::{task::JoinSet, time::Instant};
 
 use crate::{
-    applier::{Pace, Paces},
+    applier::{ServiceTiming, ServiceTimingByServer},
     config::Config,
     logs::Value,
 };
@@ -29,7 +29,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// The kinds and rates of faults. Probabilities are in percent.
 struct FaultMix {
     servers: usize,
-    pace: Option<Paces>,
+    pace: Option<ServiceTimingByServer>,
     network: Faults,
     /// The longest pause between two faults.
     pause_ms: u64,
@@ -108,7 +108,7 @@ const FIGURE_8_LEADER_CRASHES: FaultMix = FaultMix {
 /// Error: an older snapshot rolls state back, the snapshot and the log do not line up in storage or
 /// in memory, or an entry is applied twice or never.
 async fn random_faults_with_snapshots_2d(sim: Sim) {
-    let pace: Paces = |i| Pace {
+    let pace: ServiceTimingByServer = |i| ServiceTiming {
         interval: 3 + 2 * i as u64,
         before_message: 6,
         before_snapshot: 10 * i as u64,
@@ -131,8 +131,12 @@ async fn random_faults_with_snapshots_2d(sim: Sim) {
 /// entry, so that logs are often empty.
 /// Error: the last term of an empty log is taken to be 0.
 async fn random_faults_with_leader_crashes_2d(sim: Sim) {
-    let pace: Paces =
-        |i| Pace { interval: 1 + i as u64 % 3, before_message: 0, before_snapshot: 4, twice: 0 };
+    let pace: ServiceTimingByServer = |i| ServiceTiming {
+        interval: 1 + i as u64 % 3,
+        before_message: 0,
+        before_snapshot: 4,
+        twice: 0,
+    };
     let mix = FaultMix { pace: Some(pace), ..FIGURE_8_LEADER_CRASHES };
     run_with_faults(sim, mix).await;
 }
@@ -144,8 +148,12 @@ async fn random_faults_with_leader_crashes_2d(sim: Sim) {
 /// Error: the leader's record of a follower's progress is wrong after a snapshot was lost, delayed
 /// or sent twice.
 async fn random_faults_with_lagging_servers_2d(sim: Sim) {
-    let pace: Paces =
-        |i| Pace { interval: 4 + i as u64, before_message: 5, before_snapshot: 25, twice: 10 };
+    let pace: ServiceTimingByServer = |i| ServiceTiming {
+        interval: 4 + i as u64,
+        before_message: 5,
+        before_snapshot: 25,
+        twice: 10,
+    };
     let mix = FaultMix {
         servers: 3,
         pace: Some(pace),
@@ -193,7 +201,7 @@ async fn run_with_faults(sim: Sim, mix: FaultMix) {
 async fn keep_submitting_to_leaders(cfg: Config, idle_ms: u64, usurped: u64) {
     let mut crashes = JoinSet::new();
     loop {
-        for i in 0..cfg.servers() {
+        for i in 0..cfg.server_count() {
             if let Some((_, _, true)) = cfg.start_on(i, cfg.random_command())
                 && cfg.chance_per_thousand(10 * usurped)
             {
@@ -213,7 +221,7 @@ async fn crash_soon(cfg: Config, i: usize) {
 
 /// Injects one fault, and then repairs some of the existing faults.
 async fn inject_fault(cfg: &Config, mix: &FaultMix) {
-    let servers = cfg.servers();
+    let servers = cfg.server_count();
     let any = || cfg.random(servers as u64 - 1) as usize;
     let what = cfg.random(99);
     if what < mix.crash {
@@ -240,7 +248,7 @@ async fn inject_fault(cfg: &Config, mix: &FaultMix) {
 
 /// Checks that all servers have delivered the same command at every index up to `last`.
 pub(crate) fn check_all_servers_agree(cfg: &Config, last: u64) {
-    let servers = cfg.servers();
+    let servers = cfg.server_count();
     for index in 1..=last {
         let (count, value) = cfg.n_committed(index);
         let found = value.as_ref().map(Value::to_string);

@@ -3,7 +3,7 @@
 
 use simulator::{Case, Sim, cases};
 
-use crate::{applier::Pace, config::Config};
+use crate::{applier::ServiceTiming, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestRefusedSnapshot2D" refused_snapshot_2d "Test (2D): the refusal of a snapshot arrives in a later term";
@@ -17,14 +17,16 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: the leader assumes that the follower has the snapshot and sends the entries after it,
 /// which the follower refuses forever.
 async fn refused_snapshot_2d(sim: Sim) {
-    let cfg =
-        Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL })
-            .begin_with_test_title()
-            .without_long_delays();
+    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| ServiceTiming {
+        interval: 5,
+        ..ServiceTiming::OFFICIAL
+    })
+    .begin_with_test_title()
+    .without_long_delays();
     let mut played = 0;
     for _ in 0..4 {
         cfg.one(cfg.random_command(), 3, true).await;
-        let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let [follower, other] = [1, 2].map(|k| (leader + k) % 3);
         played += usize::from(
             attempt_refused_snapshot_test(&cfg, leader, follower, other).await.is_some(),
@@ -72,7 +74,7 @@ async fn attempt_refused_snapshot_test(
     }
     cfg.connect(other);
     let mut elections = 0;
-    while cfg.require_leader(&[leader, other]).await.0 != leader {
+    while cfg.wait_for_leader_among(&[leader, other]).await.0 != leader {
         elections += 1;
         if elections == 10 {
             return None;
@@ -85,6 +87,6 @@ async fn attempt_refused_snapshot_test(
     let everything = format!(
         "server {follower}, which refused a snapshot and then restarted, delivers entry {last}"
     );
-    cfg.eventually(&everything, || (cfg.n_committed(last).0 == 3).then_some(())).await;
+    cfg.poll_until_some(&everything, || (cfg.n_committed(last).0 == 3).then_some(())).await;
     Some(())
 }

@@ -35,7 +35,7 @@ async fn up_to_date_server_wins_election_2b(sim: Sim) {
         [leader, leader + 4, leader + 5].into_iter().for_each(|i| cfg.disconnect(i));
         behind.iter().for_each(|&i| cfg.connect(i));
         let quorum = [leader + 1, leader + 2, leader + 3, leader + 6];
-        cfg.require_leader(&quorum).await;
+        cfg.wait_for_leader_among(&quorum).await;
         (0..servers).for_each(|i| cfg.connect(i));
     }
     cfg.one(300, servers, true).await;
@@ -58,7 +58,7 @@ async fn vote_survives_crash_2c(sim: Sim) {
         cfg.disconnect(old);
         cfg.disconnect(old + 1);
         let trio = [old + 2, old + 3, old + 4];
-        let (elected, term) = cfg.require_leader(&trio).await;
+        let (elected, term) = cfg.wait_for_leader_among(&trio).await;
         let late_term = cfg.running_raft(old + 1).get_state().0;
         cfg.disconnect(elected);
         for voter in trio.into_iter().filter(|voter| voter % servers != elected) {
@@ -108,8 +108,8 @@ async fn late_votes_2c(sim: Sim) {
 /// Starts an election whose replies are delayed, cuts all servers off, and checks that no server
 /// wins a later term with the delayed votes.
 async fn run_election_with_delayed_votes(cfg: &Config) {
-    let servers = cfg.servers();
-    let (leader, old_term) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
+    let servers = cfg.server_count();
+    let (leader, old_term) = cfg.wait_for_leader_among(&[0, 1, 2, 3, 4]).await;
     cfg.net().long_reordering(true);
     cfg.disconnect(leader);
     while (0..servers).all(|i| cfg.running_raft(i).get_state().0 <= old_term) {
@@ -153,8 +153,8 @@ async fn late_acks_2c(sim: Sim) {
 
 /// Makes one attempt at the steps of `late_acks_2c`.
 async fn attempt_late_acknowledgements_test(cfg: &Config) {
-    let (first, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
-    let [second, third, fourth, fifth] = [1, 2, 3, 4].map(|k| (first + k) % cfg.servers());
+    let (first, _) = cfg.wait_for_leader_among(&[0, 1, 2, 3, 4]).await;
+    let [second, third, fourth, fifth] = [1, 2, 3, 4].map(|k| (first + k) % cfg.server_count());
     // Isolate the leader with one follower, which produces many entries that cannot commit and many
     // delayed replies. Replies to later requests are not delayed, so that the remaining steps
     // finish before the delayed replies arrive.
@@ -173,12 +173,12 @@ async fn attempt_late_acknowledgements_test(cfg: &Config) {
     // The majority's new entry replaces the first leader's twenty entries.
     [first, second].into_iter().for_each(|i| cfg.connect(i));
     cfg.one(cfg.random_command(), 5, true).await;
-    let (current, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
+    let (current, _) = cfg.wait_for_leader_among(&[0, 1, 2, 3, 4]).await;
     // Give the first leader a chance to be elected again, with one follower from the other
     // partition.
     let follower = if current == third { fourth } else { third };
     [third, fourth, fifth].into_iter().filter(|&i| i != follower).for_each(|i| cfg.disconnect(i));
-    let (again, _) = cfg.require_leader(&[first, second, follower]).await;
+    let (again, _) = cfg.wait_for_leader_among(&[first, second, follower]).await;
     let minority = if again == first { [second, follower] } else { [first, follower] };
     cfg.disconnect(minority[0]);
     // Only two of five servers are left, so no new command may commit.
@@ -214,12 +214,12 @@ async fn figure8_step_by_step_2c(sim: Sim) {
 /// Makes one attempt at steps (a) to (d) of the paper's Figure 8.
 async fn attempt_figure8_steps(cfg: &Config) {
     let only = |some: &[usize]| {
-        (0..cfg.servers()).for_each(|i| cfg.disconnect(i));
+        (0..cfg.server_count()).for_each(|i| cfg.disconnect(i));
         some.iter().for_each(|&i| cfg.connect(i));
     };
     cfg.one(cfg.random_command(), 5, true).await;
     // (a) S1 is leader and replicates an entry to S2 only.
-    let (s1, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
+    let (s1, _) = cfg.wait_for_leader_among(&[0, 1, 2, 3, 4]).await;
     let s2 = (s1 + 1) % 5;
     only(&[s1, s2]);
     let Some((index, _, true)) = cfg.start_on(s1, cfg.random_command()) else { return };
@@ -228,14 +228,14 @@ async fn attempt_figure8_steps(cfg: &Config) {
     // nobody else gets.
     let trio = [2, 3, 4].map(|k| (s1 + k) % 5);
     only(&trio);
-    let (s5, _) = cfg.require_leader(&trio).await;
+    let (s5, _) = cfg.wait_for_leader_among(&trio).await;
     only(&[]);
     cfg.start_on(s5, cfg.random_command());
     // (c) S1 (or S2, which has the same log) is elected and replicates the old entry to S3. A
     // majority now holds the entry, but it is from an earlier term, so it is not committed.
     let s3 = (2..5).map(|k| (s1 + k) % 5).find(|&i| i != s5).unwrap_or(s2);
     only(&[s1, s2, s3]);
-    cfg.require_leader(&[s1, s2, s3]).await;
+    cfg.wait_for_leader_among(&[s1, s2, s3]).await;
     cfg.sleep_ms(300).await;
     let (count, _) = cfg.n_committed(index);
     if count > 0 && cfg.shared.cluster.has_entries_without_commands() {

@@ -85,7 +85,7 @@ async fn reply_saves_term_2c(sim: Sim) {
 /// Gets all three servers to agree, and returns the leader and one of its followers.
 async fn agree_and_pick_leader_and_follower(cfg: &Config) -> (usize, usize) {
     cfg.one(cfg.random_command(), 3, true).await;
-    let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+    let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     (leader, (leader + 1) % 3)
 }
 
@@ -99,7 +99,7 @@ async fn make_server_miss_elections(cfg: &Config, behind: usize) -> (usize, Term
     for _ in 0..3 {
         others.iter().for_each(|&i| cfg.start_server(i));
         others.iter().for_each(|&i| cfg.connect(i));
-        last = cfg.require_leader(&others).await;
+        last = cfg.wait_for_leader_among(&others).await;
     }
     cfg.start_server(behind);
     last

@@ -30,10 +30,10 @@ async fn newer_term_in_append_reply_2a(sim: Sim) {
     // A leader may wait for a lost heartbeat to fail before it sends the next one.
     cfg.net().long_delays(false);
     for _ in 0..5 {
-        let (old, old_term) = cfg.require_leader(&[0, 1, 2]).await;
+        let (old, old_term) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let others = [old + 1, old + 2];
         cfg.disconnect(old);
-        let (_, term) = cfg.require_leader(&others).await;
+        let (_, term) = cfg.wait_for_leader_among(&others).await;
         others.iter().for_each(|&i| cfg.set_one_way_link_enabled(old, i, true));
         let start = Instant::now();
         while let (now, true) = cfg.running_raft(old).get_state() {
@@ -60,7 +60,7 @@ async fn newer_term_in_vote_reply_2c(sim: Sim) {
     let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     let mut played = 0;
     for behind in 0..2 {
-        cfg.require_leader(&[0, 1, 2]).await;
+        cfg.wait_for_leader_among(&[0, 1, 2]).await;
         cfg.crash(behind);
         let others = [behind + 1, behind + 2];
         let newer = force_elections(&cfg, &others, 10).await;
@@ -94,7 +94,7 @@ async fn force_elections(cfg: &Config, servers: &[usize], count: u64) -> Term {
     for _ in 0..count {
         servers.iter().for_each(|&i| cfg.start_server(i));
         servers.iter().for_each(|&i| cfg.connect(i));
-        last = cfg.require_leader(servers).await.1;
+        last = cfg.wait_for_leader_among(servers).await.1;
     }
     last
 }
@@ -112,7 +112,7 @@ async fn old_acks_2b(sim: Sim) {
         Config::make(&sim, servers, true, false).begin_with_test_title().without_long_delays();
     let mut played = 0;
     for are_held in [false, true, false, true] {
-        let (first, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
+        let (first, _) = cfg.wait_for_leader_among(&[0, 1, 2, 3, 4]).await;
         let [second, others @ ..] = [1, 2, 3, 4].map(|k| (first + k) % servers);
         let end = cfg.endpoint_name(first, second);
         others.iter().for_each(|&i| cfg.disconnect(i));
@@ -163,7 +163,7 @@ async fn depose_others_until_elected(
 ) -> Option<usize> {
     let mut connected = [&others[..], &[wanted]].concat();
     for _ in 0..6 {
-        let (leader, _) = cfg.require_leader(&connected).await;
+        let (leader, _) = cfg.wait_for_leader_among(&connected).await;
         if leader == wanted {
             return Some(connected[0]);
         }
@@ -194,7 +194,7 @@ async fn late_append_removes_no_entries_2c(sim: Sim) {
         Config::make(&sim, servers, true, false).begin_with_test_title().without_long_delays();
     for _ in 0..5 {
         cfg.one(cfg.random_command(), servers, true).await;
-        let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let [follower, other] = [1, 2].map(|k| (leader + k) % servers);
         cfg.disconnect(other);
         let committed = try_delivering_earlier_append_late(&cfg, leader, follower).await;
@@ -203,7 +203,7 @@ async fn late_append_removes_no_entries_2c(sim: Sim) {
         cfg.one(cfg.random_command(), 2, true).await;
         for (index, value) in committed {
             let found = cfg.n_committed(index);
-            let there = cfg.logs().describe_deliveries_at(index);
+            let there = cfg.lock_delivered_logs().describe_deliveries_at(index);
             let message = format!(
                 "leader {leader} had committed {value} as entry {index}, but not all servers have delivered it there; {there}"
             );

@@ -4,7 +4,7 @@ use simulator::{Case, Sim, cases};
 use tokio::time::Instant;
 
 use crate::{
-    applier::Pace,
+    applier::ServiceTiming,
     config::Config,
     snapshot_stage::{MEDIUM_PAYLOAD_BYTES, large_command},
     waits::ELECTION_TIME_LIMIT,
@@ -26,20 +26,22 @@ pub(super) const CASES: &[Case] = cases! {
 /// leader must not win.
 /// Error: the last term or last index of an empty log is taken to be 0.
 async fn empty_logs_2d(sim: Sim) {
-    let cfg =
-        Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
-            .begin_with_test_title()
-            .without_long_delays();
+    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| ServiceTiming {
+        interval: 1,
+        ..ServiceTiming::OFFICIAL
+    })
+    .begin_with_test_title()
+    .without_long_delays();
     for round in 0..8 {
         let restarts = round % 2 == 1;
         let before = cfg.one(cfg.random_command(), 3, true).await;
-        let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let (old, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let [one, other] = [1, 2].map(|k| (old + k) % 3);
         cfg.disconnect(old);
         for _ in 0..10 {
             cfg.start_on(old, cfg.random_command());
         }
-        cfg.require_leader(&[one, other]).await;
+        cfg.wait_for_leader_among(&[one, other]).await;
         let values = [cfg.random_command(), cfg.random_command()];
         for value in &values {
             cfg.one(value.clone(), 2, true).await;
@@ -50,7 +52,7 @@ async fn empty_logs_2d(sim: Sim) {
         }
         cfg.connect(one);
         cfg.connect(old);
-        let (elected, term) = cfg.require_leader(&[one, old]).await;
+        let (elected, term) = cfg.wait_for_leader_among(&[one, old]).await;
         let message = format!(
             "server {elected} leads term {term}, but lacks the entries that were committed after index {before}"
         );
@@ -69,13 +71,15 @@ async fn empty_logs_2d(sim: Sim) {
 /// Error: the leader compares the follower's position with the wrong end of its log, and sends an
 /// AppendEntries or a snapshot that does not fit.
 async fn follower_slightly_behind_snapshot_2d(sim: Sim) {
-    let cfg =
-        Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
-            .begin_with_test_title()
-            .without_long_delays();
+    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| ServiceTiming {
+        interval: 1,
+        ..ServiceTiming::OFFICIAL
+    })
+    .begin_with_test_title()
+    .without_long_delays();
     for round in 0..9 {
         cfg.one(cfg.random_command(), 3, true).await;
-        let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let follower = (leader + 1) % 3;
         cfg.disconnect(follower);
         let mut last = 0;
@@ -100,13 +104,15 @@ async fn follower_slightly_behind_snapshot_2d(sim: Sim) {
 /// Error: the entries after the snapshot are kept, so the log seems to end in an older term and no
 /// server votes for its owner.
 async fn snapshot_replaces_conflicting_log_2d(sim: Sim) {
-    let cfg =
-        Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
-            .begin_with_test_title()
-            .without_long_delays();
+    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| ServiceTiming {
+        interval: 1,
+        ..ServiceTiming::OFFICIAL
+    })
+    .begin_with_test_title()
+    .without_long_delays();
     // A solution may refuse to vote for a while after each restart, in case it had heard from a
     // leader just before. With such a solution, no server could be elected here.
-    let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+    let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     cfg.crash(leader);
     if !is_elected_by(&cfg, (leader + 1) % 3, (leader + 2) % 3).await {
         sim.skip(
@@ -116,20 +122,20 @@ async fn snapshot_replaces_conflicting_log_2d(sim: Sim) {
     cfg.heal();
     for _ in 0..5 {
         cfg.one(cfg.random_command(), 3, true).await;
-        let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let (old, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let others = [1, 2].map(|k| (old + k) % 3);
         cfg.disconnect(old);
         for _ in 0..10 {
             cfg.start_on(old, cfg.random_command());
         }
-        cfg.require_leader(&others).await;
+        cfg.wait_for_leader_among(&others).await;
         let mut last = 0;
         for _ in 0..5 {
             last = cfg.one(cfg.random_command(), 2, true).await;
         }
         cfg.connect(old);
         cfg.wait(last, 3, None).await;
-        let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let third = if leader == others[0] { others[1] } else { others[0] };
         (0..3).filter(|&i| i != old && i != third).for_each(|i| cfg.crash(i));
         let message = format!(
@@ -163,15 +169,15 @@ async fn is_elected_by(cfg: &Config, candidate: usize, voter: usize) -> bool {
 /// the third server. The third server must win, because only it holds the two entries.
 /// Error: the snapshot gets the current term, which makes the log look newer than it is.
 async fn disconnected_follower_takes_snapshot_2d(sim: Sim) {
-    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| Pace {
+    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| ServiceTiming {
         interval: 1 << 40,
-        ..Pace::OFFICIAL
+        ..ServiceTiming::OFFICIAL
     })
     .begin_with_test_title()
     .without_long_delays();
     for round in 0..6 {
         let last = cfg.one(cfg.random_command(), 3, true).await;
-        let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
+        let (leader, term) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let [alone, other] = [1, 2].map(|k| (leader + k) % 3);
         cfg.disconnect(alone);
         let mut committed = Vec::new();
@@ -189,7 +195,7 @@ async fn disconnected_follower_takes_snapshot_2d(sim: Sim) {
         cfg.disconnect(leader);
         cfg.connect(alone);
         cfg.connect(other);
-        cfg.require_leader(&[alone, other]).await;
+        cfg.wait_for_leader_among(&[alone, other]).await;
         cfg.one(cfg.random_command(), 2, true).await;
         cfg.check_committed_commands_survive(&committed, 3, "two servers");
         cfg.connect(leader);
@@ -206,9 +212,9 @@ async fn disconnected_follower_takes_snapshot_2d(sim: Sim) {
 /// Error: the snapshot is sent with the leader's term instead of its own, or the commit index and
 /// the log are inconsistent afterwards.
 async fn snapshot_then_leader_dies_2d(sim: Sim) {
-    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| Pace {
+    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| ServiceTiming {
         interval: 1 << 40,
-        ..Pace::OFFICIAL
+        ..ServiceTiming::OFFICIAL
     })
     .begin_with_test_title()
     .without_long_delays();
@@ -216,7 +222,7 @@ async fn snapshot_then_leader_dies_2d(sim: Sim) {
     let mut played = 0;
     for round in 0..6 {
         cfg.one(cfg.random_command(), 3, true).await;
-        let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let scene =
             attempt_leader_crash_after_snapshot(&cfg, (leader + 1) % 3, round % 2 == 1).await;
         played += usize::from(scene.is_some());
@@ -249,9 +255,9 @@ async fn attempt_leader_crash_after_snapshot(
         cfg.running_raft(i).snapshot(middle, cfg.snapshot_of(i, middle));
     }
     // Elect a leader of a later term, which appends no entries of its own.
-    let (old, _) = cfg.require_leader(&others).await;
+    let (old, _) = cfg.wait_for_leader_among(&others).await;
     cfg.restart(old);
-    let (leader, _) = cfg.require_leader(&others).await;
+    let (leader, _) = cfg.wait_for_leader_among(&others).await;
     let third = if leader == others[0] { others[1] } else { others[0] };
     cfg.start_server(away);
     let end = cfg.endpoint_name(leader, away);
@@ -274,7 +280,7 @@ async fn attempt_leader_crash_after_snapshot(
         cfg.start_server(away);
     }
     cfg.connect(away);
-    cfg.require_leader(&[away, third]).await;
+    cfg.wait_for_leader_among(&[away, third]).await;
     cfg.one(cfg.random_command(), 2, true).await;
     // Expect only two servers to have delivered the entries, because the old leader has restarted
     // from its own snapshot.

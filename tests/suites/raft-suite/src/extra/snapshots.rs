@@ -8,7 +8,7 @@ use simulator::{Case, Sim, cases};
 use tokio::time::Instant;
 
 use crate::{
-    applier::{Pace, Paces},
+    applier::{ServiceTiming, ServiceTimingByServer},
     config::Config,
     snapshot_stage::{MEDIUM_PAYLOAD_BYTES, large_command},
 };
@@ -29,10 +29,10 @@ pub(super) const CASES: &[Case] = cases! {
 async fn snapshot_arrives_while_service_is_busy_2d(sim: Sim) {
     /// The server whose service is slow.
     const SLOW_SERVICE_SERVER: usize = 2;
-    let pace: Paces = |i| Pace {
+    let pace: ServiceTimingByServer = |i| ServiceTiming {
         interval: 2,
         before_message: if i == SLOW_SERVICE_SERVER { 500 } else { 0 },
-        ..Pace::OFFICIAL
+        ..ServiceTiming::OFFICIAL
     };
     let cfg = Config::make_with_service_timing(&sim, 3, true, pace).begin_with_test_title();
     // With real disks, a new group starts only when all of its servers are reachable.
@@ -61,19 +61,21 @@ async fn snapshot_arrives_while_service_is_busy_2d(sim: Sim) {
 /// the leader sends them.
 /// Error: InstallSnapshot does not reset the election timer, or the server does not adopt its term.
 async fn snapshot_counts_as_heartbeat_2d(sim: Sim) {
-    let cfg =
-        Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL })
-            .begin_with_test_title()
-            .without_long_delays();
+    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| ServiceTiming {
+        interval: 2,
+        ..ServiceTiming::OFFICIAL
+    })
+    .begin_with_test_title()
+    .without_long_delays();
     cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 3, true).await;
     let mut heard = 0;
     for behind in 0..3 {
         cfg.one(cfg.random_command(), 3, true).await;
         cfg.crash(behind);
         let others = [(behind + 1) % 3, (behind + 2) % 3];
-        let (old, _) = cfg.require_leader(&others).await;
+        let (old, _) = cfg.wait_for_leader_among(&others).await;
         cfg.restart(old);
-        let (leader, term) = cfg.require_leader(&others).await;
+        let (leader, term) = cfg.wait_for_leader_among(&others).await;
         for _ in 0..4 {
             cfg.one(cfg.random_command(), 2, true).await;
         }
@@ -138,9 +140,9 @@ async fn check_snapshots_act_as_heartbeats(
 /// crashes, restarts and continues.
 /// Error: the log is trimmed at any index that is given, or an older snapshot replaces a newer one.
 async fn invalid_snapshot_calls_are_ignored_2d(sim: Sim) {
-    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| Pace {
+    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| ServiceTiming {
         interval: 1000,
-        ..Pace::OFFICIAL
+        ..ServiceTiming::OFFICIAL
     })
     .begin_with_test_title();
     for _ in 0..4 {
@@ -203,15 +205,17 @@ async fn check_stored_snapshot(cfg: &Config, i: usize, expected: &Bytes, after: 
 /// Error: the leader sets a "snapshot in flight" flag that only a reply clears. Elections hide this
 /// bug, because a new leader starts without the flag.
 async fn lost_snapshot_2d(sim: Sim) {
-    let cfg =
-        Config::make_with_service_timing(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL })
-            .begin_with_test_title()
-            .without_long_delays();
+    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| ServiceTiming {
+        interval: 2,
+        ..ServiceTiming::OFFICIAL
+    })
+    .begin_with_test_title()
+    .without_long_delays();
     cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 3, true).await;
     let mut played = 0;
     for _ in 0..4 {
         cfg.one(cfg.random_command(), 3, true).await;
-        let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
+        let (leader, term) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let behind = (leader + 1) % 3;
         cfg.crash(behind);
         for _ in 0..4 {

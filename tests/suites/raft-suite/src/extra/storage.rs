@@ -20,11 +20,11 @@ async fn committed_entry_survives_crash_2c(sim: Sim) {
     let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     for _ in 0..20 {
         cfg.one(cfg.random_command(), servers, true).await;
-        let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let value = cfg.random_command();
         let Some((index, _, true)) = cfg.start_on(leader, value.clone()) else { continue };
         let delivered = || (cfg.n_committed(index).0 > 0).then_some(());
-        cfg.eventually("some server has delivered the command", delivered).await;
+        cfg.poll_until_some("some server has delivered the command", delivered).await;
         (0..servers).for_each(|i| cfg.crash(i));
         (0..servers).for_each(|i| cfg.restart(i));
         cfg.one(cfg.random_command(), servers, true).await;
@@ -50,11 +50,11 @@ async fn replaced_entry_saved_2c(sim: Sim) {
     let mut played = 0;
     for _ in 0..5 {
         cfg.one(cfg.random_command(), servers, true).await;
-        let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let (old, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let others = [1, 2].map(|k| (old + k) % servers);
         cfg.disconnect(old);
         cfg.start_on(old, cfg.random_command());
-        let (new, _) = cfg.require_leader(&others).await;
+        let (new, _) = cfg.wait_for_leader_among(&others).await;
         let third = if new == others[0] { others[1] } else { others[0] };
         cfg.disconnect(third);
         let started = cfg.start_on(new, cfg.random_command());
@@ -87,7 +87,7 @@ async fn vote_is_saved_without_term_change_2c(sim: Sim) {
     let mut played = 0;
     for _ in 0..12 {
         cfg.one(cfg.random_command(), 3, true).await;
-        let (f, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let (f, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let [a, b] = [1, 2].map(|k| (f + k) % 3);
         played += usize::from(attempt_election_with_two_candidates(&cfg, f, a, b).await.is_some());
         [a, b].into_iter().for_each(|i| cfg.net().release(cfg.endpoint_name(i, f)));
@@ -148,7 +148,7 @@ async fn attempt_election_with_two_candidates(
 async fn two_groups_2c(sim: Sim) {
     let servers = 3;
     let (one, other) =
-        (Config::make(&sim, servers, true, false), Config::second_group(&sim, "b", servers));
+        (Config::make(&sim, servers, true, false), Config::make_second_group(&sim, "b", servers));
     one.begin(sim.title());
     for round in 0..5 {
         for cfg in [&one, &other] {

@@ -30,7 +30,7 @@ async fn heartbeats_from_deposed_leader_2a(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
     let mut played = 0;
     for _ in 0..8 {
-        let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let (old, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         cfg.skip_unless_state_is_persisted();
         let others = [1, 2].map(|k| (old + k) % 3);
         cfg.disconnect(old);
@@ -38,7 +38,7 @@ async fn heartbeats_from_deposed_leader_2a(sim: Sim) {
             cfg.net().keep_requests(cfg.endpoint_name(old, other), 0);
             cfg.set_one_way_link_enabled(old, other, true);
         }
-        let (leader, term) = cfg.require_leader(&others).await;
+        let (leader, term) = cfg.wait_for_leader_among(&others).await;
         let left = others[0] + others[1] - leader;
         let end = cfg.endpoint_name(old, left);
         // Let the network collect the old leader's heartbeats, to deliver them one by one below.
@@ -68,7 +68,7 @@ async fn heartbeats_from_deposed_leader_2a(sim: Sim) {
         others.iter().for_each(|&other| cfg.net().keep_no_requests(cfg.endpoint_name(old, other)));
         cfg.heal();
     }
-    cfg.require_leader(&[0, 1, 2]).await;
+    cfg.wait_for_leader_among(&[0, 1, 2]).await;
     cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
@@ -82,12 +82,15 @@ async fn candidate_accepts_leader_of_same_term_2a(sim: Sim) {
     let cfg = Config::make(&sim, 5, true, false).begin_with_test_title().without_long_delays();
     let mut played = 0;
     for _ in 0..6 {
-        let (old, term) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
+        let (old, term) = cfg.wait_for_leader_among(&[0, 1, 2, 3, 4]).await;
         cfg.skip_unless_state_is_persisted();
         let alone = (old + 1) % 5;
         let follows = || (cfg.running_raft(alone).get_state() == (term, false)).then_some(());
-        cfg.eventually(&format!("server {alone} has heard of the leader of term {term}"), follows)
-            .await;
+        cfg.poll_until_some(
+            &format!("server {alone} has heard of the leader of term {term}"),
+            follows,
+        )
+        .await;
         cfg.disconnect(alone);
         if !cfg.wait_for_election_after_term(alone, term).await {
             cfg.connect(alone);
@@ -127,7 +130,7 @@ const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(100);
 /// for.
 async fn granting_vote_resets_election_timer_2a(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
-    let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+    let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
     let [candidate, voter] = [1, 2].map(|k| (leader + k) % 3);
     (0..3).for_each(|i| cfg.disconnect(i));
     cfg.set_one_way_link_enabled(candidate, voter, true);
@@ -165,7 +168,7 @@ async fn granting_vote_resets_election_timer_2a(sim: Sim) {
     }
     (0..3).for_each(|i| cfg.net().lose_held(cfg.endpoint_name(candidate, i)));
     cfg.heal();
-    cfg.require_leader(&[0, 1, 2]).await;
+    cfg.wait_for_leader_among(&[0, 1, 2]).await;
     cfg.end("");
 }
 
@@ -181,7 +184,7 @@ async fn wait_for_leader_of_term(
         cfg.start_server(waiting);
         for _ in 0..100 {
             cfg.sleep_ms(1).await;
-            if let Some((leader, at)) = cfg.latest_leader(servers) {
+            if let Some((leader, at)) = cfg.leader_of_latest_term(servers) {
                 return (at == term).then_some(leader);
             }
         }
@@ -198,7 +201,7 @@ async fn mismatched_append_resets_election_timer_2b(sim: Sim) {
     let mut played = 0;
     for _ in 0..3 {
         cfg.one(cfg.random_command(), 3, true).await;
-        let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let (old, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let [behind, other] = [1, 2].map(|k| (old + k) % 3);
         // The follower must not receive the command. Heartbeats still reach it, so that it starts
         // no election.
@@ -207,7 +210,7 @@ async fn mismatched_append_resets_election_timer_2b(sim: Sim) {
         cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 2, true).await;
         // Elect another leader, whose `next_index` starts after its own last entry.
         cfg.disconnect(old);
-        let (leader, term) = cfg.require_leader(&[behind, other]).await;
+        let (leader, term) = cfg.wait_for_leader_among(&[behind, other]).await;
         let end = cfg.endpoint_name(leader, behind);
         if leader == other {
             let (start, mut leads) = (Instant::now(), true);
@@ -245,7 +248,7 @@ async fn follower_catches_up_without_new_commands_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
     for _ in 0..3 {
         cfg.one(cfg.random_command(), 3, true).await;
-        let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let behind = (leader + 1) % 3;
         cfg.disconnect(behind);
         for _ in 0..300 {
@@ -254,8 +257,11 @@ async fn follower_catches_up_without_new_commands_2b(sim: Sim) {
         let last = cfg.one(cfg.random_command(), 2, true).await;
         cfg.connect(behind);
         let caught_up = || (cfg.n_committed(last).0 == 3).then_some(());
-        cfg.eventually(&format!("server {behind} has delivered up to index {last}"), caught_up)
-            .await;
+        cfg.poll_until_some(
+            &format!("server {behind} has delivered up to index {last}"),
+            caught_up,
+        )
+        .await;
     }
     cfg.end("");
 }
@@ -268,7 +274,7 @@ async fn busy_leader_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
     for _ in 0..3 {
         cfg.one(cfg.random_command(), 3, true).await;
-        let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
+        let (leader, term) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let late = (leader + 1) % 3;
         let end = cfg.endpoint_name(leader, late);
         cfg.net().hold_replies(&end);

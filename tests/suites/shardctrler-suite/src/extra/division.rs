@@ -25,7 +25,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// There are as many of them as there are shards, so no shard needs to move.
 async fn minimal_transfers_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begin_with_test_title();
-    let mut ck = cfg.make_client(&cfg.all());
+    let mut ck = cfg.make_client(&cfg.all_server_ids());
     let before = ck
         .join((0..10).flat_map(|i| group_with_gid_prefixed_servers(100 + 10 * i, &["a"])).collect())
         .await;
@@ -33,17 +33,17 @@ async fn minimal_transfers_4a(sim: Sim) {
     for gid in 11..=15 {
         ck.join(group_with_gid_prefixed_servers(gid, &["a", "b"])).await;
     }
-    check_nothing_moved(&sim, &before, &ck.newest().await, "Join()s");
+    check_nothing_moved(&sim, &before, &ck.query_newest_config().await, "Join()s");
     for gid in 11..=15 {
         ck.leave(&[gid]).await;
     }
-    check_nothing_moved(&sim, &before, &ck.newest().await, "Leave()s");
+    check_nothing_moved(&sim, &before, &ck.query_newest_config().await, "Leave()s");
     ck.join((11..=15).flat_map(|gid| group_with_gid_prefixed_servers(gid, &["a", "b"])).collect())
         .await;
-    check_nothing_moved(&sim, &before, &ck.newest().await, "Join() of five");
+    check_nothing_moved(&sim, &before, &ck.query_newest_config().await, "Join() of five");
     ck.leave(&[11, 12, 13, 14, 15]).await;
-    check_nothing_moved(&sim, &before, &ck.newest().await, "Leave() of five");
-    cfg.finish();
+    check_nothing_moved(&sim, &before, &ck.query_newest_config().await, "Leave() of five");
+    cfg.finish_test();
 }
 
 #[track_caller]
@@ -60,25 +60,26 @@ fn check_nothing_moved(sim: &Sim, before: &ShardConfig, after: &ShardConfig, wha
 /// Method: a third group joins, and then the first leaves, as in a test that the course added in
 /// 2024.
 async fn minimal_movement_4a(sim: Sim) {
-    const MOVED_MAX: usize = N_SHARDS / 3 + 1;
+    /// The maximum number of shards that one join or leave may move.
+    const MOVED_SHARDS_MAX: usize = N_SHARDS / 3 + 1;
     let cfg = Config::make(&sim, 3, false).begin_with_test_title();
-    let mut ck = cfg.make_client(&cfg.all());
+    let mut ck = cfg.make_client(&cfg.all_server_ids());
     ck.join(group(1, &["x", "y", "z"])).await;
     ck.join(group(2, &["a", "b", "c"])).await;
-    let two = ck.newest().await;
+    let two = ck.query_newest_config().await;
     ck.join(group(3, &["d", "e", "f"])).await;
-    let three = ck.newest().await;
+    let three = ck.query_newest_config().await;
     let of_others: Vec<_> =
         moved_shards(&two, &three).into_iter().filter(|&s| three.shards[s] != 3).collect();
     check_no_moves_between_remaining_groups(&sim, &of_others, &two, &three);
-    check_moved_shards_at_most(&sim, &two, &three, MOVED_MAX);
+    check_moved_shards_at_most(&sim, &two, &three, MOVED_SHARDS_MAX);
     ck.leave(&[1]).await;
-    let left = ck.newest().await;
+    let left = ck.query_newest_config().await;
     let of_others: Vec<_> =
         moved_shards(&three, &left).into_iter().filter(|&s| three.shards[s] != 1).collect();
     check_no_moves_between_remaining_groups(&sim, &of_others, &three, &left);
-    check_moved_shards_at_most(&sim, &three, &left, MOVED_MAX);
-    cfg.finish();
+    check_moved_shards_at_most(&sim, &three, &left, MOVED_SHARDS_MAX);
+    cfg.finish_test();
 }
 
 /// Fails unless `shards`, the shards that have moved between groups that stay, is empty.
@@ -114,9 +115,9 @@ fn check_moved_shards_at_most(sim: &Sim, before: &ShardConfig, after: &ShardConf
 /// moved shards with the minimum.
 async fn fewest_moves_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begin_with_test_title();
-    let mut ck = cfg.make_client(&cfg.all());
+    let mut ck = cfg.make_client(&cfg.all_server_ids());
     let mut rng = sim.rng("changes");
-    let mut before = ck.newest().await;
+    let mut before = ck.query_newest_config().await;
     for _ in 0..100 {
         let after = make_random_change(&mut ck, &mut rng, &before).await;
         if after.groups == before.groups {
@@ -133,7 +134,7 @@ async fn fewest_moves_4a(sim: Sim) {
         before = after;
     }
     cfg.check_config_history(before.num).await;
-    cfg.finish();
+    cfg.finish_test();
 }
 
 /// Adds or removes one to three groups, or moves a shard.
@@ -172,7 +173,7 @@ pub(crate) async fn make_random_change(
 /// Method: the last two groups leave, first one by one and then together.
 async fn last_group_leaves_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begin_with_test_title();
-    let mut ck = cfg.make_client(&cfg.all());
+    let mut ck = cfg.make_client(&cfg.all_server_ids());
     for steps in [&[&[1][..], &[2]][..], &[&[1, 2]]] {
         let both: Groups =
             (1..=2).flat_map(|gid| group_with_gid_prefixed_servers(gid, &["a"])).collect();
@@ -181,7 +182,7 @@ async fn last_group_leaves_4a(sim: Sim) {
             let gids: &[Gid] = gids;
             ck.leave(gids).await;
         }
-        let empty = ck.newest().await;
+        let empty = ck.query_newest_config().await;
         check_groups_and_balance(&sim, &[], &empty);
         sim.check(
             empty.shards == [NO_GROUP; N_SHARDS],
@@ -191,6 +192,6 @@ async fn last_group_leaves_4a(sim: Sim) {
         check_groups_and_balance(&sim, &[3], &alone);
         ck.leave(&[3]).await;
     }
-    cfg.check_config_history(ck.newest().await.num).await;
-    cfg.finish();
+    cfg.check_config_history(ck.query_newest_config().await.num).await;
+    cfg.finish_test();
 }

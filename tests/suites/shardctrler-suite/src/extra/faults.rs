@@ -25,37 +25,42 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// How many clerks work at once.
-pub(super) const CLERKS: Gid = 5;
+pub(super) const CLERK_COUNT: Gid = 5;
 
 /// Goal: lost requests, lost replies and late requests neither repeat nor drop a change.
 /// Method: clerks join, move and leave on a lossy network. In the end there must be exactly one new
 /// configuration per change.
 async fn unreliable_4a(sim: Sim) {
-    const ROUNDS: u64 = 5;
+    /// How many rounds of join, move and leave each clerk performs.
+    const ROUNDS_PER_CLERK: u64 = 5;
     let cfg = Config::make(&sim, 3, true).begin_with_test_title();
     cfg.cluster().net.late_requests(true);
-    let made = run_concurrent_config_changes(&cfg, ROUNDS).await;
-    let mut ck = cfg.make_client(&cfg.all());
-    check_groups_and_balance(&sim, &(1..=CLERKS).collect::<Vec<_>>(), &ck.newest().await);
+    let made = run_concurrent_config_changes(&cfg, ROUNDS_PER_CLERK).await;
+    let mut ck = cfg.make_client(&cfg.all_server_ids());
+    check_groups_and_balance(
+        &sim,
+        &(1..=CLERK_COUNT).collect::<Vec<_>>(),
+        &ck.query_newest_config().await,
+    );
     // A request that is still on its way may arrive within a second.
     tokio::time::sleep(Duration::from_secs(2)).await;
     cfg.check_config_history(made).await;
-    cfg.finish();
+    cfg.finish_test();
 }
 
 /// Runs all clerks concurrently, each with `rounds` rounds of join, move and leave. The final
 /// groups are `1..=CLERKS`. Returns the total number of changes.
 pub(super) async fn run_concurrent_config_changes(cfg: &Config, rounds: u64) -> u64 {
-    let clerks = (1..=CLERKS).map(|gid| {
+    let clerks = (1..=CLERK_COUNT).map(|gid| {
         let cfg = cfg.clone();
         tokio::spawn(async move {
             cfg.sim().yield_randomly().await;
-            let mut ck = cfg.make_client(&cfg.all());
+            let mut ck = cfg.make_client(&cfg.all_server_ids());
             for _ in 0..rounds {
                 ck.join(group_with_gid_prefixed_servers(gid, &["a"])).await;
-                ck.join(group_with_gid_prefixed_servers(gid + CLERKS, &["a"])).await;
+                ck.join(group_with_gid_prefixed_servers(gid + CLERK_COUNT, &["a"])).await;
                 ck.move_shard(gid as usize, gid).await;
-                ck.leave(&[gid, gid + CLERKS]).await;
+                ck.leave(&[gid, gid + CLERK_COUNT]).await;
             }
             ck.join(group_with_gid_prefixed_servers(gid, &["a"])).await;
         })
@@ -63,7 +68,7 @@ pub(super) async fn run_concurrent_config_changes(cfg: &Config, rounds: u64) -> 
     for clerk in join_all(clerks).await {
         clerk.expect("the clerk does not panic");
     }
-    CLERKS * (rounds * 4 + 1)
+    CLERK_COUNT * (rounds * 4 + 1)
 }
 
 /// Goal: a leader that has been cut off without noticing does not answer a Query from its local
@@ -72,21 +77,22 @@ pub(super) async fn run_concurrent_config_changes(cfg: &Config, rounds: u64) -> 
 /// sends a Query.
 async fn stale_leader_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begin_with_test_title();
-    let mut ck = cfg.make_client(&cfg.all());
+    let mut ck = cfg.make_client(&cfg.all_server_ids());
     for round in 1..=10 {
-        ck.newest().await;
+        ck.query_newest_config().await;
         let leader = cfg.leader().unwrap_or_else(|| sim.fail("Leader not found"));
-        let others: Vec<usize> = cfg.all().into_iter().filter(|&i| i != leader).collect();
+        let others: Vec<usize> =
+            cfg.all_server_ids().into_iter().filter(|&i| i != leader).collect();
         cfg.cluster().partition(&others, &[leader]);
         let changed =
             cfg.make_client(&others).join(group_with_gid_prefixed_servers(round, &["a"])).await;
         let mut asking = cfg.make_client(&[leader]);
         let number = asking.number();
-        let query = tokio::spawn(async move { asking.newest().await });
+        let query = tokio::spawn(async move { asking.query_newest_config().await });
         tokio::time::sleep(Duration::from_millis(200)).await;
         sim.check(!query.is_finished(), format!("round {round}: Query in minority completed"));
         cfg.connect_all();
-        cfg.connect_client(number, &cfg.all());
+        cfg.connect_client(number, &cfg.all_server_ids());
         let config = query.await.expect("the clerk does not panic");
         let wanted = changed.num;
         sim.check(
@@ -95,7 +101,7 @@ async fn stale_leader_4a(sim: Sim) {
         );
     }
     cfg.check_config_history(10).await;
-    cfg.finish();
+    cfg.finish_test();
 }
 
 /// Goal: changes survive the crash of the leader that was making them, and are applied once.
@@ -104,12 +110,12 @@ async fn stale_leader_4a(sim: Sim) {
 async fn leader_crash_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let stop = Arc::new(AtomicBool::new(false));
-    let clerks: Vec<_> = (1..=CLERKS)
+    let clerks: Vec<_> = (1..=CLERK_COUNT)
         .map(|gid| tokio::spawn(join_and_leave(cfg.clone(), gid, stop.clone())))
         .collect();
-    let (mut rng, mut ck) = (sim.rng("faults"), cfg.make_client(&cfg.all()));
+    let (mut rng, mut ck) = (sim.rng("faults"), cfg.make_client(&cfg.all_server_ids()));
     for _ in 0..8 {
-        ck.newest().await;
+        ck.query_newest_config().await;
         tokio::time::sleep(Duration::from_millis(rng.random_range(0..100))).await;
         if let Some(leader) = cfg.leader() {
             cfg.shutdown_server(leader);
@@ -123,15 +129,19 @@ async fn leader_crash_4a(sim: Sim) {
     for clerk in clerks {
         changes += clerk.await.expect("the clerk does not panic");
     }
-    check_groups_and_balance(&sim, &(1..=CLERKS).collect::<Vec<_>>(), &ck.newest().await);
+    check_groups_and_balance(
+        &sim,
+        &(1..=CLERK_COUNT).collect::<Vec<_>>(),
+        &ck.query_newest_config().await,
+    );
     cfg.check_config_history(changes).await;
-    cfg.finish();
+    cfg.finish_test();
 }
 
 /// Joins and leaves until stopped, ending with a join. Returns the number of changes.
 async fn join_and_leave(cfg: Config, gid: Gid, stop: Arc<AtomicBool>) -> u64 {
     cfg.sim().yield_randomly().await;
-    let mut ck = cfg.make_client(&cfg.all());
+    let mut ck = cfg.make_client(&cfg.all_server_ids());
     ck.join(group_with_gid_prefixed_servers(gid, &["a"])).await;
     let mut changes = 1;
     while !stop.load(Ordering::Acquire) {

@@ -17,9 +17,9 @@ pub(super) const CASES: &[Case] = cases! {
 /// between servers and after every restart.
 async fn same_configs_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begin_with_test_title();
-    let mut ck = cfg.make_client(&cfg.all());
+    let mut ck = cfg.make_client(&cfg.all_server_ids());
     let mut rng = sim.rng("changes");
-    let mut newest = ck.newest().await;
+    let mut newest = ck.query_newest_config().await;
     for round in 0..6 {
         let away = (round % 2 == 1).then(|| rng.random_range(0..3));
         away.into_iter().for_each(|i| cfg.shutdown_server(i));
@@ -30,5 +30,5 @@ async fn same_configs_4a(sim: Sim) {
         cfg.connect_all();
         cfg.check_config_history(newest.num).await;
     }
-    cfg.finish();
+    cfg.finish_test();
 }

@@ -17,7 +17,7 @@ use simulator::{Case, Sim, cases};
 pub(super) use self::division::make_random_change;
 
 #[cfg(feature = "inside")]
-use super::inside::{lagging_server_4a, refusals_4a};
+use super::inside::{invalid_commands_are_refused_4a, lagging_server_4a};
 use super::{checks::check_groups_and_balance, interface::NO_GROUP};
 
 pub(super) fn cases() -> Vec<Case> {
@@ -35,16 +35,17 @@ pub(super) fn cases() -> Vec<Case> {
 
 /// Tests of behaviour that the course does not require.
 const REFERENCE_ONLY_CASES: &[Case] = cases! {
-    "4A" Extra "TestRefusalsStrict4A" refusals_4a "Test: bad arguments change nothing (4A)";
+    "4A" Extra "TestRefusalsStrict4A" invalid_commands_are_refused_4a "Test: bad arguments change nothing (4A)";
     "4A" Extra "TestLaggingServerStrict4A" lagging_server_4a "Test: a lagging server gets all configurations in a snapshot (4A)";
 };
 
 #[cfg(not(feature = "inside"))]
-use self::{skipped as lagging_server_4a, skipped as refusals_4a};
+use self::{skipped as lagging_server_4a, skipped as invalid_commands_are_refused_4a};
 
-/// Replaces each of these tests when the feature `inside` is off.
+/// Skips the test. It replaces each test that needs the reference solution when the feature
+/// `inside` is off.
 #[cfg(not(feature = "inside"))]
-async fn skipped(sim: Sim) {
+async fn skip_reference_only_test(sim: Sim) {
     sim.skip("this test checks behaviour that the course does not require, so it runs only against the reference solution");
 }
 

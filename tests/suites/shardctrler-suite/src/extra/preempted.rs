@@ -20,7 +20,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// separate critical section.
 async fn preempted_handler_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begin_with_test_title();
-    let mut client = cfg.make_client(&cfg.all());
+    let mut client = cfg.make_client(&cfg.all_server_ids());
     client.join(group_with_gid_prefixed_servers(1, &["a"])).await;
     let Some(leader) = cfg.leader() else {
         sim.skip("the test needs a leader to preempt, but the leader stepped down although nothing had failed")
@@ -40,10 +40,10 @@ async fn preempted_handler_4a(sim: Sim) {
         client
     };
     let query = |mut client: Client| async move {
-        client.newest().await;
+        client.query_newest_config().await;
         client
     };
     let client = leader.check_replies_when_preempted("Move", client, move_shard).await;
     leader.check_replies_when_preempted("Query", client, query).await;
-    cfg.finish();
+    cfg.finish_test();
 }

@@ -10,7 +10,7 @@ use tokio::time::sleep;
 
 use crate::{checks::check_groups_and_balance, config::Config};
 
-use super::faults::{CLERKS, run_concurrent_config_changes};
+use super::faults::{CLERK_COUNT, run_concurrent_config_changes};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestRoughStrict4A" random_faults_4a "Test: late and duplicated requests, every change is made once (4A)";
@@ -18,7 +18,8 @@ pub(super) const CASES: &[Case] = cases! {
 
 const NETWORK_FAULTS: Faults =
     Faults { lost: 5, doubled: 30, late: 15, late_up_to: Duration::from_millis(900) };
-const ROUNDS: u64 = 6;
+/// How many rounds of join, move and leave each clerk performs.
+const ROUNDS_PER_CLERK: u64 = 6;
 
 /// Goal: a duplicated or late request neither repeats nor drops a change, and a restarted server
 /// has the same configurations as before (§8).
@@ -31,26 +32,32 @@ async fn random_faults_4a(sim: Sim) {
     cfg.cluster().net.faults(Some(NETWORK_FAULTS));
     // Dropping this future stops the faults. It runs in the test's own task, so any failure in it
     // fails the test.
-    let faults = inject_faults(cfg.clone(), sim.rng("faults"));
+    let faults = crash_random_servers_forever(cfg.clone(), sim.rng("faults"));
     let made = tokio::select! {
         biased;
-        made = run_concurrent_config_changes(&cfg, ROUNDS) => made,
+        made = run_concurrent_config_changes(&cfg, ROUNDS_PER_CLERK) => made,
         () = faults => unreachable!("the faults have no end"),
     };
     cfg.cluster().net.faults(None);
-    cfg.all().into_iter().for_each(|i| cfg.cluster().cancel_planned_crash(i));
+    cfg.all_server_ids().into_iter().for_each(|i| cfg.cluster().cancel_planned_crash(i));
     restart_and_reconnect_servers(&cfg);
-    let mut ck = cfg.make_client(&cfg.all());
-    check_groups_and_balance(&sim, &(1..=CLERKS).collect::<Vec<_>>(), &ck.newest().await);
+    let mut ck = cfg.make_client(&cfg.all_server_ids());
+    check_groups_and_balance(
+        &sim,
+        &(1..=CLERK_COUNT).collect::<Vec<_>>(),
+        &ck.query_newest_config().await,
+    );
     // Wait until all delayed requests have arrived.
     sleep(NETWORK_FAULTS.late_up_to).await;
     cfg.check_config_history(made).await;
-    cfg.finish();
+    cfg.finish_test();
 }
 
-async fn inject_faults(cfg: Config, mut rng: SmallRng) {
+/// Repeatedly crashes a random server, either at once or after a few saves, and restarts it after a
+/// random pause.
+async fn crash_random_servers_forever(cfg: Config, mut rng: SmallRng) {
     loop {
-        let victim = rng.random_range(0..cfg.all().len());
+        let victim = rng.random_range(0..cfg.all_server_ids().len());
         if rng.random() {
             cfg.shutdown_server(victim);
         } else {
@@ -62,6 +69,9 @@ async fn inject_faults(cfg: Config, mut rng: SmallRng) {
 }
 
 fn restart_and_reconnect_servers(cfg: &Config) {
-    cfg.all().into_iter().filter(|&i| !cfg.cluster().is_alive(i)).for_each(|i| cfg.start_server(i));
+    cfg.all_server_ids()
+        .into_iter()
+        .filter(|&i| !cfg.cluster().is_alive(i))
+        .for_each(|i| cfg.start_server(i));
     cfg.connect_all();
 }

@@ -22,7 +22,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Method: the test makes each kind of change, and then queries every number.
 async fn config_numbers_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begin_with_test_title();
-    let mut ck = cfg.make_client(&cfg.all());
+    let mut ck = cfg.make_client(&cfg.all_server_ids());
     let mut all = vec![ShardConfig::default()];
     all.push(ck.join(group(1, &["x"])).await);
     all.push(ck.join(group(2, &["a"])).await);
@@ -30,13 +30,13 @@ async fn config_numbers_4a(sim: Sim) {
         all.push(ck.move_shard(shard, 1).await);
     }
     all.push(ck.move_shard(0, 1).await);
-    let before = ck.newest().await;
+    let before = ck.query_newest_config().await;
     sim.check(
         before.shards[..4] == [1; 4],
         format!("shards 0 to 3 were moved to group 1, but the configuration is {before:?}"),
     );
     all.push(ck.join(group(3, &["d"])).await);
-    check_balanced_with_fewest_moves(&sim, &before, &ck.newest().await);
+    check_balanced_with_fewest_moves(&sim, &before, &ck.query_newest_config().await);
     all.push(ck.leave(&[1]).await);
     for (num, wanted) in (0..).zip(&all) {
         sim.check(wanted.num == num, format!("change {num} made configuration {}", wanted.num));
@@ -47,7 +47,7 @@ async fn config_numbers_4a(sim: Sim) {
         check_same_config(&sim, newest, &ck.query(too_large).await);
     }
     cfg.check_config_history(newest.num).await;
-    cfg.finish();
+    cfg.finish_test();
 }
 
 /// Goal: a group that has left may rejoin with other servers, and the old configurations still list
@@ -55,7 +55,7 @@ async fn config_numbers_4a(sim: Sim) {
 /// Method: one group joins and leaves three times.
 async fn reused_gid_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begin_with_test_title();
-    let mut ck = cfg.make_client(&cfg.all());
+    let mut ck = cfg.make_client(&cfg.all_server_ids());
     let incarnations = [["a", "b"], ["c", "d"], ["b", "a"]];
     let mut joined = Vec::new();
     for servers in &incarnations {
@@ -70,6 +70,6 @@ async fn reused_gid_4a(sim: Sim) {
             format!("every shard should belong to group 7, which was the only group: {config:?}"),
         );
     }
-    cfg.check_config_history(ck.newest().await.num).await;
-    cfg.finish();
+    cfg.check_config_history(ck.query_newest_config().await.num).await;
+    cfg.finish_test();
 }

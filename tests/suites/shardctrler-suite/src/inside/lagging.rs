@@ -7,7 +7,7 @@ use crate::{client::group_with_gid_prefixed_servers, config::Config, extra::make
 
 /// The log must have been trimmed after this many changes, about twice as many as the reference
 /// needs.
-const MOVES_MAX: usize = 3000;
+const MOVES_UNTIL_LOG_TRIM_MAX: usize = 3000;
 
 /// Goal: a snapshot holds all configurations, and is sent to a server that has missed entries that
 /// are no longer in the log.
@@ -15,7 +15,7 @@ const MOVES_MAX: usize = 3000;
 /// The test uses changes because queries need not go through the log.
 pub(crate) async fn lagging_server_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begin_with_test_title();
-    let mut ck = cfg.make_client(&cfg.all());
+    let mut ck = cfg.make_client(&cfg.all_server_ids());
     let mut rng = sim.rng("changes");
     let mut newest = make_random_change(&mut ck, &mut rng, &Default::default()).await;
     cfg.check_config_history(newest.num).await;
@@ -32,15 +32,18 @@ pub(crate) async fn lagging_server_4a(sim: Sim) {
     if !others.is_empty() {
         majority.leave(&others).await;
     }
-    newest = majority.newest().await;
+    newest = majority.query_newest_config().await;
     let is_cut = || (0..2).all(|i| cfg.raft_status(i).first_index > behind + 1);
-    for i in 0..MOVES_MAX {
+    for i in 0..MOVES_UNTIL_LOG_TRIM_MAX {
         if is_cut() {
             break;
         }
         newest = majority.move_shard(i % N_SHARDS, gid).await;
     }
-    sim.check(is_cut(), format!("the log has not been trimmed after {MOVES_MAX} Moves"));
+    sim.check(
+        is_cut(),
+        format!("the log has not been trimmed after {MOVES_UNTIL_LOG_TRIM_MAX} Moves"),
+    );
     cfg.connect_all();
     cfg.check_config_history(newest.num).await;
     let first = cfg.raft_status(2).first_index;
@@ -49,9 +52,9 @@ pub(crate) async fn lagging_server_4a(sim: Sim) {
         format!("server 2 caught up from index {behind} without a snapshot: its log begins at index {first}"),
     );
     // Crash all servers at once, so that each has only its saved state.
-    cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));
-    cfg.all().into_iter().for_each(|i| cfg.start_server(i));
+    cfg.all_server_ids().into_iter().for_each(|i| cfg.shutdown_server(i));
+    cfg.all_server_ids().into_iter().for_each(|i| cfg.start_server(i));
     cfg.connect_all();
     cfg.check_config_history(newest.num).await;
-    cfg.finish();
+    cfg.finish_test();
 }

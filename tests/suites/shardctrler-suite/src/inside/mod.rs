@@ -5,4 +5,4 @@ mod history;
 mod lagging;
 mod refusals;
 
-pub(crate) use self::{lagging::lagging_server_4a, refusals::refusals_4a};
+pub(crate) use self::{lagging::lagging_server_4a, refusals::invalid_commands_are_refused_4a};

@@ -14,14 +14,14 @@ use crate::{
 /// Goal: a request with a bad argument is refused with the right error and changes nothing, even if
 /// part of it is valid.
 /// Method: the test sends every kind of bad argument, and queries the configuration after each.
-pub(crate) async fn refusals_4a(sim: Sim) {
+pub(crate) async fn invalid_commands_are_refused_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begin_with_test_title();
-    let mut ck = cfg.make_client(&cfg.all());
+    let mut ck = cfg.make_client(&cfg.all_server_ids());
     let both: Groups = [group(1, &["x"]), group(2, &["a"])].into_iter().flatten().collect();
     ck.join(both).await;
-    let before = ck.newest().await;
-    for (command, wanted) in bad_arguments() {
-        let refusal = send(&mut ck, command.clone()).await.err();
+    let before = ck.query_newest_config().await;
+    for (command, wanted) in invalid_commands_with_refusals() {
+        let refusal = send_command(&mut ck, command.clone()).await.err();
         let got = refusal
             .as_ref()
             .map_or("was accepted".into(), |refusal| format!("was refused: {refusal}"));
@@ -31,7 +31,7 @@ pub(crate) async fn refusals_4a(sim: Sim) {
                 "{command:?} {got}\nit must change nothing and be refused with this error: {wanted}"
             ),
         );
-        check_same_config(&sim, &before, &ck.newest().await);
+        check_same_config(&sim, &before, &ck.query_newest_config().await);
     }
     // The next valid change gets the next number.
     let after = ck.join(group(3, &["d"])).await;
@@ -41,11 +41,11 @@ pub(crate) async fn refusals_4a(sim: Sim) {
     );
     check_balanced_with_fewest_moves(&sim, &before, &after);
     cfg.check_config_history(after.num).await;
-    cfg.finish();
+    cfg.finish_test();
 }
 
 /// Returns commands that are invalid when only groups 1 and 2 exist, with the expected refusals.
-fn bad_arguments() -> Vec<(Command, Refusal)> {
+fn invalid_commands_with_refusals() -> Vec<(Command, Refusal)> {
     let join = |gids: &[(Gid, &[&str])]| Command::Join {
         servers: gids.iter().flat_map(|(gid, servers)| group(*gid, servers)).collect(),
     };
@@ -68,7 +68,8 @@ fn bad_arguments() -> Vec<(Command, Refusal)> {
     ]
 }
 
-async fn send(ck: &mut Client, command: Command) -> Result<ShardConfig, Refusal> {
+/// Sends `command` through the clerk, and returns the resulting configuration or the refusal.
+async fn send_command(ck: &mut Client, command: Command) -> Result<ShardConfig, Refusal> {
     match command {
         Command::Join { servers } => ck.inner_clerk().join(servers).await,
         Command::Leave { gids } => ck.inner_clerk().leave(&gids).await,

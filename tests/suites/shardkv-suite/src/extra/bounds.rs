@@ -33,7 +33,7 @@ async fn unaffected_shards_keep_low_latency(sim: Sim) {
     let cfg = Config::make(&sim, false, None).begin_with_test_title();
     let mut ck = cfg.make_client();
     let before = cfg.join(&[0]).await;
-    ExpectedValues::fill(&cfg, &mut ck, 100, 1000).await;
+    ExpectedValues::put_random_values(&cfg, &mut ck, 100, 1000).await;
     let after = cfg.join(&[1]).await;
     cfg.wait_for_shard_transfers(&[0, 1, 2], Duration::from_secs(2)).await;
     cfg.leave(&[1]).await;
@@ -47,7 +47,9 @@ async fn unaffected_shards_keep_low_latency(sim: Sim) {
     let longest = Arc::new(Mutex::new(Duration::ZERO));
     let clients: Vec<_> = (0..10)
         .filter(stays)
-        .map(|key| tokio::spawn(time_operations(cfg.clone(), key, longest.clone(), stop.clone())))
+        .map(|key| {
+            tokio::spawn(measure_operation_latency(cfg.clone(), key, longest.clone(), stop.clone()))
+        })
         .collect();
     sim.check(
         clients.len() == 5,
@@ -79,7 +81,7 @@ async fn unaffected_shards_keep_low_latency(sim: Sim) {
 }
 
 /// Reads and writes one key until stopped, and records the longest duration of an operation.
-async fn time_operations(
+async fn measure_operation_latency(
     cfg: Config,
     key: usize,
     longest: Arc<Mutex<Duration>>,
@@ -109,10 +111,10 @@ const SHARD_DELETION_TIMEOUT: Duration = Duration::from_secs(30);
 /// are counted, so the shard transfers alone must clean up. The official bound applies, without an
 /// extra ten percent of slack.
 async fn idle_groups_store_each_shard_once(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(1)).begin_with_test_title();
+    let cfg = Config::make_without_real_clock_latency(&sim, false, Some(1)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
-    let values = ExpectedValues::fill(&cfg, &mut ck, 30, 1000).await;
+    let values = ExpectedValues::put_random_values(&cfg, &mut ck, 30, 1000).await;
     for _ in 0..3 {
         cfg.join(&[1]).await;
         cfg.leave(&[0]).await;
@@ -129,7 +131,7 @@ async fn idle_groups_store_each_shard_once(sim: Sim) {
     }
     let total = cfg.storage_size();
     sim.check(total <= most, format!("{total} bytes are stored, but at most {most} are allowed"));
-    values.verify(&mut ck).await;
+    values.verify_all_keys(&mut ck).await;
     cfg.end();
 }
 
@@ -141,7 +143,7 @@ async fn rejected_requests_keep_log_short(sim: Sim) {
     let cfg = Config::make(&sim, false, Some(RAFT_STATE_BYTES_MAX)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
-    let values = ExpectedValues::fill(&cfg, &mut ck, 10, 10).await;
+    let values = ExpectedValues::put_random_values(&cfg, &mut ck, 10, 10).await;
     cfg.shutdown_group(0);
     cfg.join(&[1]).await;
     cfg.leave(&[0]).await;
@@ -170,6 +172,6 @@ async fn rejected_requests_keep_log_short(sim: Sim) {
     for client in clients {
         client.await.expect("the client does not panic");
     }
-    values.verify(&mut ck).await;
+    values.verify_all_keys(&mut ck).await;
     cfg.end();
 }

@@ -12,14 +12,14 @@ use tokio::time::{Instant, sleep};
 use crate::{
     appenders::AppenderSettings,
     client::{ExpectedValues, join_first_group_and_put_ten_keys},
-    config::{CONTROLLER, Config},
-    group::SERVERS,
+    config::{CONTROLLER_NAME_PREFIX, Config},
+    group::SERVERS_PER_GROUP,
     ms,
     random_ops::RandomOpClients,
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "4B" Extra "TestPartitionsStrict4B" partitions "Test: partitions inside groups, and from the controller";
+    "4B" Extra "TestPartitionsStrict4B" one_server_per_group_is_cut_off "Test: partitions inside groups, and from the controller";
     "4B" Extra "TestControllerCrashesStrict4B" controller_crashes "Test: the controller's leader crashes";
     "4B" Extra "TestDeadTakerStrict4B" receiving_group_is_down "Test: a crashed group blocks only its own shards";
     "4B" Extra "TestSilentGroupStrict4B" old_owner_is_shut_down "Test: a clerk gives up on a group that has shut down";
@@ -40,11 +40,11 @@ const FREQUENT_APPENDS: AppenderSettings =
 /// Goal: no operation is lost, duplicated or stuck while one server of every group is cut off from
 /// its peers and from the controller.
 /// Method: the server that is cut off is often the leader, and clients can still reach it.
-async fn partitions(sim: Sim) {
+async fn one_server_per_group_is_cut_off(sim: Sim) {
     let cfg = Config::make(&sim, true, Some(500)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0, 1]).await;
-    let values = ExpectedValues::fill(&cfg, &mut ck, 10, 5).await;
+    let values = ExpectedValues::put_random_values(&cfg, &mut ck, 10, 5).await;
     let appenders = FREQUENT_APPENDS.start(&cfg, values);
     for round in 0..8 {
         let cut: Vec<usize> = (0..3).map(|group| pick_server_to_fail(&cfg, group)).collect();
@@ -52,11 +52,11 @@ async fn partitions(sim: Sim) {
         cfg.leave(&[round % 3]).await;
         cfg.join(&[round % 3]).await;
         cfg.join_if_absent((round + 2) % 3).await;
-        sleep(cfg.random_pause()).await;
+        sleep(cfg.random_pause_duration()).await;
         cut.iter().enumerate().for_each(|(group, &i)| cfg.set_server_isolated(group, i, false));
-        sleep(cfg.random_pause() / 2).await;
+        sleep(cfg.random_pause_duration() / 2).await;
     }
-    appenders.stop_and_collect_values().await.verify(&mut ck).await;
+    appenders.stop_and_collect_values().await.verify_all_keys(&mut ck).await;
     cfg.net().reliable(true);
     cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.end();
@@ -64,7 +64,7 @@ async fn partitions(sim: Sim) {
 
 /// Picks a group's leader two times out of three, and otherwise a random server.
 fn pick_server_to_fail(cfg: &Config, group: usize) -> usize {
-    let any = cfg.random_number_for_faults(SERVERS as u64 - 1) as usize;
+    let any = cfg.random_number_for_faults(SERVERS_PER_GROUP as u64 - 1) as usize;
     if cfg.random_number_for_faults(2) == 0 { any } else { cfg.leader(group).unwrap_or(any) }
 }
 
@@ -87,7 +87,7 @@ async fn controller_crashes(sim: Sim) {
             };
             sleep(ms(cfg.random_number_for_faults(30))).await;
             let leader = cfg.controller_leader().unwrap_or(0);
-            cfg.shutdown_controller(leader);
+            cfg.shutdown_controller_server(leader);
             let config = change.await.expect("the spawned task does not panic");
             num += 1;
             sim.check(
@@ -100,7 +100,7 @@ async fn controller_crashes(sim: Sim) {
             cfg.start_controller(leader);
         }
     }
-    appenders.stop_and_collect_values().await.verify(&mut ck).await;
+    appenders.stop_and_collect_values().await.verify_all_keys(&mut ck).await;
     cfg.net().reliable(true);
     cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.end();
@@ -111,7 +111,8 @@ async fn controller_crashes(sim: Sim) {
 /// Method: group 1 joins while it is down. Then a shard moves back and forth between groups 0 and
 /// 2. Neither of them ever waits for a shard from the dead group.
 async fn receiving_group_is_down(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(500)).begin_with_test_title();
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, false, Some(500)).begin_with_test_title();
     let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     let before = cfg.join(&[2]).await;
     cfg.wait_until_owners_serve_shards(
@@ -134,12 +135,12 @@ async fn receiving_group_is_down(sim: Sim) {
         // until it learns of the change.
         cfg.wait_until_owners_serve_shards(&newest, &alive, SHARD_TRANSFER_TIME_MAX).await;
         for key in (0..10).filter(|key| alive.contains(&key2shard(&key.to_string()))) {
-            values.verify_one(&mut ck, key).await;
+            values.verify_key(&mut ck, key).await;
             values.append(&cfg, &mut ck, key, 5).await;
         }
     }
     cfg.start_group(1);
-    values.verify(&mut ck).await;
+    values.verify_all_keys(&mut ck).await;
     cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.end();
 }
@@ -151,14 +152,14 @@ async fn receiving_group_is_down(sim: Sim) {
 /// wrong group.
 async fn old_owner_is_shut_down(sim: Sim) {
     const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
-    let cfg = Config::make_fast(&sim, false, None).begin_with_test_title();
+    let cfg = Config::make_without_real_clock_latency(&sim, false, None).begin_with_test_title();
     let (mut stale, values) = join_first_group_and_put_ten_keys(&cfg).await;
     cfg.join(&[1]).await;
     cfg.leave(&[0]).await;
     cfg.wait_for_shard_transfers(&[0, 1], SHARD_TRANSFER_TIME_MAX).await;
-    values.verify(&mut cfg.make_client()).await;
+    values.verify_all_keys(&mut cfg.make_client()).await;
     cfg.shutdown_group(0);
-    let read = tokio::time::timeout(REPLY_TIMEOUT, values.verify_one(&mut stale, 0)).await;
+    let read = tokio::time::timeout(REPLY_TIMEOUT, values.verify_key(&mut stale, 0)).await;
     sim.check(
         read.is_ok(),
         format!(
@@ -173,7 +174,8 @@ async fn old_owner_is_shut_down(sim: Sim) {
 /// Method: a few milliseconds after a change, the whole sending or receiving group crashes and
 /// restarts. Across rounds and seeds, the crashes hit every moment of the transfer.
 async fn group_crashes_during_transfer(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(100)).begin_with_test_title();
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, false, Some(100)).begin_with_test_title();
     let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     for round in 0..12 {
         let (to, from) = if round % 2 == 0 { (1, 0) } else { (0, 1) };
@@ -193,7 +195,8 @@ async fn group_crashes_during_transfer(sim: Sim) {
 /// new leader must commit the entries that earlier leaders left.
 /// Method: all groups crash a few milliseconds after a change, restart, and are left idle.
 async fn transfers_resume_after_restart_without_clients(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(100)).begin_with_test_title();
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, false, Some(100)).begin_with_test_title();
     let (mut ck, values) = join_first_group_and_put_ten_keys(&cfg).await;
     for round in 0..12 {
         let (to, from) = if round % 2 == 0 { (1, 0) } else { (0, 1) };
@@ -204,7 +207,7 @@ async fn transfers_resume_after_restart_without_clients(sim: Sim) {
         (0..3).for_each(|group| cfg.start_group(group));
         cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     }
-    values.verify(&mut ck).await;
+    values.verify_all_keys(&mut ck).await;
     cfg.end();
 }
 
@@ -220,69 +223,70 @@ async fn all_faults_combined(sim: Sim) {
     let clients = RandomOpClients::start(&cfg);
     let start = Instant::now();
     while start.elapsed() < Duration::from_secs(15) {
-        inject_fault(&cfg).await;
+        change_config_with_random_fault(&cfg).await;
     }
     cfg.net().reliable(true);
     sleep(Duration::from_secs(1)).await;
     clients.join().await;
     cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
-    cfg.log().must_be_linearizable(&sim, sim.title());
+    cfg.operation_log().must_be_linearizable(&sim, sim.title());
     cfg.end();
 }
 
 /// Makes one configuration change, usually with a fault that is repaired after a while.
-async fn inject_fault(cfg: &Config) {
+async fn change_config_with_random_fault(cfg: &Config) {
     let group = cfg.random_number_for_faults(2) as usize;
     match cfg.random_number_for_faults(4) {
         0 => {
             let i = pick_server_to_fail(cfg, group);
-            cfg.log().add_annotation(
+            cfg.operation_log().add_annotation(
                 AnnotationKind::Partition,
                 format!("server {i} of group {group} is cut off"),
             );
             cfg.set_server_isolated(group, i, true);
             cfg.make_random_config_change().await;
-            sleep(cfg.random_pause()).await;
+            sleep(cfg.random_pause_duration()).await;
             cfg.set_server_isolated(group, i, false);
-            cfg.log().end_partition();
+            cfg.operation_log().end_partition();
         }
         1 => {
             let i = pick_server_to_fail(cfg, group);
-            cfg.log().add_annotation(
+            cfg.operation_log().add_annotation(
                 AnnotationKind::Crash,
                 format!("server {i} of group {group} crashes"),
             );
             cfg.shutdown_server(group, i);
             cfg.make_random_config_change().await;
-            sleep(cfg.random_pause()).await;
+            sleep(cfg.random_pause_duration()).await;
             cfg.start_server(group, i);
         }
         2 => {
             cfg.make_random_config_change().await;
             sleep(ms(cfg.random_number_for_faults(200))).await;
-            cfg.log().add_annotation(AnnotationKind::Crash, format!("group {group} crashes"));
+            cfg.operation_log()
+                .add_annotation(AnnotationKind::Crash, format!("group {group} crashes"));
             cfg.shutdown_group(group);
             sleep(ms(cfg.random_number_for_faults(200))).await;
             cfg.start_group(group);
         }
         3 => {
             let leader = cfg.controller_leader().unwrap_or(0);
-            cfg.log()
+            cfg.operation_log()
                 .add_annotation(AnnotationKind::Crash, "the controller's leader crashes".into());
-            cfg.shutdown_controller(leader);
+            cfg.shutdown_controller_server(leader);
             cfg.make_random_config_change().await;
             cfg.start_controller(leader);
         }
         _ => {
             cfg.make_random_config_change().await;
-            sleep(cfg.random_pause()).await;
+            sleep(cfg.random_pause_duration()).await;
         }
     }
 }
 
 impl Config {
     async fn join_if_absent(&self, group: usize) {
-        if !self.newest().await.groups.contains_key(&self.group(group).gid) {
+        if !self.query_newest_config().await.groups.contains_key(&self.group(group).gid) {
             self.join(&[group]).await;
         }
     }
@@ -290,7 +294,7 @@ impl Config {
     /// Joins an absent group, removes a present group (unless it is the last), or moves a shard.
     pub(super) async fn make_random_config_change(&self) {
         let group = self.random_number_for_faults(2) as usize;
-        let newest = self.controller_clerk(CONTROLLER).query(NEWEST).await;
+        let newest = self.make_controller_clerk(CONTROLLER_NAME_PREFIX).query(NEWEST).await;
         let present = newest.groups.contains_key(&self.group(group).gid);
         let shard = self.random_number_for_faults(N_SHARDS as u64 - 1) as usize;
         let change = match (present, self.random_number_for_faults(2)) {
@@ -299,7 +303,7 @@ impl Config {
             (true, _) if newest.groups.len() > 1 => self.leave(&[group]).await,
             (true, _) => newest,
         };
-        self.log().add_annotation(
+        self.operation_log().add_annotation(
             AnnotationKind::Note,
             format!("configuration {}: {:?}", change.num, change.shards),
         );

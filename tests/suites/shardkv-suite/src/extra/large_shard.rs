@@ -14,13 +14,15 @@ pub(super) const CASES: &[Case] = cases! {
 /// The number of values in the shard. A shard is sent in pieces of about 1 MiB, so these values
 /// make three pieces.
 const VALUES_IN_SHARD: usize = 5;
+/// The size of each value in the shard.
 const VALUE_BYTES: usize = 600 << 10;
 
 /// Goal: a shard that moves in pieces arrives complete, whenever either group crashes. Method: the
 /// network is unreliable, so a transfer takes long enough for a random crash to fall into it. The
 /// small log limit puts partly received shards into snapshots.
 async fn large_shard(sim: Sim) {
-    let cfg = Config::make_fast(&sim, true, Some(1000)).begin_with_test_title();
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, true, Some(1000)).begin_with_test_title();
     let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     // Keys with the same first character are in the same shard.
     let pair =

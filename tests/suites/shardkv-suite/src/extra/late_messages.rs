@@ -7,8 +7,8 @@ use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
 use crate::{
-    client::ExpectedValues, config::Config, group::SERVERS, ms, random_ops::RandomOpClients,
-    script::Script,
+    client::ExpectedValues, config::Config, group::SERVERS_PER_GROUP, ms,
+    random_ops::RandomOpClients, script::ScriptedController,
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -32,7 +32,8 @@ const FAULT_DURATION: Duration = Duration::from_secs(10);
 /// from clients. Another client writes, and the first one reads.
 /// Error: a Get does not go through the log.
 async fn stale_leader(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(1000)).begin_with_test_title();
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, false, Some(1000)).begin_with_test_title();
     let (mut reader, mut writer) = (cfg.make_client(), cfg.make_client());
     cfg.join(&[0]).await;
     writer.put("0", "").await;
@@ -65,34 +66,34 @@ async fn stale_leader(sim: Sim) {
 /// Error: a shard is installed or deleted without checking the request's configuration number, or
 /// whether the shard is still expected.
 async fn late_transfer(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, None).begin_with_test_title();
+    let cfg = Config::make_without_real_clock_latency(&sim, false, None).begin_with_test_title();
     let (mut client, ends) = (cfg.make_client(), &cfg.shared.ends);
     let shard = shardkv::key2shard("0");
     cfg.join(&[0, 1]).await;
     cfg.move_shard(shard, 0).await;
-    let mut values = ExpectedValues::fill(&cfg, &mut client, 1, 10).await;
+    let mut values = ExpectedValues::put_random_values(&cfg, &mut client, 1, 10).await;
     // The source sends the requests if shards are pushed, and the destination if they are pulled.
     for (destination, delayed) in [(1, 0), (0, 1), (1, 1), (0, 0), (1, 0)] {
         ends.delay_requests_of(Some(cfg.group(delayed).gid));
         cfg.move_shard(shard, destination).await;
         sleep(ms(600)).await;
-        ends.deliver_delayed(SERVERS);
+        ends.deliver_delayed_requests(SERVERS_PER_GROUP);
         sleep(ms(200)).await;
         ends.delay_requests_of(None);
         sleep(ms(500)).await;
         values.verify_and_append(&cfg, &mut client, 10).await;
-        ends.deliver_delayed(SERVERS);
+        ends.deliver_delayed_requests(SERVERS_PER_GROUP);
         sleep(ms(200)).await;
-        values.verify(&mut client).await;
+        values.verify_all_keys(&mut client).await;
     }
-    ends.deliver_delayed(usize::MAX);
+    ends.deliver_delayed_requests(usize::MAX);
     sleep(ms(200)).await;
-    values.verify(&mut client).await;
+    values.verify_all_keys(&mut client).await;
     cfg.end();
 }
 
 /// How often the shards move, and which faults happen meanwhile.
-struct FaultMix {
+struct FaultSettings {
     network: Faults,
     /// The longest pause before the next configuration.
     pause_ms: u64,
@@ -107,7 +108,7 @@ struct FaultMix {
 /// Error: messages are identified by the shard alone, or the session tables of different shards
 /// overwrite each other when they meet in one group.
 async fn shards_move_back_and_forth(sim: Sim) {
-    run_with_faults(sim, FaultMix { network: HEAVY_NETWORK_FAULTS, pause_ms: 500, fault: 30 })
+    run_with_faults(sim, FaultSettings { network: HEAVY_NETWORK_FAULTS, pause_ms: 500, fault: 30 })
         .await;
 }
 
@@ -119,11 +120,11 @@ async fn shards_move_back_and_forth(sim: Sim) {
 /// installed.
 async fn leader_changes_during_transfers(sim: Sim) {
     let network = Faults { lost: 2, doubled: 10, late: 30, late_up_to: Duration::from_millis(400) };
-    run_with_faults(sim, FaultMix { network, pause_ms: 120, fault: 25 }).await;
+    run_with_faults(sim, FaultSettings { network, pause_ms: 120, fault: 25 }).await;
 }
 
-async fn run_with_faults(sim: Sim, mix: FaultMix) {
-    let (cfg, script) = Script::start(&sim, false, Some(500));
+async fn run_with_faults(sim: Sim, mix: FaultSettings) {
+    let (cfg, script) = ScriptedController::start(&sim, false, Some(500));
     let mut client = cfg.make_client();
     script.add_configuration(&cfg, "0000011111");
     client.put("0", "").await;
@@ -137,14 +138,14 @@ async fn run_with_faults(sim: Sim, mix: FaultMix) {
         );
         sleep(ms(cfg.random_number_for_faults(mix.pause_ms))).await;
         if cfg.random_number_for_faults(99) < mix.fault {
-            inject_fault(&cfg).await;
+            disconnect_or_crash_a_leader(&cfg).await;
         }
     }
     cfg.net().faults(None);
     script.add_configuration(&cfg, "0011122200");
     cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     clients.join().await;
-    cfg.log().must_be_linearizable(&sim, sim.title());
+    cfg.operation_log().must_be_linearizable(&sim, sim.title());
     cfg.end();
 }
 
@@ -153,9 +154,9 @@ const CONFIGURATIONS: [&str; 6] =
     ["1111100000", "0000011111", "1100110011", "0011001100", "2200110022", "0011220011"];
 
 /// Disconnects or crashes the leader of a random group for a while.
-async fn inject_fault(cfg: &Config) {
+async fn disconnect_or_crash_a_leader(cfg: &Config) {
     let group = cfg.random_number_for_faults(2) as usize;
-    let any = cfg.random_number_for_faults(SERVERS as u64 - 1) as usize;
+    let any = cfg.random_number_for_faults(SERVERS_PER_GROUP as u64 - 1) as usize;
     let victim = cfg.leader(group).unwrap_or(any);
     if cfg.random_number_for_faults(1) == 0 {
         cfg.set_server_isolated(group, victim, true);

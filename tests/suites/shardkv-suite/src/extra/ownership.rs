@@ -10,7 +10,7 @@ use tokio::time::{sleep, timeout};
 use crate::{
     basic::count_gets_that_complete,
     client::{ExpectedValues, join_first_group_and_put_ten_keys},
-    config::{CONTROLLER, Config, start_controller},
+    config::{CONTROLLER_NAME_PREFIX, Config, start_controller},
     language,
 };
 
@@ -18,7 +18,7 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestRejectionStrict4B" group_rejects_shards_of_other_groups "Test: a group rejects keys that are not its own";
     "4B" Extra "TestMoveStrict4B" shard_moves_to_requested_group "Test: single shards are moved";
     "4B" Extra "TestNobodyStrict4B" all_groups_leave "Test: all groups leave, and the data stays";
-    "4B" Extra "TestRejoinStrict4B" rejoin "Test: a group joins twice, and groups rejoin after leaving";
+    "4B" Extra "TestRejoinStrict4B" repeated_joins_and_leaves "Test: a group joins twice, and groups rejoin after leaving";
     "4B" Extra "TestBothWaysStrict4B" groups_wait_for_each_other "Test: two groups exchange shards while one of them lags";
     "4B" Extra "TestSwapStrict4B" groups_swap_shards_in_one_configuration "Test: two groups swap all shards in one configuration";
     "4B" Extra "TestPassThroughStrict4B" shard_is_reassigned_before_it_arrives "Test: a shard is reassigned before it has arrived";
@@ -33,16 +33,16 @@ const SHARD_TRANSFER_TIME_MAX: Duration = Duration::from_secs(2);
 /// Gets must never complete. A group that requires clients to have the same configuration as itself
 /// may refuse the other half too. The official test's clients never ask the wrong group.
 async fn group_rejects_shards_of_other_groups(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, None).begin_with_test_title();
+    let cfg = Config::make_without_real_clock_latency(&sim, false, None).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
     cfg.join(&[1]).await;
-    let values = ExpectedValues::fill(&cfg, &mut ck, 10, 20).await;
-    values.verify(&mut ck).await;
+    let values = ExpectedValues::put_random_values(&cfg, &mut ck, 10, 20).await;
+    values.verify_all_keys(&mut ck).await;
 
     let misled = start_controller(&sim, cfg.net(), "misled");
-    let only = [(cfg.group(0).gid, cfg.group(0).names())].into();
-    let joined = Clerk::join(&mut cfg.controller_clerk("misled"), only).await;
+    let only = [(cfg.group(0).gid, cfg.group(0).server_names())].into();
+    let joined = Clerk::join(&mut cfg.make_controller_clerk("misled"), only).await;
     sim.check(joined.is_ok(), format!("the second controller refused: {joined:?}"));
     let completed = count_gets_that_complete(&cfg, &values, "misled").await;
     sim.check(
@@ -52,7 +52,7 @@ async fn group_rejects_shards_of_other_groups(sim: Sim) {
             5 Gets should complete, but {completed} completed"
         ),
     );
-    values.verify(&mut ck).await;
+    values.verify_all_keys(&mut ck).await;
     misled.cleanup();
     cfg.end();
 }
@@ -61,10 +61,11 @@ async fn group_rejects_shards_of_other_groups(sim: Sim) {
 /// Method: every shard is moved to every group in turn while it is in use. In the end each must be
 /// served only by the group that it was last moved to.
 async fn shard_moves_to_requested_group(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(500)).begin_with_test_title();
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, false, Some(500)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0, 1, 2]).await;
-    let mut values = ExpectedValues::fill(&cfg, &mut ck, 10, 5).await;
+    let mut values = ExpectedValues::put_random_values(&cfg, &mut ck, 10, 5).await;
     for round in 0..3 {
         for shard in 0..N_SHARDS {
             cfg.move_shard(shard, (shard + round) % 3).await;
@@ -80,7 +81,7 @@ async fn shard_moves_to_requested_group(sim: Sim) {
             format!("shard {shard} was moved to group {wanted}, but is served by {serving:?}"),
         );
     }
-    values.verify(&mut ck).await;
+    values.verify_all_keys(&mut ck).await;
     cfg.end();
 }
 
@@ -89,7 +90,8 @@ async fn shard_moves_to_requested_group(sim: Sim) {
 /// and must fetch the data from a group that is in no configuration. After that, the first group is
 /// no longer needed.
 async fn all_groups_leave(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(500)).begin_with_test_title();
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, false, Some(500)).begin_with_test_title();
     let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     let left = cfg.leave(&[0]).await;
     sim.check(
@@ -116,18 +118,19 @@ async fn all_groups_leave(sim: Sim) {
     values.verify_and_append(&cfg, &mut ck, 5).await;
     cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.shutdown_group(0);
-    values.verify(&mut ck).await;
+    values.verify_all_keys(&mut ck).await;
     cfg.end();
 }
 
 /// Goal: a Join of a present group and a Leave of an absent group change nothing, and a group that
 /// has left may rejoin.
-async fn rejoin(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(500)).begin_with_test_title();
+async fn repeated_joins_and_leaves(sim: Sim) {
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, false, Some(500)).begin_with_test_title();
     let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     let before = cfg.join(&[1]).await;
-    let (gid, names) = (cfg.group(1).gid, cfg.group(1).names());
-    let mut clerk = cfg.controller_clerk(CONTROLLER);
+    let (gid, names) = (cfg.group(1).gid, cfg.group(1).server_names());
+    let mut clerk = cfg.make_controller_clerk(CONTROLLER_NAME_PREFIX);
     let again = Clerk::join(&mut clerk, [(gid, names)].into()).await;
     let gone = Clerk::leave(&mut clerk, &[cfg.group(2).gid]).await;
     // Controllers other than the reference may create a configuration for these requests.
@@ -140,7 +143,7 @@ async fn rejoin(sim: Sim) {
             gone.is_err(),
             format!("a Leave of an absent group should be refused, but returned {gone:?}"),
         );
-        let after = cfg.newest().await;
+        let after = cfg.query_newest_config().await;
         sim.check(
             before == after,
             format!("a refused request has changed the configuration from {before:?} to {after:?}"),
@@ -162,11 +165,12 @@ async fn rejoin(sim: Sim) {
 /// Method: group 0 is cut off from the controller while shards are moved in both directions. Group
 /// 1 is then some configurations ahead, waits for shards from group 0, and has some to send to it.
 async fn groups_wait_for_each_other(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(500)).begin_with_test_title();
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, false, Some(500)).begin_with_test_title();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
     let newest = cfg.join(&[1]).await;
-    let mut values = ExpectedValues::fill(&cfg, &mut ck, 10, 5).await;
+    let mut values = ExpectedValues::put_random_values(&cfg, &mut ck, 10, 5).await;
     cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     for (behind, ahead) in [(0, 1), (1, 0)] {
         (0..3).for_each(|i| cfg.group(behind).set_controller_reachable(i, false));
@@ -192,14 +196,15 @@ async fn groups_wait_for_each_other(sim: Sim) {
 /// which a controller that minimises moves never does.
 /// Method: a test controller swaps all shards ten times while a client appends.
 async fn groups_swap_shards_in_one_configuration(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(500)).begin_with_test_title();
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, false, Some(500)).begin_with_test_title();
     let controller = language::start_shard_swapping_controller(&sim, cfg.net(), "swapper");
     cfg.restart_groups_with_controller("swapper");
-    let mut clerk = cfg.controller_clerk("swapper");
-    let both = [0, 1].map(|group| (cfg.group(group).gid, cfg.group(group).names()));
+    let mut clerk = cfg.make_controller_clerk("swapper");
+    let both = [0, 1].map(|group| (cfg.group(group).gid, cfg.group(group).server_names()));
     Clerk::join(&mut clerk, both.into()).await.unwrap_or_else(|refusal| sim.fail(refusal));
     let mut ck = cfg.make_client_for_controller("swapper");
-    let mut values = ExpectedValues::fill(&cfg, &mut ck, 10, 5).await;
+    let mut values = ExpectedValues::put_random_values(&cfg, &mut ck, 10, 5).await;
     for _ in 0..10 {
         Clerk::move_shard(&mut clerk, 0, 1).await.unwrap_or_else(|refusal| sim.fail(refusal));
         values.verify_and_append(&cfg, &mut ck, 5).await;
@@ -213,7 +218,8 @@ async fn groups_swap_shards_in_one_configuration(sim: Sim) {
 /// Method: the shard's first owner is down while the shard is moved several more times, and then
 /// restarts.
 async fn shard_is_reassigned_before_it_arrives(sim: Sim) {
-    let cfg = Config::make_fast(&sim, false, Some(500)).begin_with_test_title();
+    let cfg =
+        Config::make_without_real_clock_latency(&sim, false, Some(500)).begin_with_test_title();
     let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.shutdown_group(0);
@@ -232,6 +238,6 @@ async fn shard_is_reassigned_before_it_arrives(sim: Sim) {
         let serving = cfg.groups_serving(shard);
         sim.check(serving == [cfg.group(2).gid], format!("shard {shard} should be served only by the third group, but is served by {serving:?}"));
     }
-    values.verify(&mut ck).await;
+    values.verify_all_keys(&mut ck).await;
     cfg.end();
 }

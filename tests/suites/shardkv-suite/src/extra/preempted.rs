@@ -34,7 +34,7 @@ async fn preempted_handler_4b(sim: Sim) {
         client
     };
     let get = |mut client: Client| async move {
-        client.check("k", "second").await;
+        client.check_value("k", "second").await;
         client
     };
     let client = leader.check_replies_when_preempted("Put", client, put).await;

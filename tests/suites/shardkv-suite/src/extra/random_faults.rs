@@ -7,7 +7,7 @@ use labrpc::Faults;
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
-use crate::{config::Config, group::SERVERS, random_ops::RandomOpClients};
+use crate::{config::Config, group::SERVERS_PER_GROUP, random_ops::RandomOpClients};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestRoughStrict4B" random_faults_4b "Test: late and duplicated messages, crashes between saves";
@@ -32,7 +32,7 @@ async fn random_faults_4b(sim: Sim) {
     let clients = RandomOpClients::start(&cfg);
     let start = Instant::now();
     while start.elapsed() < Duration::from_secs(15) {
-        inject_fault(&cfg);
+        inject_random_server_fault(&cfg);
         cfg.make_random_config_change().await;
         sleep(Duration::from_millis(cfg.random_number_for_faults(400))).await;
         end_all_faults(&cfg);
@@ -40,19 +40,21 @@ async fn random_faults_4b(sim: Sim) {
         sleep(Duration::from_millis(300 + cfg.random_number_for_faults(900))).await;
     }
     cfg.net().faults(None);
-    cfg.all().into_iter().for_each(|group| {
-        (0..SERVERS).for_each(|i| cfg.group(group).cluster.cancel_planned_crash(i));
+    cfg.all_group_indices().into_iter().for_each(|group| {
+        (0..SERVERS_PER_GROUP).for_each(|i| cfg.group(group).cluster.cancel_planned_crash(i));
     });
     end_all_faults(&cfg);
     clients.join().await;
-    cfg.wait_for_shard_transfers(&cfg.all(), SHARD_TRANSFER_TIME_MAX).await;
-    cfg.log().must_be_linearizable(&sim, sim.title());
+    cfg.wait_for_shard_transfers(&cfg.all_group_indices(), SHARD_TRANSFER_TIME_MAX).await;
+    cfg.operation_log().must_be_linearizable(&sim, sim.title());
     cfg.end();
 }
 
-fn inject_fault(cfg: &Config) {
-    let group = cfg.random_number_for_faults(cfg.all().len() as u64 - 1) as usize;
-    let victim = cfg.random_number_for_faults(SERVERS as u64 - 1) as usize;
+/// Picks a random server, and either crashes it at once, crashes it after a few saves, disconnects
+/// it, or leaves it alone.
+fn inject_random_server_fault(cfg: &Config) {
+    let group = cfg.random_number_for_faults(cfg.all_group_indices().len() as u64 - 1) as usize;
+    let victim = cfg.random_number_for_faults(SERVERS_PER_GROUP as u64 - 1) as usize;
     match cfg.random_number_for_faults(3) {
         0 => cfg.shutdown_server(group, victim),
         1 => {
@@ -64,8 +66,8 @@ fn inject_fault(cfg: &Config) {
 }
 
 fn end_all_faults(cfg: &Config) {
-    for group in cfg.all() {
-        for i in 0..SERVERS {
+    for group in cfg.all_group_indices() {
+        for i in 0..SERVERS_PER_GROUP {
             if cfg.group(group).cluster.is_alive(i) {
                 cfg.set_server_isolated(group, i, false);
             } else {

@@ -6,7 +6,9 @@ use std::{env, time::Duration};
 use simulator::{Case, Sim, cases};
 use tokio::time::sleep;
 
-use crate::{appenders::AppenderSettings, client::ExpectedValues, config::Config, script::Script};
+use crate::{
+    appenders::AppenderSettings, client::ExpectedValues, config::Config, script::ScriptedController,
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestJoinLeaveScripted4B" join_leave "Test: groups join and leave, with a scripted controller";
@@ -18,27 +20,27 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// How long the groups may take to reach the last configuration with no shard in transit.
 const SHARD_TRANSFER_TIME_MAX: Duration = Duration::from_secs(10);
-/// A pause between two configurations that lets clients make progress.
-const PAUSE: Duration = Duration::from_millis(300);
+/// The number of keys. There is one key in each of the ten shards.
+const PAUSE_BETWEEN_CONFIGS: Duration = Duration::from_millis(300);
 /// Ten keys, one in each shard.
-const KEYS: usize = 10;
+const KEY_COUNT: usize = 10;
 /// The default script of `TestYourOwnScripted4B`.
 const DEFAULT_SHARD_SCRIPT: &str = "0000000000 0000011111 2222211111 ..22211111 0000011111";
 
 /// Goal: groups that join take over their shards, and groups that leave hand them over.
 /// Method: after each configuration has taken effect, every key is checked and appended to.
 async fn join_leave(sim: Sim) {
-    let (cfg, script) = Script::start(&sim, false, Some(1000));
+    let (cfg, script) = ScriptedController::start(&sim, false, Some(1000));
     let mut client = cfg.make_client();
     script.add_configuration(&cfg, "0000000000");
-    let mut values = ExpectedValues::fill(&cfg, &mut client, KEYS, 10).await;
+    let mut values = ExpectedValues::put_random_values(&cfg, &mut client, KEY_COUNT, 10).await;
     for shards in
         ["0000011111", "0011122221", "2211122221", "2222222222", "0022222222", "0000000000"]
     {
         add_configuration_and_wait(&cfg, &script, shards).await;
         values.verify_and_append(&cfg, &mut client, 10).await;
     }
-    values.verify(&mut client).await;
+    values.verify_all_keys(&mut client).await;
     cfg.end();
 }
 
@@ -47,7 +49,7 @@ async fn join_leave(sim: Sim) {
 async fn groups_send_shards_to_each_other(sim: Sim) {
     let steps =
         ["1111100000", "0000011111", "1010101010", "0101010101", "1111100000", "0000011111"];
-    run_script_with_appending_clients(&sim, &steps, PAUSE).await;
+    run_script_with_appending_clients(&sim, &steps, PAUSE_BETWEEN_CONFIGS).await;
 }
 
 /// Goal: a shard that is reassigned before it has arrived passes through each of its owners in
@@ -64,15 +66,15 @@ async fn shards_rotate_through_three_groups(sim: Sim) {
 /// Method: all shards are taken from their groups. A Get that is made then must return the old
 /// value once another group owns the shard.
 async fn unassigned_shards(sim: Sim) {
-    let (cfg, script) = Script::start(&sim, false, Some(1000));
+    let (cfg, script) = ScriptedController::start(&sim, false, Some(1000));
     let mut client = cfg.make_client();
     script.add_configuration(&cfg, "0000011111");
-    let values = ExpectedValues::fill(&cfg, &mut client, KEYS, 10).await;
+    let values = ExpectedValues::put_random_values(&cfg, &mut client, KEY_COUNT, 10).await;
     for next in ["2222222222", "0011220011"] {
         // This client has used a group before, and will try that group again before it fetches a
         // new configuration.
         let mut stale = cfg.make_client();
-        values.verify_one(&mut stale, 0).await;
+        values.verify_key(&mut stale, 0).await;
         script.add_configuration(&cfg, "..........");
         // Wait until all groups have reached the new configuration.
         sleep(Duration::from_secs(1)).await;
@@ -88,7 +90,7 @@ async fn unassigned_shards(sim: Sim) {
                 values.0[0]
             ),
         );
-        values.verify(&mut client).await;
+        values.verify_all_keys(&mut client).await;
     }
     cfg.end();
 }
@@ -100,17 +102,17 @@ async fn user_defined_script(sim: Sim) {
     let script = env::var("SHARD_SCRIPT").ok().filter(|script| !script.trim().is_empty());
     let script = script.unwrap_or_else(|| DEFAULT_SHARD_SCRIPT.into());
     let steps: Vec<&str> = script.split_whitespace().collect();
-    run_script_with_appending_clients(&sim, &steps, PAUSE).await;
+    run_script_with_appending_clients(&sim, &steps, PAUSE_BETWEEN_CONFIGS).await;
 }
 
 /// Starts with half of the shards on group 0 and half on group 1, and then applies each step in
 /// turn. The network is unreliable, and one client per key appends continuously. In the end every
 /// shard must be with its owner, and every append must be present exactly once.
 async fn run_script_with_appending_clients(sim: &Sim, steps: &[&str], pause: Duration) {
-    let (cfg, script) = Script::start(sim, true, Some(1000));
+    let (cfg, script) = ScriptedController::start(sim, true, Some(1000));
     let mut client = cfg.make_client();
     script.add_configuration(&cfg, "0000011111");
-    let values = ExpectedValues::fill(&cfg, &mut client, KEYS, 10).await;
+    let values = ExpectedValues::put_random_values(&cfg, &mut client, KEY_COUNT, 10).await;
     let appending =
         AppenderSettings { length: 5, pause: Some(Duration::from_millis(10)), made_by_main: false };
     let appenders = appending.start(&cfg, values);
@@ -121,7 +123,7 @@ async fn run_script_with_appending_clients(sim: &Sim, steps: &[&str], pause: Dur
     // End with all shards assigned, because clients of an unassigned shard would never finish.
     let last = add_configuration_and_wait(&cfg, &script, "0011122200").await;
     let values = appenders.stop_and_collect_values().await;
-    values.verify(&mut client).await;
+    values.verify_all_keys(&mut client).await;
     // The values are checked for every solution, and the owners only if it has `serves()`.
     if cfg.serving_groups_if_reported(0).is_some() {
         cfg.wait_until_owners_serve_shards(
@@ -138,7 +140,7 @@ async fn run_script_with_appending_clients(sim: &Sim, steps: &[&str], pause: Dur
 /// in transit.
 async fn add_configuration_and_wait(
     cfg: &Config,
-    script: &Script,
+    script: &ScriptedController,
     shards: &str,
 ) -> shardctrler::Config {
     let config = script.add_configuration(cfg, shards);

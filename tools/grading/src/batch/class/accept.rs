@@ -7,7 +7,7 @@ use anyhow::{Result, anyhow, bail};
 use clap::Args;
 use itertools::Itertools;
 use plain_text::Encoding;
-use runner::{exit::PASSED, output::line, select::most_similar_name};
+use runner::{exit::PASSED, output::print_line, select::most_similar_name};
 
 use super::{
     Student, join,
@@ -51,9 +51,9 @@ pub struct Options {
 ///
 /// # Errors
 /// If standard output is closed.
-pub fn accept(options: &Options) -> io::Result<u8> {
+pub fn record_manual_points(options: &Options) -> io::Result<u8> {
     write_points_to_class_list(options)
-        .map_or_else(report_usage_error, |done| line(&done).map(|()| PASSED))
+        .map_or_else(report_usage_error, |done| print_line(&done).map(|()| PASSED))
 }
 
 /// Updates the class list and returns the message to print.
@@ -135,7 +135,7 @@ fn with_points_and_reason(
     for (column, heading, value) in
         [(Column::Points, "points", points), (Column::Reason, "reason", escape_formula(reason))]
     {
-        let index = list.index(column).unwrap_or_else(|| {
+        let index = list.column_index(column).unwrap_or_else(|| {
             let width = rows.iter().map(Vec::len).max().unwrap_or_default();
             rows.iter_mut().for_each(|cells| cells.resize(width + 1, String::new()));
             rows[0][width] = heading.to_owned();

@@ -5,13 +5,14 @@ use std::{ops::Range, path::Path};
 
 use anyhow::{Context, Result, anyhow, bail};
 use itertools::Itertools;
-use runner::output::note;
+use runner::output::print_note;
 
 use super::number;
 
 /// The size limit of the class list, about a thousand times the size of a university's list.
 pub(super) const BYTES_MAX: u64 = 10_000_000;
-const SEPARATORS: [u8; 3] = [b'\t', b';', b','];
+/// The characters that may separate the columns of a class list.
+const COLUMN_SEPARATORS: [u8; 3] = [b'\t', b';', b','];
 /// The number of rows at the top of the list that are searched for the row of headings. Blank rows
 /// are not counted.
 const HEADING_ROWS_MAX: usize = 20;
@@ -99,7 +100,7 @@ pub(super) struct CsvRow {
 
 impl ClassList {
     /// Returns the index of a column, if the list has that column.
-    pub(super) fn index(&self, column: Column) -> Option<usize> {
+    pub(super) fn column_index(&self, column: Column) -> Option<usize> {
         self.columns.iter().find(|(other, _)| *other == column).map(|(_, index)| *index)
     }
 }
@@ -110,18 +111,18 @@ impl CsvRow {
         text[..self.span.start].replace("\r\n", "\n").matches(LINE_ENDS).count() + 1
     }
 
-    fn values(&self) -> impl Iterator<Item = &str> {
+    fn unescaped_cells(&self) -> impl Iterator<Item = &str> {
         self.cells.iter().map(unescape_cell)
     }
 
     /// Counts the cells that are not empty.
     fn count_filled_cells(&self) -> usize {
-        self.values().filter(|cell| !cell.is_empty()).count()
+        self.unescaped_cells().filter(|cell| !cell.is_empty()).count()
     }
 
     /// Counts the cells of this row that are recognized as column headings.
     fn count_known_headings(&self) -> usize {
-        self.values().filter(|head| is_heading(head)).count()
+        self.unescaped_cells().filter(|head| is_heading(head)).count()
     }
 
     /// Returns whether the row has the heading of a column that identifies students.
@@ -130,7 +131,9 @@ impl CsvRow {
             .iter()
             .filter(|(column, _)| column.identifies_student())
             .flat_map(|(_, names)| *names);
-        self.values().map(normalize_heading).any(|head| names.clone().any(|name| *name == head))
+        self.unescaped_cells()
+            .map(normalize_heading)
+            .any(|head| names.clone().any(|name| *name == head))
     }
 }
 
@@ -151,7 +154,7 @@ pub(super) fn read(file: &Path) -> Result<Vec<Student>> {
         parse(&text).map_err(|why| anyhow!(class_list_message(file, &why)))?;
     if has_title {
         let line = rows[0].line_number(&text);
-        note(&class_list_message(
+        print_note(&class_list_message(
             file,
             &format!("the headings are in line {line}; the rows above them are not used"),
         ));
@@ -162,16 +165,17 @@ pub(super) fn read(file: &Path) -> Result<Vec<Student>> {
         let (line, number) = (rows[index + 1].line_number(&text), &students[index].number);
         let advice =
             "so it matches no submission; format the column as text, and export the list again";
-        note(&class_list_message(
+        print_note(&class_list_message(
             file,
             &format!(
                 "line {line}: the spreadsheet has rounded the student number to {number}, {advice}"
             ),
         ));
     }
-    let unused = rows[0].values().filter(|head| !head.is_empty() && !is_heading(head)).join(", ");
+    let unused =
+        rows[0].unescaped_cells().filter(|head| !head.is_empty() && !is_heading(head)).join(", ");
     if !unused.is_empty() {
-        note(&class_list_message(file, &format!("these columns are not used: {unused}")));
+        print_note(&class_list_message(file, &format!("these columns are not used: {unused}")));
     }
     Ok(students)
 }
@@ -183,7 +187,7 @@ pub(super) fn class_list_message(file: &Path, what: &dyn std::fmt::Display) -> S
 
 /// Reads the text of a list, with the separator that gives the most known headings.
 pub(super) fn parse(text: &str) -> Result<ClassList> {
-    let readings = SEPARATORS.into_iter().map(|separator| {
+    let readings = COLUMN_SEPARATORS.into_iter().map(|separator| {
         let rows = parse_rows(text, separator);
         (separator, count_title_rows(&rows), rows)
     });
@@ -195,8 +199,8 @@ pub(super) fn parse(text: &str) -> Result<ClassList> {
     rows.drain(..title_rows);
     let at = |row: &CsvRow, why: anyhow::Error| anyhow!("line {}: {why}", row.line_number(text));
     let first = rows.first().context("the list is empty")?;
-    let columns =
-        find_column_indexes(&first.values().collect_vec()).map_err(|why| at(first, why))?;
+    let columns = find_column_indexes(&first.unescaped_cells().collect_vec())
+        .map_err(|why| at(first, why))?;
     let mut list =
         ClassList { students: Vec::new(), separator, rows, columns, has_title: title_rows > 0 };
     list.students = list.rows[1..]
@@ -216,7 +220,7 @@ fn count_title_rows(rows: &[CsvRow]) -> usize {
         rows.iter().take(HEADING_ROWS_MAX).enumerate().filter(|(_, row)| row.can_be_heading_row());
     let Some((index, first)) = candidates.next() else { return 0 };
     // A title may contain a label that is also a heading, as in `Name:,Distributed Systems`.
-    let is_label = first.values().any(|cell| cell.ends_with(':'));
+    let is_label = first.unescaped_cells().any(|cell| cell.ends_with(':'));
     let is_better = |row: &CsvRow| {
         row.count_known_headings() > first.count_known_headings()
             && (is_label || row.count_filled_cells() > first.count_filled_cells())
@@ -243,7 +247,7 @@ fn parse_rows(text: &str, separator: u8) -> Vec<CsvRow> {
         });
         from = to;
     }
-    rows.retain(|row| row.values().any(|cell| !cell.is_empty()));
+    rows.retain(|row| row.unescaped_cells().any(|cell| !cell.is_empty()));
     // Excel names the separator in a line before the headings.
     if rows.first().is_some_and(|row| unescape_cell(&row.cells[0]).starts_with("sep=")) {
         rows.remove(0);
@@ -285,7 +289,7 @@ fn find_column_indexes(heads: &[&str]) -> Result<Vec<(Column, usize)>> {
 /// Parses one row of the class list.
 fn parse_student(list: &ClassList, row: &CsvRow) -> Result<Student> {
     let cell = |column| {
-        list.index(column).and_then(|index| row.cells.get(index)).map_or("", unescape_cell)
+        list.column_index(column).and_then(|index| row.cells.get(index)).map_or("", unescape_cell)
     };
     let name = match cell(Column::Name) {
         "" => format!("{} {}", cell(Column::First), cell(Column::Last)).trim().to_owned(),

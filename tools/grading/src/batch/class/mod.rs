@@ -21,7 +21,7 @@ mod standing;
 
 use std::path::Path;
 
-pub use accept::{HELP as ACCEPT_HELP, Options as AcceptOptions, accept};
+pub use accept::{HELP as ACCEPT_HELP, Options as AcceptOptions, record_manual_points};
 use anyhow::{Result, bail};
 use itertools::Itertools;
 use list::Student;
@@ -72,7 +72,7 @@ impl Class {
     }
 
     /// Returns the number of students.
-    pub(super) fn size(&self) -> usize {
+    pub(super) fn student_count(&self) -> usize {
         self.students.len()
     }
 
@@ -81,7 +81,7 @@ impl Class {
         &'a self,
         rows: &'a [SubmissionRow],
     ) -> Vec<StudentRecord<'a>> {
-        (0..self.size()).map(|student| self.student_record(student, rows)).collect()
+        (0..self.student_count()).map(|student| self.student_record(student, rows)).collect()
     }
 
     /// Returns the final points of each student who handed in this submission and no other. There
@@ -146,7 +146,7 @@ impl StudentRecord<'_> {
 
     /// Returns the reason for a manual correction, or else the reason why the submission has no
     /// points.
-    pub(super) fn reason(&self) -> &str {
+    pub(super) fn reason_for_score(&self) -> &str {
         match self.rows[..] {
             [only] if self.standing.reason.is_empty() => &only.reason,
             _ => &self.standing.reason,

@@ -1,7 +1,7 @@
 //! A student's final points.
 
 use super::Student;
-use crate::summary::round;
+use crate::summary::round_points;
 
 /// A student's points from the tests, the late penalty or manual correction, and the final points.
 #[derive(Clone, Debug, PartialEq)]
@@ -26,8 +26,11 @@ impl FinalScore {
         let granted = student.late.min(student.extension);
         let share = (f64::from(student.late - granted) * late_percent / 100.0).min(1.0);
         let (corrected, reason) = student.corrected.clone().unzip();
-        let late_points =
-            if corrected.is_some() { 0.0 } else { tests.map_or(0.0, |tests| round(tests * share)) };
+        let late_points = if corrected.is_some() {
+            0.0
+        } else {
+            tests.map_or(0.0, |tests| round_points(tests * share))
+        };
         Self {
             name: student.display_name().to_owned(),
             tests,
@@ -35,7 +38,7 @@ impl FinalScore {
             granted,
             late_points,
             reason: reason.unwrap_or_default(),
-            points: corrected.or(tests.map(|tests| round(tests - late_points))),
+            points: corrected.or(tests.map(|tests| round_points(tests - late_points))),
         }
     }
 }

@@ -9,12 +9,12 @@ use runner::failure;
 
 use super::describe;
 use crate::{
-    result::{Build, Grade, RunGrade, Status, TestGrade, is_inconclusive},
+    result::{BuildOutcome, Grade, RunGrade, Status, TestGrade, is_inconclusive},
     text::first_line,
 };
 
 /// Renders the file. `grade` must already be redacted for students.
-pub(super) fn write(grade: &Grade) -> Vec<u8> {
+pub(super) fn render(grade: &Grade) -> Vec<u8> {
     let mut report = Report::new(grade.submission.as_str());
     report.set_time(seconds_to_duration(grade.wall_seconds));
     report.add_test_suite(build_result_as_suite(grade));
@@ -36,10 +36,12 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
 /// as failed, with the reason.
 fn build_result_as_suite(grade: &Grade) -> TestSuite {
     let status = match &grade.build {
-        Build::Done => TestCaseStatus::success(),
-        Build::Unfinished => skipped_status("not built yet"),
-        Build::Refused(reason) => failure_status(NonSuccessKind::Error, "build", "refused", reason),
-        Build::Failed(errors) => {
+        BuildOutcome::Done => TestCaseStatus::success(),
+        BuildOutcome::Unfinished => skipped_status("not built yet"),
+        BuildOutcome::Refused(reason) => {
+            failure_status(NonSuccessKind::Error, "build", "refused", reason)
+        }
+        BuildOutcome::Failed(errors) => {
             failure_status(NonSuccessKind::Error, "build", "does not compile", errors)
         }
     };
@@ -54,7 +56,7 @@ fn build_result_as_suite(grade: &Grade) -> TestSuite {
 }
 
 fn to_junit_case(test: &TestGrade) -> TestCase {
-    let mut case = TestCase::new(test.name.as_str(), status(test));
+    let mut case = TestCase::new(test.name.as_str(), junit_status(test));
     case.set_classname(test.part.as_str())
         .set_time(seconds_to_duration(test.total_run_seconds(|run| run.wall_seconds)));
     // JUnit XML has no field for points, so they are written as properties.
@@ -63,7 +65,8 @@ fn to_junit_case(test: &TestGrade) -> TestCase {
     case
 }
 
-fn status(test: &TestGrade) -> TestCaseStatus {
+/// Converts a test's result to a JUnit status.
+fn junit_status(test: &TestGrade) -> TestCaseStatus {
     let mut failures = test.failures();
     let mut status = match test.status {
         Status::NotRun => return skipped_status("not run"),
@@ -73,7 +76,7 @@ fn status(test: &TestGrade) -> TestCaseStatus {
                 let text = describe::failed_run_report(test, run, first);
                 failure_status(
                     junit_failure_kind(first),
-                    failure::name(first.kind),
+                    failure::failure_kind_name(first.kind),
                     first_line(&first.message),
                     &text,
                 )
@@ -105,7 +108,9 @@ fn skipped_status(why: &str) -> TestCaseStatus {
 /// Converts a failed run to a JUnit rerun, which is how further runs of one test are reported.
 fn to_junit_rerun(test: &TestGrade, run: &RunGrade, failure: &Failure) -> TestRerun {
     let mut rerun = TestRerun::new(junit_failure_kind(failure));
-    rerun.set_time(seconds_to_duration(run.wall_seconds)).set_type(failure::name(failure.kind));
+    rerun
+        .set_time(seconds_to_duration(run.wall_seconds))
+        .set_type(failure::failure_kind_name(failure.kind));
     rerun
         .set_message(first_line(&failure.message))
         .set_description(describe::failed_run_report(test, run, failure));

@@ -14,7 +14,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use super::redact;
 use crate::{
     batch::FinalScore,
-    result::{Build, Grade},
+    result::{BuildOutcome, Grade},
     text::{format_days, format_points, strip_control_characters},
 };
 
@@ -25,7 +25,7 @@ const CONTENT_SECURITY_POLICY: &str =
 
 /// Renders the page. `standings` are those of the students who handed in this submission, and `out`
 /// is the folder with the diagrams.
-pub(super) fn write(grade: &Grade, standings: &[FinalScore], out: &Path) -> Vec<u8> {
+pub(super) fn render(grade: &Grade, standings: &[FinalScore], out: &Path) -> Vec<u8> {
     let grade = redact::without_restricted_output(&redact::without_hidden_seeds(grade));
     // If team members have different final points, the heading shows the points from the tests.
     let of_all = standings.iter().map(|standing| standing.points).all_equal_value().ok().flatten();
@@ -48,13 +48,13 @@ pub(super) fn write(grade: &Grade, standings: &[FinalScore], out: &Path) -> Vec<
                 header { p { (grade.submission) } h1 { (got) " " small { "of " (of) " points" } } }
                 @for one in standings.iter().filter(|one| one.late > 0 || !one.reason.is_empty()) { (render_score_adjustments(one)) }
                 @match &grade.build {
-                    Build::Done => {}
-                    Build::Unfinished => { p.standing { "Your submission has not been built yet." } }
-                    Build::Refused(reason) => { h2 { "Your submission could not be graded" } pre.rule { (reason.trim_end()) } }
-                    Build::Failed(errors) => { h2 { "Your submission does not compile" } pre.rule { (errors.trim_end()) } }
+                    BuildOutcome::Done => {}
+                    BuildOutcome::Unfinished => { p.standing { "Your submission has not been built yet." } }
+                    BuildOutcome::Refused(reason) => { h2 { "Your submission could not be graded" } pre.rule { (reason.trim_end()) } }
+                    BuildOutcome::Failed(errors) => { h2 { "Your submission does not compile" } pre.rule { (errors.trim_end()) } }
                 }
                 (render_points_by_part(&grade))
-                @if grade.build == Build::Done { (failures::render_lost_points_section(&grade, out)) }
+                @if grade.build == BuildOutcome::Done { (failures::render_lost_points_section(&grade, out)) }
                 @if !grade.notes.is_empty() { h2 { "Notes" } ul { @for note in &grade.notes { li { (note) } } } }
                 footer {
                     "Graded with version " (grade.version.tests) " of the tests and version " (grade.version.policy)

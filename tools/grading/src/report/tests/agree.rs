@@ -19,7 +19,7 @@ fn number(value: &Value) -> f64 {
 
 /// Reads each test's points back from Gradescope's `results.json`.
 fn points_in_gradescope_report(grade: &Grade) -> Points {
-    let results: Value = serde_json::from_str(&report(grade, "results.json")).expect("JSON");
+    let results: Value = serde_json::from_str(&render_report(grade, "results.json")).expect("JSON");
     let tests =
         results["tests"].as_array().expect("tests").iter().filter(|test| test["name"] != "build");
     let name =
@@ -33,7 +33,7 @@ fn points_in_gradescope_report(grade: &Grade) -> Points {
 
 /// Reads each test's points back from `junit.xml`.
 fn points_in_junit_report(grade: &Grade) -> Points {
-    let report = Report::deserialize_from_str(&report(grade, "junit.xml")).expect("JUnit");
+    let report = Report::deserialize_from_str(&render_report(grade, "junit.xml")).expect("JUnit");
     let cases = report.test_suites.iter().flat_map(|suite| &suite.test_cases);
     let property = |case: &quick_junit::TestCase, name: &str| {
         let found = case.properties.iter().find(|property| property.name.as_str() == name);
@@ -45,7 +45,7 @@ fn points_in_junit_report(grade: &Grade) -> Points {
 
 /// Reads each test's points back from `results.csv`.
 fn points_in_csv_report(grade: &Grade) -> Points {
-    let text = report(grade, "results.csv");
+    let text = render_report(grade, "results.csv");
     let mut reader = csv::Reader::from_reader(text.as_bytes());
     let rows = reader.deserialize::<BTreeMap<String, String>>().map(|row| row.expect("a row"));
     let number = |text: &str| text.parse::<f64>().expect("a number");
@@ -55,7 +55,7 @@ fn points_in_csv_report(grade: &Grade) -> Points {
 
 /// Reads each test's points back from `results.jsonl`.
 fn points_in_jsonl_report(grade: &Grade) -> Points {
-    let text = report(grade, "results.jsonl");
+    let text = render_report(grade, "results.jsonl");
     let lines: Vec<Value> =
         text.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
     let (header, summary) = (&lines[0], &lines[lines.len() - 1]);
@@ -90,12 +90,12 @@ fn every_format_has_the_same_points() {
 #[test]
 fn reported_totals_equal_the_sum_of_test_points() {
     for grade in example_grades() {
-        let read: classroom::Classroom =
-            serde_json::from_str(&report(&grade, CLASSROOM_JSON)).expect("JSON");
+        let read: classroom::ClassroomReport =
+            serde_json::from_str(&render_report(&grade, CLASSROOM_JSON)).expect("JSON");
         let score = read.parts.iter().fold(0.0, |sum, part| sum + part.score);
-        let tests = read.parts.iter().flat_map(|part| part.tests().expect("a result"));
+        let tests = read.parts.iter().flat_map(|part| part.decode_tests().expect("a result"));
         assert_eq!(
-            crate::summary::round(tests.map(|test| test.score).sum()),
+            crate::summary::round_points(tests.map(|test| test.score).sum()),
             grade.totals().points
         );
         // Each part's sum is rounded to a millionth, and so is the total.
@@ -105,7 +105,7 @@ fn reported_totals_equal_the_sum_of_test_points() {
             crate::text::format_points(grade.totals().points),
             crate::text::format_points(grade.totals().points_max),
         );
-        let summary = report(&grade, "summary.md");
+        let summary = render_report(&grade, "summary.md");
         assert!(summary.contains(&format!(": {points} of {of} points\n")), "{summary}");
         assert!(summary.contains(&format!("| all | {points} | {of} |")), "{summary}");
     }

@@ -7,7 +7,7 @@ use super::*;
 
 /// Returns a pair for each part in `classroom.json`: its decoded `result`, and the part itself.
 fn decoded_results_with_parts(grade: &Grade) -> Vec<(Value, Value)> {
-    let file: Value = serde_json::from_str(&report(grade, CLASSROOM_JSON)).expect("JSON");
+    let file: Value = serde_json::from_str(&render_report(grade, CLASSROOM_JSON)).expect("JSON");
     let parts = file["parts"].as_array().expect("parts").clone();
     let decode =
         |part: &Value| STANDARD.decode(part["result"].as_str().expect("text")).expect("base64");

@@ -31,7 +31,8 @@ const ALLOWED_TEST_FIELDS: [&str; 11] = [
     "extra_data",
 ];
 const VISIBILITIES: [&str; 4] = ["visible", "hidden", "after_due_date", "after_published"];
-const FORMATS: [&str; 5] = ["text", "html", "simple_format", "md", "ansi"];
+/// The text formats that Gradescope accepts.
+const ALLOWED_OUTPUT_FORMATS: [&str; 5] = ["text", "html", "simple_format", "md", "ansi"];
 
 /// Asserts that `value` is an object whose keys are all in `fields`, and returns the object.
 fn assert_only_known_fields<'a>(
@@ -51,7 +52,8 @@ fn assert_one_of(value: &Value, words: &[&str]) {
     assert!(words.contains(&text), "{text} is not one of {words:?}");
 }
 
-fn check_test(test: &Value) {
+/// Asserts that one test's entry in `results.json` follows Gradescope's specification.
+fn assert_test_result_is_valid(test: &Value) {
     let fields = assert_only_known_fields(test, &ALLOWED_TEST_FIELDS);
     let max = fields["max_score"].as_f64().expect("a number");
     // An ungraded test has neither a score nor a status.
@@ -73,14 +75,15 @@ fn check_test(test: &Value) {
 #[test]
 fn the_file_follows_the_specification() {
     for grade in example_grades() {
-        let results: Value = serde_json::from_str(&report(&grade, "results.json")).expect("JSON");
+        let results: Value =
+            serde_json::from_str(&render_report(&grade, "results.json")).expect("JSON");
         let fields = assert_only_known_fields(&results, &ALLOWED_TOP_LEVEL_FIELDS);
         assert!(fields["execution_time"].is_u64() && fields["output"].is_string());
         for format in ["output_format", "test_output_format", "test_name_format"] {
-            assert_one_of(&fields[format], &FORMATS);
+            assert_one_of(&fields[format], &ALLOWED_OUTPUT_FORMATS);
         }
         let tests = fields["tests"].as_array().expect("tests");
-        tests.iter().for_each(check_test);
+        tests.iter().for_each(assert_test_result_is_valid);
         // An overall score would override the tests' scores, but is required if a test has none.
         let is_complete = !tests.is_empty() && tests.iter().all(|test| test["score"].is_number());
         assert_eq!(
@@ -98,7 +101,8 @@ fn the_file_follows_the_specification() {
 #[test]
 fn tests_are_numbered_within_their_parts() {
     let results: Value =
-        serde_json::from_str(&report(&grade_with_mixed_results(), "results.json")).expect("JSON");
+        serde_json::from_str(&render_report(&grade_with_mixed_results(), "results.json"))
+            .expect("JSON");
     let numbers: Vec<_> =
         results["tests"].as_array().expect("tests").iter().map(|test| &test["number"]).collect();
     assert_eq!(numbers, ["2A.1", "2A.2", "2B.1", "2B.2", "2B.3"]);
@@ -109,7 +113,8 @@ fn tests_are_numbered_within_their_parts() {
 #[test]
 fn a_test_without_runs_is_reported_as_failed() {
     let results: Value =
-        serde_json::from_str(&report(&grade_before_any_run(), "results.json")).expect("JSON");
+        serde_json::from_str(&render_report(&grade_before_any_run(), "results.json"))
+            .expect("JSON");
     for test in results["tests"].as_array().expect("tests") {
         assert_eq!((&test["status"], &test["score"]), (&Value::from("failed"), &Value::from(0.0)));
         assert!(test["output"].as_str().expect("text").starts_with("not run"));

@@ -8,13 +8,13 @@ use super::*;
 fn all_student_reports(grade: &Grade) -> Vec<(&'static str, String)> {
     let mut all: Vec<_> = render_student_reports(grade)
         .into_iter()
-        .map(|(name, _)| (name, report(grade, name)))
+        .map(|(name, _)| (name, render_report(grade, name)))
         .collect();
-    let page = page::write(grade, &[], Path::new("/nowhere"));
+    let page = page::render(grade, &[], Path::new("/nowhere"));
     let page = String::from_utf8(page).expect("text");
     all.push(("the student's page", html_escape::decode_html_entities(&page).into_owned()));
-    let read: classroom::Classroom =
-        serde_json::from_str(&report(grade, CLASSROOM_JSON)).expect("JSON");
+    let read: classroom::ClassroomReport =
+        serde_json::from_str(&render_report(grade, CLASSROOM_JSON)).expect("JSON");
     for part in read.parts {
         let json = STANDARD.decode(part.result).expect("base64");
         all.push(("a result", String::from_utf8(json).expect("text")));
@@ -31,13 +31,19 @@ fn no_report_has_a_hidden_seed() {
             assert!(!text.contains("spelled"), "{name}: what a hidden run printed: {text}");
         }
     }
-    assert!(report(&grade_with_mixed_results(), "results.json").contains("replay: hidden seed"));
     assert!(
-        report(&grade_with_mixed_results(), "results.json")
+        render_report(&grade_with_mixed_results(), "results.json").contains("replay: hidden seed")
+    );
+    assert!(
+        render_report(&grade_with_mixed_results(), "results.json")
             .contains("replay: make test-2B TEST=TestBasicAgree2B SEED=5")
     );
     // The report for staff does contain the seed.
-    assert!(String::from_utf8(json(&grade_with_mixed_results())).expect("text").contains(&secret));
+    assert!(
+        String::from_utf8(to_indented_json(&grade_with_mixed_results()))
+            .expect("text")
+            .contains(&secret)
+    );
 }
 
 #[test]
@@ -69,7 +75,8 @@ fn output_that_the_policy_hides_appears_only_in_the_gradescope_report() {
         assert!(knows || !text.contains("hidden_test.rs"), "{name}: {text}");
         assert_eq!(text.contains("was edited"), knows, "{name}: {text}");
     }
-    let results: Value = serde_json::from_str(&report(&grade, "results.json")).expect("JSON");
+    let results: Value =
+        serde_json::from_str(&render_report(&grade, "results.json")).expect("JSON");
     assert!(!results["output"].as_str().expect("text").contains("was edited"));
     assert_eq!(results["tests"][0]["visibility"], "after_due_date");
 }

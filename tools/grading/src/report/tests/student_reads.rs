@@ -3,8 +3,8 @@
 use super::*;
 use crate::batch::FinalScore;
 
-fn page(grade: &Grade, standings: &[FinalScore], out: &Path) -> String {
-    String::from_utf8(page::write(grade, standings, out)).expect("a page is text")
+fn render_page(grade: &Grade, standings: &[FinalScore], out: &Path) -> String {
+    String::from_utf8(page::render(grade, standings, out)).expect("a page is text")
 }
 
 /// Returns the result of a student who was two days late, with these final points.
@@ -23,7 +23,7 @@ fn late_student_score(points: f64) -> FinalScore {
 /// For a lost point, the page shows which rule was broken and the command that replays the run.
 #[test]
 fn the_page_shows_the_failure_and_the_replay_command() {
-    let page = page(&grade_with_mixed_results(), &[], Path::new("/nowhere"));
+    let page = render_page(&grade_with_mixed_results(), &[], Path::new("/nowhere"));
     for part in [
         "<h1>3.83 <small>of 10.5 points</small></h1>",
         "<p class=\"rule\">no &lt;leader&gt; &amp; &quot;term&quot; at seed hidden seed\nsecond line",
@@ -47,8 +47,11 @@ fn tests_with_the_same_failure_are_shown_together() {
             vec![example_run(1, Some("not yet implemented: Lab 2A"))],
         )
     };
-    let page =
-        page(&example_grade(vec![failed("TestA"), failed("TestB")]), &[], Path::new("/nowhere"));
+    let page = render_page(
+        &example_grade(vec![failed("TestA"), failed("TestB")]),
+        &[],
+        Path::new("/nowhere"),
+    );
     assert_eq!(
         (page.matches("not yet implemented: Lab 2A</p>").count(), page.matches("<h3>").count()),
         (1, 2),
@@ -63,7 +66,7 @@ fn students_do_not_see_notes_about_missing_sandbox_features() {
     for (name, bytes) in crate::report::render_student_reports(&grade) {
         assert!(!String::from_utf8_lossy(&bytes).contains("Landlock"), "{name}");
     }
-    assert!(!page(&grade, &[], Path::new("/nowhere")).contains("Landlock"));
+    assert!(!render_page(&grade, &[], Path::new("/nowhere")).contains("Landlock"));
 }
 
 /// The page explains late days and corrections. If team members' points differ, it shows the points
@@ -72,10 +75,14 @@ fn students_do_not_see_notes_about_missing_sandbox_features() {
 fn late_days_and_corrections_are_explained() {
     let corrected =
         FinalScore { reason: "accepted at home".to_owned(), ..late_student_score(28.0) };
-    let one = page(&grade_with_mixed_results(), &[late_student_score(18.0)], Path::new("/nowhere"));
+    let one = render_page(
+        &grade_with_mixed_results(),
+        &[late_student_score(18.0)],
+        Path::new("/nowhere"),
+    );
     assert!(one.contains("<h1>18 <small>"), "{one}");
     assert!(one.contains("<strong>Zoë &lt;b&gt;: 18 points</strong>; the tests gave 20. 2 days late, 1 of them excused: 2 points deducted."), "{one}");
-    let team = page(
+    let team = render_page(
         &grade_with_mixed_results(),
         &[late_student_score(18.0), corrected],
         Path::new("/nowhere"),
@@ -97,7 +104,7 @@ fn an_embedded_diagram_cannot_escape_its_iframe() {
     let mut grade = grade_with_mixed_results();
     grade.tests[2].cause = vec!["S0 crashes".to_owned(), "broken: no leader".to_owned()];
     grade.tests[2].picture = "cause.html".to_owned();
-    let shown = page(&grade, &[], folder.path());
+    let shown = render_page(&grade, &[], folder.path());
     assert!(shown.contains("<pre>S0 crashes\nbroken: no leader</pre>"), "{shown}");
     let (_, frame) = shown.split_once("sandbox=\"allow-scripts\" srcdoc=\"").expect("a frame");
     let (inside, _) = frame.split_once("\"></iframe>").expect("it ends");
@@ -110,7 +117,7 @@ fn an_embedded_diagram_cannot_escape_its_iframe() {
     );
     grade.tests[2].visibility = Visibility::Hidden;
     assert!(
-        !page(&grade, &[], folder.path()).contains("<iframe"),
+        !render_page(&grade, &[], folder.path()).contains("<iframe"),
         "the page must not show the diagram of a hidden test"
     );
 }

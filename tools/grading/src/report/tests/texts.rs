@@ -12,12 +12,12 @@ Test (2A): initial election ...
 PASS
 ok  \t6.824/raft\t3.500s
 ";
-    assert_eq!(report(&grade, "official.txt"), expected);
+    assert_eq!(render_report(&grade, "official.txt"), expected);
 }
 
 #[test]
 fn the_go_test_report_of_a_failure_matches_the_course_format() {
-    let text = report(&grade_with_mixed_results(), "official.txt");
+    let text = render_report(&grade_with_mixed_results(), "official.txt");
     for line in [
         "--- FAIL: TestBasicAgree2B (1.25s)",
         "    tests/suites/raft-suite/src/basic_2b.rs:31: no <leader> & \"term\" at seed hidden seed",
@@ -28,14 +28,14 @@ fn the_go_test_report_of_a_failure_matches_the_course_format() {
         assert!(text.lines().any(|shown| shown == line), "{line} is not in\n{text}");
     }
     assert!(text.ends_with("FAIL\t6.824/raft\t14.000s\n"), "{text}");
-    let failed = report(&grade_with_compile_errors(), "official.txt");
+    let failed = render_report(&grade_with_compile_errors(), "official.txt");
     assert!(failed.starts_with("# 6.824/raft\nerror 1\n"), "{failed}");
     assert!(failed.ends_with("FAIL\t6.824/raft [build failed]\n"), "{failed}");
 }
 
 #[test]
 fn the_summary_has_a_row_per_part() {
-    let text = report(&grade_with_mixed_results(), "summary.md");
+    let text = render_report(&grade_with_mixed_results(), "summary.md");
     assert!(text.starts_with("# ada \\& bob \\<2\\>: 3.83 of 10.5 points\n"), "{text}");
     for row in [
         "| 2A | 3.5 | 3.5 | 2 | 0 | 0 |",
@@ -51,7 +51,7 @@ fn the_summary_has_a_row_per_part() {
 failed: 2 of 3 runs failed (rule: fraction)
 ";
     assert!(text.contains(failure), "{text}");
-    assert!(report(&grade_before_any_run(), "summary.md").contains("Not finished"));
+    assert!(render_report(&grade_before_any_run(), "summary.md").contains("Not finished"));
 }
 
 /// A problem with the machine is never reported as a failure of the submission.
@@ -60,22 +60,30 @@ fn every_report_marks_ungraded_tests() {
     let (grade, says) =
         (grade_with_machine_failure(), "ungraded: the machine lacks open files: too many");
     for name in ["results.json", "junit.xml", "summary.md", "official.txt"] {
-        assert!(report(&grade, name).contains("the machine lacks open files: too many"), "{name}");
+        assert!(
+            render_report(&grade, name).contains("the machine lacks open files: too many"),
+            "{name}"
+        );
     }
-    let official = report(&grade, "official.txt");
+    let official = render_report(&grade, "official.txt");
     assert!(
         official.contains(&format!("--- SKIP: TestInitialElection2A (0.00s)\n    {says}")),
         "{official}"
     );
-    let results: Value = serde_json::from_str(&report(&grade, "results.json")).expect("JSON");
+    let results: Value =
+        serde_json::from_str(&render_report(&grade, "results.json")).expect("JSON");
     assert_eq!(results["tests"][0].get("score"), None);
     assert!(results["output"].as_str().is_some_and(|text| text.contains("have to be run again")));
     assert!(
-        report(&grade, "results.csv").contains(",ungraded,0"),
+        render_report(&grade, "results.csv").contains(",ungraded,0"),
         "{}",
-        report(&grade, "results.csv")
+        render_report(&grade, "results.csv")
     );
-    assert!(report(&grade, "junit.xml").contains("<error"), "{}", report(&grade, "junit.xml"));
+    assert!(
+        render_report(&grade, "junit.xml").contains("<error"),
+        "{}",
+        render_report(&grade, "junit.xml")
+    );
     assert_eq!(grade.ungraded_points_and_reason().map(|(points, _)| points), Some(1.0));
 }
 
@@ -83,7 +91,7 @@ fn every_report_marks_ungraded_tests() {
 fn each_row_of_the_csv_names_the_submission() {
     let mut grade = grade_with_mixed_results();
     grade.submission = "=cmd".to_owned();
-    let text = report(&grade, "results.csv");
+    let text = render_report(&grade, "results.csv");
     let mut lines = text.lines();
     assert!(
         lines.next().is_some_and(|header| header.starts_with("submission,build,part,test,")),
@@ -94,12 +102,13 @@ fn each_row_of_the_csv_names_the_submission() {
 
 #[test]
 fn results_jsonl_omits_hidden_seeds() {
-    let text = report(&grade_with_mixed_results(), "results.jsonl");
+    let text = render_report(&grade_with_mixed_results(), "results.jsonl");
     let test: Value = serde_json::from_str(text.lines().nth(1).expect("a line")).expect("JSON");
     let seeds: Vec<_> =
         test["runs"].as_array().expect("runs").iter().map(|run| &run["seed"]).collect();
     assert_eq!(seeds, [&Value::from(1), &Value::from(2), &Value::Null]);
     assert!(
-        report(&grade_before_any_run(), "results.jsonl").contains("\"summary\":\"unfinished\"")
+        render_report(&grade_before_any_run(), "results.jsonl")
+            .contains("\"summary\":\"unfinished\"")
     );
 }

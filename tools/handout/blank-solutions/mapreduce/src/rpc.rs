@@ -50,11 +50,13 @@ pub fn call<Q: Serialize, A: DeserializeOwned>(socket: &str, question: &Q) -> io
     receive(&stream)
 }
 
+/// Writes one message, and then closes the writing side of the stream to mark the message's end.
 fn send(mut stream: &UnixStream, message: &impl Serialize) -> io::Result<()> {
     stream.write_all(&labgob::encode(message).map_err(io::Error::other)?)?;
     stream.shutdown(Shutdown::Write)
 }
 
+/// Reads the stream to its end, and decodes the bytes as one message.
 fn receive<T: DeserializeOwned>(mut stream: &UnixStream) -> io::Result<T> {
     let mut bytes = Vec::new();
     stream.read_to_end(&mut bytes)?;

@@ -47,7 +47,7 @@ impl Simulation<'_> {
             1 => self.wipe_disk(me),
             2 => self.restore_backup(me),
             3 => self.restore_backup_silently(me),
-            4 => self.truncate_log(me),
+            4 => self.restore_truncated_backup(me),
             5..=9 => (0..servers).for_each(|me| {
                 if self.machines[me].up.is_none() && self.rng.random() {
                     self.start_server(me);
@@ -118,13 +118,14 @@ impl Simulation<'_> {
             self.counts.undeclared += 1;
             self.replace_disk(me, disk, record);
             self.restored = Some(me);
-            self.start_all();
+            self.heal_network_and_start_servers();
         }
     }
 
-    /// Truncates the log, which leaves an earlier state. `directory.rs` checks that a server
-    /// detects this.
-    fn truncate_log(&mut self, me: ServerId) {
+    /// Simulates a truncated log: restores a random backup, drops a random number of entries from
+    /// its end, and marks the server as recovering. `directory.rs` checks that a server detects a
+    /// truncated log.
+    fn restore_truncated_backup(&mut self, me: ServerId) {
         let record = self.machines[me].record;
         if let Some((mut disk, _)) =
             self.random_backup(me).filter(|_| self.can_safely_lose_data(me))
@@ -135,7 +136,8 @@ impl Simulation<'_> {
         }
     }
 
-    pub(super) fn start_all(&mut self) {
+    /// Ends any network partition, and starts every server that is down.
+    pub(super) fn heal_network_and_start_servers(&mut self) {
         self.side.fill(0);
         for me in 0..self.machines.len() {
             if self.machines[me].up.is_none() {

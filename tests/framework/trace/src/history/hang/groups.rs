@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     EventKind, Message, gid_of,
-    history::{contents::contains, shards::ShardMove},
+    history::{contents::contains_bytes, shards::ShardMove},
 };
 
 impl<'e> HangInvestigation<'e> {
@@ -136,7 +136,7 @@ impl<'e> HangInvestigation<'e> {
         let has_none = || {
             !evidence.contents.logs.is_empty()
                 && evidence.calls.iter().all(|call| call.answer.is_none())
-                && !entries().any(|entry| contains(&entry.bytes, b"server-"))
+                && !entries().any(|entry| contains_bytes(&entry.bytes, b"server-"))
         };
         entries().any(|entry| entry.configuration.is_some()) || has_none()
     }
@@ -151,9 +151,9 @@ impl<'e> HangInvestigation<'e> {
         let (num, entry) = *logged.last().filter(|(num, _)| num + 1 < newest)?;
         let restores = evidence.snapshot_restores(entry.server);
         let restore = restores.iter().rfind(|restore| restore.at < entry.at)?;
-        self.findings.add(restore.at, restore.describe());
+        self.findings.add_line(restore.at, restore.describe());
         let what = format!("configuration {num}, after {newest},");
-        self.findings.add(entry.at, evidence.describe_entry(entry, &what));
+        self.findings.add_line(entry.at, evidence.describe_entry(entry, &what));
         Some(InvestigationResult(Some(format!(
             "group {gid} went back to an old configuration after it had to restore a snapshot. The configuration \
              and the state of each shard must be saved in the snapshot and restored from it."
@@ -202,7 +202,7 @@ impl<'e> HangInvestigation<'e> {
                 self.format_request(message),
                 message.to
             );
-            self.findings.add(evidence.moment_of_event(message.sent), text);
+            self.findings.add_line(evidence.moment_of_event(message.sent), text);
             self.findings.blocked.extend([message.from, message.to].map(str::to_owned));
             let to = gid_of(message.to).unwrap_or(0);
             return Ok(Some(GroupWait {

@@ -69,12 +69,12 @@ impl HangInvestigation<'_> {
                 lacking.server,
                 snapshot_name(lacking)
             );
-            self.findings.add(lacking.at, text);
+            self.findings.add_line(lacking.at, text);
             let restores = evidence.snapshot_restores(lacking.server);
             if let Some(restore) =
                 restores.iter().rfind(|restore| restore.is_restart && restore.at > made)
             {
-                self.findings.add(restore.at, restore.describe());
+                self.findings.add_line(restore.at, restore.describe());
             }
             return InvestigationResult(Some(format!(
                 "group {gid} no longer stores shard {shard}, which group {waiter} has never \
@@ -134,7 +134,7 @@ impl HangInvestigation<'_> {
             return false;
         };
         let made = evidence.shards.configuration_first_seen_at(num).unwrap_or(evidence.end);
-        self.findings.add(
+        self.findings.add_line(
             made,
             format!(
                 "configuration {num} moves shards from group {} to group {}",
@@ -153,7 +153,7 @@ impl HangInvestigation<'_> {
                 "the last answered request between these groups, from {}, is {request}; {outcome}",
                 last.from
             );
-            self.findings.add(evidence.moment_of_event(last.sent), text);
+            self.findings.add_line(evidence.moment_of_event(last.sent), text);
         }
         true
     }
@@ -221,7 +221,7 @@ impl HangInvestigation<'_> {
             )));
         };
         let at = evidence.moment_of_event(last.sent);
-        self.findings.add(
+        self.findings.add_line(
             at,
             format!(
                 "{} sends the group's last request to the controller; {}",
@@ -237,7 +237,7 @@ impl HangInvestigation<'_> {
             .blocked
             .extend(self.latest_leader(last.from).map(|leader| leader.server.to_owned()));
         if let Some(leader) = self.latest_leader(last.from).filter(|leader| leader.since > at) {
-            self.findings.add(
+            self.findings.add_line(
                 leader.since,
                 format!("{} is the leader of term {}", leader.server, leader.term),
             );
@@ -276,7 +276,8 @@ impl HangInvestigation<'_> {
             .filter_map(|call| Some((call.answer_sent_at()?, call.answering_server()?)))
             .max();
         if let Some((at, server)) = last {
-            self.findings.add(at, format!("{server} is the last of its group to serve a call"));
+            self.findings
+                .add_line(at, format!("{server} is the last of its group to serve a call"));
         }
         if let Some(leader) = self.latest_leader(&first_server_name(gid)) {
             let restores = evidence.snapshot_restores(leader.server);
@@ -306,8 +307,10 @@ impl HangInvestigation<'_> {
         {
             return None;
         }
-        self.findings
-            .add(restore.at, format!("{}, taken after configuration {num}", restore.describe()));
+        self.findings.add_line(
+            restore.at,
+            format!("{}, taken after configuration {num}", restore.describe()),
+        );
         Some(format!(
             "group {gid} has called no other group since its leader restored a snapshot, although configuration \
              {num} is not finished. A snapshot must contain the transfers that are in progress, and a server must \

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{
     Diagnosis, Moment,
     calls::{Attempt, Call},
-    contents::{LeaderLogState, contains, contains_string, group_prefix_of},
+    contents::{LeaderLogState, contains_bytes, contains_string, group_prefix_of},
     evidence::{Evidence, Findings, group_name, server_name, shorten_and_quote},
 };
 use crate::{Message, Name, format_micros_as_seconds, gid_of};
@@ -69,7 +69,8 @@ impl ShardData<'_> {
     /// Returns whether a payload has the value of one of the keys.
     fn is_in(&self, bytes: &[u8]) -> bool {
         self.0.iter().any(|(key, texts)| {
-            contains_string(bytes, key) && texts.iter().any(|text| contains(bytes, text.as_bytes()))
+            contains_string(bytes, key)
+                && texts.iter().any(|text| contains_bytes(bytes, text.as_bytes()))
         })
     }
 }
@@ -101,7 +102,8 @@ impl Evidence<'_> {
         let recently = Moment { event, micros: middle };
         let mut hang =
             HangInvestigation { evidence: self, call, recently, findings: Findings::default() };
-        hang.findings.add(call.at, format!("{} calls {}", call.client, call.format_operation()));
+        hang.findings
+            .add_line(call.at, format!("{} calls {}", call.client, call.format_operation()));
         let InvestigationResult(cause) = hang.investigate_from_client();
         let summary = format!("{}'s {} has not returned", call.client, call.format_operation());
         Diagnosis::new(summary, hang.findings, cause).with_subject_from_call(call)
@@ -117,7 +119,7 @@ fn first_server_name(gid: u64) -> String {
 impl<'e> HangInvestigation<'e> {
     /// Adds a line of evidence that describes the state at the end of the run.
     fn add_final_state_evidence(&mut self, text: String) {
-        self.findings.add(self.evidence.end, text);
+        self.findings.add_line(self.evidence.end, text);
     }
 
     /// Returns the messages that were sent during the second half of the call's wait.
@@ -161,8 +163,10 @@ impl<'e> HangInvestigation<'e> {
             let num = evidence.shards.last_owner_change_configuration(shard);
             let name = if owner == 0 { "no group".to_owned() } else { format!("group {owner}") };
             let made = evidence.shards.configuration_first_seen_at(num).unwrap_or(evidence.end);
-            self.findings
-                .add(made, format!("configuration {num} gives the key's shard {shard} to {name}"));
+            self.findings.add_line(
+                made,
+                format!("configuration {num} gives the key's shard {shard} to {name}"),
+            );
             if owner == 0 {
                 return InvestigationResult(None);
             }
@@ -244,7 +248,7 @@ impl<'e> HangInvestigation<'e> {
         }
         let name = server_name(leader);
         if let Some(entry) = last_entry {
-            self.findings.add(entry.at, evidence.describe_entry(entry, "its last command"));
+            self.findings.add_line(entry.at, evidence.describe_entry(entry, "its last command"));
         }
         self.add_final_state_evidence(format!(
             "requests keep reaching the leader, {name}, which still exchanges Raft messages"
@@ -275,7 +279,7 @@ impl<'e> HangInvestigation<'e> {
             let Some(made) = made.filter(|_| owner != 0) else { return InvestigationResult(None) };
             let is_down = self.is_down(owner);
             let state = if is_down { "is down" } else { "is running" };
-            self.findings.add(
+            self.findings.add_line(
                 made,
                 format!("shard {shard} is assigned to group {owner}, which {state} at the end"),
             );
@@ -312,7 +316,7 @@ impl<'e> HangInvestigation<'e> {
                 server_name(last.to),
                 self.describe_outcome(last)
             );
-            self.findings.add(self.evidence.moment_of_event(last.sent), text);
+            self.findings.add_line(self.evidence.moment_of_event(last.sent), text);
             self.findings.blocked.extend([self.call.client, last.to].map(str::to_owned));
         }
         InvestigationResult(None)
@@ -342,7 +346,8 @@ impl<'e> HangInvestigation<'e> {
     fn diagnose_stuck_handler(&mut self, attempt: &Attempt<'_>) -> InvestigationResult {
         let (evidence, server) = (self.evidence, server_name(attempt.to));
         let delivered = attempt.delivered.unwrap_or(attempt.at);
-        self.findings.add(delivered, format!("the request reaches {server}, which never replies"));
+        self.findings
+            .add_line(delivered, format!("the request reaches {server}, which never replies"));
         self.findings.blocked.push(attempt.to.to_owned());
         let entries = evidence.entries_of(self.call);
         let Some(entry) =
@@ -359,13 +364,13 @@ impl<'e> HangInvestigation<'e> {
                 None => self.diagnose_stalled_raft(attempt.to).unwrap_or(InvestigationResult(None)),
             };
         };
-        self.findings.add(entry.at, evidence.describe_entry(entry, "it"));
+        self.findings.add_line(entry.at, evidence.describe_entry(entry, "it"));
         let rule = "A handler must give up after a timeout or a change of term, so that the clerk can retry.";
         let leader = self.latest_leader(attempt.to).filter(|leader| leader.term > entry.term);
         if let Some(leader) = leader {
             let text =
                 format!("{} is the leader of term {}", server_name(leader.server), leader.term);
-            self.findings.add(leader.since, text);
+            self.findings.add_line(leader.since, text);
         }
         if entry.committed.is_none() {
             let Some(_) = leader else {
@@ -397,7 +402,7 @@ impl<'e> HangInvestigation<'e> {
         let ([first, .., last], false) = (&entries[..], self.call.key.is_empty()) else {
             return InvestigationResult(None);
         };
-        self.findings.add(first.at, self.evidence.describe_entry(first, "it"));
+        self.findings.add_line(first.at, self.evidence.describe_entry(first, "it"));
         self.findings.blocked.push(last.server.to_owned());
         InvestigationResult((last.at > self.recently).then(|| format!(
             "Raft has committed the request {} times, but {} never reports success. The task that applies entries \
@@ -436,7 +441,7 @@ impl<'e> HangInvestigation<'e> {
         if !is_stuck || leader.since > self.recently {
             return None;
         }
-        self.findings.add(leader.since, format!("{name} is the leader of term {term}"));
+        self.findings.add_line(leader.since, format!("{name} is the leader of term {term}"));
         self.add_final_state_evidence(format!("the log of {name} ends with entry {last_index} of term {last_term}, and it has committed up to {commit}"));
         Some(InvestigationResult((last_term < term).then(|| format!(
             "the leader of {group} has uncommitted entries from an older term, and none from its own. Raft commits \

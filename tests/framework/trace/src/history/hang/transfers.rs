@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{HangInvestigation, InvestigationResult, ShardData, first_server_name};
-use crate::{gid_of, history::contents::Transfer};
+use crate::{gid_of, history::contents::InterGroupMessage};
 
 /// The rule that a group breaks if it loses a shard that arrives before its configuration.
 const EARLY_SHARD_RULE: &str = "A group must refuse a shard from a configuration that it has not \
@@ -73,7 +73,7 @@ impl<'e> HangInvestigation<'e> {
         &self,
         gid: u64,
         num: u64,
-    ) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> + use<'e> {
+    ) -> impl DoubleEndedIterator<Item = &'e InterGroupMessage<'e>> + use<'e> {
         let since = self.evidence.shards.configuration_first_seen_at(num.saturating_sub(1));
         let transfers = self.evidence.contents.transfers.iter();
         transfers
@@ -86,7 +86,7 @@ impl<'e> HangInvestigation<'e> {
         gid: u64,
         shard: u64,
         num: u64,
-    ) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> + use<'e> {
+    ) -> impl DoubleEndedIterator<Item = &'e InterGroupMessage<'e>> + use<'e> {
         let data = self.shard_data(gid, shard, num);
         self.incoming_messages(gid, num).filter(move |transfer| data.is_in(&transfer.bytes))
     }
@@ -100,10 +100,10 @@ impl<'e> HangInvestigation<'e> {
         source: u64,
     ) -> Option<InvestigationResult> {
         let made = self.evidence.shards.configuration_first_seen_at(num)?;
-        let Transfer { at, from, to, .. } =
-            self.shard_data_arrivals(gid, shard, num)
-                .next_back()
-                .filter(|transfer| transfer.at > made && gid_of(transfer.from) == Some(source))?;
+        let InterGroupMessage { at, from, to, .. } = self
+            .shard_data_arrivals(gid, shard, num)
+            .next_back()
+            .filter(|transfer| transfer.at > made && gid_of(transfer.from) == Some(source))?;
         let leader = self.latest_leader(to)?.server;
         let is_misdirected = self
             .shard_data_arrivals(gid, shard, num)
@@ -126,10 +126,11 @@ impl<'e> HangInvestigation<'e> {
         if is_stuck && *at < self.recently {
             return None;
         }
-        self.findings.add(*at, format!("shard {shard} goes from {from} to {to} for the last time"));
+        self.findings
+            .add_line(*at, format!("shard {shard} goes from {from} to {to} for the last time"));
         let logged = self.evidence.logged_configurations(to);
         if let Some((_, entry)) = logged.iter().find(|(logged, _)| *logged == num) {
-            self.findings.add(
+            self.findings.add_line(
                 entry.at,
                 self.evidence.describe_entry(entry, &format!("configuration {num}")),
             );
@@ -142,7 +143,7 @@ impl<'e> HangInvestigation<'e> {
         }
         let ahead = logged.iter().find(|(later, entry)| *later > num && entry.at < *at);
         if let Some((later, entry)) = ahead {
-            self.findings.add(
+            self.findings.add_line(
                 entry.at,
                 self.evidence.describe_entry(entry, &format!("configuration {later}")),
             );
@@ -199,11 +200,13 @@ impl<'e> HangInvestigation<'e> {
             return None;
         }
         for entry in [sent, taken] {
-            self.findings
-                .add(entry.at, evidence.describe_entry(entry, &format!("configuration {num}")));
+            self.findings.add_line(
+                entry.at,
+                evidence.describe_entry(entry, &format!("configuration {num}")),
+            );
         }
         self.findings
-            .add(last.at, format!("{} gets the last message from group {source}", last.to));
+            .add_line(last.at, format!("{} gets the last message from group {source}", last.to));
         Some(format!(
             "the last message from group {source}, the old owner of shard {shard}, reached group {gid} before that \
              group had taken configuration {num}, and the shard has not been served since. {EARLY_SHARD_RULE}"

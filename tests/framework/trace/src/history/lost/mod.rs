@@ -8,7 +8,7 @@ mod transfers;
 use super::{
     Diagnosis, Moment,
     calls::Call,
-    contents::{Entry, contains, contains_string, group_prefix_of},
+    contents::{Entry, contains_bytes, contains_string, group_prefix_of},
     evidence::{Evidence, Findings, server_name, shorten_and_quote},
 };
 
@@ -75,7 +75,7 @@ impl<'e> Evidence<'e> {
             read.answering_server().map(|server| format!(", from {}", server_name(server)));
         let (client, get, server) =
             (read.client, read.format_operation(), server.unwrap_or_default());
-        findings.add(answer.at, format!("{client}'s {get} returns {value}{server}"));
+        findings.add_line(answer.at, format!("{client}'s {get} returns {value}{server}"));
     }
 
     /// Returns whether `put` was committed both before and after `write`.
@@ -160,13 +160,13 @@ impl<'e> Evidence<'e> {
 impl<'e> LostWrite<'e> {
     /// Returns whether a payload contains the lost write.
     fn payload_contains_write(&self, bytes: &[u8]) -> bool {
-        contains(bytes, self.marker.as_bytes())
+        contains_bytes(bytes, self.marker.as_bytes())
     }
 
     /// Returns whether a payload has the key's data, with or without the write.
     fn payload_contains_key_data(&self, bytes: &[u8]) -> bool {
         contains_string(bytes, self.write.key)
-            && self.anchors.iter().any(|text| contains(bytes, text.as_bytes()))
+            && self.anchors.iter().any(|text| contains_bytes(bytes, text.as_bytes()))
     }
 
     /// Follows the write from group to group, and returns the cause of its loss.
@@ -186,14 +186,17 @@ impl<'e> LostWrite<'e> {
             };
             let (from, to) = (transfer.from, transfer.to);
             if !self.payload_contains_write(&transfer.bytes) {
-                findings.add(
+                findings.add_line(
                     transfer.at,
                     format!("shard {shard} goes from {from} to {to} without the write"),
                 );
                 break self.diagnose_loss_at_shard_owner(entry, (from, transfer.at), findings);
             }
             hops.lines.clear();
-            hops.add(transfer.at, format!("shard {shard} goes from {from} to {to} with the write"));
+            hops.add_line(
+                transfer.at,
+                format!("shard {shard} goes from {from} to {to} with the write"),
+            );
             let mut installs =
                 self.entries_installing_key(to).filter(|install| install.at >= transfer.at);
             match installs.find(|install| self.payload_contains_write(&install.bytes)) {
@@ -223,7 +226,7 @@ impl<'e> LostWrite<'e> {
         if is_seen {
             return None;
         }
-        findings.add(
+        findings.add_line(
             self.reader.1,
             "no snapshot, transfer or read has ever contained the write".to_owned(),
         );

@@ -37,7 +37,7 @@ impl<'e> Evidence<'e> {
         let earlier = earlier.filter(|_| !identity.is_empty())?;
         let fields = format_fields(&identity);
         let (client, operation) = (earlier.client, earlier.format_operation());
-        findings.add(earlier.at, format!("{client} sends {operation} with {fields}"));
+        findings.add_line(earlier.at, format!("{client} sends {operation} with {fields}"));
         Some(format!(
             "two different writes were sent with the same {fields}, so a server cannot tell the second \
              from a retry. Each clerk needs its own ID, and each new call a new sequence number."
@@ -180,7 +180,7 @@ impl<'e> Evidence<'e> {
                 self.rule_broken_by_reply(server, replied)
             ));
         };
-        findings.add(other.at, self.describe_entry(other, "another command"));
+        findings.add_line(other.at, self.describe_entry(other, "another command"));
         Some(format!(
             "the call returned after a reply from {name}, but its entry {index} was never committed: another \
              command took that index. {}",
@@ -219,7 +219,7 @@ impl<'e> Evidence<'e> {
         if let Some(entry) = own.filter(|entry| entry.committed.is_none()) {
             let cause =
                 self.diagnose_answer_without_commit(entry, attempt.to, replied, findings)?;
-            findings.add(entry.at, self.describe_entry(entry, &read.format_operation()));
+            findings.add_line(entry.at, self.describe_entry(entry, &read.format_operation()));
             return Some(cause);
         }
         if entries.iter().any(|entry| entry.committed.is_some()) {
@@ -246,7 +246,7 @@ impl<'e> Evidence<'e> {
             "{server} answers {} without a log entry for it, and without confirming with a peer that it is the leader",
             read.format_operation()
         );
-        findings.add(replied, text);
+        findings.add_line(replied, text);
         (!is_current).then(|| format!(
             "{server} answered a Get from its local state, which can be out of date even if it believes that \
              it is the leader. A Get must go through the log."
@@ -286,8 +286,8 @@ impl<'e> Evidence<'e> {
         {
             return None;
         }
-        findings.add(first.at, self.describe_entry(first, &read.format_operation()));
-        findings.add(
+        findings.add_line(first.at, self.describe_entry(first, &read.format_operation()));
+        findings.add_line(
             attempt.delivered?,
             format!("a retry of that Get reaches {}", server_name(attempt.to)),
         );

@@ -5,7 +5,7 @@ use std::ops::Range;
 use super::{DISTINCTIVE_TEXT_LENGTH_MIN, LostWrite};
 use crate::history::{
     Line, Moment,
-    contents::{Entry, Snapshot, contains, group_prefix_of},
+    contents::{Entry, Snapshot, contains_bytes, group_prefix_of},
     evidence::{Findings, server_name, snapshot_name},
 };
 
@@ -78,7 +78,7 @@ impl<'e> LostWrite<'e> {
             return self.diagnose_loss_at_restore(entry, observer, findings);
         };
         let (server, name) = (server_name(snapshot.server), snapshot_name(snapshot));
-        findings.add(snapshot.at, format!("{server} has saved a {name} without the write"));
+        findings.add_line(snapshot.at, format!("{server} has saved a {name} without the write"));
         if let Some(cause) =
             self.diagnose_loss_at_restore(entry, (snapshot.server, snapshot.at), findings)
         {
@@ -98,7 +98,7 @@ impl<'e> LostWrite<'e> {
         let restore =
             restores.iter().rfind(|restore| (snapshot.at..observer.1).contains(&restore.at))?;
         let is_lacking = !self.payload_contains_write(&restore.snapshot.bytes);
-        findings.add(
+        findings.add_line(
             restore.at,
             format!(
                 "{}, which {} the write",
@@ -119,7 +119,8 @@ impl<'e> LostWrite<'e> {
             .iter()
             .filter(|other| group_prefix_of(other.server) == group_prefix_of(entry.server));
         if !values.is_empty()
-            && !snapshots.any(|other| values.iter().any(|value| contains(&other.bytes, value)))
+            && !snapshots
+                .any(|other| values.iter().any(|value| contains_bytes(&other.bytes, value)))
         {
             return Some(
                 "no snapshot has any value that a client wrote. A snapshot must contain the key/value data."
@@ -150,8 +151,10 @@ impl<'e> LostWrite<'e> {
                 && self.payload_contains_write(&other.bytes)
         })?;
         let (name, peer) = (server_name(lacking.server), server_name(other.server));
-        findings
-            .add(other.at, format!("{peer} has saved a {} with the write", snapshot_name(other)));
+        findings.add_line(
+            other.at,
+            format!("{peer} has saved a {} with the write", snapshot_name(other)),
+        );
         let restores = self.evidence.snapshot_restores(lacking.server);
         let restore = restores.iter().rfind(|restore| restore.at < lacking.at);
         findings.lines.extend(restore.map(|restore| Line::at(restore.at, restore.describe())));
@@ -187,7 +190,8 @@ impl<'e> LostWrite<'e> {
             {
                 return None;
             }
-            findings.add(restore.at, format!("{}, which contains the write", restore.describe()));
+            findings
+                .add_line(restore.at, format!("{}, which contains the write", restore.describe()));
             return Some(if restore.is_restart {
                 format!(
                     "{name} restarted from a snapshot that contains the write, but its state lacks the write afterwards. The \
@@ -209,7 +213,8 @@ impl<'e> LostWrite<'e> {
         {
             return None;
         }
-        findings.add(restore.at, format!("{}, which is older than the write", restore.describe()));
+        findings
+            .add_line(restore.at, format!("{}, which is older than the write", restore.describe()));
         Some(format!(
             "{name} installed a snapshot that is older than the entries that it had applied. A stale snapshot \
              must be ignored."

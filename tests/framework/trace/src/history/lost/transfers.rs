@@ -5,7 +5,7 @@ use crate::{
     gid_of,
     history::{
         Moment,
-        contents::{Entry, GroupLog, Transfer, group_prefix_of},
+        contents::{Entry, GroupLog, InterGroupMessage, group_prefix_of},
         evidence::{Findings, group_name},
         shards::ShardMove,
     },
@@ -14,7 +14,10 @@ use crate::{
 impl<'e> LostWrite<'e> {
     /// Returns the first transfer that takes the key's data from the entry's group to the shard's
     /// next owner.
-    pub(super) fn transfer_to_next_owner(&self, entry: &Entry<'_>) -> Option<&'e Transfer<'e>> {
+    pub(super) fn transfer_to_next_owner(
+        &self,
+        entry: &Entry<'_>,
+    ) -> Option<&'e InterGroupMessage<'e>> {
         let mut transfers = self.transfers_before_read().filter(|transfer| {
             transfer.at > entry.at
                 && group_prefix_of(transfer.from) == group_prefix_of(entry.server)
@@ -35,7 +38,7 @@ impl<'e> LostWrite<'e> {
     }
 
     /// Returns the transfers of the key's data before the read.
-    fn transfers_before_read(&self) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> {
+    fn transfers_before_read(&self) -> impl DoubleEndedIterator<Item = &'e InterGroupMessage<'e>> {
         let transfers = self.evidence.contents.transfers.iter();
         transfers.filter(|transfer| {
             transfer.at < self.reader.1 && self.payload_contains_key_data(&transfer.bytes)
@@ -132,7 +135,7 @@ impl<'e> LostWrite<'e> {
         if evidence.shards.may_have_regained_shard(gid_of(entry.server)?, shard, num, entry.at) {
             return None;
         }
-        findings.add(
+        findings.add_line(
             configuration.at,
             evidence.describe_entry(configuration, &format!("configuration {num}")),
         );
@@ -173,10 +176,11 @@ impl<'e> LostWrite<'e> {
             .transfers_before_read()
             .next_back()
             .filter(|transfer| group_prefix_of(transfer.from) == group_prefix_of(entry.server));
-        if let Some(Transfer { at, from, to, .. }) = sent.filter(|transfer| transfer.at < entry.at)
+        if let Some(InterGroupMessage { at, from, to, .. }) =
+            sent.filter(|transfer| transfer.at < entry.at)
         {
             let (source, shard) = (group_name(from), evidence.shards.shard_of_key(self.write.key));
-            findings.add(*at, format!("shard {shard} goes from {from} to {to}"));
+            findings.add_line(*at, format!("shard {shard} goes from {from} to {to}"));
             return Some(format!(
                 "{source} accepted a write after it had sent shard {shard} away. A group must stop serving a \
                  shard before it hands over a copy."
@@ -199,31 +203,34 @@ impl<'e> LostWrite<'e> {
     ) -> Option<String> {
         let (evidence, (reader, at)) = (self.evidence, self.reader);
         let (group, shard) = (group_name(reader), evidence.shards.shard_of_key(self.write.key));
-        let is_incoming = |message: &&Transfer<'_>| {
+        let is_incoming = |message: &&InterGroupMessage<'_>| {
             (since..at).contains(&message.at)
                 && group_prefix_of(message.to) == group_prefix_of(reader)
         };
-        if let Some(Transfer { at, from, to, bytes }) =
+        if let Some(InterGroupMessage { at, from, to, bytes }) =
             self.transfers_before_read().rfind(is_incoming)
         {
             let copy = if self.payload_contains_write(bytes) { "with" } else { "without" };
-            findings.add(*at, format!("shard {shard} goes from {from} to {to} {copy} the write"));
+            findings
+                .add_line(*at, format!("shard {shard} goes from {from} to {to} {copy} the write"));
             return None;
         }
         if let Some((num, logged, _)) =
             self.newest_matching_configuration(reader, |entry| entry.at < at)
         {
-            findings
-                .add(logged.at, evidence.describe_entry(logged, &format!("configuration {num}")));
+            findings.add_line(
+                logged.at,
+                evidence.describe_entry(logged, &format!("configuration {num}")),
+            );
         }
-        if let Some(Transfer { at, from, to, bytes }) =
+        if let Some(InterGroupMessage { at, from, to, bytes }) =
             evidence.contents.transfers.iter().rfind(is_incoming)
         {
             let text = format!(
                 "the last message from another group goes from {from} to {to}; its {} bytes do not contain this key",
                 bytes.len()
             );
-            findings.add(*at, text);
+            findings.add_line(*at, text);
         }
         Some(format!(
             "{group} served shard {shard} although no message had brought it the shard's data. The new owner \
@@ -264,8 +271,10 @@ impl<'e> LostWrite<'e> {
         });
         let cause = match (restore, last_message, next) {
             (Some(restore), ..) => {
-                findings
-                    .add(restore.at, format!("{}, which lacks shard {shard}", restore.describe()));
+                findings.add_line(
+                    restore.at,
+                    format!("{}, which lacks shard {shard}", restore.describe()),
+                );
                 format!(
                     "{server} went on without the data of shard {shard}, after it had restored a snapshot from before \
                      the shard's arrival. A group must wait for the shards that have not arrived yet, so a \
@@ -278,7 +287,7 @@ impl<'e> LostWrite<'e> {
                      shard {shard}",
                     message.from, message.to
                 );
-                findings.add(message.at, text);
+                findings.add_line(message.at, text);
                 format!(
                     "group {to} stopped waiting for shard {shard} after a message from group {from}, but group {from} \
                      had not yet taken configuration {num} when it sent that message. The old owner may hand a shard \
@@ -286,8 +295,10 @@ impl<'e> LostWrite<'e> {
                 )
             }
             (None, None, Some((later, next))) => {
-                findings
-                    .add(next.at, evidence.describe_entry(next, &format!("configuration {later}")));
+                findings.add_line(
+                    next.at,
+                    evidence.describe_entry(next, &format!("configuration {later}")),
+                );
                 format!(
                     "configuration {num} moves shard {shard} from group {from} to group {to}, but group {to} took \
                      configuration {later} without the shard, and the data was lost. A group must not stop waiting \
@@ -297,7 +308,8 @@ impl<'e> LostWrite<'e> {
             // A later message may have been the shard, sent after its keys were deleted.
             _ => return None,
         };
-        findings.add(given.at, evidence.describe_entry(given, &format!("configuration {num}")));
+        findings
+            .add_line(given.at, evidence.describe_entry(given, &format!("configuration {num}")));
         Some(cause)
     }
 
@@ -306,7 +318,7 @@ impl<'e> LostWrite<'e> {
     fn diagnose_configuration_before_transfer(
         &self,
         entry: &Entry<'_>,
-        transfer: &Transfer<'_>,
+        transfer: &InterGroupMessage<'_>,
         findings: &mut Findings,
     ) -> Option<String> {
         let (evidence, shard) = (self.evidence, self.evidence.shards.shard_of_key(self.write.key));
@@ -314,7 +326,8 @@ impl<'e> LostWrite<'e> {
         let num = evidence.shards.moves(shard).into_iter().find(|step| step.num >= removed)?.num;
         let mut logged = evidence.logged_configurations(transfer.to).into_iter();
         let (later, next) = logged.find(|(later, next)| *later > num && next.at < transfer.at)?;
-        findings.add(next.at, evidence.describe_entry(next, &format!("configuration {later}")));
+        findings
+            .add_line(next.at, evidence.describe_entry(next, &format!("configuration {later}")));
         Some(format!(
             "{} committed configuration {later} while it still lacked shard {shard} from configuration {num}, and the \
              shard was then served without its data. A group must finish a configuration's transfers before it takes \
@@ -329,7 +342,7 @@ impl<'e> LostWrite<'e> {
     pub(super) fn diagnose_uninstalled_transfer(
         &self,
         entry: &Entry<'_>,
-        transfer: &Transfer<'_>,
+        transfer: &InterGroupMessage<'_>,
         findings: &mut Findings,
     ) -> Option<String> {
         let (group, shard) =
@@ -390,7 +403,8 @@ impl<'e> LostWrite<'e> {
         if evidence.shards.may_have_regained_shard(gid_of(reader)?, shard, num, at) {
             return None;
         }
-        findings.add(logged.at, evidence.describe_entry(logged, &format!("configuration {num}")));
+        findings
+            .add_line(logged.at, evidence.describe_entry(logged, &format!("configuration {num}")));
         Some(format!(
             "{group} answered a Get after it had logged configuration {num}, in which it does not \
              own shard {shard}. Ownership must be checked when the entry is applied, even for a \
@@ -429,7 +443,7 @@ impl<'e> LostWrite<'e> {
         if let Some(cause) = self.diagnose_loss_at_restore(entry, observer, findings) {
             return Some(cause);
         }
-        findings.add(
+        findings.add_line(
             stale.at,
             evidence.describe_entry(stale, &format!("a copy of shard {shard} without the write")),
         );
@@ -447,7 +461,10 @@ impl<'e> LostWrite<'e> {
                  reject requests for a shard until it has installed the data."
             ));
         };
-        findings.add(first.at, evidence.describe_entry(first, &format!("a copy of shard {shard}")));
+        findings.add_line(
+            first.at,
+            evidence.describe_entry(first, &format!("a copy of shard {shard}")),
+        );
         Some(format!(
             "the write is gone after {group} committed another, older copy of shard {shard}. A transfer may be \
              installed only once, and only in the configuration that it belongs to."
@@ -475,7 +492,8 @@ impl<'e> LostWrite<'e> {
                 && [message.from, message.to].map(gid_of) == [Some(from), Some(to)]
         });
         let first = first.filter(|first| (entry.at..until).contains(&first.at))?;
-        findings.add(first.at, format!("{} gets the first message from group {from}", first.to));
+        findings
+            .add_line(first.at, format!("{} gets the first message from group {from}", first.to));
         Some(format!(
             "configuration {num} moves shard {shard} from group {from} to group {to}, but group \
              {to} logged the write before it had heard from group {from}. A group must reject \

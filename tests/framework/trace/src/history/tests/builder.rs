@@ -42,7 +42,8 @@ pub(super) fn encode_state(value: &str, has_sessions: bool) -> Vec<u8> {
 }
 
 impl TraceBuilder {
-    pub(super) fn add(&mut self, mut event: Value) -> &mut Self {
+    /// Appends an event, and gives it the next timestamp.
+    pub(super) fn add_event(&mut self, mut event: Value) -> &mut Self {
         self.millis += 1;
         event["t"] = json!(self.millis);
         self.events.push(event);
@@ -65,36 +66,39 @@ impl TraceBuilder {
             event[field] = json!(text);
         }
         // A payload belongs to the event before it, so add a dummy event first.
-        self.add(json!({"topic": "NOTE", "event": "tick"})).add(event)
+        self.add_event(json!({"topic": "NOTE", "event": "tick"})).add_event(event)
     }
 
     pub(super) fn begin_call(&mut self, op: &'static str, value: &'static str) -> &mut Self {
         (self.call, self.sequence) = ((op, value), self.sequence + 1);
-        self.add(call_event(0, "client 0", op, value))
+        self.add_event(call_event(0, "client 0", op, value))
     }
 
     /// Sends a request and delivers it. Returns its number.
     pub(super) fn send(&mut self, from: &str, to: &str, says: &str) -> u64 {
         self.messages += 1;
         let call = self.messages;
-        self.add(json!({"topic": "NET", "event": "send", "call": call, "from": from, "to": to, "method": "S.append", "bytes": 30, "says": says}));
-        self.add(json!({"topic": "NET", "event": "deliver", "call": call}));
+        self.add_event(json!({"topic": "NET", "event": "send", "call": call, "from": from, "to": to, "method": "S.append", "bytes": 30, "says": says}));
+        self.add_event(json!({"topic": "NET", "event": "deliver", "call": call}));
         call
     }
 
-    pub(super) fn reply(&mut self, call: u64, says: Option<&str>) -> &mut Self {
+    /// Adds the reply to request number `call`, with the text `says`. If `says` is `None`, the
+    /// reply is lost.
+    pub(super) fn add_reply(&mut self, call: u64, says: Option<&str>) -> &mut Self {
         let Some(says) = says else {
-            return self
-                .add(json!({"topic": "NET", "event": "drop", "call": call, "why": "reply lost"}));
+            return self.add_event(
+                json!({"topic": "NET", "event": "drop", "call": call, "why": "reply lost"}),
+            );
         };
-        self.add(json!({"topic": "NET", "event": "reply", "call": call, "says": says}));
-        self.add(json!({"topic": "NET", "event": "return", "call": call, "bytes": 1}))
+        self.add_event(json!({"topic": "NET", "event": "reply", "call": call, "says": says}));
+        self.add_event(json!({"topic": "NET", "event": "return", "call": call, "bytes": 1}))
     }
 
     /// A round trip from `server` to server 1 of its group.
     pub(super) fn add_heartbeat(&mut self, server: &str) -> &mut Self {
         let call = self.send(server, &format!("{}1", &server[..server.len() - 1]), "");
-        self.reply(call, Some("true"))
+        self.add_reply(call, Some("true"))
     }
 
     /// `server` sends an entry, and commits it if `is_committed` is true. Server 1 leads term 2,
@@ -160,12 +164,12 @@ impl TraceBuilder {
         reply: Option<&str>,
     ) -> &mut Self {
         let (call, command) = (self.send_current_request(server), self.current_entry_bytes());
-        self.send_entry(server, &command, true).reply(call, reply)
+        self.send_entry(server, &command, true).add_reply(call, reply)
     }
 
     /// Completes the current call with this output.
     pub(super) fn complete_call(&mut self, output: &str) -> &mut Self {
-        self.add(answer_event(0, "client 0", self.call.0, output))
+        self.add_event(answer_event(0, "client 0", self.call.0, output))
     }
 
     /// Adds a Put or an Append that `server` commits and answers successfully.
@@ -182,8 +186,9 @@ impl TraceBuilder {
         self.add_payload("snapshot", server, bytes, json!({"index": index}))
     }
 
+    /// Adds the event in which a server starts.
     pub(super) fn start(&mut self, server: &str) -> &mut Self {
-        self.add(json!({"topic": "CRASH", "event": "start", "server": server}))
+        self.add_event(json!({"topic": "CRASH", "event": "start", "server": server}))
     }
 
     /// Creates a configuration that gives all shards to `owner`, and lets these groups commit it.
@@ -193,11 +198,12 @@ impl TraceBuilder {
         owner: u64,
         leaders: &[&'static str],
     ) -> &mut Self {
-        self.add(configuration_event(0, num, owner));
+        self.add_event(configuration_event(0, num, owner));
         let bytes: Vec<u8> =
             [num].into_iter().chain([owner; 10]).flat_map(encoded_number).collect();
         for leader in leaders {
-            self.add(configuration_received_event(0, leader, num)).send_entry(leader, &bytes, true);
+            self.add_event(configuration_received_event(0, leader, num))
+                .send_entry(leader, &bytes, true);
         }
         self
     }
@@ -226,7 +232,7 @@ impl TraceBuilder {
     pub(super) fn end_with_hang(&mut self, server: &str) -> Diagnosis {
         self.begin_call("Get", "").millis += 100_000;
         let call = self.send_current_request(server);
-        self.reply(call, Some("WrongGroup"))
+        self.add_reply(call, Some("WrongGroup"))
             .add_heartbeat(GROUP_100_LEADER)
             .add_heartbeat(GROUP_101_LEADER)
             .fail_and_diagnose("test took longer than 120 seconds")

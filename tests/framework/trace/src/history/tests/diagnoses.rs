@@ -117,7 +117,7 @@ fn a_success_reply_for_a_replaced_entry_is_diagnosed() {
     script.add_payload("entry", "1", b"other", json!({"index": 2, "term": 2, "prev_term": 1}));
     script
         .add_leader_log_state("1", 2, 2, (2, 2))
-        .reply(call, Some("Ok"))
+        .add_reply(call, Some("Ok"))
         .complete_call("")
         .indexes
         .insert("1", 2);
@@ -136,7 +136,7 @@ fn a_read_that_bypasses_the_log_is_diagnosed() {
         .send_current_request("1");
     assert_cause_contains(
         &script
-            .reply(call, Some("Ok"))
+            .add_reply(call, Some("Ok"))
             .complete_call("first")
             .fail_and_diagnose("Get(0): expected:"),
         "from its local state",
@@ -263,7 +263,7 @@ fn log_growth_from_rejected_requests_is_diagnosed() {
 fn a_possibly_overwritten_write_is_not_reported_as_lost() {
     let mut script = lab_3_run();
     script
-        .add(call_event(0, "client 1", "Put", "other"))
+        .add_event(call_event(0, "client 1", "Put", "other"))
         .add_completed_write("0", "Append", "second");
     script.begin_call("Get", "").add_committed_attempt("0", Some("Ok")).complete_call("other");
     script
@@ -312,13 +312,13 @@ fn servers_that_get_different_states_from_one_log_are_diagnosed() {
 }
 
 /// Adds an attempt of the current call whose entry 2 on server 0 is replaced by one of server 1.
-fn replace_entry(script: &mut TraceBuilder, reply: &str) {
+fn add_attempt_with_replaced_entry(script: &mut TraceBuilder, reply: &str) {
     let (call, command) = (script.send_current_request("0"), script.current_entry_bytes());
     script.send_entry("0", &command, false);
     script.add_payload("entry", "1", b"other", json!({"index": 2, "term": 2, "prev_term": 1}));
     script
         .add_leader_log_state("1", 2, 2, (2, 2))
-        .reply(call, Some(reply))
+        .add_reply(call, Some(reply))
         .complete_call("")
         .indexes
         .insert("1", 2);
@@ -327,7 +327,7 @@ fn replace_entry(script: &mut TraceBuilder, reply: &str) {
 #[test]
 fn the_clerk_is_blamed_if_it_treats_a_timeout_as_success() {
     let mut script = lab_3_run();
-    replace_entry(script.begin_call("Append", "second"), "Timeout");
+    add_attempt_with_replaced_entry(script.begin_call("Append", "second"), "Timeout");
     assert_cause_contains(
         &script.end_with_wrong_read("1", "first"),
         "the clerk returned after the reply `Timeout`",
@@ -337,8 +337,8 @@ fn the_clerk_is_blamed_if_it_treats_a_timeout_as_success() {
 #[test]
 fn a_put_that_was_never_committed_is_found_although_the_history_is_linearizable() {
     let mut script = lab_3_run();
-    script.add(call_event(0, "client 1", "Put", "other"));
-    replace_entry(script.begin_call("Put", "second"), "Ok");
+    script.add_event(call_event(0, "client 1", "Put", "other"));
+    add_attempt_with_replaced_entry(script.begin_call("Put", "second"), "Ok");
     assert_cause_contains(
         &script.end_with_wrong_read("1", "other"),
         "another command took that index",
@@ -425,7 +425,7 @@ fn a_service_that_is_silent_while_its_raft_works_is_diagnosed() {
     let mut script = lab_3_run();
     script.begin_call("Get", "").millis += 100_000;
     let call = script.send_current_request("0");
-    script.reply(call, None).add_heartbeat("0").millis += 2_000;
+    script.add_reply(call, None).add_heartbeat("0").millis += 2_000;
     let diagnosis = script.fail_and_diagnose("test took longer than 120 seconds");
     assert_cause_contains(&diagnosis, "the service on server 0 is blocked");
     assert_eq!(diagnosis.blocked, ["0"]);
@@ -464,7 +464,7 @@ fn a_deadlock_over_a_request_from_an_older_configuration_is_diagnosed() {
         ("client 0", GROUP_101_LEADER),
     ] {
         let call = script.send(from, to, "request");
-        script.reply(call, Some("NotReady"));
+        script.add_reply(call, Some("NotReady"));
     }
     script.add_heartbeat(GROUP_100_LEADER).add_heartbeat(GROUP_101_LEADER);
     assert_cause_contains(
@@ -480,7 +480,7 @@ fn a_group_that_may_have_regained_a_shard_is_not_blamed_for_serving_it() {
     script
         .add_configuration(2, 101, &[GROUP_100_LEADER, GROUP_101_LEADER])
         .add_configuration(3, 100, &[])
-        .add(configuration_received_event(0, GROUP_100_LEADER, 3));
+        .add_event(configuration_received_event(0, GROUP_100_LEADER, 3));
     let diagnosis = script
         .add_completed_write(GROUP_100_LEADER, "Append", "second")
         .end_with_wrong_read(GROUP_100_LEADER, "first");
@@ -507,7 +507,7 @@ fn a_read_from_a_former_owner_is_diagnosed_before_its_commit_is_announced() {
             json!({"index": index, "term": 1, "prev_term": 1}),
         );
     }
-    run.add_heartbeat(GROUP_100_LEADER).reply(call, Some("Ok")).complete_call("");
+    run.add_heartbeat(GROUP_100_LEADER).add_reply(call, Some("Ok")).complete_call("");
     assert_cause_contains(&run.fail_and_diagnose("Get(0): expected:"), "even for a Get");
 }
 
@@ -605,7 +605,7 @@ fn no_deadlock_is_reported_unless_messages_show_each_wait() {
     run.begin_call("Get", "").millis += 100_000;
     for (from, to) in [(GROUP_101_LEADER, GROUP_100_LEADER), ("client 0", GROUP_101_LEADER)] {
         let call = run.send(from, to, "request");
-        run.reply(call, Some("NotReady"));
+        run.add_reply(call, Some("NotReady"));
     }
     run.add_heartbeat(GROUP_100_LEADER).add_heartbeat(GROUP_101_LEADER);
     let diagnosis = run.fail_and_diagnose("test took longer than 120 seconds");
@@ -716,7 +716,7 @@ fn a_new_owner_that_asks_for_a_shard_of_an_earlier_configuration_is_diagnosed() 
         .millis += 100_000;
     for (from, to) in [(GROUP_101_LEADER, GROUP_100_LEADER), ("client 0", GROUP_101_LEADER)] {
         let call = run.send(from, to, "request");
-        run.reply(call, Some("NotReady"));
+        run.add_reply(call, Some("NotReady"));
     }
     run.add_heartbeat(GROUP_100_LEADER).add_heartbeat(GROUP_101_LEADER);
     assert_cause_contains(

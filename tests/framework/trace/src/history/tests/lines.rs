@@ -3,7 +3,7 @@
 use super::*;
 
 /// Returns a subject's lines without their times.
-fn line_texts(events: &[Value], subject: &Subject) -> Vec<String> {
+fn line_texts(events: &[Value], subject: &HistorySubject) -> Vec<String> {
     let trace = build_trace(events);
     History::new(&trace).lines(subject).into_iter().map(|line| line.text).collect()
 }
@@ -25,7 +25,7 @@ fn unsuccessful_attempts_of_a_client_are_reported() {
         "client 3 asks group 100: 1 refused",
         "client 3 asks group 101 until 0.041 s: 1 without a reply, 1 still open",
     ];
-    assert_eq!(line_texts(&events, &Subject::Client("client 3".to_owned())), expected);
+    assert_eq!(line_texts(&events, &HistorySubject::Client("client 3".to_owned())), expected);
 }
 
 /// A shard's history shows only changes: each group that starts to answer, and the servers' own
@@ -45,7 +45,7 @@ fn the_history_of_a_shard_shows_only_changes() {
         "client 3 is answered by server-100-0: put('0')",
         "server-100-0: SHARD frozen shard=8 why=busy",
     ];
-    assert_eq!(line_texts(&events, &Subject::Shard(8)), expected);
+    assert_eq!(line_texts(&events, &HistorySubject::Shard(8)), expected);
 }
 
 /// The history that leads to a failure ends at the failure, and only runs with shards have one. The
@@ -56,7 +56,7 @@ fn the_history_ends_at_the_failure() {
     events.extend(wrong_read_events(2, "server-100-0"));
     events.push(shard_transfer_event(95, "server-100-1", "server-101-0"));
     let history = build_trace(&events);
-    let heading = History::new(&history).heading(&Subject::Key("07".to_owned()));
+    let heading = History::new(&history).heading(&HistorySubject::Key("07".to_owned()));
     assert_eq!(heading, "key '07' is in shard 8\n", "a key's first character selects its shard");
     let way = history_before_failure(&history, 20).expect("the failure is about a key in a shard");
     assert_eq!(way.heading, "key '0' is in shard 8");
@@ -95,5 +95,5 @@ fn the_subject_of_a_shard_event_is_its_shard() {
         json!({"t": 2, "topic": "SHARD", "event": "pulled", "gid": 100, "num": 1, "shard": 4});
     let events = build_trace(&[served, pulled]);
     let subjects = [0, 1].map(|event| concerned::subject_of_event(&events, event));
-    assert_eq!(subjects, [Some(Subject::Shard(3)), Some(Subject::Shard(4))]);
+    assert_eq!(subjects, [Some(HistorySubject::Shard(3)), Some(HistorySubject::Shard(4))]);
 }

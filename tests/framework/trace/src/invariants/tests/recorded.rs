@@ -17,7 +17,7 @@ fn first_bad_event_on_clock(clock: Clock, events: &[Value]) -> Option<(usize, St
     let header = Header { trace: VERSION, part, test, seed: 7, clock, schedule: Vec::new() };
     let trace = Trace {
         header,
-        events: events.iter().map(event).collect(),
+        events: events.iter().map(event_from_json).collect(),
         payloads: Vec::new(),
         broken: Vec::new(),
     };

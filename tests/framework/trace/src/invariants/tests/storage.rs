@@ -51,10 +51,13 @@ fn rule_violated_after_more_saves(before: u64, saves: u64, last: Value) -> Optio
         invariants.register_storage(server, Arc::new(move || count.load(Ordering::Relaxed).into()));
     }
     for server in ["1", "2"] {
-        assert_eq!(invariants.observe(&event(&save_event(server, 4, 0, "1:4 2:4"))), None);
+        assert_eq!(
+            invariants.observe(&event_from_json(&save_event(server, 4, 0, "1:4 2:4"))),
+            None
+        );
     }
     count.fetch_add(saves, Ordering::Relaxed);
-    Some(invariants.observe(&event(&last))?.rule)
+    Some(invariants.observe(&event_from_json(&last))?.rule)
 }
 
 /// Returns the rule that is violated if server 0 saves term 4 with a vote for 1, crashes, and
@@ -66,7 +69,7 @@ fn rule_violated_by_restart(term: u64, voted_for: Option<u64>, log: &str) -> Opt
     invariants.register_storage("0", Arc::new(move || shared.load(Ordering::Relaxed).into()));
     let mut saved = save_event("0", 4, 0, "1:4 2:4");
     saved["voted_for"] = json!(1);
-    assert_eq!(invariants.observe(&event(&saved)), None);
+    assert_eq!(invariants.observe(&event_from_json(&saved)), None);
     count.fetch_add(1, Ordering::Relaxed);
     let up = raft_event(
         ("TERM", "comes up"),
@@ -77,7 +80,7 @@ fn rule_violated_by_restart(term: u64, voted_for: Option<u64>, log: &str) -> Opt
         log,
         json!({"voted_for": voted_for}),
     );
-    Some(invariants.observe(&event(&up))?.rule)
+    Some(invariants.observe(&event_from_json(&up))?.rule)
 }
 
 #[test]
@@ -117,7 +120,7 @@ fn after_a_crash_on_real_threads_the_restart_state_is_not_checked() {
             invariants
                 .register_storage(server, Arc::new(move || saves.load(Ordering::Relaxed).into()));
         }
-        assert_eq!(invariants.observe(&event(&save_event("1", 3, 0, ""))), None);
+        assert_eq!(invariants.observe(&event_from_json(&save_event("1", 3, 0, ""))), None);
         saves.store(1, Ordering::Relaxed);
         let events = [
             raft_event(("TERM", "newer term seen"), "1", 4, "follower", 0, "", json!({})),
@@ -133,7 +136,7 @@ fn after_a_crash_on_real_threads_the_restart_state_is_not_checked() {
             ),
             commit_by_majority_event(2),
         ];
-        events.iter().position(|next| invariants.observe(&event(next)).is_some())
+        events.iter().position(|next| invariants.observe(&event_from_json(next)).is_some())
     };
     assert_eq!(after(None, 4, "1:4 2:4"), Some(2));
     assert_eq!(after(Some(true), 4, "1:4 2:4"), None);
@@ -143,7 +146,7 @@ fn after_a_crash_on_real_threads_the_restart_state_is_not_checked() {
 
 #[test]
 fn an_active_server_must_have_saved_before_it_crashes() {
-    let crash = event(&json!({"topic": "CRASH", "event": "crash", "server": "0"}));
+    let crash = event_from_json(&json!({"topic": "CRASH", "event": "crash", "server": "0"}));
     let crashes = |saves: u64, term: u64| {
         let mut invariants = Invariants::default();
         invariants.register_storage("0", Arc::new(move || saves.into()));
@@ -199,10 +202,10 @@ fn rule_violated_by_election(seen: [SaveCounts; 3]) -> Option<&'static str> {
         invariants.register_storage(server, Arc::new(now));
     }
     for server in ["1", "2"] {
-        assert_eq!(invariants.observe(&event(&save_event(server, 4, 0, ""))), None);
+        assert_eq!(invariants.observe(&event_from_json(&save_event(server, 4, 0, ""))), None);
     }
     is_later.store(true, Ordering::Relaxed);
-    Some(invariants.observe(&event(&elected_event("0", 4, 0, "")))?.rule)
+    Some(invariants.observe(&event_from_json(&elected_event("0", 4, 0, "")))?.rule)
 }
 
 #[test]
@@ -234,18 +237,21 @@ fn an_unfinished_disk_write_may_survive_a_crash() {
         let seen = counts.clone();
         invariants.register_storage("0", Arc::new(move || storage(&seen)));
         for (saved_term, durable) in [(3, 1), (4, 1)] {
-            assert_eq!(invariants.observe(&event(&save_event("0", saved_term, 1, ""))), None);
+            assert_eq!(
+                invariants.observe(&event_from_json(&save_event("0", saved_term, 1, ""))),
+                None
+            );
             counts[0].fetch_add(1, Ordering::Relaxed);
             counts[1].store(durable, Ordering::Relaxed);
         }
         assert_eq!(
-            invariants.observe(&event(&save_event("0", 5, 1, ""))),
+            invariants.observe(&event_from_json(&save_event("0", 5, 1, ""))),
             None,
             "the save of term 5 is announced, but never reaches the disk"
         );
         assert_eq!(invariants.check_reported_state("0", 4, false), None);
         let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
-        assert_eq!(invariants.observe(&event(&crash)), None);
+        assert_eq!(invariants.observe(&event_from_json(&crash)), None);
         invariants.register_storage("0", Arc::new(move || storage(&counts)));
         assert_eq!(
             invariants.check_reported_state("0", 3, false),
@@ -254,7 +260,7 @@ fn an_unfinished_disk_write_may_survive_a_crash() {
         );
         let up =
             raft_event(("TERM", "comes up"), "0", term, "follower", 0, "", json!({"voted_for": 1}));
-        Some(invariants.observe(&event(&up))?.rule)
+        Some(invariants.observe(&event_from_json(&up))?.rule)
     };
     assert_eq!([3, 4].map(comes_up), [None; 2]);
     assert_eq!(comes_up(5), PERSISTENCE_RULE, "the server restarts in a term that it never saved");
@@ -276,9 +282,9 @@ fn a_majority_is_counted_within_one_group() {
             );
         }
         for server in voters {
-            assert_eq!(invariants.observe(&event(&save_event(server, 4, 0, ""))), None);
+            assert_eq!(invariants.observe(&event_from_json(&save_event(server, 4, 0, ""))), None);
         }
-        invariants.observe(&event(&elected_event("0", 4, 0, "")))
+        invariants.observe(&event_from_json(&elected_event("0", 4, 0, "")))
     };
     let half = elected_by(&["1"]).expect("two of four");
     assert!(half.why.ends_with("leads term 4 with 2 of 4 votes, but a majority is 3"), "{half:?}");
@@ -293,7 +299,7 @@ fn a_server_that_announces_no_save_may_restart_in_any_term() {
     invariants.register_storage("0", Arc::new(|| SaveCounts::from(1)));
     let up =
         raft_event(("TERM", "comes up"), "0", 3, "follower", 0, "1:1", json!({"voted_for": 1}));
-    assert_eq!(invariants.observe(&event(&up)), None);
+    assert_eq!(invariants.observe(&event_from_json(&up)), None);
 }
 
 /// A server is bound only by votes that others may have seen. Here it crashes before or after its
@@ -310,12 +316,12 @@ fn a_server_may_vote_again_only_if_its_first_vote_was_not_durable() {
         invariants.register_storage("0", Arc::new(seen));
         let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
         let vote = |candidate: u64| granted_vote_event("0", candidate, 4, (0, 0), (0, 0));
-        assert_eq!(invariants.observe(&event(&save_event("0", 4, 1, ""))), None);
+        assert_eq!(invariants.observe(&event_from_json(&save_event("0", 4, 1, ""))), None);
         count.store(1, Ordering::Relaxed);
         for before in [vote(1), crash] {
-            assert_eq!(invariants.observe(&event(&before)), None);
+            assert_eq!(invariants.observe(&event_from_json(&before)), None);
         }
-        Some(invariants.observe(&event(&vote(2)))?.rule)
+        Some(invariants.observe(&event_from_json(&vote(2)))?.rule)
     };
     assert_eq!([0, 1].map(votes_again), [None, Some("Election Safety (Figure 3, §5.2)")]);
 }
@@ -328,7 +334,7 @@ fn a_disk_may_lose_its_newest_snapshot() {
         let mut invariants = Invariants::default();
         invariants.register_storage("0", Arc::new(move || SaveCounts { saves: 1, durable }));
         let taken = |index: u64| {
-            event(&raft_event(
+            event_from_json(&raft_event(
                 ("SNAP", "taken by the service"),
                 "0",
                 1,
@@ -338,7 +344,7 @@ fn a_disk_may_lose_its_newest_snapshot() {
                 json!({"index": index}),
             ))
         };
-        let crash = event(&json!({"topic": "CRASH", "event": "crash", "server": "0"}));
+        let crash = event_from_json(&json!({"topic": "CRASH", "event": "crash", "server": "0"}));
         let found =
             [taken(5), taken(9), crash, taken(5)].map(|event| invariants.observe(&event).is_some());
         assert_eq!(found[..3], [false; 3]);
@@ -358,9 +364,9 @@ fn entries_in_a_snapshot_count_towards_a_majority() {
     }
     let mut discarded = save_event("1", 4, 0, "");
     discarded["commit"] = json!(2);
-    assert_eq!(invariants.observe(&event(&discarded)), None);
+    assert_eq!(invariants.observe(&event_from_json(&discarded)), None);
     count.fetch_add(1, Ordering::Relaxed);
     let more = json!({"index": 2, "entry_term": 4});
     let commit = raft_event(("COMMIT", "by majority"), "0", 4, "leader", 2, "1:4 2:4", more);
-    assert_eq!(invariants.observe(&event(&commit)), None);
+    assert_eq!(invariants.observe(&event_from_json(&commit)), None);
 }

@@ -13,17 +13,17 @@ use http::Request;
 use tokio::net::TcpStream;
 
 /// Three etcd servers on this machine.
-pub(crate) struct Etcd {
+pub(crate) struct EtcdCluster {
     servers: Vec<Child>,
     addresses: Vec<SocketAddr>,
 }
 
-impl Etcd {
+impl EtcdCluster {
     /// Starts the servers with their default settings, and their data in `folder`.
     pub(crate) fn start(
         folder: &Path,
         addresses: &[(SocketAddr, SocketAddr)],
-    ) -> anyhow::Result<Etcd> {
+    ) -> anyhow::Result<EtcdCluster> {
         let peer = |(number, (_, peer)): (usize, &(SocketAddr, SocketAddr))| {
             format!("{number}=http://{peer}")
         };
@@ -49,7 +49,10 @@ impl Etcd {
                 .context("cannot start etcd; install it with `apt install etcd-server`")
         };
         let servers = addresses.iter().enumerate().map(start).collect::<anyhow::Result<_>>()?;
-        Ok(Etcd { servers, addresses: addresses.iter().map(|(client, _)| *client).collect() })
+        Ok(EtcdCluster {
+            servers,
+            addresses: addresses.iter().map(|(client, _)| *client).collect(),
+        })
     }
 
     /// Returns the index of the leader, if there is one.
@@ -80,7 +83,7 @@ impl Etcd {
     }
 }
 
-impl Drop for Etcd {
+impl Drop for EtcdCluster {
     /// Kills all servers that are still running.
     fn drop(&mut self) {
         for server in &mut self.servers {
@@ -110,24 +113,27 @@ impl Connection {
         let message =
             [encode_bytes_field(1, key.as_bytes()), encode_bytes_field(2, value.as_bytes())]
                 .concat();
-        self.call("/etcdserverpb.KV/Put", &message).await.map(drop)
+        self.call_grpc_method("/etcdserverpb.KV/Put", &message).await.map(drop)
     }
 
     /// Reads a key. etcd's reads are linearizable by default.
     pub(crate) async fn get(&self, key: &str) -> anyhow::Result<()> {
-        self.call("/etcdserverpb.KV/Range", &encode_bytes_field(1, key.as_bytes())).await.map(drop)
+        self.call_grpc_method("/etcdserverpb.KV/Range", &encode_bytes_field(1, key.as_bytes()))
+            .await
+            .map(drop)
     }
 
     /// Returns whether this server is the leader. In the reply to a status request, the header
     /// holds the server's own ID, and field 4 holds the leader's ID.
     async fn is_leader(&self) -> anyhow::Result<bool> {
-        let answer = self.call("/etcdserverpb.Maintenance/Status", &[]).await?;
-        let header = bytes_field(&answer, 1).context("a header")?;
-        let (me, leader) = (number_field(header, 2), number_field(&answer, 4));
+        let answer = self.call_grpc_method("/etcdserverpb.Maintenance/Status", &[]).await?;
+        let header = find_bytes_field(&answer, 1).context("a header")?;
+        let (me, leader) = (find_number_field(header, 2), find_number_field(&answer, 4));
         Ok(me.is_some() && me == leader)
     }
 
-    async fn call(&self, method: &str, message: &[u8]) -> anyhow::Result<Vec<u8>> {
+    /// Calls a gRPC method with an encoded request, and returns the encoded reply.
+    async fn call_grpc_method(&self, method: &str, message: &[u8]) -> anyhow::Result<Vec<u8>> {
         let request = Request::post(format!("http://etcd{method}"))
             .header("content-type", "application/grpc")
             .header("te", "trailers")
@@ -197,14 +203,16 @@ fn find_protobuf_field(mut message: &[u8], wanted: u64) -> Option<ProtobufValue<
     }
 }
 
-fn number_field(message: &[u8], wanted: u64) -> Option<u64> {
+/// Returns the field with the number `wanted` in a protobuf message, if it holds an integer.
+fn find_number_field(message: &[u8], wanted: u64) -> Option<u64> {
     match find_protobuf_field(message, wanted)? {
         ProtobufValue::Number(number) => Some(number),
         ProtobufValue::Bytes(_) => None,
     }
 }
 
-fn bytes_field(message: &[u8], wanted: u64) -> Option<&[u8]> {
+/// Returns the field with the number `wanted` in a protobuf message, if it holds bytes.
+fn find_bytes_field(message: &[u8], wanted: u64) -> Option<&[u8]> {
     match find_protobuf_field(message, wanted)? {
         ProtobufValue::Bytes(bytes) => Some(bytes),
         ProtobufValue::Number(_) => None,

@@ -8,12 +8,12 @@ use std::{
 
 use kvraft::KvClerk;
 use labrpc::End;
-use torture::servers::Servers;
+use torture::servers::ServerGroup;
 
 use crate::etcd::Connection;
 
 /// The number of connections that the clients share, for both systems.
-const CONNECTIONS: usize = 8;
+const CONNECTION_COUNT: usize = 8;
 /// The number of distinct keys.
 const KEY_COUNT: u32 = 100_000;
 const VALUE_BYTES: usize = 256;
@@ -30,7 +30,7 @@ pub(crate) enum OperationKind {
 /// The system under test.
 pub(crate) enum SystemUnderTest<'a> {
     /// Our servers.
-    Ours(&'a Servers),
+    Ours(&'a ServerGroup),
     /// The leader of the etcd cluster.
     Etcd(SocketAddr),
 }
@@ -85,13 +85,13 @@ pub(crate) async fn measure(
     clients: usize,
     time: Duration,
 ) -> anyhow::Result<Measurement> {
-    let connections = clients.min(CONNECTIONS);
+    let connections = clients.min(CONNECTION_COUNT);
     let since = Instant::now();
     let until = since + time;
     let mut running = Vec::new();
     match target {
         SystemUnderTest::Ours(servers) => {
-            let ends: Vec<_> = (0..connections).map(|_| servers.ends()).collect();
+            let ends: Vec<_> = (0..connections).map(|_| servers.open_connections()).collect();
             for client in 0..clients {
                 let clerk = KvClerk::new(&ends[client % connections]);
                 running.push(tokio::spawn(measure_our_latencies(clerk, kind, until)));

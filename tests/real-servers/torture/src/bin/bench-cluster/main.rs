@@ -16,10 +16,10 @@ use std::{
 
 use anyhow::Context;
 use clap::Parser;
-use torture::servers::{Servers, find_free_address};
+use torture::servers::{ServerGroup, find_free_address};
 
 use crate::{
-    etcd::Etcd,
+    etcd::EtcdCluster,
     load::{Measurement, OperationKind, SystemUnderTest},
 };
 
@@ -50,7 +50,7 @@ struct Arguments {
     out: PathBuf,
 }
 
-const SERVERS: usize = 3;
+const SERVER_COUNT: usize = 3;
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
@@ -68,17 +68,17 @@ async fn run(arguments: &Arguments) -> anyhow::Result<()> {
     let out = &arguments.out;
     torture::folder::create_or_clear(out)?;
     if !arguments.recovery.is_empty() {
-        return recovery::measure(&arguments.server, out, &arguments.recovery).await;
+        return recovery::measure_recovery_time(&arguments.server, out, &arguments.recovery).await;
     }
     if !arguments.waits.is_empty() {
-        return waits::measure(&arguments.server, out, &arguments.waits).await;
+        return waits::measure_longest_latencies(&arguments.server, out, &arguments.waits).await;
     }
-    let mut ours = Servers::new("kv", &arguments.server, out, SERVERS, None).await?;
-    (0..SERVERS).try_for_each(|server| ours.start(server, &[]))?;
-    let addresses = (0..SERVERS)
+    let mut ours = ServerGroup::new("kv", &arguments.server, out, SERVER_COUNT, None).await?;
+    (0..SERVER_COUNT).try_for_each(|server| ours.start(server, &[]))?;
+    let addresses = (0..SERVER_COUNT)
         .map(|_| Ok((find_free_address()?, find_free_address()?)))
         .collect::<anyhow::Result<Vec<_>>>()?;
-    let mut etcd = Etcd::start(out, &addresses)?;
+    let mut etcd = EtcdCluster::start(out, &addresses)?;
     wait_until_both_clusters_have_a_leader(&ours, &etcd).await?;
     println!(
         "| operation | clients | our calls/s | etcd's calls/s | ours divided by etcd's \
@@ -90,7 +90,7 @@ async fn run(arguments: &Arguments) -> anyhow::Result<()> {
             print_comparison(arguments, kind, clients, &ours, &etcd).await?;
         }
     }
-    let pids = (0..SERVERS).filter_map(|server| ours.pid(server)).collect::<Vec<_>>();
+    let pids = (0..SERVER_COUNT).filter_map(|server| ours.pid(server)).collect::<Vec<_>>();
     println!(
         "resident memory of the largest server: ours {} MB, etcd {} MB",
         largest_resident_megabytes(&pids)?,
@@ -99,7 +99,10 @@ async fn run(arguments: &Arguments) -> anyhow::Result<()> {
     measure_failover(&mut ours, &mut etcd).await
 }
 
-async fn wait_until_both_clusters_have_a_leader(ours: &Servers, etcd: &Etcd) -> anyhow::Result<()> {
+async fn wait_until_both_clusters_have_a_leader(
+    ours: &ServerGroup,
+    etcd: &EtcdCluster,
+) -> anyhow::Result<()> {
     let both = async {
         while ours.leader().await.is_none() || etcd.leader().await.is_none() {
             tokio::time::sleep(Duration::from_millis(50)).await;
@@ -114,13 +117,13 @@ async fn print_comparison(
     arguments: &Arguments,
     kind: OperationKind,
     clients: usize,
-    ours: &Servers,
-    etcd: &Etcd,
+    ours: &ServerGroup,
+    etcd: &EtcdCluster,
 ) -> anyhow::Result<()> {
     let time = Duration::from_secs_f64(arguments.seconds);
     let leader = etcd.address(etcd.leader().await.context("etcd has no leader")?);
     let (mut this, mut other) = (Measurement::default(), Measurement::default());
-    let our_pids: Vec<_> = (0..SERVERS).filter_map(|server| ours.pid(server)).collect();
+    let our_pids: Vec<_> = (0..SERVER_COUNT).filter_map(|server| ours.pid(server)).collect();
     for _ in 0..arguments.rounds {
         let before = bytes_written_to_disk(&our_pids)?;
         this += load::measure(&SystemUnderTest::Ours(ours), kind, clients, time).await?;
@@ -148,16 +151,16 @@ async fn print_comparison(
 }
 
 /// Measures the time from killing the leader to the next successful put.
-async fn measure_failover(ours: &mut Servers, etcd: &mut Etcd) -> anyhow::Result<()> {
+async fn measure_failover(ours: &mut ServerGroup, etcd: &mut EtcdCluster) -> anyhow::Result<()> {
     let leader = ours.leader().await.context("no leader")?;
-    let ends = ours.ends();
+    let ends = ours.open_connections();
     let since = Instant::now();
     ours.kill(leader)?;
     load::put_until_success(&ends).await;
     let this = since.elapsed();
     let leader = etcd.leader().await.context("etcd has no leader")?;
     let others: Vec<SocketAddr> =
-        (0..SERVERS).filter(|&one| one != leader).map(|one| etcd.address(one)).collect();
+        (0..SERVER_COUNT).filter(|&one| one != leader).map(|one| etcd.address(one)).collect();
     let since = Instant::now();
     etcd.kill(leader)?;
     load::put_to_etcd_until_success(&others).await;
@@ -171,17 +174,18 @@ async fn measure_failover(ours: &mut Servers, etcd: &mut Etcd) -> anyhow::Result
 
 /// Returns the resident memory of the largest process, in MB.
 fn largest_resident_megabytes(pids: &[u32]) -> anyhow::Result<u64> {
-    let of = |pid: &u32| proc_field(*pid, "status", "VmRSS:").map(|kilobytes| kilobytes / 1024);
+    let of =
+        |pid: &u32| read_proc_field(*pid, "status", "VmRSS:").map(|kilobytes| kilobytes / 1024);
     Ok(pids.iter().map(of).collect::<anyhow::Result<Vec<_>>>()?.into_iter().max().unwrap_or(0))
 }
 
 /// Returns the total bytes that these processes have written to disk.
 fn bytes_written_to_disk(pids: &[u32]) -> anyhow::Result<u64> {
-    pids.iter().map(|pid| proc_field(*pid, "io", "write_bytes:")).sum()
+    pids.iter().map(|pid| read_proc_field(*pid, "io", "write_bytes:")).sum()
 }
 
 /// Returns the number after `name` in the file `/proc/PID/FILE`.
-fn proc_field(pid: u32, file: &str, name: &str) -> anyhow::Result<u64> {
+fn read_proc_field(pid: u32, file: &str, name: &str) -> anyhow::Result<u64> {
     let text = fs::read_to_string(Path::new("/proc").join(pid.to_string()).join(file))?;
     let line = text
         .lines()

@@ -3,15 +3,19 @@
 use std::{fs, path::Path, time::Instant};
 
 use kvraft::{KvClerk, real_server::status::ask};
-use torture::servers::Servers;
+use torture::servers::ServerGroup;
 
 /// The number of clients that fill the store.
-const CLIENTS: usize = 512;
+const CLIENT_COUNT: usize = 512;
 const VALUE_BYTES: usize = 100;
 
 /// Fills a server with puts, kills it, and measures the time from its restart to its first answer.
-pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow::Result<()> {
-    let mut servers = Servers::new("recovery", server, out, 1, None).await?;
+pub(crate) async fn measure_recovery_time(
+    server: &Path,
+    out: &Path,
+    keys: &[usize],
+) -> anyhow::Result<()> {
+    let mut servers = ServerGroup::new("recovery", server, out, 1, None).await?;
     servers.start(0, &[])?;
     println!(
         "| keys | MB on disk | restart time | restart time per million keys |\n| --- | --- | --- | --- |"
@@ -26,7 +30,7 @@ pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow
             files.map(|file| Ok(file?.metadata()?.len())).sum::<anyhow::Result<u64>>()?;
         let since = Instant::now();
         servers.start(0, &[])?;
-        let ends = servers.ends();
+        let ends = servers.open_connections();
         while ask(&ends).await[0].is_none() {
             servers.ensure_running(0)?;
         }
@@ -41,11 +45,11 @@ pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow
 }
 
 /// Puts a value for each key number in `keys`, using many clients at once.
-async fn fill_store(servers: &Servers, keys: std::ops::Range<usize>) -> anyhow::Result<()> {
-    let (ends, value) = (servers.ends(), "x".repeat(VALUE_BYTES));
-    let clients = (0..CLIENTS).map(|client| {
+async fn fill_store(servers: &ServerGroup, keys: std::ops::Range<usize>) -> anyhow::Result<()> {
+    let (ends, value) = (servers.open_connections(), "x".repeat(VALUE_BYTES));
+    let clients = (0..CLIENT_COUNT).map(|client| {
         let (mut clerk, value) = (KvClerk::new(&ends), value.clone());
-        let keys = keys.clone().skip(client).step_by(CLIENTS);
+        let keys = keys.clone().skip(client).step_by(CLIENT_COUNT);
         tokio::spawn(async move {
             for key in keys {
                 clerk.put(&format!("key-{key:08}"), &value).await;

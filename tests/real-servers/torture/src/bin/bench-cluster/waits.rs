@@ -23,12 +23,12 @@ use tokio::{
     task::JoinSet,
     time::sleep,
 };
-use torture::servers::{Servers, find_free_address};
+use torture::servers::{ServerGroup, find_free_address};
 
-use crate::SERVERS;
+use crate::SERVER_COUNT;
 
 /// The number of clients whose latency is measured.
-const CLIENTS: usize = 16;
+const CLIENT_COUNT: usize = 16;
 const VALUE_BYTES: usize = 100;
 /// The number of keys in each `MSET` that fills the store.
 const KEYS_PER_MSET: usize = 1000;
@@ -46,11 +46,16 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Starts three servers. For each number in `keys`, fills them with that many keys, and prints the
 /// longest latencies.
-pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow::Result<()> {
-    let mut servers = Servers::new("waits", server, out, SERVERS, None).await?;
-    servers.redis = (0..SERVERS).map(|_| find_free_address()).collect::<anyhow::Result<_>>()?;
+pub(crate) async fn measure_longest_latencies(
+    server: &Path,
+    out: &Path,
+    keys: &[usize],
+) -> anyhow::Result<()> {
+    let mut servers = ServerGroup::new("waits", server, out, SERVER_COUNT, None).await?;
+    servers.redis =
+        (0..SERVER_COUNT).map(|_| find_free_address()).collect::<anyhow::Result<_>>()?;
     servers.arguments.push(format!("--log-bytes-max={LOG_BYTES_MAX}"));
-    (0..SERVERS).try_for_each(|server| servers.start(server, &[]))?;
+    (0..SERVER_COUNT).try_for_each(|server| servers.start(server, &[]))?;
     servers.wait_until_recovered().await?;
     println!(
         "| keys | longest client wait during a snapshot \
@@ -76,14 +81,17 @@ fn key(number: usize) -> String {
 }
 
 /// Sets the keys with these numbers, and waits until the servers have compacted their logs.
-async fn fill_store(servers: &Servers, numbers: Range<usize>) -> anyhow::Result<()> {
+async fn fill_store(servers: &ServerGroup, numbers: Range<usize>) -> anyhow::Result<()> {
     let (mut stream, value) = (connect(servers).await?, "x".repeat(VALUE_BYTES));
     for first in numbers.clone().step_by(KEYS_PER_MSET) {
         let pairs = (first..numbers.end)
             .take(KEYS_PER_MSET)
             .flat_map(|number| [key(number), value.clone()]);
-        call(&mut stream, &encode_redis_command(once("MSET".into()).chain(pairs).collect()))
-            .await?;
+        send_command_and_expect_ok(
+            &mut stream,
+            &encode_redis_command(once("MSET".into()).chain(pairs).collect()),
+        )
+        .await?;
     }
     wait_until_all_servers(servers, |server| server.raft_state_bytes < LOG_BYTES_MAX).await
 }
@@ -91,13 +99,13 @@ async fn fill_store(servers: &Servers, numbers: Range<usize>) -> anyhow::Result<
 /// Runs clients that write until `meanwhile` completes. Returns the latency of the slowest put, and
 /// the result of `meanwhile`.
 async fn measure_slowest_put_during<T>(
-    servers: &Servers,
+    servers: &ServerGroup,
     keys: usize,
     meanwhile: impl Future<Output = anyhow::Result<T>>,
 ) -> anyhow::Result<(Duration, T)> {
-    let (ends, is_over) = (servers.ends(), Arc::new(AtomicBool::new(false)));
+    let (ends, is_over) = (servers.open_connections(), Arc::new(AtomicBool::new(false)));
     let mut clients = JoinSet::new();
-    for _ in 0..CLIENTS {
+    for _ in 0..CLIENT_COUNT {
         let (mut clerk, is_over) = (KvClerk::new(&ends), is_over.clone());
         let (value, mut longest) = ("y".repeat(VALUE_BYTES), Duration::ZERO);
         // This first put finds the leader, and is not measured.
@@ -117,8 +125,8 @@ async fn measure_slowest_put_during<T>(
 }
 
 /// Waits until every server has a snapshot that it started after this call.
-async fn wait_for_new_snapshots(servers: &Servers) -> anyhow::Result<()> {
-    let known = ask(&servers.ends()).await;
+async fn wait_for_new_snapshots(servers: &ServerGroup) -> anyhow::Result<()> {
+    let known = ask(&servers.open_connections()).await;
     let committed =
         known.iter().flatten().map(|server| server.commit_index).max().context("no server")?;
     // A server's snapshot covers at least the index `commit_index - log_entries`. Once that index
@@ -129,10 +137,10 @@ async fn wait_for_new_snapshots(servers: &Servers) -> anyhow::Result<()> {
 
 /// Waits until the status of every server satisfies `holds`. Fails after `SNAPSHOT_TIMEOUT`.
 async fn wait_until_all_servers(
-    servers: &Servers,
+    servers: &ServerGroup,
     holds: impl Fn(&ServerStatus) -> bool,
 ) -> anyhow::Result<()> {
-    let (ends, since) = (servers.ends(), Instant::now());
+    let (ends, since) = (servers.open_connections(), Instant::now());
     while !ask(&ends).await.iter().all(|server| server.as_ref().is_some_and(&holds)) {
         ensure!(
             since.elapsed() < SNAPSHOT_TIMEOUT,
@@ -144,21 +152,21 @@ async fn wait_until_all_servers(
 }
 
 /// Writes the large values, and returns the longest time that one took.
-async fn measure_slowest_large_write(servers: &Servers) -> anyhow::Result<Duration> {
+async fn measure_slowest_large_write(servers: &ServerGroup) -> anyhow::Result<Duration> {
     let mut stream = connect(servers).await?;
     let set =
         encode_redis_command(vec!["SET".into(), "long".into(), "z".repeat(LARGE_VALUE_BYTES)]);
     let mut longest = Duration::ZERO;
     for _ in 0..LARGE_VALUE_COUNT {
         let since = Instant::now();
-        call(&mut stream, &set).await?;
+        send_command_and_expect_ok(&mut stream, &set).await?;
         longest = longest.max(since.elapsed());
     }
     Ok(longest)
 }
 
 /// Connects to the leader as a Redis client.
-async fn connect(servers: &Servers) -> anyhow::Result<TcpStream> {
+async fn connect(servers: &ServerGroup) -> anyhow::Result<TcpStream> {
     let leader = servers.leader().await.context("no leader")?;
     Ok(TcpStream::connect(servers.redis[leader]).await?)
 }
@@ -172,7 +180,7 @@ fn encode_redis_command(words: Vec<String>) -> String {
 }
 
 /// Sends a command, and checks that the reply is OK.
-async fn call(stream: &mut TcpStream, command: &str) -> anyhow::Result<()> {
+async fn send_command_and_expect_ok(stream: &mut TcpStream, command: &str) -> anyhow::Result<()> {
     let mut answer = [0; 5];
     stream.write_all(command.as_bytes()).await?;
     stream.read_exact(&mut answer).await?;

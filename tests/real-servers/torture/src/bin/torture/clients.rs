@@ -23,7 +23,7 @@ use crate::cluster::Connections;
 /// How long a key stays in use. Replacing keys keeps their values and histories short.
 pub(crate) const KEY_LIFETIME: Duration = Duration::from_secs(3);
 /// The number of keys in use at any time.
-pub(crate) const KEYS: u32 = 6;
+pub(crate) const ACTIVE_KEY_COUNT: u32 = 6;
 /// The longest pause between two calls of a client. It is short, so that calls are in progress when
 /// a fault happens. The exact rate of calls does not matter.
 pub(crate) const THINK_TIME_MAX: Duration = Duration::from_millis(15);
@@ -33,7 +33,7 @@ pub(crate) const CALL_TIMEOUT: Duration = Duration::from_millis(700);
 
 /// The history that all clients record.
 #[derive(Debug, Default)]
-pub(crate) struct Recorder {
+pub(crate) struct HistoryRecorder {
     /// All calls of the clerks, in no particular order.
     operations: Mutex<Vec<Operation<Input, String>>>,
     /// All calls of the Redis clients.
@@ -49,7 +49,7 @@ pub(crate) struct Recorder {
     pub(crate) is_over: AtomicBool,
 }
 
-impl Recorder {
+impl HistoryRecorder {
     /// Returns the next timestamp of the logical clock, and records the real time that has passed
     /// since `since`.
     pub(crate) fn next_timestamp(&self, since: Instant) -> u64 {
@@ -115,7 +115,7 @@ pub(crate) struct Client {
     /// Direct connections to the servers.
     pub(crate) connections: Connections,
     /// The shared history.
-    pub(crate) recorder: Arc<Recorder>,
+    pub(crate) recorder: Arc<HistoryRecorder>,
     /// When the run started.
     pub(crate) since: Instant,
 }
@@ -125,20 +125,20 @@ impl Client {
     /// so that the checker notices any lost write.
     pub(crate) async fn run(self, seed: u64, clients: usize) {
         let mut rng = SmallRng::seed_from_u64(seed ^ (self.number as u64) << 32);
-        let mut clerk = self.connections.clerk();
+        let mut clerk = self.connections.create_clerk();
         let mut count = 0;
         while !self.recorder.is_over.load(Ordering::Relaxed) {
             count += 1;
             let input = self.random_input(&mut rng, count);
             let time_limit = rng.random_ratio(1, 8).then_some(CALL_TIMEOUT);
             if !self.call(&mut clerk, input, time_limit).await {
-                clerk = self.connections.clerk();
+                clerk = self.connections.create_clerk();
             }
             tokio::time::sleep(THINK_TIME_MAX.mul_f64(rng.random())).await;
         }
         let last = self.since.elapsed().as_secs() / KEY_LIFETIME.as_secs();
-        let keys =
-            (0..=last).flat_map(|generation| (0..KEYS).map(move |key| key_name(key, generation)));
+        let keys = (0..=last)
+            .flat_map(|generation| (0..ACTIVE_KEY_COUNT).map(move |key| key_name(key, generation)));
         for key in keys.skip(self.number).step_by(clients) {
             self.call(&mut clerk, Input { op: Op::Get, key, value: String::new() }, None).await;
         }
@@ -147,7 +147,7 @@ impl Client {
     /// Chooses an operation. Half of the keys get only appends, so that one read shows all their
     /// writes.
     fn random_input(&self, rng: &mut SmallRng, count: u64) -> Input {
-        let key = rng.random_range(0..KEYS);
+        let key = rng.random_range(0..ACTIVE_KEY_COUNT);
         let op = match rng.random_range(0..10) {
             // Every fourth client only reads. Such a client keeps calling a deposed leader as long
             // as that leader answers, which exposes stale reads.

@@ -8,13 +8,13 @@ use shardctrler::Gid;
 use shardkv::real_server::AnyClerk;
 use torture::{
     proxies::Proxies,
-    servers::{Servers, find_free_address},
+    servers::{ServerGroup, find_free_address},
 };
 
-use crate::{clients::Recorder, clock, nemesis::Nemesis};
+use crate::{clients::HistoryRecorder, clock, nemesis::Nemesis};
 
 /// The number of servers in a group.
-const SERVERS: usize = 3;
+const SERVERS_PER_GROUP: usize = 3;
 /// The log size at which a server takes a snapshot. It is small, so that snapshots are frequent.
 const LOG_BYTES_MAX: usize = 30_000;
 /// The IDs of Lab 4's groups.
@@ -26,16 +26,18 @@ pub(crate) async fn prepare_groups(
     lab: u8,
     programs: &Path,
     out: &Path,
-    (seed, recorder, since): (u64, &Arc<Recorder>, Instant),
+    (seed, recorder, since): (u64, &Arc<HistoryRecorder>, Instant),
 ) -> anyhow::Result<Vec<Nemesis>> {
     let group = async |name: &str, program: &str, arguments: Vec<String>| {
-        let proxies = Proxies::new(SERVERS);
+        let proxies = Proxies::new(SERVERS_PER_GROUP);
         let mut servers =
-            Servers::new(name, &programs.join(program), out, SERVERS, Some(&proxies)).await?;
+            ServerGroup::new(name, &programs.join(program), out, SERVERS_PER_GROUP, Some(&proxies))
+                .await?;
         servers.arguments = arguments;
         if program != "ctrlerd" {
-            servers.redis =
-                (0..SERVERS).map(|_| find_free_address()).collect::<anyhow::Result<_>>()?;
+            servers.redis = (0..SERVERS_PER_GROUP)
+                .map(|_| find_free_address())
+                .collect::<anyhow::Result<_>>()?;
         }
         let (recorder, faketime) = (recorder.clone(), clock::find_libfaketime());
         anyhow::Ok(Nemesis {
@@ -79,7 +81,7 @@ pub(crate) enum Connections {
 impl Connections {
     /// Opens new connections.
     pub(crate) fn new(groups: &[Nemesis]) -> Connections {
-        let ends = |group: &Nemesis| group.servers.ends();
+        let ends = |group: &Nemesis| group.servers.open_connections();
         match groups {
             [group] => Connections::Lab3(ends(group)),
             [controller, groups @ ..] => {
@@ -93,7 +95,7 @@ impl Connections {
     }
 
     /// Creates a clerk with a new identity.
-    pub(crate) fn clerk(&self) -> AnyClerk {
+    pub(crate) fn create_clerk(&self) -> AnyClerk {
         match self {
             Connections::Lab3(ends) => AnyClerk::Lab3(KvClerk::new(ends)),
             Connections::Lab4(controller, known) => {

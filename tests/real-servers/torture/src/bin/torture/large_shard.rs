@@ -15,7 +15,7 @@ use shardkv::{
 use tokio::sync::Mutex;
 use torture::proxies::Proxies;
 
-use crate::clients::Recorder;
+use crate::clients::HistoryRecorder;
 
 /// The pause before each move.
 const PAUSE_BEFORE_MOVE: Duration = Duration::from_secs(90);
@@ -34,7 +34,7 @@ pub(crate) struct LargeShardMover {
     pub(crate) controller: Clerk,
     /// The network proxies of each group.
     pub(crate) proxies: Vec<Arc<Proxies>>,
-    pub(crate) recorder: Arc<Recorder>,
+    pub(crate) recorder: Arc<HistoryRecorder>,
     pub(crate) since: Instant,
     /// The lock that a task holds while it changes the configuration.
     pub(crate) config_lock: Arc<Mutex<()>>,

@@ -36,7 +36,7 @@ use tokio::{
 };
 
 use crate::{
-    clients::{Client, Recorder},
+    clients::{Client, HistoryRecorder},
     cluster::{Connections, GIDS},
     large_shard::LargeShardMover,
     nemesis::Nemesis,
@@ -105,7 +105,7 @@ async fn run(arguments: &Arguments) -> anyhow::Result<bool> {
         println!("clocks will not jump: this machine has no libfaketime");
     }
     torture::folder::create_or_clear(out)?;
-    let (recorder, since) = (Arc::<Recorder>::default(), Instant::now());
+    let (recorder, since) = (Arc::<HistoryRecorder>::default(), Instant::now());
     let mut groups =
         cluster::prepare_groups(*lab, programs, out, (*seed, &recorder, since)).await?;
     groups.iter_mut().try_for_each(Nemesis::start_all)?;
@@ -113,9 +113,9 @@ async fn run(arguments: &Arguments) -> anyhow::Result<bool> {
     let moves = (*lab == 4).then(|| {
         let external_addresses =
             groups[1..].iter().map(|group| group.servers.external_addresses.clone());
-        let clerk = Clerk::new(&groups[0].servers.ends());
+        let clerk = Clerk::new(&groups[0].servers.open_connections());
         let groups = GIDS.into_iter().zip(external_addresses).collect();
-        tokio::spawn(moves::run(
+        tokio::spawn(moves::change_configuration_at_random(
             clerk,
             groups,
             *seed,
@@ -125,19 +125,13 @@ async fn run(arguments: &Arguments) -> anyhow::Result<bool> {
     });
     let large = (*lab == 4).then(|| {
         let proxies = groups.iter().map(|group| group.proxies.clone()).collect();
-        let (clerk, controller) =
-            (Connections::new(&groups).clerk(), Clerk::new(&groups[0].servers.ends()));
-        tokio::spawn(
-            LargeShardMover {
-                clerk,
-                controller,
-                proxies,
-                recorder: recorder.clone(),
-                since,
-                config_lock,
-            }
-            .run(),
-        )
+        let (clerk, controller) = (
+            Connections::new(&groups).create_clerk(),
+            Clerk::new(&groups[0].servers.open_connections()),
+        );
+        let recorder = recorder.clone();
+        let mover = LargeShardMover { clerk, controller, proxies, recorder, since, config_lock };
+        tokio::spawn(mover.run())
     });
     let running = spawn_clients(&groups, *clients, *seed, &recorder, since);
     let time = Duration::from_secs_f64(60.0 * minutes);
@@ -170,7 +164,7 @@ fn spawn_clients(
     groups: &[Nemesis],
     clients: usize,
     seed: u64,
-    recorder: &Arc<Recorder>,
+    recorder: &Arc<HistoryRecorder>,
     since: Instant,
 ) -> Vec<JoinHandle<()>> {
     let mut running = Vec::new();
@@ -198,7 +192,7 @@ fn spawn_clients(
 
 /// Awaits `work`, but fails if the clients stop getting answers.
 async fn await_unless_clients_stall<T>(
-    recorder: &Recorder,
+    recorder: &HistoryRecorder,
     work: impl Future<Output = T>,
 ) -> anyhow::Result<T> {
     let mut work = std::pin::pin!(work);

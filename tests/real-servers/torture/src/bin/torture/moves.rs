@@ -11,7 +11,7 @@ use rand::{RngExt, SeedableRng, rngs::SmallRng};
 use shardctrler::{Clerk, Gid, N_SHARDS};
 use tokio::sync::Mutex;
 
-use crate::clients::Recorder;
+use crate::clients::HistoryRecorder;
 
 /// The longest pause between two configuration changes.
 const PAUSE_MAX: Duration = Duration::from_secs(2);
@@ -22,11 +22,11 @@ const PAUSE_MAX: Duration = Duration::from_secs(2);
 /// This task holds `config_lock` from the time a group leaves until all groups have joined again.
 /// The task that moves a large shard takes the same lock, so it finds all groups present, and no
 /// changes pile up behind its slow transfer.
-pub(crate) async fn run(
+pub(crate) async fn change_configuration_at_random(
     mut clerk: Clerk,
     groups: BTreeMap<Gid, Vec<String>>,
     seed: u64,
-    (recorder, since): (Arc<Recorder>, Instant),
+    (recorder, since): (Arc<HistoryRecorder>, Instant),
     config_lock: Arc<Mutex<()>>,
 ) -> anyhow::Result<Vec<Annotation>> {
     clerk.join(groups.clone()).await?;

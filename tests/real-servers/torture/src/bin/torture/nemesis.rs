@@ -13,11 +13,11 @@ use nix::sys::signal::Signal;
 use torture::{
     folder::copy,
     proxies::{LinkState, Proxies},
-    servers::Servers,
+    servers::ServerGroup,
 };
 
 use crate::{
-    clients::Recorder,
+    clients::HistoryRecorder,
     clock,
     schedule::{self, Fault, Step, Victim},
 };
@@ -42,11 +42,11 @@ const DELAY_BEFORE_FORCED_WRITE: Duration = Duration::from_secs(1);
 /// inject faults into that group.
 pub(crate) struct Nemesis {
     /// The servers.
-    pub(crate) servers: Servers,
+    pub(crate) servers: ServerGroup,
     /// The proxies for the network links between the servers.
     pub(crate) proxies: Arc<Proxies>,
     /// The shared history. Its logical clock provides the timestamps of the faults.
-    pub(crate) recorder: Arc<Recorder>,
+    pub(crate) recorder: Arc<HistoryRecorder>,
     /// When the run started.
     pub(crate) since: Instant,
     /// The faults that have been injected so far.
@@ -125,7 +125,7 @@ impl Nemesis {
             Victim::Leader => self.servers.leader().await.unwrap_or(0),
         };
         let at = self.recorder.next_timestamp(self.since);
-        self.inject(step, server).await?;
+        self.inject_fault(step, server).await?;
         let until = Some(self.recorder.next_timestamp(self.since));
         let kind = match step.fault {
             Fault::Isolate | Fault::Deafen => AnnotationKind::Partition,
@@ -146,7 +146,8 @@ impl Nemesis {
         (0..self.servers.count()).try_for_each(|server| self.servers.ensure_running(server))
     }
 
-    async fn inject(&mut self, step: Step, server: usize) -> anyhow::Result<()> {
+    /// Injects the fault of `step`, with `server` as its target.
+    async fn inject_fault(&mut self, step: Step, server: usize) -> anyhow::Result<()> {
         match step.fault {
             Fault::Kill => {
                 self.servers.kill(server)?;

@@ -19,7 +19,9 @@ use tokio::{
 };
 use torture::commands::{Request, is_refusal};
 
-use crate::clients::{CALL_TIMEOUT, KEY_LIFETIME, KEYS, Recorder, THINK_TIME_MAX};
+use crate::clients::{
+    ACTIVE_KEY_COUNT, CALL_TIMEOUT, HistoryRecorder, KEY_LIFETIME, THINK_TIME_MAX,
+};
 
 /// How many numbers are reserved for each client to write as values. The clients' ranges do not
 /// overlap, so all values are unique.
@@ -35,7 +37,7 @@ pub(crate) struct RedisClient {
     /// The Redis addresses of all servers. The first is the one in use.
     pub(crate) servers: Vec<SocketAddr>,
     /// The shared history.
-    pub(crate) recorder: Arc<Recorder>,
+    pub(crate) recorder: Arc<HistoryRecorder>,
     /// When the run started.
     pub(crate) since: Instant,
     /// The current connection, if the last call was answered.
@@ -53,7 +55,8 @@ impl RedisClient {
             number += 1;
             let generation = self.since.elapsed().as_secs() / KEY_LIFETIME.as_secs();
             let unknown = self.recorder.unknown.load(Ordering::Relaxed) / UNCERTAIN_WRITES_MAX;
-            let hash_tag = format!("{}-{generation}-{unknown}", rng.random_range(0..KEYS));
+            let hash_tag =
+                format!("{}-{generation}-{unknown}", rng.random_range(0..ACTIVE_KEY_COUNT));
             let is_patient = !rng.random_ratio(1, 8);
             self.call(Request::random(&mut rng, hash_tag, number), is_patient).await;
             sleep(THINK_TIME_MAX.mul_f64(rng.random())).await;

@@ -72,7 +72,7 @@ impl fmt::Display for Step {
 /// Returns the endless schedule for a seed.
 pub(crate) fn random_steps(seed: u64, servers: usize) -> impl Iterator<Item = Step> {
     /// Each fault, with its relative frequency.
-    const FAULTS: [(Fault, u32); 12] = [
+    const WEIGHTED_FAULTS: [(Fault, u32); 12] = [
         (Fault::Kill, 8),
         (Fault::Usurp, 6),
         (Fault::KillAll, 2),
@@ -90,7 +90,7 @@ pub(crate) fn random_steps(seed: u64, servers: usize) -> impl Iterator<Item = St
     std::iter::repeat_with(move || {
         let millis = |rng: &mut SmallRng, range| Duration::from_millis(rng.random_range(range));
         let (fault, _) =
-            *FAULTS.choose_weighted(&mut rng, |fault| fault.1).expect("there are faults");
+            *WEIGHTED_FAULTS.choose_weighted(&mut rng, |fault| fault.1).expect("there are faults");
         // Sometimes inject the next fault at once, before a new leader has established itself.
         let quiet = if rng.random_ratio(1, 4) { 0..100 } else { 500..2500 };
         let lasts = if rng.random_ratio(1, 4) { 1000..4000 } else { 50..1000 };

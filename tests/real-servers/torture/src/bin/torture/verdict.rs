@@ -5,13 +5,14 @@ use std::{collections::HashSet, path::Path, time::Duration};
 use linearizability::{
     Annotation, Budget, Caption, Model, Operation, Verdict, check, kv::KvModel, write_html,
 };
-use torture::commands::Redis;
+use torture::commands::RedisModel;
 
 use crate::nemesis::Nemesis;
 
 /// The limits for the linearizability checker. They are high, because a run of half an hour has
 /// millions of operations and even more states, which take seconds to check.
-const BUDGET: Budget = Budget { states: 1 << 26, memory: 4 << 30, wall: Duration::from_secs(600) };
+const CHECKER_BUDGET: Budget =
+    Budget { states: 1 << 26, memory: 4 << 30, wall: Duration::from_secs(600) };
 
 /// Checks the histories of the clerks and of the Redis clients, and prints the result. Returns
 /// whether both are linearizable.
@@ -51,7 +52,8 @@ pub(crate) fn check_histories(
         &out.join("history.html"),
         caption.clone(),
     )?;
-    Ok(is_linearizable(&Redis, &requests, &faults, &out.join("redis.html"), caption)? && clerks)
+    Ok(is_linearizable(&RedisModel, &requests, &faults, &out.join("redis.html"), caption)?
+        && clerks)
 }
 
 /// Returns whether a history is linearizable. Also writes an HTML page with the operations on the
@@ -63,7 +65,7 @@ fn is_linearizable<M: Model>(
     page: &Path,
     mut caption: Caption,
 ) -> anyhow::Result<bool> {
-    let report = check(model, history, &BUDGET);
+    let report = check(model, history, &CHECKER_BUDGET);
     println!("linearizable: {}", report.verdict);
     // The checker stops at the first key whose history is not linearizable, so later keys may have
     // no verdict. Show the first key whose verdict equals the overall verdict.
