@@ -24,8 +24,8 @@ pub const REORDER_DELAY_MIN_MS: u64 = 200;
 /// Long reordering picks a random number from this range, and then adds a random delay between 0
 /// and that many milliseconds to the minimum.
 pub const REORDER_DELAY_MS: RangeInclusive<u64> = 0..=1999;
-/// While a handler runs, the network checks this often that the handler's server still exists and
-/// the caller's end is still enabled.
+/// The interval at which the network checks, while a handler runs, that the handler's server still
+/// exists and that the caller's end is still enabled.
 pub const LIVENESS_INTERVAL: Duration = Duration::from_millis(100);
 
 /// With [late requests](crate::Network::late_requests), a "lost" request arrives after this many

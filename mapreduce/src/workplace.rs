@@ -233,7 +233,8 @@ fn create_and_lock_folder(own: &Path) -> std::io::Result<File> {
     }
 }
 
-/// Removes the private directories that killed jobs have left, except that of `ours`.
+/// Removes the private directories of jobs that were killed. The directory of the job `ours` is
+/// kept.
 pub(crate) fn remove_folders_of_killed_jobs(ours: &JobPaths) -> Result<()> {
     for entry in fs::read_dir(".")? {
         let entry = entry?;

@@ -124,7 +124,7 @@ fn record_numbers_can_jump_if_no_record_is_kept() {
     }
 }
 
-/// A change without records changes the head only.
+/// A save with no log records still replaces the head, which holds Raft's term and vote.
 #[test]
 fn a_change_without_records_replaces_only_the_head() {
     let persister = persister_with_example_data();

@@ -38,7 +38,7 @@ pub(super) enum WorkerEvent {
 /// A finished run, including its repetitions.
 pub(super) struct JobOutcome {
     pub(super) record: RunRecord,
-    /// What the run printed after its last [`Step`].
+    /// What the run printed after its last [`SectionEvent`].
     pub(super) output: Output,
     /// The path of the run's trace, if one was kept.
     pub(super) trace: Option<PathBuf>,

@@ -289,8 +289,8 @@ pub fn unique_pattern_for_test<'a>(
     let is_namesake = |other: &TestCase| {
         other.name == case.name && other.part != case.part && is_in_default_edition(other)
     };
-    // Include the part for a test of another edition, because its name alone might select a test of
-    // the default edition that is not among `known`.
+    // A test of another edition is always named together with its part. Its name alone might also
+    // select a test of the default edition, even if that test is not in `known`.
     if !is_in_default_edition(case) || known.into_iter().any(is_namesake) {
         format!("{}/{name}", case.part)
     } else {

@@ -117,7 +117,8 @@ pub fn apart<T>(act: impl FnOnce() -> T) -> T {
     act()
 }
 
-/// Tracks a future on behalf of the server or client that creates it.
+/// Wraps a future so that a report of a hang can show where it waits, and which server or client
+/// created it.
 pub fn watched<F: Future>(future: F) -> Watched<F> {
     Watched { future, owner: current_owner(), learns: false, key: None }
 }

@@ -12,7 +12,7 @@
 //!
 //! Two kinds of programs use this protocol. A **suite** (such as `raft-suite`) contains the tests
 //! of one lab together with the lab's code. When started with [`LIST_ARGUMENT`], it prints its
-//! tests ([`Listing`]). When started with [`RUN_ARGUMENT`], it performs one run. A **command**
+//! tests ([`TestListing`]). When started with [`RUN_ARGUMENT`], it performs one run. A **command**
 //! (`lab`, `lab-staff`) contains no lab code. It starts suites, and trusts only what it receives
 //! over a run's socket.
 //!
@@ -44,5 +44,5 @@ pub const THREADS_FORBIDDEN_MESSAGE: &str =
 /// to its parent.
 pub const RUN_ARGUMENT: &str = "__run";
 
-/// The argument that makes a suite print its [`Listing`].
+/// The argument that makes a suite print its [`TestListing`].
 pub const LIST_ARGUMENT: &str = "__list";

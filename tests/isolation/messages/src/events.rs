@@ -2,7 +2,7 @@
 //! every message from a server's process contains some events, so they use a custom format that
 //! both sides can handle without allocating for each value.
 //!
-//! An event consists of the number of its [`Site`](crate::Site), the length of the rest, and its
+//! An event consists of the number of its [`CallSite`](crate::CallSite), the length of the rest, and its
 //! fields. A field consists of its number, the kind of its value, and the value.
 
 /// The value of a field.
@@ -56,7 +56,7 @@ pub fn write(events: &mut Vec<u8>, site: u32, EncodedFields(fields): &EncodedFie
 }
 
 /// Removes the first event from `events`. Returns the number of its call site, and its encoded
-/// fields, which [`fields`] decodes. Returns `None` if there is no event or it is malformed.
+/// fields, which [`decode_fields`] decodes. Returns `None` if there is no event or it is malformed.
 pub fn read<'a>(events: &mut &'a [u8]) -> Option<(u32, &'a [u8])> {
     let site = u32::from_le_bytes(*events.split_off(..4)?.as_array()?);
     Some((site, read_length_prefixed(events)?))

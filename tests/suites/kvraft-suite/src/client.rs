@@ -72,7 +72,7 @@ impl Client {
     }
 
     /// Sets the number by which reports and events refer to this client. It should be the number in
-    /// the [`element`]s that the client appends.
+    /// the texts that the client appends; see [`text_to_append`].
     #[must_use]
     pub fn with_client_number(mut self, client: usize) -> Self {
         self.caller.name = format!("client {client}");

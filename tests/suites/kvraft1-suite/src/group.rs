@@ -11,7 +11,7 @@ use raft::{Persister, RaftEnd, ServerId};
 /// A server that a [`Group`] can run.
 pub trait Server: Clone + Send + Sync + 'static {
     /// Starts server `me` of group `gid` from its storage, and returns it together with the
-    /// [`Controls`] through which the cluster manages it.
+    /// [`ServerControls`] through which the cluster manages it.
     fn boot(
         gid: u64,
         peers: Vec<RaftEnd>,

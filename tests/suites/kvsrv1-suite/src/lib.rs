@@ -5,7 +5,7 @@
 //! * [`Tester`] holds the network, the history of client operations and the printed statistics.
 //! * [`Endpoints`] connects one client to the servers.
 //! * [`Client`] wraps any clerk, and counts, records and checks its calls.
-//! * [`race_puts`] is the workload of most tests with concurrent clients.
+//! * [`spawn_concurrent_writers`] is the workload of most tests with concurrent clients.
 //!
 //! This crate uses only the interface of the blank solution. Start reading at `server_tests.rs`.
 

@@ -204,6 +204,9 @@ mod system {
                 limits, not Landlock or a separate UID",
             ));
         }
-        sandbox.limits.map_or(Ok(()), |limits| limits.set(false)).map(|()| "none")
+        sandbox
+            .limits
+            .map_or(Ok(()), |limits| limits.apply_to_current_process(false))
+            .map(|()| "none")
     }
 }

@@ -27,8 +27,8 @@ use super::results::{Detection, Verdict, Verdicts};
 /// use up the limit in every run.
 const RUN_SECONDS_MAX: &str = "30";
 
-/// The number of runs of each threaded test if no other test fails. A run takes a second of real
-/// time.
+/// The number of runs of each threaded test. These tests run only if all others have passed,
+/// because each run takes a second of real time.
 const RUNS_PER_THREADED_TEST: u64 = 5;
 
 /// Which tests are run.

@@ -17,7 +17,7 @@
 //! slightly, and a schedule can be written by hand.
 //!
 //! This module must not depend on how a run works. The simulator queries a schedule
-//! ([`Schedule::find`]), and `lab shrink` tells [`ListShrinker`] whether each shorter list still
+//! ([`Schedule::find_decision`]), and `lab shrink` tells [`ListShrinker`] whether each shorter list still
 //! reproduces the failure. Start reading at [`Decision`].
 
 mod decision;

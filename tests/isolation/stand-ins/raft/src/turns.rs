@@ -11,7 +11,7 @@ use bytes::Bytes;
 use labrpc::End;
 use messages::{
     Action, ApplyMessage, CallSite, Event, NextWakeup, Turn,
-    events::{self, EventFieldValue as Cell},
+    events::{self, Value as Cell},
 };
 use protocol::FailureKind;
 use raft_storage::persister::Change;
@@ -320,7 +320,7 @@ impl SharedProcessState {
     }
 }
 
-fn to_apply_msg(applied: Applied) -> ApplyMsg {
+fn to_apply_msg(applied: ApplyMessage) -> ApplyMsg {
     match applied {
         ApplyMessage::Command(index, command) => ApplyMsg::Command { index, command },
         ApplyMessage::Snapshot(index, term, snapshot) => {

@@ -48,8 +48,8 @@ fn the_history_of_a_shard_shows_only_changes() {
     assert_eq!(line_texts(&events, &HistorySubject::Shard(8)), expected);
 }
 
-/// The history that leads to a failure ends at the failure, and only runs with shards have one. The
-/// test adds an event after the failure, and then repeats the run without configurations.
+/// The history of a failure omits the events after it, and is shown only for runs with shards. The
+/// test adds an event after the failure, and then repeats the run without any shard configuration.
 #[test]
 fn the_history_ends_at_the_failure() {
     let mut events = put_then_move_events();
