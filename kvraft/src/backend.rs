@@ -24,7 +24,8 @@ pub(crate) type AppendToLogFn<S> =
 /// A future that applies messages until the apply channel is closed.
 pub(crate) type ApplyLoop<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 
-/// The operations of a server that depend on the kind of its storage. The labs use [`InMemoryBackend`].
+/// The operations of a server that depend on the kind of its storage. The labs use
+/// [`InMemoryBackend`].
 pub(crate) trait Backend<S: StateMachine>: Any + Send + Sync {
     /// Adds a command to the log by calling `append`, and returns the channel for its result.
     fn start(

@@ -43,9 +43,9 @@
 //! | A retry has the same client ID and serial number as the first attempt. | `Identity::request` is called once per operation, not once per attempt. |
 //! | Duplicates are detected when a command is *applied*, not when it arrives. | `ExactlyOnce::apply` |
 //! | The session table is always saved together with the state. | `ExactlyOnce::snapshot`, which Raft saves atomically with its own state |
-//! | A caller gets the output of its own command, not of whatever is applied at its index. | `Waiting::applied` compares the entries, each of which has a unique ID. |
-//! | Waiting callers are answered when the server stops being the leader. | `Waiting::fail_callers_of_lost_leadership`, called by `handle_leadership_changes` |
-//! | They are also answered when the server is killed, or a snapshot covers their index. | `Waiting::closed`, `Waiting::skipped` |
+//! | A caller gets the output of its own command, not of whatever is applied at its index. | `WaitingCallers::answer_caller_at` compares the entries, each of which has a unique ID. |
+//! | Waiting callers are answered when the server stops being the leader. | `WaitingCallers::fail_callers_of_lost_leadership`, called by `handle_leadership_changes` |
+//! | They are also answered when the server is killed, or a snapshot covers their index. | `WaitingCallers::fail_all_callers`, `WaitingCallers::fail_callers_up_to` |
 //!
 //! # Why reads are linearizable
 //!

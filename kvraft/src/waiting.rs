@@ -1,10 +1,13 @@
 //! The table of callers that are waiting for a log index. `submit` adds them, and the task that
 //! applies entries answers them.
 //!
-//! Five methods can remove a waiter, and each of them answers it: [`applied`](Waiting::applied),
-//! [`skipped`](Waiting::skipped), [`fail_callers_of_lost_leadership`](Waiting::fail_callers_of_lost_leadership),
-//! [`closed`](Waiting::closed), and [`wait`](Waiting::wait) when a new entry takes over its index.
-//! Each is called when the corresponding event happens, so nothing has to poll.
+//! Five methods can remove a waiter, and each of them answers it:
+//! [`answer_caller_at`](WaitingCallers::answer_caller_at),
+//! [`fail_callers_up_to`](WaitingCallers::fail_callers_up_to),
+//! [`fail_callers_of_lost_leadership`](WaitingCallers::fail_callers_of_lost_leadership),
+//! [`fail_all_callers`](WaitingCallers::fail_all_callers), and
+//! [`register_caller`](WaitingCallers::register_caller) when a new entry takes over its index. Each
+//! is called when the corresponding event happens, so nothing has to poll.
 
 use std::collections::VecDeque;
 

@@ -94,8 +94,8 @@ impl LayoutRecorder<'_> {
         }
     }
 
-    /// Like `record`, for a part with named fields or variants. The name of the type itself is not
-    /// recorded, because it does not affect the layout.
+    /// Like `record_kind`, for a part with named fields or variants. The name of the type itself is
+    /// not recorded, because it does not affect the layout.
     fn record_named(&mut self, what: &str, names: FieldOrVariantNames) -> Result<(), Error> {
         let mut types = std::iter::successors(self.inside, |inside| inside.outer);
         if !names.is_empty() && types.any(|inside| std::ptr::eq(inside.names, names)) {

@@ -321,9 +321,10 @@ impl CoordinatorService {
     // lab: 1
     /// Returns the next order for `worker`: a task that the [`Scheduler`] assigns, or the order to
     /// exit once the job has ended. While there is nothing to do, this waits for a change or for
-    /// the next deadline. After `TASK_REQUEST_WAIT_MAX` it tells the worker to wait, and the worker asks again.
-    /// After assigning a task, it must notify everything that waits for a change
-    /// (`CoordinatorService::notify_state_changed`). The scheduler's time is the time elapsed since `start`.
+    /// the next deadline. After `TASK_REQUEST_WAIT_MAX` it tells the worker to wait, and the worker
+    /// asks again. After assigning a task, it must notify everything that waits for a change
+    /// (`CoordinatorService::notify_state_changed`). The scheduler's time is the time elapsed since
+    /// `start`.
     async fn wait_for_next_order(&self, worker: WorkerId) -> Order {
         let latest = Instant::now() + TASK_REQUEST_WAIT_MAX;
         loop {

@@ -1,7 +1,7 @@
 //! The few steps of [`node`](crate::node) that depend on where the server stores its state.
 //!
-//! The labs use [`InMemoryBackend`], for which a save is complete when the call returns. A server with a
-//! disk has to wait for its saves, and so uses another implementation of [`Backend`].
+//! The labs use [`InMemoryBackend`], for which a save is complete when the call returns. A server
+//! with a disk has to wait for its saves, and so uses another implementation of [`Backend`].
 
 use std::{fmt::Debug, sync::Arc};
 

@@ -1,9 +1,9 @@
 //! Records events for the log viewer and the invariant checks. Each event says what happened, on
 //! which server, and in which term and role. The test framework adds the time.
 //!
-//! After every step, [`LastTracedState::trace_changes`] compares the server with its previous state, so the
-//! code that implements the rules needs to record very few events itself. `docs/src/trace.md` lists
-//! all events and their fields.
+//! After every step, [`LastTracedState::trace_changes`] compares the server with its previous
+//! state, so the code that implements the rules needs to record very few events itself.
+//! `docs/src/trace.md` lists all events and their fields.
 
 use crate::{
     Index, Term,

@@ -34,9 +34,9 @@
 //! the configurations one by one, without skipping any.
 //!
 //! In this crate, Rust's ownership rules enforce this. A [`Config`] is a value, the next one starts
-//! as a copy (`ShardCtrler::next`), and no one keeps a reference into the list. In languages where
-//! maps are shared by reference, a classic bug is to reuse the old configuration's map of groups in
-//! the new one, which modifies the old configuration too.
+//! as a copy (`ShardCtrler::draft_next_config`), and no one keeps a reference into the list. In
+//! languages where maps are shared by reference, a classic bug is to reuse the old configuration's
+//! map of groups in the new one, which modifies the old configuration too.
 //!
 //! # Rebalancing
 //!
@@ -63,13 +63,13 @@
 //!
 //! | rule | place |
 //! | --- | --- |
-//! | Configuration 0 exists, and the numbers have no gaps. | `ShardCtrler::default`, `ShardCtrler::next` |
+//! | Configuration 0 exists, and the numbers have no gaps. | `ShardCtrler::default`, `ShardCtrler::draft_next_config` |
 //! | All configurations are kept, and none changes. | `ShardCtrler::apply` only appends. |
 //! | The assignment is even, and moves as few shards as possible. | [`rebalance()`], using `quotas` |
 //! | The assignment is the same on every server. | `Config::groups` is sorted, and the sort in `quotas` has no ties. |
 //! | Without groups, no shard has an owner. | the last line of [`rebalance()`] |
-//! | Move changes one shard and does not rebalance. | `ShardCtrler::moved` does not call `rebalanced`. |
-//! | An invalid request has no effect, not even a partial one. | `joined`, `left` and `moved` work on a copy, which `apply` stores only if they succeed. |
+//! | Move changes one shard and does not rebalance. | `ShardCtrler::config_after_move` does not call `rebalanced`. |
+//! | An invalid request has no effect, not even a partial one. | `config_after_join`, `config_after_leave` and `config_after_move` work on a copy, which `apply` stores only if they succeed. |
 //! | A number that is too large, or the labs' -1, selects the newest configuration. | `ShardCtrler::config`, [`NEWEST`] |
 //! | A Query sees every change that completed before it. | It goes through the log, in `kvraft::Rsm::submit`. |
 //! | A retried Join is executed once. | `kvraft::session::ExactlyOnce` wraps the controller. |

@@ -66,7 +66,7 @@
 //! | A duplicate request is recognised even after its shard has moved. | A [`Shard`] holds the data and the sessions as one value. |
 //! | A request to the wrong group is not recorded in a session. | `ShardKv::serve` applies nothing in that case. |
 //! | A shard is not served before its data has arrived. | Only `ShardKv::install` can make a shard from another group `Serving`. |
-//! | A shard is not deleted before the destination has committed it (challenge 1). | `Shared::hand_over` calls `complete_transfer` only after the shard is installed. |
+//! | A shard is not deleted before the destination has committed it (challenge 1). | `Shared::run_incoming_transfer` calls `complete_transfer` only after the shard is installed. |
 //! | Unaffected shards are served during a configuration change (challenge 2). | Each shard has its own status. |
 //! | A shard is served as soon as it has arrived, without waiting for others (challenge 2). | `Shared::move_shards` runs one task per transfer. |
 //! | A group that has restarted continues without client requests. | The no-op of `kvraft` commits the existing log, and then the leader resumes the unfinished transfers. |

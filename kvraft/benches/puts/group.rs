@@ -35,8 +35,8 @@ impl Group {
         .await;
     }
 
-    /// Like [`Group::put`], but with other keys: clerk number `c` uses the key `keys(c)(p)` for its
-    /// put number `p`.
+    /// Like [`Group::put_from_every_clerk`], but with other keys: clerk number `c` uses the key
+    /// `keys(c)(p)` for its put number `p`.
     pub(crate) async fn put_with_keys<K>(&mut self, count: u64, keys: impl Fn(usize) -> K)
     where
         K: Fn(u64) -> String + Send + 'static,

@@ -176,8 +176,8 @@ impl ServerProcess {
                 metrics::serve(wire, reporter.clone())
             }));
         }
-        // Install the handlers first, because a script may send a signal as soon as it sees the next
-        // line of the log.
+        // Install the handlers first, because a script may send a signal as soon as it sees the
+        // next line of the log.
         let mut terminate = signal(SignalKind::terminate())?;
         let mut interrupt = signal(SignalKind::interrupt())?;
         tracing::info!("{} listens at {}", self.name, self.listener.address());

@@ -147,8 +147,8 @@ impl RejoinState {
         }
     }
 
-    /// Waits up to `PEER_REQUEST_DELAY_MAX` until the server may accept requests from leaders. Returns
-    /// false on a timeout.
+    /// Waits up to `PEER_REQUEST_DELAY_MAX` until the server may accept requests from leaders.
+    /// Returns false on a timeout.
     pub(super) async fn wait_until_allowed_to_follow_leader(&self) -> bool {
         timeout(
             PEER_REQUEST_DELAY_MAX,

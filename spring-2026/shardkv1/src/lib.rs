@@ -24,7 +24,7 @@
 //! | Only one change is chosen for each configuration number. | `ShardCtrler::change_config_to` |
 //! | A change is stored before any shard moves, so any controller can complete it. | the same |
 //! | A group ignores steps that it has already taken, and steps of older changes. | `Shard` |
-//! | A controller stops once another one has completed the change. | `ShardCtrler::send` |
+//! | A controller stops once another one has completed the change. | `ShardCtrler::submit_to_shard_owner` |
 //! | The configuration never goes backwards. | `ShardCtrler::complete` |
 //!
 //! Start reading at `shard.rs`, then `controller.rs`.

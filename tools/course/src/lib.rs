@@ -43,8 +43,8 @@ impl Edition {
 pub struct Lab {
     /// The edition that the lab belongs to.
     pub edition: Edition,
-    /// The lab's unique name, as in `make handout LAB=kvsrv1`. It is empty in the row for `labgob` and
-    /// `labrpc`, the libraries on which all labs are built.
+    /// The lab's unique name, as in `make handout LAB=kvsrv1`. It is empty in the row for `labgob`
+    /// and `labrpc`, the libraries on which all labs are built.
     pub name: &'static str,
     /// The lab's number within its edition. Labs 4A and 4B of 2022 both have the number 4.
     pub number: u8,

@@ -40,7 +40,8 @@ pub(crate) fn remove_feature_gated_code(
     Ok(())
 }
 
-/// A name that can be passed to [`remove`] like a feature, to remove the code under `#[cfg(test)]`.
+/// A name that can be passed to [`remove_feature_gated_code`] like a feature, to remove the code
+/// under `#[cfg(test)]`.
 pub(crate) const TEST_PSEUDO_FEATURE: &str = "test";
 
 /// Returns the text without the code that needs one of `features`, and the modules whose

@@ -98,7 +98,8 @@ impl BuildConfiguration {
         Ok(build)
     }
 
-    /// Like [`BuildConfiguration::new`], but fails if a variable such as `RAFT=folder` replaces a crate.
+    /// Like [`BuildConfiguration::new`], but fails if a variable such as `RAFT=folder` replaces a
+    /// crate.
     pub(crate) fn without_replacements(request: &MakeInvocation) -> Result<Self> {
         refuse_replacements(request)?;
         Self::new(request)

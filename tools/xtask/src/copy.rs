@@ -3,8 +3,8 @@
 //! A workspace can have only one crate called `raft`, and cargo's `[patch]` does not apply to path
 //! dependencies. Testing another Raft therefore needs a copy of the workspace.
 //!
-//! A copy shares cargo's build directory with the original. Cargo identifies a compiled crate by its
-//! name, version, relative path and dependencies, and the copy uses that in two ways:
+//! A copy shares cargo's build directory with the original. Cargo identifies a compiled crate by
+//! its name, version, relative path and dependencies, and the copy uses that in two ways:
 //!
 //! * An unchanged crate is a symbolic link to the original. Both workspaces then build it from the
 //!   same files, so it is compiled only once.
@@ -188,7 +188,8 @@ fn marker_crate_files(tag: &str) -> [(PathBuf, String); 2] {
     ]
 }
 
-/// Makes the crate whose manifest is at the path `name`, and its build script, depend on the marker.
+/// Makes the crate whose manifest is at the path `name`, and its build script, depend on the
+/// marker.
 fn with_marker_dependency(manifest: String, name: &Path) -> String {
     let to_root = "../".repeat(name.components().count() - 1);
     let dependency = format!("{MARKER_CRATE_NAME}]\npath = \"{to_root}{MARKER_CRATE_NAME}\"\n");

@@ -210,9 +210,10 @@ impl<S: StateMachine> Shared<S> {
 }
 
 impl<S: StateMachine> Replica<S> {
-    /// If the state machine can be copied cheaply, stops [`Replica::record_entry_and_snapshot_if_due`] from making
-    /// snapshots, and returns the limit on the log's size in bytes. Returns `None` if the state
-    /// machine cannot be copied or the log has no limit.
+    /// If the state machine can be copied cheaply, stops
+    /// [`Replica::record_entry_and_snapshot_if_due`] from making snapshots, and returns the limit
+    /// on the log's size in bytes. Returns `None` if the state machine cannot be copied or the log
+    /// has no limit.
     fn switch_to_background_snapshots(&mut self) -> Option<usize> {
         if self.machine.copy().is_some() { self.raft_state_bytes_max.take() } else { None }
     }

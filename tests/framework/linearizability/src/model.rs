@@ -42,8 +42,8 @@ pub trait Model: Sized {
         false
     }
 
-    /// Returns true if this operation with this answer is legal and changes nothing, both in `state`
-    /// and in every state that can follow it. This is optional. The search then treats the
+    /// Returns true if this operation with this answer is legal and changes nothing, both in
+    /// `state` and in every state that can follow it. This is optional. The search then treats the
     /// operation like a read.
     fn is_obsolete(&self, state: &Self::State, input: &Self::Input, output: &Self::Output) -> bool {
         let _ = (state, input, output);

@@ -2,8 +2,8 @@
 //!
 //! A run executes one combination of test, seed and clock in its own process. The parent starts a
 //! suite's program with a socket as standard input, writes one [`RunSpec`] line to it, and reads
-//! [`RunMessage`] lines back. A run passes only if a [`RunRecord`] with the parent's nonce arrives and
-//! reports success. The exit status proves nothing.
+//! [`RunMessage`] lines back. A run passes only if a [`RunRecord`] with the parent's nonce arrives
+//! and reports success. The exit status proves nothing.
 
 use std::{fmt::Display, path::PathBuf};
 
@@ -113,8 +113,8 @@ pub struct SearchParameters {
     /// If true, running out of time before all schedules are tried is reported as a failure of the
     /// machine.
     pub to_the_end: bool,
-    /// A file to which the search appends one [`SearchReport`] per line. If a schedule fails, the run's
-    /// record reports that too.
+    /// A file to which the search appends one [`SearchReport`] per line. If a schedule fails, the
+    /// run's record reports that too.
     pub report: PathBuf,
     /// The schedule to follow, and the time in that run at which the search starts to inject
     /// faults. If `None`, the search covers the whole of a fault-free run.

@@ -49,8 +49,8 @@ pub(crate) struct RunState {
     skipped: AtomicBool,
     /// Whether the record of this run has been sent, or is about to be.
     pub(crate) reported: Once,
-    /// The number of live `FrameworkWorkGuard` guards. While it is above zero, the test framework is doing
-    /// lengthy work that is not charged to the run.
+    /// The number of live `FrameworkWorkGuard` guards. While it is above zero, the test framework
+    /// is doing lengthy work that is not charged to the run.
     own_works: AtomicUsize,
 }
 

@@ -57,7 +57,7 @@ pub struct Preempter {
     rng: Lock<SmallRng>,
 }
 
-/// The result of [`Preempter::run`].
+/// The result of [`Preempter::run_with_preemption`].
 pub struct PreemptedCallOutcome<T, M> {
     /// The call's return value.
     pub output: T,

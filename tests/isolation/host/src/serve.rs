@@ -202,9 +202,10 @@ async fn serve(server: Server) -> ! {
     }
 }
 
-/// Handles one event from the test process. If the event is a synchronous call such as `Constructors` or
-/// `GetState`, returns the time at which this process must be woken next. The caller must then
-/// reply to the test process before any task runs. Returns `None` for all other events.
+/// Handles one event from the test process. If the event is a synchronous call such as
+/// `Constructors` or `GetState`, returns the time at which this process must be woken next. The
+/// caller must then reply to the test process before any task runs. Returns `None` for all other
+/// events.
 fn handle_event(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<NextWakeup> {
     match event {
         Event::Request { id, service, request } => {

@@ -2,8 +2,8 @@
 //! every message from a server's process contains some events, so they use a custom format that
 //! both sides can handle without allocating for each value.
 //!
-//! An event consists of the number of its [`CallSite`](crate::CallSite), the length of the rest, and its
-//! fields. A field consists of its number, the kind of its value, and the value.
+//! An event consists of the number of its [`CallSite`](crate::CallSite), the length of the rest,
+//! and its fields. A field consists of its number, the kind of its value, and the value.
 
 /// The value of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

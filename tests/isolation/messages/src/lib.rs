@@ -2,8 +2,8 @@
 //! has its own process.
 //!
 //! The run and a server's process never work at the same time. The run sends the time and new
-//! events ([`TurnRequest`]). The process does all the work that is ready at that time, and replies with
-//! the actions that it wants performed, in order, and the time at which it must be woken
+//! events ([`TurnRequest`]). The process does all the work that is ready at that time, and replies
+//! with the actions that it wants performed, in order, and the time at which it must be woken
 //! ([`Turn`]). Then it blocks. Each side sends only when the other side is waiting for it, so a run
 //! is still determined by its seed.
 //!

@@ -117,7 +117,8 @@ pub enum Role {
     },
 }
 
-/// A process's reply to an [`TurnRequest`]. After sending it, the process blocks until the next order.
+/// A process's reply to an [`TurnRequest`]. After sending it, the process blocks until the next
+/// order.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Turn {
     /// The actions that the test process must perform, in order.

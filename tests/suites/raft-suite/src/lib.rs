@@ -4,7 +4,7 @@
 //! To write your own test, use these types. The page *A test of your own* has an example.
 //!
 //! * [`Config`] is the harness. It holds the servers, the network and the delivered commands. It
-//!   checks (`check_one_leader`, `one`, `wait`, `n_committed`), waits (`eventually`,
+//!   checks (`check_one_leader`, `one`, `wait`, `n_committed`), waits (`poll_until_some`,
 //!   `wait_for_leader_among`), and injects and ends faults (`random_faults`, `heal`).
 //! * [`Submitters`] are background clients that report which commands they saw committed.
 //! * [`Value`] is a command, and [`Logs`] records the commands that the servers have delivered.

@@ -18,8 +18,8 @@ use super::config::Config;
 pub const ELECTION_TIME_LIMIT: Duration = Duration::from_secs(5);
 
 impl Config {
-    /// Polls `find` every millisecond and returns its first result. Fails after [`ELECTION_TIME_LIMIT`].
-    /// `what` completes the sentence "waiting until …".
+    /// Polls `find` every millisecond and returns its first result. Fails after
+    /// [`ELECTION_TIME_LIMIT`]. `what` completes the sentence "waiting until …".
     #[track_caller]
     pub fn poll_until_some<T>(
         &self,
@@ -85,7 +85,7 @@ impl Config {
 
     /// Spawns a task that checks Election Safety (§5.2) every millisecond until the test ends: at
     /// most one server leads each term, however briefly and whether or not it is connected. Await
-    /// the task after [`Config::end`].
+    /// the task after [`Config::end_section`].
     pub fn watch_election_safety(&self) -> JoinHandle<()> {
         let cfg = self.clone();
         let leaders: Arc<Mutex<BTreeMap<Term, usize>>> = Arc::default();

@@ -83,7 +83,8 @@ async fn concurrent_leave_join(cfg: &Config) -> Vec<Gid> {
     groups
 }
 
-/// Goal: no shard moves between groups that stay. Method: see `check_groups_1_to_10_gained_no_shards`.
+/// Goal: no shard moves between groups that stay. Method: see
+/// `check_groups_1_to_10_gained_no_shards`.
 async fn check_minimal_transfers_after_joins(cfg: &Config, ck: &mut Client) -> ShardConfig {
     cfg.begin("Test: Minimal transfers after multijoins");
     let before = ck.query_newest_config().await;

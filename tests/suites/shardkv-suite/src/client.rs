@@ -109,7 +109,7 @@ impl Client {
         self.check_at(key, wanted, Location::caller())
     }
 
-    /// Like `check`, but reports a failure at the source location `at`.
+    /// Like `check_value`, but reports a failure at the source location `at`.
     fn check_at(
         &mut self,
         key: &str,

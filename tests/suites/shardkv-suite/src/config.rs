@@ -92,7 +92,8 @@ impl Config {
         )
     }
 
-    /// Like [`Config::make_fast`], but with this many groups instead of the course's three.
+    /// Like [`Config::make_without_real_clock_latency`], but with this many groups instead of the
+    /// course's three.
     pub fn with_groups(
         sim: &Sim,
         groups: usize,

@@ -124,8 +124,8 @@ impl Harness {
         harness
     }
 
-    /// Like `start_without_groups`, but also starts the first group, and returns the controller that has
-    /// stored the first configuration.
+    /// Like `start_without_groups`, but also starts the first group, and returns the controller
+    /// that has stored the first configuration.
     pub(crate) async fn start(sim: &Sim, setup: TestSettings) -> (Harness, Controller) {
         let harness = Harness::start_without_groups(sim, setup);
         let mut controller = harness.make_controller();

@@ -25,8 +25,8 @@ use xtask::old_layouts;
 
 use super::student_files::{Limits, StudentFileRules, source_folder};
 
-/// How many levels of enclosing folders are searched for a workspace. `SEARCHED_ENTRIES_MAX` limits the
-/// number of folders per level.
+/// How many levels of enclosing folders are searched for a workspace. `SEARCHED_ENTRIES_MAX` limits
+/// the number of folders per level.
 const WORKSPACE_SEARCH_DEPTH_MAX: usize = 3;
 /// The maximum number of folders per level that are searched for a workspace. It also limits the
 /// number of entries in other searches of a submission.

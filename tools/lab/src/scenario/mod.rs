@@ -1,8 +1,8 @@
 //! `lab scenario`: runs a scenario that answers a question from the lectures, prints what happens,
 //! and saves the run for viewing.
 //!
-//! The run is an ordinary test of kind [`TestKind::Scenario`](protocol::TestKind::Scenario). Its narration
-//! (the simulator's `Sim::scene`) is recorded in its trace and printed from there.
+//! The run is an ordinary test of kind [`TestKind::Scenario`](protocol::TestKind::Scenario). Its
+//! narration (the simulator's `Sim::narrate`) is recorded in its trace and printed from there.
 
 mod questions;
 

@@ -64,7 +64,7 @@ impl GradingFixture {
         Self::misbehaving_with_argument(trick, "")
     }
 
-    /// Like `misbehaving`, for a misbehaviour that takes an argument.
+    /// Like `with_misbehaving_raft`, for a misbehaviour that takes an argument.
     pub(crate) fn misbehaving_with_argument(trick: &str, word: &str) -> Self {
         let rig = Self::with_reference_raft();
         rig.select_misbehaviour(trick, word);

@@ -17,8 +17,8 @@
 //! slightly, and a schedule can be written by hand.
 //!
 //! This module must not depend on how a run works. The simulator queries a schedule
-//! ([`Schedule::find_decision`]), and `lab shrink` tells [`ListShrinker`] whether each shorter list still
-//! reproduces the failure. Start reading at [`Decision`].
+//! ([`Schedule::find_decision`]), and `lab shrink` tells [`ListShrinker`] whether each shorter list
+//! still reproduces the failure. Start reading at [`Decision`].
 
 mod decision;
 mod list;

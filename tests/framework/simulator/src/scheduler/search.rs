@@ -26,7 +26,7 @@
 //! * A message that repeats the previous one while nothing has happened to the servers, which is
 //!   usually a heartbeat (`repeated.rs`).
 //! * A first fault in a phase of a test that repeats an earlier phase. See
-//!   [`forbid_first_faults`](ScheduleSearch::forbid_first_faults).
+//!   [`inject_only_into_faulty_runs`](ScheduleSearch::inject_only_into_faulty_runs).
 
 use std::{
     fs::{self, OpenOptions},
@@ -113,7 +113,7 @@ struct ProcessState {
     /// two empty disks could not continue.
     have_disks: bool,
     /// Whether a run that has had no fault yet may get one now. See
-    /// [`ScheduleSearch::forbid_first_faults`].
+    /// [`ScheduleSearch::inject_only_into_faulty_runs`].
     is_new: bool,
     /// The number of candidates for a run's first fault so far. The count divides these candidates
     /// among the processes that search in parallel.

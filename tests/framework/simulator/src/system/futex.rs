@@ -43,7 +43,7 @@ pub(crate) fn install_observer(observer: impl FnMut(FutexCall) + 'static) -> Obs
     ObserverGuard
 }
 
-/// The guard that [`observe`] returns. Dropping it removes this thread's observer.
+/// The guard that [`install_observer`] returns. Dropping it removes this thread's observer.
 pub(crate) struct ObserverGuard;
 
 impl Drop for ObserverGuard {

@@ -275,8 +275,8 @@ async fn appended_entries_overlap_snapshot_2d(sim: Sim) {
     cfg.end("");
 }
 
-/// Makes one attempt at the steps of `appended_entries_overlap_snapshot_2d`. Returns `None` if the situation
-/// that the test needs did not arise.
+/// Makes one attempt at the steps of `appended_entries_overlap_snapshot_2d`. Returns `None` if the
+/// situation that the test needs did not arise.
 async fn try_appending_entries_that_overlap_snapshot(
     cfg: &Config,
     leader: usize,

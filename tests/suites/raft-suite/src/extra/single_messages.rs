@@ -220,9 +220,9 @@ async fn late_append_removes_no_entries_2c(sim: Sim) {
     cfg.end("");
 }
 
-/// Makes one attempt at the steps of `late_append_removes_no_entries_2c`. Returns the commands that the leader
-/// committed, with their indexes. The result is empty if a server started an election or the leader
-/// was slow.
+/// Makes one attempt at the steps of `late_append_removes_no_entries_2c`. Returns the commands that
+/// the leader committed, with their indexes. The result is empty if a server started an election or
+/// the leader was slow.
 async fn try_delivering_earlier_append_late(
     cfg: &Config,
     leader: usize,

@@ -99,8 +99,8 @@ async fn vote_is_saved_without_term_change_2c(sim: Sim) {
     watch.await.expect("the watching task runs until the test ends");
 }
 
-/// Makes one attempt at the steps of `vote_is_saved_without_term_change_2c`. Returns `None` if the situation that
-/// the test needs did not arise.
+/// Makes one attempt at the steps of `vote_is_saved_without_term_change_2c`. Returns `None` if the
+/// situation that the test needs did not arise.
 async fn attempt_election_with_two_candidates(
     cfg: &Config,
     f: usize,

@@ -40,8 +40,8 @@ impl ShardCtrler {
         todo!("ShardCtrler::change_config_to")
     }
 
-    /// Completes a change that another controller has begun, if there is one (5B). The other methods
-    /// must also work if this has never been called.
+    /// Completes a change that another controller has begun, if there is one (5B). The other
+    /// methods must also work if this has never been called.
     pub async fn init_controller(&mut self) {
         todo!("ShardCtrler::init_controller")
     }

@@ -1,5 +1,6 @@
 //! The misbehaviour of the test submissions. The tests add this file to the reference's sources,
-//! which call [`begin`] whenever a server is created and [`start`] whenever a command arrives.
+//! which call [`on_server_created`] whenever a server is created and [`start`] whenever a command
+//! arrives.
 //!
 //! One program contains every misbehaviour ("trick"), because a program for each would need thirty
 //! builds. A run reads the name and the argument of its trick from the file `order` in the folder

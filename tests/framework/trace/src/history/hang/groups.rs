@@ -70,14 +70,14 @@ impl<'e> HangInvestigation<'e> {
         )))
     }
 
-    /// Returns the rule that a cycle of groups breaks. Each group in `cycle` waits for the next one,
-    /// in the way that the entry of `waits` at the same position describes.
+    /// Returns the rule that a cycle of groups breaks. Each group in `cycle` waits for the next
+    /// one, in the way that the entry of `waits` at the same position describes.
     fn rule_broken_by_deadlock(&self, cycle: &[u64], waits: &[GroupWait]) -> String {
         if waits.iter().all(|wait| wait.kind == WaitKind::UnansweredRequest) {
             return "A server must not hold a lock, or stop applying entries, while it waits for an RPC.".into();
         }
-        // A group can never catch up with one that is ahead of it and keeps refusing its request, or
-        // does not send a shard.
+        // A group can never catch up with one that is ahead of it and keeps refusing its request,
+        // or does not send a shard.
         let refused = cycle.iter().zip(waits).find(|(waiter, wait)| {
             (wait.reply.is_some() || wait.shard.is_some())
                 && self.newest_logged_configuration(**waiter)
@@ -248,8 +248,8 @@ impl<'e> HangInvestigation<'e> {
     }
 
     /// Finds a group that exchanges a shard with group `gid` in configuration `num`, but has not
-    /// reached that configuration. The transfer cannot have happened yet, even if the shard is empty
-    /// and so cannot be recognized in messages.
+    /// reached that configuration. The transfer cannot have happened yet, even if the shard is
+    /// empty and so cannot be recognized in messages.
     fn find_lagging_partner(&mut self, gid: u64, num: u64) -> Option<GroupWait> {
         let evidence = self.evidence;
         let moves = evidence.shards.shard_numbers().flat_map(|shard| {

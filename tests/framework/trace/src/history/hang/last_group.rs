@@ -203,8 +203,8 @@ impl HangInvestigation<'_> {
         }))
     }
 
-    /// Diagnoses a group in configuration `num` that no longer queries the controller. `last` is its
-    /// last query, and `has_transfers` is true if configuration `num` moves one of its shards.
+    /// Diagnoses a group in configuration `num` that no longer queries the controller. `last` is
+    /// its last query, and `has_transfers` is true if configuration `num` moves one of its shards.
     fn diagnose_stopped_polling(
         &mut self,
         gid: u64,

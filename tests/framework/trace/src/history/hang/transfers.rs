@@ -174,8 +174,8 @@ impl<'e> HangInvestigation<'e> {
         Some(InvestigationResult(Some(cause)))
     }
 
-    /// Checks whether all messages from the old owner of the call's shard arrived before group `gid`
-    /// had taken the configuration that moves the shard. This needs no data in the shard.
+    /// Checks whether all messages from the old owner of the call's shard arrived before group
+    /// `gid` had taken the configuration that moves the shard. This needs no data in the shard.
     pub(super) fn diagnose_transfer_before_configuration(&mut self, gid: u64) -> Option<String> {
         let evidence = self.evidence;
         let shard = evidence.shards.shard_of_key(self.call.key);

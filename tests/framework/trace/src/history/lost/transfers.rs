@@ -337,8 +337,8 @@ impl<'e> LostWrite<'e> {
         ))
     }
 
-    /// Diagnoses a write that reached a group but is not in its log. The group that sent the transfer
-    /// had the write in `entry`.
+    /// Diagnoses a write that reached a group but is not in its log. The group that sent the
+    /// transfer had the write in `entry`.
     pub(super) fn diagnose_uninstalled_transfer(
         &self,
         entry: &Entry<'_>,
@@ -379,8 +379,8 @@ impl<'e> LostWrite<'e> {
         let (group, shard) = (group_name(reader), evidence.shards.shard_of_key(self.write.key));
         let (num, logged) =
             match evidence.entries_of(self.read).last().filter(|read| read.server == reader) {
-                // The run may have ended before the leader announced the commit of the configuration.
-                // Its entry is still before the Get's entry in that leader's log.
+                // The run may have ended before the leader announced the commit of the
+                // configuration. Its entry is still before the Get's entry in that leader's log.
                 Some(read) => {
                     let entries = evidence.contents.log(reader)?.entries.iter().filter(|entry| {
                         entry.index < read.index
