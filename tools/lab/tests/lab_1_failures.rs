@@ -114,7 +114,7 @@ echo '{{"at":'$now',"worker":7,"event":"Left"}}' >> "$MR_JOURNAL""#
             "tasks done: 0 of 8 maps, 0 of 10 reduces",
             "map task 6 was given to worker 7 at",
             "which died at",
-            "it has not been reassigned",
+            "the task has not been reassigned",
         ],
     );
     assert!(!printed.contains("no more lines"), "{printed}");
