@@ -321,7 +321,7 @@ fn serialization_errors_are_reported() {
     }
     assert_eq!(
         encode(&SequenceOfUnknownLength).unwrap_err().to_string(),
-        "encoding errors::serialization_errors_are_reported::Unsized: the length of a sequence or map is unknown, perhaps because of `#[serde(flatten)]`"
+        "encoding errors::serialization_errors_are_reported::SequenceOfUnknownLength: the length of a sequence or map is unknown, perhaps because of `#[serde(flatten)]`"
     );
     assert_eq!(
         encode(&FailsToSerialize).unwrap_err().to_string(),
