@@ -27,9 +27,9 @@ use self::{
 };
 #[cfg(not(feature = "inside"))]
 use self::{
-    skipped as different_command_at_index_3a, skipped as deposed_leader_3a,
-    skipped as duplicate_in_flight, skipped as duplicates_after_reply_is_discarded,
-    skipped as inherited_entry_3a, skipped as many_sessions_3b,
+    skip_test as different_command_at_index_3a, skip_test as deposed_leader_3a,
+    skip_test as duplicate_in_flight, skip_test as duplicates_after_reply_is_discarded,
+    skip_test as inherited_entry_3a, skip_test as many_sessions_3b,
 };
 
 pub(super) const CASES: &[Case] = cases! {

@@ -40,7 +40,10 @@ const REFERENCE_ONLY_CASES: &[Case] = cases! {
 };
 
 #[cfg(not(feature = "inside"))]
-use self::{skipped as lagging_server_4a, skipped as invalid_commands_are_refused_4a};
+use self::{
+    skip_reference_only_test as lagging_server_4a,
+    skip_reference_only_test as invalid_commands_are_refused_4a,
+};
 
 /// Skips the test. It replaces each test that needs the reference solution when the feature
 /// `inside` is off.
