@@ -12,7 +12,7 @@ use labgob::Tag;
 use rustc_hash::FxHasher;
 use serde::{Deserialize, Serialize};
 
-use crate::{Input, Task, files::PendingFile, workplace::JobPaths};
+use crate::{Input, Task, files::Pending, workplace::Workplace};
 
 /// The string that starts every checkpoint and identifies its format. A new format needs a string
 /// that differs in more than one bit, so that a flipped bit cannot turn one into the other.
@@ -27,7 +27,7 @@ const PART_TAGS: [Tag; 3] =
 /// The tag of the encoded [`Saved`] value in the checkpoint's last part. It must never change.
 const SAVED_JOB_TAG: Tag = Tag::new("mapreduce::checkpoint::Saved");
 
-/// The inputs and settings that identify a job. Every field affects what the tasks do.
+/// Identifies a job. Every field affects what the tasks do.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Plan {
     pub(crate) inputs: Vec<Input>,
@@ -35,7 +35,7 @@ pub(crate) struct Plan {
     pub(crate) split_bytes: Option<u64>,
 }
 
-/// The contents of a checkpoint: a job and its progress.
+/// A job and its progress.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Saved {
     pub(crate) job: u64,
@@ -75,15 +75,14 @@ impl Checkpoint {
     }
 
     /// Replaces the file atomically, after flushing the new contents to disk.
-    pub(crate) fn save(&self, saved: &Saved, place: &JobPaths) -> Result<()> {
+    pub(crate) fn save(&self, saved: &Saved, place: &Workplace) -> Result<()> {
         let shown = self.path.display();
         ensure!(
             self.path.file_name().is_some(),
             "{shown} is not a valid file name for a checkpoint"
         );
         ensure!(!self.path.is_dir(), "checkpoint {shown} is a directory");
-        let mut pending =
-            PendingFile::create(place.temporary_directory_for(&self.path), self.path.clone())?;
+        let mut pending = Pending::create(place.on_the_way_to(&self.path), self.path.clone())?;
         pending.file().write_all(&encode_checkpoint(saved)?)?;
         pending.file().sync_data()?;
         pending.publish()
@@ -105,8 +104,7 @@ fn encode_checkpoint(saved: &Saved) -> Result<Vec<u8>> {
     Ok(out)
 }
 
-/// Returns the checksum of a checkpoint's body. It is needed because labgob detects structural
-/// damage but not a flipped bit in a number.
+/// labgob detects structural damage but not a flipped bit in a number, so a checksum is needed.
 fn checksum(body: &[u8]) -> u64 {
     let mut hasher = FxHasher::default();
     hasher.write(body);
@@ -139,7 +137,7 @@ fn describe_plan_difference(saved: &Plan, ours: &Plan) -> Option<String> {
     if let Some((input, _)) = saved.inputs.iter().zip(&ours.inputs).find(|(a, b)| a != b) {
         return Some(format!(
             "{} has been changed since the checkpoint was written",
-            crate::input::escaped_file_name(&input.file)
+            crate::input::shown(&input.file)
         ));
     }
     if saved.reduces != ours.reduces {
@@ -176,7 +174,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let checkpoint = Checkpoint::new(folder.path().join("save"));
         assert_eq!(checkpoint.load(&example_saved_job().plan).unwrap(), None);
-        let place = JobPaths::for_job(folder.path(), 9);
+        let place = Workplace::of(folder.path(), 9);
         checkpoint.save(&example_saved_job(), &place).unwrap();
         assert_eq!(checkpoint.load(&example_saved_job().plan).unwrap(), Some(example_saved_job()));
         let error = |change: fn(&mut Plan)| {
@@ -203,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_truncated_or_corrupted_checkpoint_is_rejected() {
+    fn any_damage_is_noticed() {
         let bytes = encode_checkpoint(&example_saved_job()).unwrap();
         assert_eq!(parse(&bytes), Some(example_saved_job()));
         for index in 0..bytes.len() {

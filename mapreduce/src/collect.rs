@@ -30,7 +30,7 @@ struct Entry {
 }
 
 /// A key with all its values.
-pub(crate) type KeyGroup<'a> = (&'a str, &'a Values);
+pub(crate) type Group<'a> = (&'a str, &'a Values);
 
 impl Collector {
     /// Creates a collector. If `combine` is true and the application has a combiner, values are
@@ -46,12 +46,11 @@ impl Collector {
         }
     }
 
-    /// Adds a key/value pair that the map function has emitted.
     #[inline]
-    pub(crate) fn add_pair(&mut self, key: &str, value: &str) {
+    pub(crate) fn emit(&mut self, key: &str, value: &str) {
         let Self { groups, short, long, .. } = self;
         let entry = match pack_short_key(key.as_bytes()) {
-            Some(packed) => short.entry(packed).or_insert_with(|| add_empty_group(groups, key)),
+            Some(packed) => short.entry(packed).or_insert_with(|| new_group(groups, key)),
             None => entry_for_long_key(long, groups, key),
         };
         if let Some((common, _)) = &self.common
@@ -83,9 +82,8 @@ impl Collector {
         }
     }
 
-    /// Divides the groups into `count` partitions, and returns the groups of each partition, sorted
-    /// by key.
-    pub(crate) fn partition_and_sort(&mut self, count: u32) -> Vec<Vec<KeyGroup<'_>>> {
+    /// Returns the groups of each of `count` partitions, sorted by key.
+    pub(crate) fn partitions(&mut self, count: u32) -> Vec<Vec<Group<'_>>> {
         self.merge_counted_values();
         let mut partitions = vec![Vec::new(); count as usize];
         for (key, values) in &self.groups {
@@ -101,7 +99,7 @@ impl Collector {
 /// Adds an empty group with a copy of `key`, and returns the table entry that refers to it. A key
 /// is copied into `groups` only this once.
 #[cold]
-fn add_empty_group(groups: &mut Vec<(Box<str>, Values)>, key: &str) -> Entry {
+fn new_group(groups: &mut Vec<(Box<str>, Values)>, key: &str) -> Entry {
     let group = u32::try_from(groups.len()).expect("a map task has less than 4 billion keys");
     groups.push((key.into(), Values::default()));
     Entry { group, common: 0 }
@@ -115,7 +113,7 @@ fn entry_for_long_key<'p>(
     key: &str,
 ) -> &'p mut Entry {
     if !long.contains_key(key) {
-        long.insert(key.into(), add_empty_group(groups, key));
+        long.insert(key.into(), new_group(groups, key));
     }
     long.get_mut(key).expect("the key is in the table")
 }
@@ -179,11 +177,11 @@ mod tests {
 
         /// No value is lost, with or without the combiner.
         #[test]
-        fn the_collector_loses_no_value(pairs in prop::collection::vec(("[ab]{0,3}|[ab]{15,17}", "[xy]"), 0..50), combine: bool) {
+        fn all_values_arrive(pairs in prop::collection::vec(("[ab]{0,3}|[ab]{15,17}", "[xy]"), 0..50), combine: bool) {
             let mut collector = Collector::new(&ConcatenatingApp, combine);
-            pairs.iter().for_each(|(key, value)| collector.add_pair(key, value));
+            pairs.iter().for_each(|(key, value)| collector.emit(key, value));
             let mut found = 0;
-            for (key, values) in collector.partition_and_sort(3).into_iter().flatten() {
+            for (key, values) in collector.partitions(3).into_iter().flatten() {
                 let sorted = |text: String| { let mut all: Vec<char> = text.chars().collect(); all.sort_unstable(); all };
                 let expected: String = pairs.iter().filter(|(k, _)| k == key).map(|(_, value)| value.as_str()).collect();
                 prop_assert_eq!(sorted(values.iter().collect()), sorted(expected));

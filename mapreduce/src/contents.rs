@@ -16,18 +16,18 @@ use plain_text::{Encoding, NotText};
 
 use crate::{
     Application, Border, Split,
-    input::escaped_file_name,
+    input::shown,
     words::{Category, is_letter},
 };
 
-/// The number of bytes read at a time when searching for a position at which the file may be cut.
-/// It is a whole number of code units in every encoding.
-const CUT_POSITION_SEARCH_BYTES: u64 = 4 << 10;
+/// The number of bytes read at a time when searching for a border (a place where the file may be
+/// cut). It is a whole number of code units in every encoding.
+const BORDER_SEARCH_BYTES: u64 = 4 << 10;
 /// The number of leading bytes needed to detect a file's type and encoding.
 const ENCODING_DETECTION_BYTES: u64 = 16;
 
-/// The input for an application's map function, with an optional note for the user.
-pub(crate) struct MapInput {
+/// The input for an application, with an optional note for the user.
+pub(crate) struct Contents {
     pub(crate) text: Vec<u8>,
     /// Explains why the input is not entirely text, and how it is treated.
     pub(crate) note: Option<String>,
@@ -36,8 +36,8 @@ pub(crate) struct MapInput {
 /// Reads `split` from the file at the local path `path`. Both ends of its byte range are moved
 /// forward to the next place where the application allows a cut, so that the pieces cover the file
 /// exactly and no word or line is cut.
-pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<MapInput> {
-    let name = escaped_file_name(&split.file);
+pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<Contents> {
+    let name = shown(&split.file);
     let cannot = || format!("cannot read {name}");
     let mut file = File::open(path).with_context(cannot)?;
     let mut first = Vec::new();
@@ -47,7 +47,7 @@ pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<
         bail!("{kind}");
     }
     let (encoding, mark) = Encoding::of(&first);
-    let text = SplittableFile { file, mark: mark as u64, encoding, border: app.border() };
+    let text = Text { file, mark: mark as u64, encoding, border: app.border() };
     let (text, error) = convert_to_utf8(encoding, text.read(split.range).with_context(cannot)?);
     let is_beginning = split.range.is_none_or(|(start, _)| start == 0);
     let at = |line: usize| if is_beginning { format!("{name}, line {line}") } else { name.clone() };
@@ -65,7 +65,7 @@ pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<
         ))
     };
     let note = kind.or(invalid).or_else(split_mark);
-    Ok(MapInput { text, note })
+    Ok(Contents { text, note })
 }
 
 /// Returns the first combining mark that follows a letter, and its line.
@@ -116,7 +116,7 @@ fn convert_to_utf8(encoding: Encoding, bytes: Vec<u8>) -> (Vec<u8>, Option<NotTe
 }
 
 /// A file that is to be cut into pieces, at places that the application allows.
-struct SplittableFile {
+struct Text {
     file: File,
     /// The length of the byte order mark.
     mark: u64,
@@ -124,7 +124,7 @@ struct SplittableFile {
     border: Border,
 }
 
-impl SplittableFile {
+impl Text {
     fn read(mut self, range: Option<(u64, u64)>) -> Result<Vec<u8>> {
         let mut contents = Vec::new();
         let Some((start, end)) = range else {
@@ -137,7 +137,7 @@ impl SplittableFile {
                 "this application must see whole files, so the coordinator must not use --split-bytes"
             );
         }
-        let (start, end) = (self.next_cut_position(start)?, self.next_cut_position(end)?);
+        let (start, end) = (self.next_border(start)?, self.next_border(end)?);
         self.file.seek(SeekFrom::Start(start))?;
         contents.reserve_exact(usize::try_from(end - start)?);
         self.file.take(end - start).read_to_end(&mut contents)?;
@@ -146,7 +146,7 @@ impl SplittableFile {
 
     /// Returns the first position at or after `from` at which the file may be cut, that is,
     /// directly after a border character such as a space or a line break.
-    fn next_cut_position(&mut self, from: u64) -> Result<u64> {
+    fn next_border(&mut self, from: u64) -> Result<u64> {
         let unit_bytes = if self.encoding == Encoding::Utf8 { 1 } else { 2 };
         let from = from.next_multiple_of(unit_bytes);
         if from <= self.mark {
@@ -158,7 +158,7 @@ impl SplittableFile {
         let mut buffer = Vec::new();
         loop {
             buffer.clear();
-            self.file.by_ref().take(CUT_POSITION_SEARCH_BYTES).read_to_end(&mut buffer)?;
+            self.file.by_ref().take(BORDER_SEARCH_BYTES).read_to_end(&mut buffer)?;
             if let Some(found) =
                 buffer.chunks(unit_bytes as usize).position(|unit| self.allows_cut_after(unit))
             {
@@ -208,7 +208,7 @@ mod tests {
         }
     }
 
-    const MULTIBYTE_SAMPLE_TEXT: &str = "zwei Wörter\r\nund 日本 🦀\n\n";
+    const TEXT: &str = "zwei Wörter\r\nund 日本 🦀\n\n";
 
     fn in_all_encodings(text: &str) -> [Vec<u8>; 4] {
         let marked = format!("\u{FEFF}{text}");
@@ -217,17 +217,11 @@ mod tests {
         [text.into(), marked.into_bytes(), little_endian, big_endian]
     }
 
-    /// Writes `bytes` to a temporary file, divides it into splits of about `step` bytes, and reads
-    /// every split.
-    fn write_file_and_read_splits(
-        bytes: &[u8],
-        step: Option<u64>,
-        border: Border,
-    ) -> Vec<MapInput> {
+    fn read_all(bytes: &[u8], step: Option<u64>, border: Border) -> Vec<Contents> {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("input");
         std::fs::write(&path, bytes).unwrap();
-        let splits = Input::look(&path).unwrap().divide_into_splits(step.and_then(NonZeroU64::new));
+        let splits = Input::look(&path).unwrap().splits(step.and_then(NonZeroU64::new));
         splits.iter().map(|split| read(&path, split, &AppWithBorder(border)).unwrap()).collect()
     }
 
@@ -238,7 +232,7 @@ mod tests {
         fn pieces_add_up_to_the_whole_file(text in "[ab\\n é日🦀Ċ]{0,60}", way in 0_usize..4, step in 1_u64..140, lines: bool) {
             let border = if lines { Border::Line } else { Border::Space };
             let mut together = Vec::new();
-            for piece in write_file_and_read_splits(&in_all_encodings(&text)[way], Some(step), border) {
+            for piece in read_all(&in_all_encodings(&text)[way], Some(step), border) {
                 prop_assert_eq!(piece.note, None, "a character was cut");
                 together.extend(piece.text);
                 let ends_well = together.last().is_none_or(|last| if lines { *last == b'\n' } else { last.is_ascii_whitespace() });
@@ -254,7 +248,7 @@ mod tests {
     fn long_words_stay_whole() {
         let text = format!("{} {}\n", "a".repeat(9000), "b".repeat(5000));
         for bytes in in_all_encodings(&text) {
-            let pieces = write_file_and_read_splits(&bytes, Some(1000), Border::Space);
+            let pieces = read_all(&bytes, Some(1000), Border::Space);
             let sizes: Vec<usize> =
                 pieces.iter().map(|piece| piece.text.len()).filter(|size| *size > 0).collect();
             assert_eq!(sizes, [9001, 5001], "{} bytes", bytes.len());
@@ -262,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_combining_mark_is_reported_only_after_a_letter() {
+    fn only_a_mark_that_follows_a_letter_is_found() {
         for text in ["plain", "résumé 日本語 Ωmega", "\u{301}a 1\u{20E3} ❤\u{FE0F}"] {
             assert_eq!(first_combining_mark_after_letter(text.as_bytes()), None, "{text}");
         }
@@ -277,21 +271,17 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_file_is_decoded_correctly_in_every_encoding() {
-        for bytes in in_all_encodings(MULTIBYTE_SAMPLE_TEXT) {
-            let [contents] =
-                write_file_and_read_splits(&bytes, None, Border::Whole).try_into().ok().unwrap();
-            assert_eq!(
-                (str::from_utf8(&contents.text), contents.note),
-                (Ok(MULTIBYTE_SAMPLE_TEXT), None)
-            );
+    fn whole_files_are_read_as_they_are_saved() {
+        for bytes in in_all_encodings(TEXT) {
+            let [contents] = read_all(&bytes, None, Border::Whole).try_into().ok().unwrap();
+            assert_eq!((str::from_utf8(&contents.text), contents.note), (Ok(TEXT), None));
         }
     }
 
     #[test]
     fn invalid_text_is_reported_and_kept() {
         let read_one = |bytes: &[u8], step| {
-            let all = write_file_and_read_splits(bytes, step, Border::Space);
+            let all = read_all(bytes, step, Border::Space);
             let notes: Vec<String> =
                 all.iter().filter_map(|contents| contents.note.clone()).collect();
             (

@@ -21,11 +21,11 @@ use crate::{
     input,
     job::Job,
     journal::{Event, Journal},
-    progress::{ProgressDisplay, ProgressSnapshot},
+    progress::{Progress, Snapshot},
     rpc::{Coordinator, Order, Report},
-    signals::TerminationSignals,
-    transport::{Listener, REPLY_TAG, REQUEST_TAG, Wire, framed_transport},
-    workplace::{self, JobPaths, LockedJobDirectory},
+    signals::Interruption,
+    transport::{Listener, REPLY, REQUEST, Wire, transport},
+    workplace::{self, Held, Workplace},
 };
 
 #[cfg(test)]
@@ -33,9 +33,9 @@ mod tests;
 
 /// How long the coordinator waits, after the job has ended, for workers that have not learned of
 /// the end yet.
-const SHUTDOWN_GRACE_PERIOD: Duration = Duration::from_secs(1);
+const GRACE_MAX: Duration = Duration::from_secs(1);
 /// The longest time that a worker's request for a task goes unanswered.
-const TASK_REQUEST_WAIT_MAX: Duration = Duration::from_secs(5);
+const WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// The coordinator's command-line options.
 #[derive(Clone, Debug)]
@@ -67,51 +67,48 @@ pub struct Options {
 /// Fails if the job cannot start, or if a worker reports that a task cannot be done. No results are
 /// left in that case.
 pub async fn run(options: Options) -> Result<Summary> {
-    let interruption = TerminationSignals::install_handlers();
+    let interruption = Interruption::expected();
     let _lock = workplace::lock_directory()?;
     let job = Job::plan(&options)?;
-    let held = LockedJobDirectory::begin(job.number)?;
+    let held = Held::begin(job.number)?;
     let listener = Listener::bind(&options.listen, &held.place).await?;
     let journal = Journal::open(options.journal.as_deref())?;
     // This call fails if the checkpoint cannot be written. It comes after all other checks, so that
     // no file is removed for a job that is then refused.
-    let done = job.prepare_files_and_find_done_tasks(&held.place)?;
+    let done = job.begin(&held.place)?;
     if options.listen != *listener.address() {
         eprintln!("listening on {}", listener.address());
     }
-    if let (None, Some(advice)) =
-        (options.split_bytes, input::split_bytes_suggestion(&job.plan.inputs))
-    {
+    if let (None, Some(advice)) = (options.split_bytes, input::advice(&job.plan.inputs)) {
         eprintln!("note: {advice}");
     }
-    let service =
-        Arc::new(CoordinatorService::new(job, done, held.place.clone(), options.settings, journal));
+    let service = Arc::new(Service::new(job, done, held.place.clone(), options.settings, journal));
     {
         let mut workers = pin!(service.accept_workers(&listener, descriptors::connections_max()));
         tokio::select! {
             never = &mut workers => match never {},
             () = service.show_progress_until_job_ends() => {}
-            () = interruption.wait_for_any() => service.end_job(JobStatus::Failed("interrupted".into())),
+            () = interruption.comes() => service.end(End::Failed("interrupted".into())),
         }
         tokio::select! {
             // Accept connections first, so that no worker that has already connected is missed.
             biased;
             never = &mut workers => match never {},
-            _ = tokio::time::timeout(SHUTDOWN_GRACE_PERIOD, service.wait_until_all_workers_have_left(options.workers)) => {}
+            _ = tokio::time::timeout(GRACE_MAX, service.until_all_workers_left(options.workers)) => {}
         }
     }
     drop(listener);
-    let end = service.lock_state().end.clone();
-    service.job.clean_up(held, end == JobStatus::Done, options.keep)?;
+    let end = service.state().end.clone();
+    service.job.clean_up(held, end == End::Done, options.keep)?;
     match end {
-        JobStatus::Failed(reason) => bail!(reason),
+        End::Failed(reason) => bail!(reason),
         _ => Ok(service.summary()),
     }
 }
 
 /// Whether a job is over, and how it ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum JobStatus {
+enum End {
     Running,
     Done,
     Failed(String),
@@ -119,20 +116,19 @@ enum JobStatus {
 
 /// The state shared by all worker connections. The lock is held only briefly, and never across an
 /// await.
-struct CoordinatorService {
+struct Service {
     job: Job,
-    place: JobPaths,
+    place: Workplace,
     start: Instant,
-    state: Mutex<LockedState>,
+    state: Mutex<State>,
     /// Notifies the async tasks that wait for a change of `state`.
     changes: watch::Sender<u64>,
     journal: Journal,
 }
 
-/// The part of the coordinator's state that changes during the job, and that its lock protects.
-struct LockedState {
+struct State {
     scheduler: Scheduler,
-    end: JobStatus,
+    end: End,
     /// The number of open connections.
     connections: usize,
     /// Every worker process seen so far, with its number of connections: one per thread, or zero if
@@ -150,20 +146,20 @@ struct LockedState {
     output_bytes: u64,
 }
 
-impl CoordinatorService {
+impl Service {
     fn new(
         job: Job,
         done: Vec<Task>,
-        place: JobPaths,
+        place: Workplace,
         settings: Settings,
         journal: Journal,
     ) -> Self {
-        let mut scheduler = Scheduler::new(job.number_of_map_tasks(), job.plan.reduces, settings);
+        let mut scheduler = Scheduler::new(job.maps(), job.plan.reduces, settings);
         for task in &done {
             scheduler.report(*task, Duration::ZERO);
         }
-        let state = LockedState {
-            end: if scheduler.is_done() { JobStatus::Done } else { JobStatus::Running },
+        let state = State {
+            end: if scheduler.is_done() { End::Done } else { End::Running },
             scheduler,
             connections: 0,
             workers: BTreeMap::new(),
@@ -175,15 +171,12 @@ impl CoordinatorService {
             intermediate_bytes: 0,
             output_bytes: 0,
         };
-        journal.note(
-            None,
-            Event::Began { maps: job.number_of_map_tasks(), reduces: job.plan.reduces, done },
-        );
+        journal.note(None, Event::Began { maps: job.maps(), reduces: job.plan.reduces, done });
         let (start, state, changes) = (Instant::now(), Mutex::new(state), watch::Sender::new(0));
         Self { job, place, start, state, changes, journal }
     }
 
-    fn lock_state(&self) -> MutexGuard<'_, LockedState> {
+    fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -201,21 +194,21 @@ impl CoordinatorService {
         loop {
             // If workers took all file descriptors, the checkpoint could not be written, so
             // additional workers have to wait.
-            while self.lock_state().connections >= connections_max {
+            while self.state().connections >= connections_max {
                 changes.changed().await.ok();
             }
-            let wire = listener.accept_next_worker().await;
-            self.lock_state().connections += 1;
-            drop(tokio::spawn(Arc::clone(self).serve_connection(wire)));
+            let wire = listener.next_worker().await;
+            self.state().connections += 1;
+            drop(tokio::spawn(Arc::clone(self).receive(wire)));
         }
     }
 
     /// Serves a connection if the peer identifies itself as a worker.
-    async fn serve_connection(self: Arc<Self>, mut wire: Box<dyn Wire>) {
-        if let Ok(process) = greeting::exchange_greetings(&mut wire).await {
+    async fn receive(self: Arc<Self>, mut wire: Box<dyn Wire>) {
+        if let Ok(process) = greeting::exchange(&mut wire).await {
             self.serve_worker(process, wire).await;
         }
-        self.lock_state().connections -= 1;
+        self.state().connections -= 1;
         self.notify_state_changed();
     }
 
@@ -223,7 +216,7 @@ impl CoordinatorService {
     /// so there is no need to wait for the ten-second timeout.
     async fn serve_worker(self: &Arc<Self>, process: ProcessId, wire: Box<dyn Wire>) {
         let worker = {
-            let mut state = self.lock_state();
+            let mut state = self.state();
             *state.workers.entry(process).or_default() += 1;
             state.first_seen.get_or_insert_with(Instant::now);
             state.next_worker += 1;
@@ -231,15 +224,15 @@ impl CoordinatorService {
         };
         self.notify_state_changed();
         let handler = WorkerRpcHandler { service: Arc::clone(self), worker, process };
-        let requests = BaseChannel::with_defaults(framed_transport(wire, REQUEST_TAG, REPLY_TAG))
-            .execute(handler.serve());
+        let requests =
+            BaseChannel::with_defaults(transport(wire, REQUEST, REPLY)).execute(handler.serve());
         let requests = requests.map(|request| drop(tokio::spawn(request)));
         let has_asked = requests.count().await > 0;
-        let mut state = self.lock_state();
+        let mut state = self.state();
         let threads = state.workers.entry(process).or_default();
         *threads -= 1;
         if *threads == 0 {
-            self.journal.note(Some(process.pid()), Event::Left);
+            self.journal.note(Some(process.number()), Event::Left);
         }
         // A worker that has never sent a request has no task.
         if has_asked {
@@ -248,9 +241,9 @@ impl CoordinatorService {
     }
 
     /// Ends the job, unless it has ended already.
-    fn end_job(&self, end: JobStatus) {
-        let mut state = self.lock_state();
-        if state.end == JobStatus::Running {
+    fn end(&self, end: End) {
+        let mut state = self.state();
+        if state.end == End::Running {
             state.end = end;
             state.seconds = self.start.elapsed().as_secs_f64();
         }
@@ -261,28 +254,28 @@ impl CoordinatorService {
     /// Shows the job's progress until the job is over.
     async fn show_progress_until_job_ends(&self) {
         let mut changes = self.changes.subscribe();
-        let mut progress = ProgressDisplay::new();
+        let mut progress = Progress::new();
         loop {
             let (snapshot, is_over) = {
-                let state = self.lock_state();
-                (self.progress_snapshot(&state), state.end != JobStatus::Running)
+                let state = self.state();
+                (self.progress_snapshot(&state), state.end != End::Running)
             };
             progress.show(&snapshot);
             if is_over || changes.changed().await.is_err() {
-                return progress.stop_progress_bars();
+                return progress.close();
             }
         }
     }
 
     /// Waits until `expected` workers have connected and all workers have disconnected. A worker
     /// disconnects when it learns that the job is over.
-    async fn wait_until_all_workers_have_left(&self, expected: usize) {
+    async fn until_all_workers_left(&self, expected: usize) {
         let mut changes = self.changes.subscribe();
         loop {
             // Let the accept loop admit workers that have connected in the meantime.
             tokio::task::yield_now().await;
             let all_left = {
-                let state = self.lock_state();
+                let state = self.state();
                 state.connections == 0 && state.workers.len() >= expected
             };
             if all_left || changes.changed().await.is_err() {
@@ -291,9 +284,9 @@ impl CoordinatorService {
         }
     }
 
-    fn progress_snapshot(&self, state: &LockedState) -> ProgressSnapshot {
-        ProgressSnapshot {
-            maps: (state.scheduler.map_progress(), self.job.number_of_map_tasks() as usize),
+    fn progress_snapshot(&self, state: &State) -> Snapshot {
+        Snapshot {
+            maps: (state.scheduler.map_progress(), self.job.maps() as usize),
             reduces: (state.scheduler.reduce_progress(), self.job.plan.reduces as usize),
             workers: state.workers.values().filter(|threads| **threads > 0).count(),
             threads: state.workers.values().sum(),
@@ -306,9 +299,9 @@ impl CoordinatorService {
     }
 
     fn summary(&self) -> Summary {
-        let state = self.lock_state();
+        let state = self.state();
         Summary {
-            maps: self.job.number_of_map_tasks() as usize,
+            maps: self.job.maps() as usize,
             reduces: self.job.plan.reduces as usize,
             counts: state.scheduler.counts(),
             seconds: state.seconds,
@@ -321,29 +314,26 @@ impl CoordinatorService {
     // lab: 1
     /// Returns the next order for `worker`: a task that the [`Scheduler`] assigns, or the order to
     /// exit once the job has ended. While there is nothing to do, this waits for a change or for
-    /// the next deadline. After `TASK_REQUEST_WAIT_MAX` it tells the worker to wait, and the worker
-    /// asks again. After assigning a task, it must notify everything that waits for a change
-    /// (`CoordinatorService::notify_state_changed`). The scheduler's time is the time elapsed since
-    /// `start`.
-    async fn wait_for_next_order(&self, worker: WorkerId) -> Order {
-        let latest = Instant::now() + TASK_REQUEST_WAIT_MAX;
+    /// the next deadline. After `WAIT_MAX` it tells the worker to wait, and the worker asks again.
+    /// After assigning a task, it must notify everything that waits for a change
+    /// (`Service::notify_state_changed`). The scheduler's time is the time elapsed since `start`.
+    async fn order(&self, worker: WorkerId) -> Order {
+        let latest = Instant::now() + WAIT_MAX;
         loop {
             // Subscribe before reading the state, so that no change in between is missed.
             let mut changes = self.changes.subscribe();
             let deadline = {
-                let mut state = self.lock_state();
+                let mut state = self.state();
                 match &state.end {
-                    JobStatus::Running => {}
-                    JobStatus::Done => return Order::Exit { failure: None },
-                    JobStatus::Failed(reason) => {
-                        return Order::Exit { failure: Some(reason.clone()) };
-                    }
+                    End::Running => {}
+                    End::Done => return Order::Exit { failure: None },
+                    End::Failed(reason) => return Order::Exit { failure: Some(reason.clone()) },
                 }
                 let now = self.start.elapsed();
                 if let Assignment::Run(task) = state.scheduler.assign(worker, now) {
                     drop(state);
                     self.notify_state_changed();
-                    return Order::Run(self.job.order_for_task(task));
+                    return Order::Run(self.job.order(task));
                 }
                 state.scheduler.next_deadline(now).map(|at| self.start + at)
             };
@@ -356,14 +346,14 @@ impl CoordinatorService {
 
     // lab: 1
     /// Handles a worker's report, ignoring reports for other jobs. A report that is new to the
-    /// `Scheduler` adds to the bytes written and is saved (`Job::save_checkpoint`). When all tasks
-    /// are done, the job ends (`end_job`). A failed task also ends the job, with the reason, unless
+    /// [`Scheduler`] adds to the bytes written and is saved (`Job::save`). When all tasks are done,
+    /// the job ends (`Service::end`). A failed task also ends the job, with the reason, unless
     /// another worker has already completed it.
-    fn handle_report(&self, report: Report) {
+    fn take_report(&self, report: Report) {
         if report.job != self.job.number {
             return;
         }
-        let mut state = self.lock_state();
+        let mut state = self.state();
         let end = match report.result {
             Ok(bytes) if state.scheduler.report(report.task, self.start.elapsed()) => {
                 match report.task {
@@ -371,27 +361,25 @@ impl CoordinatorService {
                     Task::Reduce(_) => state.output_bytes += bytes,
                 }
                 state.mapped += self.job.mapped_bytes(&[report.task]);
-                match self.job.save_checkpoint(|| state.scheduler.done(), &self.place) {
-                    Err(error) => JobStatus::Failed(format!("{error:#}")),
-                    Ok(()) if state.scheduler.is_done() => JobStatus::Done,
-                    Ok(()) => JobStatus::Running,
+                match self.job.save(|| state.scheduler.done(), &self.place) {
+                    Err(error) => End::Failed(format!("{error:#}")),
+                    Ok(()) if state.scheduler.is_done() => End::Done,
+                    Ok(()) => End::Running,
                 }
             }
-            Err(reason) if !state.scheduler.done().contains(&report.task) => {
-                JobStatus::Failed(reason)
-            }
+            Err(reason) if !state.scheduler.done().contains(&report.task) => End::Failed(reason),
             // Another worker has already completed the task.
             _ => return,
         };
         drop(state);
-        self.end_job(end);
+        self.end(end);
     }
 }
 
 /// The RPC handler for one worker. It logs assignments and reports in the journal.
 #[derive(Clone)]
 struct WorkerRpcHandler {
-    service: Arc<CoordinatorService>,
+    service: Arc<Service>,
     worker: WorkerId,
     process: ProcessId,
 }
@@ -399,27 +387,25 @@ struct WorkerRpcHandler {
 impl WorkerRpcHandler {
     /// Records an event of this worker in the journal.
     fn record_in_journal(&self, event: Event) {
-        self.service.journal.note(Some(self.process.pid()), event);
+        self.service.journal.note(Some(self.process.number()), event);
     }
 }
 
 impl Coordinator for WorkerRpcHandler {
-    /// Handles a worker's request for work: waits for the worker's next order, and returns it.
     async fn ask(self, _: tarpc::context::Context) -> Order {
-        let order = self.service.wait_for_next_order(self.worker).await;
+        let order = self.service.order(self.worker).await;
         if let Order::Run(order) = &order {
             self.record_in_journal(Event::Given(order.task));
         }
         order
     }
 
-    /// Handles a worker's report of the outcome of a task.
     async fn report(self, _: tarpc::context::Context, report: Report) {
         // Log the report first, so that its consequences follow it in the journal.
         self.record_in_journal(match &report.result {
             Ok(_) => Event::Reported(report.task),
             Err(reason) => Event::Failed(report.task, reason.clone()),
         });
-        self.service.handle_report(report);
+        self.service.take_report(report);
     }
 }

@@ -17,7 +17,7 @@ const MERGE_INPUTS_MAX: usize = 128;
 
 /// The parallelism that the descriptor limit allows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct DescriptorBudget {
+pub(crate) struct Budget {
     /// The number of tasks that may run at the same time.
     pub(crate) tasks: NonZeroUsize,
     /// The number of files that each task may read at the same time.
@@ -26,7 +26,7 @@ pub(crate) struct DescriptorBudget {
 
 /// Returns the budget for running up to `tasks` tasks in parallel. The limit (`ulimit -n`) is not
 /// raised.
-pub(crate) fn descriptor_budget_for(tasks: NonZeroUsize) -> DescriptorBudget {
+pub(crate) fn budget(tasks: NonZeroUsize) -> Budget {
     divide_descriptors(open_file_limit(), tasks)
 }
 
@@ -42,7 +42,7 @@ fn open_file_limit() -> usize {
 }
 
 /// Divides `limit` file descriptors among at most `wanted` parallel tasks.
-fn divide_descriptors(limit: usize, wanted: NonZeroUsize) -> DescriptorBudget {
+fn divide_descriptors(limit: usize, wanted: NonZeroUsize) -> Budget {
     let free = limit.saturating_sub(DESCRIPTORS_RESERVED_PER_PROCESS);
     let most = NonZeroUsize::new(free / (DESCRIPTORS_RESERVED_PER_TASK + MERGE_INPUTS_MIN))
         .unwrap_or(NonZeroUsize::MIN);
@@ -50,7 +50,7 @@ fn divide_descriptors(limit: usize, wanted: NonZeroUsize) -> DescriptorBudget {
     let read_max = (free / tasks)
         .saturating_sub(DESCRIPTORS_RESERVED_PER_TASK)
         .clamp(MERGE_INPUTS_MIN, MERGE_INPUTS_MAX);
-    DescriptorBudget { tasks, read_max }
+    Budget { tasks, read_max }
 }
 
 #[cfg(test)]
@@ -61,7 +61,7 @@ mod tests {
     fn the_budget_stays_within_the_open_file_limit() {
         for limit in [24, 64, 100, 256, 1024, 1 << 20] {
             for wanted in [1, 2, 8, 100].map(|tasks| NonZeroUsize::new(tasks).unwrap()) {
-                let DescriptorBudget { tasks, read_max } = divide_descriptors(limit, wanted);
+                let Budget { tasks, read_max } = divide_descriptors(limit, wanted);
                 assert!(
                     DESCRIPTORS_RESERVED_PER_PROCESS
                         + tasks.get() * (DESCRIPTORS_RESERVED_PER_TASK + read_max)
@@ -76,11 +76,11 @@ mod tests {
         let two = NonZeroUsize::new(2).unwrap();
         assert_eq!(
             divide_descriptors(1024, two),
-            DescriptorBudget { tasks: two, read_max: MERGE_INPUTS_MAX }
+            Budget { tasks: two, read_max: MERGE_INPUTS_MAX }
         );
         assert_eq!(
             divide_descriptors(0, two),
-            DescriptorBudget { tasks: NonZeroUsize::MIN, read_max: MERGE_INPUTS_MIN }
+            Budget { tasks: NonZeroUsize::MIN, read_max: MERGE_INPUTS_MIN }
         );
         assert!(
             connections_max() + DESCRIPTORS_RESERVED_PER_PROCESS

@@ -35,7 +35,7 @@ impl ProcessId {
     }
 
     /// Returns the process's PID on its own machine.
-    pub(crate) fn pid(self) -> u32 {
+    pub(crate) fn number(self) -> u32 {
         (self.0 >> 32) as u32
     }
 }
@@ -45,7 +45,7 @@ impl ProcessId {
 /// # Errors
 /// Fails with `InvalidData` if the peer is another program or version, with `TimedOut` if it is
 /// silent, and with the I/O error if the connection breaks.
-pub(crate) async fn exchange_greetings(wire: &mut Box<dyn Wire>) -> io::Result<ProcessId> {
+pub(crate) async fn exchange(wire: &mut Box<dyn Wire>) -> io::Result<ProcessId> {
     let both = async {
         wire.write_all(GREETING).await?;
         wire.write_all(&ProcessId::of_this_process().0.to_le_bytes()).await?;
@@ -133,9 +133,8 @@ mod tests {
     async fn the_error_shows_the_peers_protocol_version() {
         let (ours, mut theirs) = tokio::io::duplex(100);
         theirs.write_all(b"6.824 MapReduce talk 02\n12345678").await.expect("the write succeeds");
-        let error = exchange_greetings(&mut (Box::new(ours) as Box<dyn Wire>))
-            .await
-            .expect_err("another version");
+        let error =
+            exchange(&mut (Box::new(ours) as Box<dyn Wire>)).await.expect_err("another version");
         assert!(error.to_string().contains("it speaks version 02 "), "{error}");
     }
 }

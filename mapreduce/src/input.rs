@@ -41,7 +41,7 @@ mod name {
 
 /// Returns the name of an input file as applications see it. Invalid UTF-8 bytes are escaped like
 /// `\xFF`, so that different names stay different.
-pub(crate) fn escaped_file_name(file: &Path) -> String {
+pub(crate) fn shown(file: &Path) -> String {
     let mut text = String::new();
     for chunk in file.as_os_str().as_bytes().utf8_chunks() {
         text.push_str(chunk.valid());
@@ -78,7 +78,7 @@ impl Input {
     /// # Errors
     /// Fails if it cannot be read or is not a regular file.
     pub fn look(file: &Path) -> Result<Self> {
-        let name = escaped_file_name(file);
+        let name = shown(file);
         let cannot = || format!("cannot read {name}");
         // The type is checked first, because opening a named pipe blocks.
         let metadata = fs::metadata(file).with_context(cannot)?;
@@ -99,7 +99,7 @@ impl Input {
     /// Fails if the name refers to a different file in each process, or if the contents are
     /// generated on each read.
     pub(crate) fn check_shareable(&self) -> Result<()> {
-        let name = escaped_file_name(&self.file);
+        let name = shown(&self.file);
         if depends_on_process(&self.file) {
             bail!(
                 "{name} names a different file in each process, so workers cannot read it; pass the path of \
@@ -121,13 +121,13 @@ impl Input {
     ///
     /// # Errors
     /// Fails if a task would be too large.
-    pub(crate) fn map_task_count(&self, split_bytes: Option<NonZeroU64>) -> Result<u64> {
+    pub(crate) fn count(&self, split_bytes: Option<NonZeroU64>) -> Result<u64> {
         let largest = split_bytes.map_or(self.bytes, |step| self.bytes.min(step.get()));
         ensure!(
             largest <= TASK_BYTES_MAX,
             "{} has {} MB, but a map task can take {} MB at most; cut the file with \
              --split-bytes={SUGGESTED_PIECE_BYTES}, if the application can work on pieces of a file",
-            escaped_file_name(&self.file),
+            shown(&self.file),
             self.bytes / 1_000_000,
             TASK_BYTES_MAX / 1_000_000
         );
@@ -137,7 +137,7 @@ impl Input {
     /// Returns the file's splits. There is one unless the file is larger than `split_bytes`. A
     /// larger file is cut into as few equal pieces as possible, because with a small remainder one
     /// worker would finish early and wait for the large pieces.
-    pub(crate) fn divide_into_splits(&self, split_bytes: Option<NonZeroU64>) -> Vec<Split> {
+    pub(crate) fn splits(&self, split_bytes: Option<NonZeroU64>) -> Vec<Split> {
         let file = &self.file;
         let Some(step) = split_bytes else {
             return vec![Split { file: file.clone(), range: None }];
@@ -170,7 +170,7 @@ fn depends_on_process(path: &Path) -> bool {
 
 /// Returns a note that suggests `--split-bytes` if the option would help substantially, that is, if
 /// the largest input is large and makes up more than a twelfth of all the input.
-pub(crate) fn split_bytes_suggestion(inputs: &[Input]) -> Option<String> {
+pub(crate) fn advice(inputs: &[Input]) -> Option<String> {
     let total: u64 = inputs.iter().map(|input| input.bytes).sum();
     let largest = inputs.iter().max_by_key(|input| input.bytes)?;
     if largest.bytes <= SUGGESTED_PIECE_BYTES || total / largest.bytes >= PIECE_COUNT_MULTIPLE {
@@ -178,7 +178,7 @@ pub(crate) fn split_bytes_suggestion(inputs: &[Input]) -> Option<String> {
     }
     let pieces =
         largest.bytes.div_ceil(SUGGESTED_PIECE_BYTES).next_multiple_of(PIECE_COUNT_MULTIPLE);
-    let (name, megabytes) = (escaped_file_name(&largest.file), largest.bytes / 1_000_000);
+    let (name, megabytes) = (shown(&largest.file), largest.bytes / 1_000_000);
     Some(format!(
         "{name} ({megabytes} MB) is one map task, so a single thread works on it; --split-bytes={} would make it {pieces} \
          map tasks, if the application can work on pieces of a file",
@@ -194,10 +194,7 @@ mod tests {
     fn names_that_are_not_utf8_stay_distinct() {
         let names: [&[u8]; 3] = [b"a\xff.txt", b"a\xfe.txt", "naïve".as_bytes()];
         let names = names.map(|name| PathBuf::from(std::ffi::OsStr::from_bytes(name)));
-        assert_eq!(
-            names.each_ref().map(|name| escaped_file_name(name)),
-            ["a\\xFF.txt", "a\\xFE.txt", "naïve"]
-        );
+        assert_eq!(names.each_ref().map(|name| shown(name)), ["a\\xFF.txt", "a\\xFE.txt", "naïve"]);
         for file in names {
             let split = Split { file, range: Some((1, 2)) };
             let bytes = labgob::encode(&split).unwrap();
@@ -221,7 +218,7 @@ mod tests {
     fn pieces_are_of_the_same_size() {
         for (bytes, step) in [(100, 30), (101, 100), (1, 5), (u64::MAX, u64::MAX / 7)] {
             let input = Input { file: "f".into(), bytes, changed: 0 };
-            let splits = input.divide_into_splits(NonZeroU64::new(step));
+            let splits = input.splits(NonZeroU64::new(step));
             let sizes: Vec<u64> = splits
                 .iter()
                 .filter_map(|split| split.range)
@@ -242,30 +239,30 @@ mod tests {
                 .collect()
         };
         for sizes in [&[][..], &[SUGGESTED_PIECE_BYTES], &[20_000_000; 12]] {
-            assert_eq!(split_bytes_suggestion(&inputs(sizes)), None, "{sizes:?}");
+            assert_eq!(advice(&inputs(sizes)), None, "{sizes:?}");
         }
         let inputs = inputs(&[5, 198_000_001, 6]);
-        let text = split_bytes_suggestion(&inputs).unwrap();
+        let text = advice(&inputs).unwrap();
         assert!(
             text.starts_with("f (198 MB)")
                 && text.contains("--split-bytes=8250001 would make it 24 map tasks,"),
             "{text}"
         );
-        assert_eq!(inputs[1].divide_into_splits(NonZeroU64::new(8_250_001)).len(), 24);
+        assert_eq!(inputs[1].splits(NonZeroU64::new(8_250_001)).len(), 24);
     }
 
     #[test]
     fn no_task_is_too_large() {
         let input = Input { file: "f".into(), bytes: TASK_BYTES_MAX + 1, changed: 0 };
-        let count = |step| input.map_task_count(NonZeroU64::new(step)).ok();
+        let count = |step| input.count(NonZeroU64::new(step)).ok();
         assert_eq!([0, TASK_BYTES_MAX + 1, TASK_BYTES_MAX].map(count), [None, None, Some(2)]);
     }
 
     #[test]
-    fn an_unsplit_file_needs_one_map_task() {
+    fn whole_files_are_one_task() {
         let input = Input { file: "f".into(), bytes: 10, changed: 0 };
-        assert_eq!(input.divide_into_splits(None), [Split { file: "f".into(), range: None }]);
-        assert_eq!(input.divide_into_splits(NonZeroU64::new(4)).len(), 3);
-        assert_eq!(Input { bytes: 0, ..input }.divide_into_splits(NonZeroU64::new(4)).len(), 1);
+        assert_eq!(input.splits(None), [Split { file: "f".into(), range: None }]);
+        assert_eq!(input.splits(NonZeroU64::new(4)).len(), 3);
+        assert_eq!(Input { bytes: 0, ..input }.splits(NonZeroU64::new(4)).len(), 1);
     }
 }

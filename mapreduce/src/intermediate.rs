@@ -16,7 +16,7 @@ use anyhow::{Context, Result, bail, ensure};
 use labgob::Tag;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::{Values, collect::KeyGroup, values::length};
+use crate::{Values, collect::Group, values::length};
 
 pub(crate) mod rounds;
 
@@ -27,9 +27,8 @@ const FRAME_BYTES_MAX: u32 = labgob::ENCODED_BYTES_MAX as u32;
 
 /// The tags of the header and the blocks. They must never change, or a job could not be resumed
 /// after an upgrade.
-const HEADER_TAG: Tag = Tag::new("(mapreduce::intermediate::Header, u64)");
-/// The serialization tag of each block. Like the header's tag, it must never change.
-const BLOCK_TAG: Tag = Tag::new("mapreduce::intermediate::Block");
+const HEADER: Tag = Tag::new("(mapreduce::intermediate::Header, u64)");
+const BLOCK: Tag = Tag::new("mapreduce::intermediate::Block");
 
 /// Identifies an intermediate file, so that a file that another job left behind or wrote late is
 /// never mistaken for this job's.
@@ -51,35 +50,35 @@ struct Block {
 /// Writes one file: the header, then one record per value, in the order given. Returns the number
 /// of bytes written. Any format that [`Reader`] can read will do (§3.1, steps 4 and 5). The fields
 /// of `Block` and `Reader` suit the reference format, and you may change them.
-pub(crate) fn write(file: &mut File, header: Header, groups: &[KeyGroup<'_>]) -> Result<u64> {
+pub(crate) fn write(file: &mut File, header: Header, groups: &[Group<'_>]) -> Result<u64> {
     let records = groups.iter().map(|(_, values)| values.len() as u64).sum();
-    let mut out = BlockWriter::begin(file, header, records)?;
+    let mut out = Output::begin(file, header, records)?;
     for (key, values) in groups {
-        values.iter().try_for_each(|value| out.write_record(key, value))?;
+        values.iter().try_for_each(|value| out.record(key, value))?;
     }
     out.finish()
 }
 
 /// A file that is being written, block by block.
-struct BlockWriter<'f> {
+struct Output<'f> {
     file: BufWriter<&'f mut File>,
     block: Block,
     bytes: u64,
 }
 
-impl<'f> BlockWriter<'f> {
+impl<'f> Output<'f> {
     // lab: 1, helper
     /// Starts a file that will contain `records` records.
     fn begin(file: &'f mut File, header: Header, records: u64) -> Result<Self> {
         let file = BufWriter::with_capacity(2 * BLOCK_BYTES, file);
         let mut out = Self { file, block: Block::default(), bytes: 0 };
-        out.write_frame(HEADER_TAG, &(header, records))?;
+        out.write_frame(HEADER, &(header, records))?;
         Ok(out)
     }
 
     // lab: 1, helper
     /// Appends a record.
-    fn write_record(&mut self, key: &str, value: &str) -> Result<()> {
+    fn record(&mut self, key: &str, value: &str) -> Result<()> {
         self.block.text.push_str(key);
         self.block.text.push_str(value);
         self.block.lengths.extend([length(key), length(value)]);
@@ -90,7 +89,7 @@ impl<'f> BlockWriter<'f> {
     /// Writes the block and begins the next one.
     fn end_block(&mut self) -> Result<()> {
         let mut block = std::mem::take(&mut self.block);
-        self.write_frame(BLOCK_TAG, &block)?;
+        self.write_frame(BLOCK, &block)?;
         block.text.clear();
         block.lengths.clear();
         self.block = block;
@@ -152,7 +151,7 @@ impl Reader {
             end: 0,
             left: 0,
         };
-        let (found, records): (Header, u64) = reader.read_frame(HEADER_TAG)?;
+        let (found, records): (Header, u64) = reader.read_frame(HEADER)?;
         ensure!(
             found == header,
             "{} belongs to another job or task: its header is {found:?}",
@@ -170,7 +169,7 @@ impl Reader {
             return Ok(false);
         }
         if self.next == self.block.lengths.len() {
-            self.block = self.read_frame(BLOCK_TAG)?;
+            self.block = self.read_frame(BLOCK)?;
             (self.next, self.end) = (0, 0);
         }
         let &[key, value] = self.block.lengths.get(self.next..self.next + 2).unwrap_or_default()

@@ -12,7 +12,7 @@ use crate::{
     intermediate::{Header, Reader},
     ownership,
     rpc::TaskOrder,
-    workplace::{self, JobPaths, LockedJobDirectory},
+    workplace::{self, Held, Workplace},
 };
 
 /// The maximum number of intermediate files (map tasks times reduce tasks), chosen so that their
@@ -36,11 +36,11 @@ impl Job {
             options.files.iter().map(|file| Input::look(file)).collect::<Result<Vec<_>>>()?;
         let split_bytes = options.split_bytes.map(NonZeroU64::get);
         let plan = Plan { inputs, reduces: options.reduces.get(), split_bytes };
-        check_intermediate_file_count(&plan, options.split_bytes)?;
+        check_size(&plan, options.split_bytes)?;
         plan.inputs.iter().try_for_each(Input::check_shareable)?;
         let of_input = |input: &Input| {
             let bytes = |split: &Split| split.range.map_or(input.bytes, |(start, end)| end - start);
-            let splits = input.divide_into_splits(options.split_bytes).into_iter();
+            let splits = input.splits(options.split_bytes).into_iter();
             splits.map(|split| (split.clone(), bytes(&split))).collect::<Vec<_>>()
         };
         let splits = plan.inputs.iter().flat_map(of_input).collect();
@@ -59,18 +59,18 @@ impl Job {
     ///
     /// # Errors
     /// Fails without removing anything if the checkpoint cannot be written.
-    pub(crate) fn prepare_files_and_find_done_tasks(&self, place: &JobPaths) -> Result<Vec<Task>> {
+    pub(crate) fn begin(&self, place: &Workplace) -> Result<Vec<Task>> {
         if self.saved.is_none() {
             // Save the job's ID before any file uses it, so that a restarted coordinator knows it.
-            self.save_checkpoint(Vec::new, place)?;
+            self.save(Vec::new, place)?;
         }
         place.record_inputs(&self.plan.inputs)?;
         let done = self.saved.as_ref().map_or(&[][..], |saved| &saved.done);
         // This also removes files that this job's previous coordinator was removing when it was
         // killed.
-        workplace::remove_folders_of_killed_jobs(place)?;
+        workplace::remove_dead(place)?;
         if done.is_empty() {
-            ownership::remove_or_rename_old_files()?;
+            ownership::make_room()?;
         }
         self.adopt_files_of_earlier_release(done, place)?;
         Ok(tasks_with_intact_files(done, self.plan.reduces, place, Path::exists))
@@ -78,10 +78,9 @@ impl Job {
 
     /// Takes over the files of a job that an earlier release started. That release kept
     /// intermediate files next to the results and did not mark the results.
-    fn adopt_files_of_earlier_release(&self, done: &[Task], place: &JobPaths) -> Result<()> {
+    fn adopt_files_of_earlier_release(&self, done: &[Task], place: &Workplace) -> Result<()> {
         let adopt = |map, reduce| {
-            let (theirs, ours) =
-                (intermediate_name(map, reduce), place.intermediate_path(map, reduce));
+            let (theirs, ours) = (intermediate_name(map, reduce), place.intermediate(map, reduce));
             let header = Header { job: self.number, map, reduce };
             let is_there = !ours.exists() && Reader::open(theirs.as_ref(), header).is_ok();
             if is_there { fs::rename(theirs, ours) } else { Ok(()) }
@@ -92,10 +91,7 @@ impl Job {
                     (0..self.plan.reduces).try_for_each(|reduce| adopt(map, reduce))?;
                 }
                 Task::Reduce(reduce) => {
-                    ownership::mark_as_written_by_job(
-                        &place.output_path(reduce),
-                        &place.output_path(reduce),
-                    );
+                    ownership::mark(&place.result(reduce), &place.result(reduce));
                 }
             }
         }
@@ -104,16 +100,11 @@ impl Job {
 
     /// Removes the files that are no longer needed, but keeps those from which the job can be
     /// resumed.
-    pub(crate) fn clean_up(
-        &self,
-        mut held: LockedJobDirectory,
-        is_done: bool,
-        keep: bool,
-    ) -> Result<()> {
+    pub(crate) fn clean_up(&self, mut held: Held, is_done: bool, keep: bool) -> Result<()> {
         let stays = !is_done && self.checkpoint.is_some();
         held.stays = stays;
         if is_done && keep {
-            self.move_intermediate_files_to_working_directory(&held.place)?;
+            self.keep_intermediate(&held.place)?;
         }
         // Release the job's directory first, so that a late worker cannot publish anything.
         drop(held);
@@ -122,7 +113,7 @@ impl Job {
         }
         if !is_done {
             // The finished output files of an unfinished job would look like its result.
-            ownership::remove_or_rename_old_files()?;
+            ownership::make_room()?;
         }
         // Remove the checkpoint last. If this process dies earlier, a restarted coordinator then
         // finishes the job instead of starting it again.
@@ -130,13 +121,13 @@ impl Job {
     }
 
     /// Moves the intermediate files to the working directory, where users can find them.
-    fn move_intermediate_files_to_working_directory(&self, place: &JobPaths) -> Result<()> {
-        for map in 0..self.number_of_map_tasks() {
+    fn keep_intermediate(&self, place: &Workplace) -> Result<()> {
+        for map in 0..self.maps() {
             for reduce in 0..self.plan.reduces {
                 let (file, kept) =
-                    (place.intermediate_path(map, reduce), intermediate_name(map, reduce));
+                    (place.intermediate(map, reduce), intermediate_name(map, reduce));
                 if file.exists() {
-                    ownership::prepare_rename_to_target(&file, kept.as_ref())?;
+                    ownership::claim(&file, kept.as_ref())?;
                     fs::rename(file, kept)?;
                 }
             }
@@ -145,7 +136,7 @@ impl Job {
     }
 
     /// Returns the number of map tasks.
-    pub(crate) fn number_of_map_tasks(&self) -> u32 {
+    pub(crate) fn maps(&self) -> u32 {
         u32::try_from(self.splits.len()).expect("`Job::plan` has checked the number of map tasks")
     }
 
@@ -166,17 +157,13 @@ impl Job {
     }
 
     /// Returns the message that tells a worker to run `task`.
-    pub(crate) fn order_for_task(&self, task: Task) -> TaskOrder {
+    pub(crate) fn order(&self, task: Task) -> TaskOrder {
         let (job, split) = (self.number, self.map_input(task).map(|(split, _)| split.clone()));
-        TaskOrder { job, task, split, maps: self.number_of_map_tasks(), reduces: self.plan.reduces }
+        TaskOrder { job, task, split, maps: self.maps(), reduces: self.plan.reduces }
     }
 
     /// Saves the finished tasks to the checkpoint, if there is one.
-    pub(crate) fn save_checkpoint(
-        &self,
-        done: impl FnOnce() -> Vec<Task>,
-        place: &JobPaths,
-    ) -> Result<()> {
+    pub(crate) fn save(&self, done: impl FnOnce() -> Vec<Task>, place: &Workplace) -> Result<()> {
         let Some(checkpoint) = &self.checkpoint else { return Ok(()) };
         let saved =
             Saved { job: self.number, plan: self.plan.clone(), done: done(), has_folder: true };
@@ -185,10 +172,10 @@ impl Job {
 }
 
 /// Rejects a job that is too large to finish, before any file is created for it.
-fn check_intermediate_file_count(plan: &Plan, split_bytes: Option<NonZeroU64>) -> Result<()> {
+fn check_size(plan: &Plan, split_bytes: Option<NonZeroU64>) -> Result<()> {
     let mut maps = 0_u64;
     for input in &plan.inputs {
-        maps = maps.saturating_add(input.map_task_count(split_bytes)?);
+        maps = maps.saturating_add(input.count(split_bytes)?);
     }
     let reduces = plan.reduces;
     ensure!(
@@ -207,7 +194,7 @@ fn can_resume(saved: &Saved) -> bool {
     // checkpoint may remain to be done.
     !saved.has_folder
         || reduced == saved.plan.reduces as usize
-        || JobPaths::for_job(Path::new(""), saved.job).private_directory_exists()
+        || Workplace::of(Path::new(""), saved.job).exists()
 }
 
 /// Returns the tasks in `done` whose files all exist. Intermediate files are not required once all
@@ -216,12 +203,12 @@ fn can_resume(saved: &Saved) -> bool {
 fn tasks_with_intact_files(
     done: &[Task],
     reduces: u32,
-    place: &JobPaths,
+    place: &Workplace,
     exists: impl Fn(&Path) -> bool,
 ) -> Vec<Task> {
     let is_reduced = |task: &&Task| matches!(task, Task::Reduce(reduce) if exists(output_name(*reduce).as_ref()));
     let all_reduced = done.iter().filter(is_reduced).count() == reduces as usize;
-    let has_files = |map| (0..reduces).all(|reduce| exists(&place.intermediate_path(map, reduce)));
+    let has_files = |map| (0..reduces).all(|reduce| exists(&place.intermediate(map, reduce)));
     let is_mapped = |task: &&Task| matches!(task, Task::Map(map) if all_reduced || has_files(*map));
     done.iter().filter(|task| is_reduced(task) || is_mapped(task)).copied().collect()
 }
@@ -234,7 +221,7 @@ mod tests {
 
     /// Returns the tasks that still count as done after the files in `lost` have disappeared.
     fn done_tasks_after_losing(lost: &[&str]) -> Vec<Task> {
-        let place = JobPaths::for_job(Path::new(""), 1);
+        let place = Workplace::of(Path::new(""), 1);
         tasks_with_intact_files(&ALL_TASKS, 2, &place, |path| {
             !lost.iter().any(|lost| path.ends_with(lost))
         })

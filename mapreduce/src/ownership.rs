@@ -13,21 +13,21 @@ use anyhow::{Context, Result, ensure};
 
 use crate::{
     Input,
-    files::{PendingFile, ihash, parent_of},
-    input::escaped_file_name,
+    files::{Pending, ihash, parent_of},
+    input::shown,
 };
 
 /// Gives a result its final name, replacing an earlier job's file. Any other file of that name is
 /// renamed first.
-pub(crate) fn publish(pending: PendingFile) -> Result<()> {
-    prepare_rename_to_target(pending.path(), pending.target())?;
+pub(crate) fn publish(pending: Pending) -> Result<()> {
+    claim(pending.path(), pending.target())?;
     pending.publish()
 }
 
 /// Prepares to rename `file` to `target`: marks `file` as written by a job, and moves a user's file
 /// at `target` out of the way.
-pub(crate) fn prepare_rename_to_target(file: &Path, target: &Path) -> Result<()> {
-    mark_as_written_by_job(file, target);
+pub(crate) fn claim(file: &Path, target: &Path) -> Result<()> {
+    mark(file, target);
     rename_user_file(target)
 }
 
@@ -35,7 +35,7 @@ pub(crate) fn prepare_rename_to_target(file: &Path, target: &Path) -> Result<()>
 /// modification time stays accurate to the millisecond, and its remaining digits hold a checksum of
 /// the name, size, time, and the inode numbers of the file and its directory. A file that a user
 /// has modified, copied or moved therefore counts as the user's.
-pub(crate) fn mark_as_written_by_job(file: &Path, target: &Path) {
+pub(crate) fn mark(file: &Path, target: &Path) {
     let marked = File::options().write(true).open(file).and_then(|file| {
         let found = file.metadata()?;
         file.set_modified(time_with_checksum(
@@ -50,7 +50,7 @@ pub(crate) fn mark_as_written_by_job(file: &Path, target: &Path) {
 }
 
 /// Returns whether a job wrote this file at this path and it has not been changed since.
-pub(crate) fn is_unmodified_job_file(path: &Path) -> bool {
+pub(crate) fn is_of_a_job(path: &Path) -> bool {
     let Ok(found) = fs::symlink_metadata(path) else { return false };
     let Ok(time) = found.modified() else { return false };
     // A copy can keep the modification time and, on another disk or from a backup, even the inode
@@ -87,7 +87,7 @@ fn millis_since_epoch(time: SystemTime) -> u64 {
 /// Renames a user's file at `path` to an unused name that starts with `old-`, and prints a note.
 /// Does nothing if the file does not exist or a job wrote it.
 fn rename_user_file(path: &Path) -> Result<()> {
-    if is_unmodified_job_file(path) || fs::symlink_metadata(path).is_err() {
+    if is_of_a_job(path) || fs::symlink_metadata(path).is_err() {
         return Ok(());
     }
     let name = path.file_name().unwrap_or_default();
@@ -146,7 +146,7 @@ fn find_files_with_job_names() -> Result<Vec<(PathBuf, FileNameKind)>> {
 pub(crate) fn check_inputs(inputs: &[Input]) -> Result<()> {
     let in_danger = find_files_with_job_names()?
         .into_iter()
-        .filter(|(path, name)| *name == FileNameKind::Result || is_unmodified_job_file(path));
+        .filter(|(path, name)| *name == FileNameKind::Result || is_of_a_job(path));
     // Compare canonical paths, because an input may be a link or be written as `./mr-out-0`.
     let in_danger: Vec<PathBuf> =
         in_danger.filter_map(|(path, _)| path.canonicalize().ok()).collect();
@@ -158,8 +158,8 @@ pub(crate) fn check_inputs(inputs: &[Input]) -> Result<()> {
             "the input {} is a file of an earlier job, and the new job would overwrite or remove \
              it. Start the new job in another directory: run `mkdir next; cd next` first, and then \
              pass {} as the input path",
-            escaped_file_name(file),
-            escaped_file_name(&from_next)
+            shown(file),
+            shown(&from_next)
         );
     }
     Ok(())
@@ -167,9 +167,9 @@ pub(crate) fn check_inputs(inputs: &[Input]) -> Result<()> {
 
 /// Removes the files of earlier jobs and renames other files that are named like results, because
 /// anything that reads `mr-out*` would mistake them for this job's output.
-pub(crate) fn remove_or_rename_old_files() -> Result<()> {
+pub(crate) fn make_room() -> Result<()> {
     for (path, name) in find_files_with_job_names()? {
-        if is_unmodified_job_file(&path) {
+        if is_of_a_job(&path) {
             fs::remove_file(&path).with_context(|| format!("cannot remove {}", path.display()))?;
         } else if name == FileNameKind::Result {
             rename_user_file(&path)?;
@@ -183,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_name_is_recognised_only_if_a_job_could_have_chosen_it() {
+    fn only_names_that_a_job_could_write_are_parsed() {
         assert_eq!(
             ["mr-out-12", "mr-3-0"].map(classify_file_name),
             [Some(FileNameKind::Result), Some(FileNameKind::Intermediate)]
@@ -223,8 +223,8 @@ mod tests {
         }
 
         fn publish(&self, name: &str) -> PathBuf {
-            publish(PendingFile::create(self.0[0].path(), self.path(name)).unwrap()).unwrap();
-            assert!(is_unmodified_job_file(&self.path(name)), "{name} has just been written");
+            publish(Pending::create(self.0[0].path(), self.path(name)).unwrap()).unwrap();
+            assert!(is_of_a_job(&self.path(name)), "{name} has just been written");
             self.path(name)
         }
 
@@ -248,16 +248,16 @@ mod tests {
     fn a_modified_result_belongs_to_the_user() {
         let place = JobAndCopyFolders::new();
         fs::rename(place.publish("mr-out-1"), place.path("mr-out-2")).unwrap();
-        assert!(!is_unmodified_job_file(&place.path("mr-out-2")), "renamed");
+        assert!(!is_of_a_job(&place.path("mr-out-2")), "renamed");
         let result = place.publish("mr-out-1");
         fs::write(&result, "a note").unwrap();
-        assert!(!is_unmodified_job_file(&result), "a modified file must count as the user's");
+        assert!(!is_of_a_job(&result), "a modified file must count as the user's");
         let result = place.publish("mr-out-3");
         let time = result.metadata().unwrap().modified().unwrap();
         fs::write(&result, "more").unwrap();
         File::options().write(true).open(&result).unwrap().set_modified(time).unwrap();
         assert!(
-            !is_unmodified_job_file(&result),
+            !is_of_a_job(&result),
             "a modified file must count as the user's even with its old timestamp"
         );
         fs::remove_file(result).unwrap();
@@ -277,14 +277,14 @@ mod tests {
         let copied = place.path_in_copy_folder("mr-out-0");
         copy(&place.publish("mr-out-0"), &copied);
         assert!(
-            !is_unmodified_job_file(&copied),
+            !is_of_a_job(&copied),
             "a copy must count as the user's even with the same timestamp"
         );
         fs::remove_file(&copied).unwrap();
         fs::hard_link(place.path("mr-out-0"), &copied).unwrap();
-        assert!(!is_unmodified_job_file(&copied), "linked");
+        assert!(!is_of_a_job(&copied), "linked");
         fs::rename(place.publish("mr-out-1"), place.path_in_copy_folder("mr-out-1")).unwrap();
-        assert!(!is_unmodified_job_file(&place.path_in_copy_folder("mr-out-1")), "moved");
+        assert!(!is_of_a_job(&place.path_in_copy_folder("mr-out-1")), "moved");
         // A restored file has the same name and directory, and perhaps the same inode number.
         let (result, backup) = (place.publish("mr-out-2"), place.path_in_copy_folder("backup"));
         copy(&result, &backup);
@@ -299,7 +299,7 @@ mod tests {
             fs::remove_file(&result).unwrap();
             copy(&backup, &result);
         }
-        assert!(!is_unmodified_job_file(&result), "restored");
+        assert!(!is_of_a_job(&result), "restored");
     }
 
     #[test]
@@ -310,7 +310,7 @@ mod tests {
             place.path_in_copy_folder("mr-out-1"),
         )
         .unwrap();
-        assert!(!is_unmodified_job_file(&place.path_in_copy_folder("mr-out-1")));
+        assert!(!is_of_a_job(&place.path_in_copy_folder("mr-out-1")));
     }
 
     /// A symbolic link belongs to the user, wherever it points. The test creates two dangling

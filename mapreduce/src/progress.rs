@@ -9,7 +9,7 @@ use crate::Counts;
 
 /// A job's progress at one moment.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(crate) struct ProgressSnapshot {
+pub(crate) struct Snapshot {
     /// The number of tasks, as `((done, running), total)`.
     pub(crate) maps: ((usize, usize), usize),
     pub(crate) reduces: ((usize, usize), usize),
@@ -27,7 +27,7 @@ pub(crate) struct ProgressSnapshot {
     pub(crate) seconds: f64,
 }
 
-impl ProgressSnapshot {
+impl Snapshot {
     /// Returns the bytes of input mapped per second, once a map task is done.
     fn mapped_bytes_per_second(&self) -> Option<f64> {
         (self.mapped_now > 0 && self.seconds > 0.0).then(|| self.mapped_now as f64 / self.seconds)
@@ -92,14 +92,14 @@ pub struct Summary {
 }
 
 /// Displays snapshots of a job's progress.
-pub(crate) struct ProgressDisplay {
+pub(crate) struct Progress {
     /// A bar for each phase, if there is a terminal.
     bars: Option<(MultiProgress, [ProgressBar; 2])>,
     /// How many phases are over.
     over: usize,
 }
 
-impl ProgressDisplay {
+impl Progress {
     pub(crate) fn new() -> Self {
         let bars = io::stderr().is_terminal().then(|| {
             let style = ProgressStyle::with_template("{prefix:7} {bar:30} {pos}/{len} {msg}");
@@ -113,7 +113,7 @@ impl ProgressDisplay {
         Self { bars, over: 0 }
     }
 
-    pub(crate) fn show(&mut self, now: &ProgressSnapshot) {
+    pub(crate) fn show(&mut self, now: &Snapshot) {
         let again = now.counts.redispatched + now.counts.backups;
         let phases = [("map", now.maps), ("reduce", now.reduces)];
         for (index, (phase, ((done, running), all))) in phases.into_iter().enumerate() {
@@ -138,8 +138,7 @@ impl ProgressDisplay {
         }
     }
 
-    /// Stops the progress bars, and leaves them on the terminal as they are.
-    pub(crate) fn stop_progress_bars(&self) {
+    pub(crate) fn close(&self) {
         self.bars.iter().flat_map(|(_, bars)| bars).for_each(ProgressBar::abandon);
     }
 }
@@ -150,8 +149,7 @@ mod tests {
 
     #[test]
     fn speed_excludes_the_work_of_earlier_coordinators() {
-        let mut now =
-            ProgressSnapshot { input: 198_000_000, seconds: 0.5, ..ProgressSnapshot::default() };
+        let mut now = Snapshot { input: 198_000_000, seconds: 0.5, ..Snapshot::default() };
         assert_eq!(now.speed_text(), "", "the speed is unknown before a map task is done");
         // An earlier coordinator has mapped 40 MB of the 140 MB.
         (now.mapped, now.mapped_now) = (140_000_000, 100_000_000);

@@ -11,10 +11,10 @@ use anyhow::{Context, Result};
 use crate::{
     Application, Input, Split,
     collect::Collector,
-    contents::{self, MapInput},
+    contents::{self, Contents},
     files::output_name,
     input, ownership,
-    workplace::{self, LockedJobDirectory},
+    workplace::{self, Held},
 };
 
 /// Runs `app` over `files`, in their order, and writes `mr-out-0`.
@@ -26,26 +26,23 @@ pub fn run(app: &dyn Application, files: &[PathBuf]) -> Result<()> {
     // Do not use the combiner, because this is the reference implementation.
     let mut collector = Collector::new(app, false);
     let inputs = files.iter().map(|file| Input::look(file)).collect::<Result<Vec<_>>>()?;
-    inputs.iter().try_for_each(|input| input.map_task_count(None).map(drop))?;
+    inputs.iter().try_for_each(|input| input.count(None).map(drop))?;
     ownership::check_inputs(&inputs)?;
     for file in files {
         let whole = Split { file: file.clone(), range: None };
-        let MapInput { text, note } = contents::read(file, &whole, app)?;
+        let Contents { text, note } = contents::read(file, &whole, app)?;
         if let Some(note) = note {
             eprintln!("note: {note}");
         }
-        app.map(&input::escaped_file_name(file), &text, &mut |key, value| {
-            collector.add_pair(key, value);
-        });
+        app.map(&input::shown(file), &text, &mut |key, value| collector.emit(key, value));
     }
     let name = output_name(0);
-    let held = LockedJobDirectory::begin(rand::random())
-        .with_context(|| format!("cannot write {name}"))?;
-    workplace::remove_folders_of_killed_jobs(&held.place)?;
-    let mut pending = held.place.begin(held.place.output_path(0))?;
+    let held = Held::begin(rand::random()).with_context(|| format!("cannot write {name}"))?;
+    workplace::remove_dead(&held.place)?;
+    let mut pending = held.place.begin(held.place.result(0))?;
     let mut out = BufWriter::new(pending.file());
     let cannot = || format!("cannot write {name}");
-    for (key, values) in collector.partition_and_sort(1).into_iter().flatten() {
+    for (key, values) in collector.partitions(1).into_iter().flatten() {
         writeln!(out, "{key} {}", app.reduce(key, values)).with_context(cannot)?;
     }
     out.flush().with_context(cannot)?;

@@ -6,11 +6,11 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 
 /// Catches termination signals so that cleanup runs before exit. A signal for which no handler can
 /// be installed ends the process as usual.
-pub(crate) struct TerminationSignals(Vec<Signal>);
+pub(crate) struct Interruption(Vec<Signal>);
 
-impl TerminationSignals {
+impl Interruption {
     /// Installs handlers for SIGTERM and SIGINT, and for SIGHUP unless it is ignored.
-    pub(crate) fn install_handlers() -> Self {
+    pub(crate) fn expected() -> Self {
         let mut kinds = vec![SignalKind::terminate(), SignalKind::interrupt()];
         if !hang_up_is_ignored() {
             kinds.push(SignalKind::hangup());
@@ -19,7 +19,7 @@ impl TerminationSignals {
     }
 
     /// Waits for any of the signals.
-    pub(crate) async fn wait_for_any(mut self) {
+    pub(crate) async fn comes(mut self) {
         poll_fn(|context| {
             let has_come = self.0.iter_mut().any(|signal| signal.poll_recv(context).is_ready());
             if has_come { Poll::Ready(()) } else { Poll::Pending }

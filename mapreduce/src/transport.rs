@@ -15,7 +15,7 @@ use labrpc::frames::{self, Transport};
 use serde::{Serialize, de::DeserializeOwned};
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 
-use crate::{greeting, workplace::JobPaths};
+use crate::{greeting, workplace::Workplace};
 
 /// The default socket path. It is relative to the working directory, so that each job has its own
 /// socket.
@@ -88,17 +88,16 @@ impl fmt::Display for Address {
 
 /// The tags of messages to the coordinator and to a worker. Changing either makes a new protocol
 /// version; see `greeting.rs`.
-pub(crate) const REQUEST_TAG: Tag =
+pub(crate) const REQUEST: Tag =
     Tag::new("tarpc::ClientMessage<mapreduce::rpc::CoordinatorRequest>");
-/// The serialization tag of the coordinator's replies to a worker.
-pub(crate) const REPLY_TAG: Tag = Tag::new("tarpc::Response<mapreduce::rpc::CoordinatorResponse>");
+pub(crate) const REPLY: Tag = Tag::new("tarpc::Response<mapreduce::rpc::CoordinatorResponse>");
 
 /// The maximum size of a message, far above that of any real message. A limit is needed because
 /// memory is reserved according to the length that a message announces.
 const MESSAGE_BYTES_MAX: usize = 8 << 20;
 
 /// Frames the messages on `wire`, using these tags for incoming and outgoing messages.
-pub(crate) fn framed_transport<In, Out>(
+pub(crate) fn transport<In, Out>(
     wire: Box<dyn Wire>,
     tag_in: Tag,
     tag_out: Tag,
@@ -132,32 +131,32 @@ pub(crate) async fn connect(address: &Address) -> io::Result<Box<dyn Wire>> {
             Box::new(stream)
         }
     };
-    greeting::exchange_greetings(&mut wire).await?;
+    greeting::exchange(&mut wire).await?;
     Ok(wire)
 }
 
 /// Accepts connections from workers. Dropping it removes a Unix socket's file.
 pub(crate) struct Listener {
-    socket: ListeningSocket,
+    socket: Socket,
     address: Address,
 }
 
-enum ListeningSocket {
+enum Socket {
     Unix(UnixListener),
     Tcp(TcpListener),
 }
 
 impl Listener {
-    pub(crate) async fn bind(address: &Address, place: &JobPaths) -> Result<Self> {
+    pub(crate) async fn bind(address: &Address, place: &Workplace) -> Result<Self> {
         let socket = match address {
             Address::Unix(path) => {
                 check_socket_path_is_free(path).await?;
-                ListeningSocket::Unix(
+                Socket::Unix(
                     bind_replacing_socket(path, place)
                         .with_context(|| format!("cannot listen on {address}"))?,
                 )
             }
-            Address::Tcp(place) => ListeningSocket::Tcp(match TcpListener::bind(place).await {
+            Address::Tcp(place) => Socket::Tcp(match TcpListener::bind(place).await {
                 Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
                     bail!(
                         "{address} is in use: another coordinator, or another program, listens there"
@@ -168,8 +167,8 @@ impl Listener {
         };
         let address = match &socket {
             // Port 0 means any free port, so look up which port was chosen.
-            ListeningSocket::Tcp(listener) => Address::Tcp(listener.local_addr()?.to_string()),
-            ListeningSocket::Unix(_) => address.clone(),
+            Socket::Tcp(listener) => Address::Tcp(listener.local_addr()?.to_string()),
+            Socket::Unix(_) => address.clone(),
         };
         Ok(Self { socket, address })
     }
@@ -180,15 +179,15 @@ impl Listener {
 
     /// Waits for the next connection. Errors are retried, because a shortage of file descriptors
     /// ends when a worker disconnects.
-    pub(crate) async fn accept_next_worker(&self) -> Box<dyn Wire> {
+    pub(crate) async fn next_worker(&self) -> Box<dyn Wire> {
         frames::accepted(|| self.accept(), |error| eprintln!("a worker could not connect: {error}"))
             .await
     }
 
     async fn accept(&self) -> io::Result<Box<dyn Wire>> {
         Ok(match &self.socket {
-            ListeningSocket::Unix(listener) => Box::new(listener.accept().await?.0),
-            ListeningSocket::Tcp(listener) => {
+            Socket::Unix(listener) => Box::new(listener.accept().await?.0),
+            Socket::Tcp(listener) => {
                 let stream = listener.accept().await?.0;
                 stream.set_nodelay(true)?;
                 Box::new(stream)
@@ -221,9 +220,8 @@ async fn check_socket_path_is_free(path: &Path) -> Result<()> {
 
 /// Listens on `path`, replacing any existing socket. This uses a rename because waiting workers
 /// take a missing socket to mean that the job has ended.
-fn bind_replacing_socket(path: &Path, place: &JobPaths) -> io::Result<UnixListener> {
-    let temporary =
-        place.temporary_directory_for(path).join(format!("mr-socket-{}", std::process::id()));
+fn bind_replacing_socket(path: &Path, place: &Workplace) -> io::Result<UnixListener> {
+    let temporary = place.on_the_way_to(path).join(format!("mr-socket-{}", std::process::id()));
     let listener = UnixListener::bind(&temporary)?;
     if let Err(error) = fs::rename(&temporary, path) {
         fs::remove_file(&temporary).ok();
@@ -240,7 +238,7 @@ mod tests {
     /// compares the tags with those that the first such release sent.
     #[test]
     fn message_tags_are_unchanged() {
-        let tags = [REQUEST_TAG, REPLY_TAG].map(|tag| u32::from_le_bytes(tag.bytes()));
+        let tags = [REQUEST, REPLY].map(|tag| u32::from_le_bytes(tag.bytes()));
         assert_eq!(tags, [0x3793_deba, 0x72ed_0fa6]);
     }
 
@@ -269,8 +267,8 @@ mod tests {
     #[tokio::test]
     async fn a_stale_socket_is_replaced_atomically() {
         let folder = tempfile::tempdir().unwrap();
-        let place = JobPaths::for_job(folder.path(), 1);
-        fs::create_dir(place.private_directory()).unwrap();
+        let place = Workplace::of(folder.path(), 1);
+        fs::create_dir(place.own()).unwrap();
         let path = folder.path().join("socket");
         drop(UnixListener::bind(&path).unwrap());
         let listener = bind_replacing_socket(&path, &place).unwrap();
@@ -284,7 +282,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_dangling_symlink_is_not_replaced_by_a_socket() {
+    async fn a_link_to_nowhere_is_not_replaced_by_a_socket() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("socket");
         std::os::unix::fs::symlink("nowhere", &path).unwrap();

@@ -22,11 +22,11 @@ use tokio::time::Instant;
 
 use crate::{
     Address, Application,
-    descriptors::{self, DescriptorBudget},
+    descriptors::{self, Budget},
     rpc::{CoordinatorClient, Order, Report, TaskOrder},
-    task::{KillAfterRenames, TaskRunner},
-    transport::{REPLY_TAG, REQUEST_TAG, Wire, connect, framed_transport},
-    workplace::JobPaths,
+    task::{KillSwitch, TaskRunner},
+    transport::{REPLY, REQUEST, Wire, connect, transport},
+    workplace::Workplace,
 };
 
 /// The interval between attempts to connect or reconnect to the coordinator.
@@ -74,7 +74,7 @@ async fn run_with_app_name(
     app: Box<dyn Application>,
     options: Options,
 ) -> Result<()> {
-    let DescriptorBudget { tasks, read_max } = descriptors::descriptor_budget_for(options.threads);
+    let Budget { tasks, read_max } = descriptors::budget(options.threads);
     if tasks < options.threads {
         eprintln!(
             "running {tasks} task(s) at a time instead of {}, because the limit on open files \
@@ -87,7 +87,7 @@ async fn run_with_app_name(
         app_name,
         combine: options.combine,
         open_max: read_max,
-        kill_switch: KillAfterRenames::new(options.die_before_rename),
+        kill_switch: KillSwitch::new(options.die_before_rename),
         noted: Mutex::default(),
         inputs: Mutex::default(),
     };
@@ -229,7 +229,7 @@ impl Worker {
         let result = ended.unwrap_or_else(|panic| {
             Err(anyhow!("the application panicked: {}", panic_text(&*panic)))
         });
-        if result.is_err() && !place.private_directory_exists() {
+        if result.is_err() && !place.exists() {
             return Ok(None);
         }
         Ok(Some(Report {
@@ -241,15 +241,13 @@ impl Worker {
 
     /// Finds the job's files, either in the working directory or next to the coordinator's socket.
     /// Returns `None` if the job may have just ended.
-    fn find_job_files(&self, job: u64) -> Result<Option<JobPaths>> {
+    fn find_job_files(&self, job: u64) -> Result<Option<Workplace>> {
         let next_to_socket = match &self.options.coordinator {
             Address::Unix(socket) => socket.parent(),
             Address::Tcp(_) => None,
         };
         let folders = [Some(Path::new("")), next_to_socket].into_iter().flatten();
-        let place = folders
-            .map(|folder| JobPaths::for_job(folder, job))
-            .find(JobPaths::private_directory_exists);
+        let place = folders.map(|folder| Workplace::of(folder, job)).find(Workplace::exists);
         let missed_twice = place.is_none() && self.missed.swap(job, Ordering::Relaxed) == job;
         ensure!(!missed_twice, "this job runs in another directory: start the worker there");
         // A worker that runs a different application than the job exits, so that its task goes to
@@ -273,10 +271,8 @@ pub async fn client(address: &Address) -> std::io::Result<CoordinatorClient> {
 }
 
 fn client_on_connection(wire: Box<dyn Wire>) -> CoordinatorClient {
-    let NewClient { client, dispatch } = CoordinatorClient::new(
-        client::Config::default(),
-        framed_transport(wire, REPLY_TAG, REQUEST_TAG),
-    );
+    let NewClient { client, dispatch } =
+        CoordinatorClient::new(client::Config::default(), transport(wire, REPLY, REQUEST));
     // The dispatcher ends when the connection closes. Pending calls then fail and report the error.
     drop(tokio::spawn(dispatch));
     client

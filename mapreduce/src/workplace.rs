@@ -18,8 +18,8 @@ use labgob::Tag;
 
 use crate::{
     Input,
-    files::{PendingFile, intermediate_name, output_name, parent_of},
-    input::escaped_file_name,
+    files::{Pending, intermediate_name, output_name, parent_of},
+    input::shown,
 };
 
 /// The start of the directory's name, which is followed by the job's ID.
@@ -34,14 +34,13 @@ const LOCK_FILE_CONTENTS: &str = "Files of a MapReduce job. If it was killed, th
 const INTERMEDIATE_FOLDER: &str = "intermediate";
 /// The file that records the size and modification time of each input, as the coordinator saw them.
 const INPUTS_FILE: &str = "inputs";
-/// The serialization tag of the contents of the file `INPUTS_FILE`.
-const INPUTS_FILE_TAG: Tag = Tag::new("mapreduce inputs 1");
+const INPUTS_TAG: Tag = Tag::new("mapreduce inputs 1");
 /// The file that records the name and argument of the job's application.
 const APPLICATION_FILE: &str = "application";
 
-/// The paths of a job's directories and files.
+/// Where the files of a job are.
 #[derive(Clone, Debug)]
-pub(crate) struct JobPaths {
+pub(crate) struct Workplace {
     /// The coordinator's working directory. The path is empty if this process has the same working
     /// directory.
     folder: PathBuf,
@@ -49,24 +48,23 @@ pub(crate) struct JobPaths {
     intermediate: PathBuf,
 }
 
-impl JobPaths {
+impl Workplace {
     /// Returns the paths of the files of `job`, whose coordinator runs in `folder`.
-    pub(crate) fn for_job(folder: &Path, job: u64) -> Self {
-        let own = folder.join(job_folder_name(job));
+    pub(crate) fn of(folder: &Path, job: u64) -> Self {
+        let own = folder.join(folder_name(job));
         let apart = own.join(INTERMEDIATE_FOLDER);
         // A coordinator of an earlier release may keep intermediate files next to the results.
         let intermediate = if apart.is_dir() { apart } else { folder.to_owned() };
         Self { folder: folder.to_owned(), own, intermediate }
     }
 
-    /// Returns whether the job's private directory exists, which means that the job is still
-    /// running or can be resumed.
-    pub(crate) fn private_directory_exists(&self) -> bool {
+    /// Returns whether the job is still running or can be resumed.
+    pub(crate) fn exists(&self) -> bool {
         self.own.is_dir()
     }
 
     /// Resolves the name of an input file that was passed to the coordinator.
-    pub(crate) fn input_path(&self, file: &Path) -> PathBuf {
+    pub(crate) fn input(&self, file: &Path) -> PathBuf {
         self.folder.join(file)
     }
 
@@ -75,34 +73,34 @@ impl JobPaths {
         let mut pending = self.begin(self.own.join(INPUTS_FILE))?;
         pending
             .file()
-            .write_all(&INPUTS_FILE_TAG.encode(inputs)?)
+            .write_all(&INPUTS_TAG.encode(inputs)?)
             .context("cannot write files in this directory")?;
         pending.publish()
     }
 
     /// Returns the path of the file that map task `map` writes for reduce task `reduce`.
-    pub(crate) fn intermediate_path(&self, map: u32, reduce: u32) -> PathBuf {
+    pub(crate) fn intermediate(&self, map: u32, reduce: u32) -> PathBuf {
         self.intermediate.join(intermediate_name(map, reduce))
     }
 
     /// Creates a temporary file that will become `target`.
-    pub(crate) fn begin(&self, target: PathBuf) -> Result<PendingFile> {
-        PendingFile::create(&self.own, target)
+    pub(crate) fn begin(&self, target: PathBuf) -> Result<Pending> {
+        Pending::create(&self.own, target)
     }
 
     /// Returns the path of the output file of reduce task `reduce`.
-    pub(crate) fn output_path(&self, reduce: u32) -> PathBuf {
+    pub(crate) fn result(&self, reduce: u32) -> PathBuf {
         self.folder.join(output_name(reduce))
     }
 
     /// Returns the job's private directory.
-    pub(crate) fn private_directory(&self) -> &Path {
+    pub(crate) fn own(&self) -> &Path {
         &self.own
     }
 
     /// Returns the directory for a temporary file that will be renamed to `target`. This is the
     /// job's directory, or the target's directory if that is on another file system.
-    pub(crate) fn temporary_directory_for<'p>(&'p self, target: &'p Path) -> &'p Path {
+    pub(crate) fn on_the_way_to<'p>(&'p self, target: &'p Path) -> &'p Path {
         let parent = parent_of(target);
         let device = |folder: &Path| fs::metadata(folder).map(|found| found.dev()).ok();
         if device(parent) == device(&self.own) { &self.own } else { parent }
@@ -117,7 +115,7 @@ pub(crate) struct RecordedInputs(HashMap<PathBuf, Input>);
     dead_code,
     reason = "this file is also built with the `src` of earlier handouts, which never calls these"
 )]
-impl JobPaths {
+impl Workplace {
     /// Returns the job's application. The first worker to call this makes `proposed` the
     /// application. The choice outlasts a restart of the coordinator, as the finished tasks do.
     pub(crate) fn choose_application(&self, proposed: &str) -> std::io::Result<String> {
@@ -142,7 +140,7 @@ impl JobPaths {
         let cannot = || format!("cannot read {}", path.display());
         let inputs: Vec<Input> = match fs::read(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
-            bytes => INPUTS_FILE_TAG.decode(&bytes.with_context(cannot)?).with_context(cannot)?,
+            bytes => INPUTS_TAG.decode(&bytes.with_context(cannot)?).with_context(cannot)?,
         };
         Ok(RecordedInputs(inputs.into_iter().map(|input| (input.file.clone(), input)).collect()))
     }
@@ -150,7 +148,7 @@ impl JobPaths {
     /// Checks that this process finds `file` as the coordinator found it.
     pub(crate) fn check_input(&self, file: &Path, recorded: &RecordedInputs) -> Result<()> {
         let Some(then) = recorded.0.get(file) else { return Ok(()) };
-        let now = Input::look(&self.input_path(file))?;
+        let now = Input::look(&self.input(file))?;
         let difference = if now.bytes == then.bytes {
             "its modification time differs".to_owned()
         } else {
@@ -159,7 +157,7 @@ impl JobPaths {
         ensure!(
             (now.bytes, now.changed) == (then.bytes, then.changed),
             "{} has changed since the job began, or is a different file for this worker: {difference}",
-            escaped_file_name(file)
+            shown(file)
         );
         Ok(())
     }
@@ -179,22 +177,22 @@ pub(crate) fn lock_directory() -> Result<File> {
 
 /// The locked private directory of a running job. Dropping this value removes the directory and its
 /// contents, unless `stays` is set.
-pub(crate) struct LockedJobDirectory {
-    pub(crate) place: JobPaths,
+pub(crate) struct Held {
+    pub(crate) place: Workplace,
     _lock: File,
     /// Whether to keep the directory for a restarted coordinator.
     pub(crate) stays: bool,
 }
 
-impl LockedJobDirectory {
+impl Held {
     /// Creates the private directory of `job` in the working directory, or takes over the directory
     /// that a killed coordinator of this job left.
     ///
     /// # Errors
     /// Fails if the working directory is not writable.
     pub(crate) fn begin(job: u64) -> Result<Self> {
-        let mut place = JobPaths::for_job(Path::new(""), job);
-        let stays = place.private_directory_exists();
+        let mut place = Workplace::of(Path::new(""), job);
+        let stays = place.exists();
         let cannot = "cannot write files in this directory";
         let lock = create_and_lock_folder(&place.own).context(cannot)?;
         place.intermediate = place.own.join(INTERMEDIATE_FOLDER);
@@ -203,7 +201,7 @@ impl LockedJobDirectory {
     }
 }
 
-impl Drop for LockedJobDirectory {
+impl Drop for Held {
     fn drop(&mut self) {
         if !self.stays
             && let Err(error) = remove_job_folder(&self.place.own)
@@ -233,9 +231,8 @@ fn create_and_lock_folder(own: &Path) -> std::io::Result<File> {
     }
 }
 
-/// Removes the private directories of jobs that were killed. The directory of the job `ours` is
-/// kept.
-pub(crate) fn remove_folders_of_killed_jobs(ours: &JobPaths) -> Result<()> {
+/// Removes the private directories that killed jobs have left, except that of `ours`.
+pub(crate) fn remove_dead(ours: &Workplace) -> Result<()> {
     for entry in fs::read_dir(".")? {
         let entry = entry?;
         let path = PathBuf::from(entry.file_name());
@@ -244,14 +241,13 @@ pub(crate) fn remove_folders_of_killed_jobs(ours: &JobPaths) -> Result<()> {
             number.len() == JOB_ID_HEX_DIGITS && u64::from_str_radix(number, 16).is_ok()
         };
         if path.to_str().is_some_and(is_name) && path != ours.own && entry.file_type()?.is_dir() {
-            remove_folder_if_job_was_killed(&path)
-                .with_context(|| format!("cannot remove {}", path.display()))?;
+            remove_if_dead(&path).with_context(|| format!("cannot remove {}", path.display()))?;
         }
     }
     Ok(())
 }
 
-fn remove_folder_if_job_was_killed(own: &Path) -> std::io::Result<()> {
+fn remove_if_dead(own: &Path) -> std::io::Result<()> {
     let Ok(mut lock) = OpenOptions::new().read(true).append(true).open(own.join(LOCK_FILE)) else {
         // Either the directory's job died before writing anything, or the directory contains
         // unrelated files. In the second case, the removal fails as intended.
@@ -270,7 +266,7 @@ fn remove_folder_if_job_was_killed(own: &Path) -> std::io::Result<()> {
 fn remove_job_folder(own: &Path) -> std::io::Result<()> {
     // The rename is atomic, so from this moment on no worker can publish a file, however busy it
     // is.
-    let gone = own.with_file_name(job_folder_name(rand::random()));
+    let gone = own.with_file_name(folder_name(rand::random()));
     fs::rename(own, &gone)?;
     for entry in fs::read_dir(&gone)? {
         let entry = entry?;
@@ -284,7 +280,7 @@ fn remove_job_folder(own: &Path) -> std::io::Result<()> {
     fs::remove_dir(gone)
 }
 
-fn job_folder_name(job: u64) -> String {
+fn folder_name(job: u64) -> String {
     format!("{JOB_FOLDER_PREFIX}{job:0JOB_ID_HEX_DIGITS$x}")
 }
 
@@ -302,10 +298,10 @@ mod tests {
             (2, &LOCK_FILE_CONTENTS[..9], true),
             (3, "my key", false),
         ] {
-            let own = folder.path().join(job_folder_name(job));
+            let own = folder.path().join(folder_name(job));
             fs::create_dir(&own).expect("a new folder");
             fs::write(own.join(LOCK_FILE), received).expect("the write succeeds");
-            remove_folder_if_job_was_killed(&own).expect("the directory can be inspected");
+            remove_if_dead(&own).expect("the directory can be inspected");
             assert_eq!(!own.exists(), is_removed, "{received:?}");
         }
     }
@@ -313,16 +309,16 @@ mod tests {
     /// Two jobs can run in one directory, such as `mrsequential` next to a coordinator. The test
     /// tries to remove a directory that a second coordinator holds after the first has died.
     #[test]
-    fn the_folder_of_a_running_job_is_not_removed() {
+    fn the_folder_of_a_living_job_stays() {
         let folder = tempfile::tempdir().expect("a folder");
-        let own = folder.path().join(job_folder_name(1));
+        let own = folder.path().join(folder_name(1));
         drop(create_and_lock_folder(&own).expect("a new folder"));
         let lock =
             create_and_lock_folder(&own).expect("a dead job's directory can be locked again");
-        remove_folder_if_job_was_killed(&own).expect("the directory can be inspected");
+        remove_if_dead(&own).expect("the directory can be inspected");
         assert!(own.join(LOCK_FILE).exists(), "the directory of a running job was removed");
         drop(lock);
-        remove_folder_if_job_was_killed(&own).expect("the directory can be removed");
+        remove_if_dead(&own).expect("the directory can be removed");
         assert!(!own.exists(), "the directory of a dead job must be removed");
     }
 
@@ -332,12 +328,9 @@ mod tests {
     #[test]
     fn temporary_files_go_in_the_jobs_folder_if_possible() {
         let folder = tempfile::tempdir().expect("a folder");
-        let place = JobPaths::for_job(folder.path(), 1);
-        fs::create_dir(place.private_directory()).expect("a new folder");
-        assert_eq!(
-            place.temporary_directory_for(&folder.path().join("save")),
-            place.private_directory()
-        );
-        assert_eq!(place.temporary_directory_for(Path::new("/proc/save")), Path::new("/proc"));
+        let place = Workplace::of(folder.path(), 1);
+        fs::create_dir(place.own()).expect("a new folder");
+        assert_eq!(place.on_the_way_to(&folder.path().join("save")), place.own());
+        assert_eq!(place.on_the_way_to(Path::new("/proc/save")), Path::new("/proc"));
     }
 }

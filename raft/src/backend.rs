@@ -98,5 +98,5 @@ pub(crate) fn choose(
     persister: &Persister,
 ) -> (Box<dyn Backend>, Core) {
     assert!(!persister.is_on_disk(), "this build of Raft supports only in-memory storage");
-    (Box::new(InMemory {}), core)
+    (Box::new(InMemoryBackend {}), core)
 }

@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// Creates the service for a job with one map task and one reduce task, in its own directory.
-fn create_service() -> (Arc<CoordinatorService>, TempDir) {
+fn service() -> (Arc<Service>, TempDir) {
     let folder = tempfile::tempdir().expect("a folder");
     let input = folder.path().join("input");
     std::fs::write(&input, "a b").expect("the write succeeds");
@@ -29,55 +29,46 @@ fn create_service() -> (Arc<CoordinatorService>, TempDir) {
         workers: 0,
     };
     let job = Job::plan(&options).expect("a file to read");
-    let place = JobPaths::for_job(folder.path(), job.number);
-    job.save_checkpoint(Vec::new, &place).expect("the write succeeds");
+    let place = Workplace::of(folder.path(), job.number);
+    job.save(Vec::new, &place).expect("the write succeeds");
     let journal = Journal::open(Some(&folder.path().join("journal"))).expect("the write succeeds");
-    (Arc::new(CoordinatorService::new(job, Vec::new(), place, options.settings, journal)), folder)
+    (Arc::new(Service::new(job, Vec::new(), place, options.settings, journal)), folder)
 }
 
 /// Reports a result and returns the state of the job afterwards.
-fn report_task_result(
-    service: &CoordinatorService,
-    task: Task,
-    result: Result<u64, &str>,
-) -> JobStatus {
+fn report_task_result(service: &Service, task: Task, result: Result<u64, &str>) -> End {
     let result = result.map_err(str::to_owned);
-    service.handle_report(Report { job: service.job.number, task, result });
-    service.lock_state().end.clone()
+    service.take_report(Report { job: service.job.number, task, result });
+    service.state().end.clone()
 }
 
 const MAP_TASK: Task = Task::Map(0);
-const DISK_FULL_ERROR: Result<u64, &str> = Err("the disk is full");
+const DISK_FULL: Result<u64, &str> = Err("the disk is full");
 
 /// Connects a worker, runs `say`, and disconnects. Returns after the service has noticed the
 /// disconnection.
-async fn run_worker_session(
-    service: &Arc<CoordinatorService>,
-    say: impl AsyncFnOnce(&CoordinatorClient),
-) {
+async fn run_worker_session(service: &Arc<Service>, say: impl AsyncFnOnce(&CoordinatorClient)) {
     let (ours, theirs) = tokio::io::duplex(1000);
-    service.lock_state().connections += 1;
+    service.state().connections += 1;
     let worker = async {
         let mut wire: Box<dyn Wire> = Box::new(theirs);
-        greeting::exchange_greetings(&mut wire).await.expect("the coordinator sends its greeting");
-        let NewClient { client, dispatch } = CoordinatorClient::new(
-            client::Config::default(),
-            framed_transport(wire, REPLY_TAG, REQUEST_TAG),
-        );
+        greeting::exchange(&mut wire).await.expect("the coordinator sends its greeting");
+        let NewClient { client, dispatch } =
+            CoordinatorClient::new(client::Config::default(), transport(wire, REPLY, REQUEST));
         drop(tokio::spawn(dispatch));
         say(&client).await;
     };
-    tokio::join!(service.clone().serve_connection(Box::new(ours)), worker);
+    tokio::join!(service.clone().receive(Box::new(ours)), worker);
 }
 
 /// A late failure does not end the job if another worker has completed the task.
 #[tokio::test]
 async fn a_late_failure_of_a_finished_task_is_ignored() {
-    let (service, _folder) = create_service();
-    assert_eq!(report_task_result(&service, MAP_TASK, Ok(3)), JobStatus::Running);
+    let (service, _folder) = service();
+    assert_eq!(report_task_result(&service, MAP_TASK, Ok(3)), End::Running);
     assert_eq!(
-        report_task_result(&service, MAP_TASK, DISK_FULL_ERROR),
-        JobStatus::Running,
+        report_task_result(&service, MAP_TASK, DISK_FULL),
+        End::Running,
         "another worker has completed the task"
     );
 }
@@ -85,14 +76,14 @@ async fn a_late_failure_of_a_finished_task_is_ignored() {
 /// Work done for a coordinator that was killed does not count towards this job.
 #[tokio::test]
 async fn a_report_for_another_job_is_ignored() {
-    let (service, _folder) = create_service();
+    let (service, _folder) = service();
     let job = service.job.number.wrapping_add(1);
     for result in [Ok(3), Err("the disk is full".into())] {
-        service.handle_report(Report { job, task: MAP_TASK, result });
+        service.take_report(Report { job, task: MAP_TASK, result });
     }
     assert!(
-        !service.lock_state().scheduler.done().contains(&MAP_TASK)
-            && service.lock_state().end == JobStatus::Running
+        !service.state().scheduler.done().contains(&MAP_TASK)
+            && service.state().end == End::Running
     );
 }
 
@@ -100,22 +91,22 @@ async fn a_report_for_another_job_is_ignored() {
 /// test, a second worker asks while the first is running the only task.
 #[tokio::test(start_paused = true)]
 async fn a_waiting_worker_is_answered_in_time() {
-    let (service, _folder) = create_service();
-    assert!(matches!(service.wait_for_next_order(1).await, Order::Run(_)));
+    let (service, _folder) = service();
+    assert!(matches!(service.order(1).await, Order::Run(_)));
     let start = Instant::now();
-    assert!(matches!(service.wait_for_next_order(2).await, Order::Wait));
-    assert_eq!(start.elapsed(), TASK_REQUEST_WAIT_MAX);
+    assert!(matches!(service.order(2).await, Order::Wait));
+    assert_eq!(start.elapsed(), WAIT_MAX);
 }
 
 /// A waiting worker gets a silent worker's task as soon as it times out, rather than at the next
 /// request. In this test, a worker starts waiting two seconds before the timeout.
 #[tokio::test(start_paused = true)]
 async fn a_waiting_worker_gets_a_task_as_soon_as_it_times_out() {
-    let (service, _folder) = create_service();
-    assert!(matches!(service.wait_for_next_order(1).await, Order::Run(_)));
+    let (service, _folder) = service();
+    assert!(matches!(service.order(1).await, Order::Run(_)));
     tokio::time::advance(Duration::from_secs(8)).await;
     assert!(
-        matches!(service.wait_for_next_order(2).await, Order::Run(_)),
+        matches!(service.order(2).await, Order::Run(_)),
         "the waiting worker must get the task"
     );
     assert_eq!(service.start.elapsed(), Settings::default().timeout);
@@ -125,7 +116,7 @@ async fn a_waiting_worker_gets_a_task_as_soon_as_it_times_out() {
 /// worker takes the task and leaves, and another asks at once. The journal must record every step.
 #[tokio::test(start_paused = true)]
 async fn a_disconnected_worker_loses_its_task() {
-    let (service, folder) = create_service();
+    let (service, folder) = service();
     let take = async |worker: &CoordinatorClient| {
         let order = worker
             .ask(tarpc::context::current())
@@ -167,11 +158,11 @@ async fn a_disconnected_worker_loses_its_task() {
 /// two workers fail, and then a worker asks for a task.
 #[tokio::test]
 async fn a_failed_job_reports_its_first_failure() {
-    let (service, _folder) = create_service();
-    report_task_result(&service, MAP_TASK, DISK_FULL_ERROR);
+    let (service, _folder) = service();
+    report_task_result(&service, MAP_TASK, DISK_FULL);
     let end = report_task_result(&service, MAP_TASK, Err("the job has gone"));
-    assert_eq!(end, JobStatus::Failed("the disk is full".into()));
-    let order = service.wait_for_next_order(1).await;
+    assert_eq!(end, End::Failed("the disk is full".into()));
+    let order = service.order(1).await;
     assert!(
         matches!(&order, Order::Exit { failure: Some(why) } if why == "the disk is full"),
         "{order:?}"
@@ -182,17 +173,12 @@ async fn a_failed_job_reports_its_first_failure() {
 /// one worker is connected, and another is expected.
 #[tokio::test(start_paused = true)]
 async fn the_coordinator_waits_until_the_last_worker_has_left() {
-    let (service, _folder) = create_service();
+    let (service, _folder) = service();
     let know = async |expected| {
-        tokio::time::timeout(
-            SHUTDOWN_GRACE_PERIOD,
-            service.wait_until_all_workers_have_left(expected),
-        )
-        .await
-        .is_ok()
+        tokio::time::timeout(GRACE_MAX, service.until_all_workers_left(expected)).await.is_ok()
     };
     assert!(!know(1).await, "the expected worker has not connected yet");
-    let short = async |_: &CoordinatorClient| tokio::time::sleep(SHUTDOWN_GRACE_PERIOD / 2).await;
+    let short = async |_: &CoordinatorClient| tokio::time::sleep(GRACE_MAX / 2).await;
     let (noticed, ()) = tokio::join!(know(1), run_worker_session(&service, short));
     assert!(noticed, "the coordinator must notice that the worker has left");
     run_worker_session(&service, async |_| {
@@ -207,7 +193,7 @@ async fn the_coordinator_waits_until_the_last_worker_has_left() {
 /// each kind and reads the checkpoint.
 #[tokio::test]
 async fn finished_tasks_are_checkpointed() {
-    let (service, folder) = create_service();
+    let (service, folder) = service();
     let tasks = [MAP_TASK, Task::Reduce(0)];
     for done in 0..=tasks.len() {
         let saved = Checkpoint::new(folder.path().join("save"))
@@ -224,10 +210,9 @@ async fn finished_tasks_are_checkpointed() {
 /// one connection.
 #[tokio::test(start_paused = true)]
 async fn connections_beyond_the_limit_wait() {
-    let (service, folder) = create_service();
+    let (service, folder) = service();
     let address = Address::Unix(folder.path().join("socket"));
-    std::fs::create_dir(service.place.private_directory())
-        .expect("the job's directory can be created");
+    std::fs::create_dir(service.place.own()).expect("the job's directory can be created");
     let listener =
         Listener::bind(&address, &service.place).await.expect("the socket's path is unused");
     let accepting = service.clone();
@@ -240,9 +225,9 @@ async fn connections_beyond_the_limit_wait() {
     for _ in 0..1000 {
         tokio::task::yield_now().await;
     }
-    assert_eq!(service.lock_state().connections, 1, "only the first worker may be admitted");
+    assert_eq!(service.state().connections, 1, "only the first worker may be admitted");
     drop(first);
-    let greeted = tokio::time::timeout(SHUTDOWN_GRACE_PERIOD, second.read_u8()).await;
+    let greeted = tokio::time::timeout(GRACE_MAX, second.read_u8()).await;
     greeted
         .expect("the second worker is admitted when the first leaves")
         .expect("the coordinator sends its greeting");
@@ -253,13 +238,10 @@ async fn connections_beyond_the_limit_wait() {
 /// path.
 #[tokio::test]
 async fn a_failed_checkpoint_ends_the_job() {
-    let (service, folder) = create_service();
+    let (service, folder) = service();
     let save = folder.path().join("save");
     std::fs::remove_file(&save).expect("the checkpoint exists");
     std::fs::create_dir(&save).expect("the write succeeds");
     let end = report_task_result(&service, MAP_TASK, Ok(1));
-    assert!(
-        matches!(&end, JobStatus::Failed(why) if why.ends_with("save is a directory")),
-        "{end:?}"
-    );
+    assert!(matches!(&end, End::Failed(why) if why.ends_with("save is a directory")), "{end:?}");
 }

@@ -18,7 +18,6 @@ pub const BOOKS: [(&str, usize); 8] = [
 
 /// The number of words from which the books are generated.
 const VOCABULARY_SIZE: usize = 20_000;
-/// The approximate length of a line in a generated book.
 const LINE_CHARS: usize = 70;
 const SYLLABLES: [&str; 20] = [
     "ba", "con", "da", "el", "fi", "gor", "hu", "in", "ka", "lo", "mer", "na", "or", "pe", "qui",

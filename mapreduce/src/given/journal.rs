@@ -86,7 +86,7 @@ mod tests {
     /// A coordinator that resumes a job appends to its journal. The test opens the journal twice in
     /// turn, then appends half a line, as a concurrent reader might see it.
     #[test]
-    fn a_restarted_coordinator_appends_to_the_journal() {
+    fn a_restarted_coordinator_appends() {
         let file = tempfile::NamedTempFile::new().expect("a file");
         for worker in [1, 2] {
             let journal = Journal::open(Some(file.path())).expect("the journal can be written");

@@ -69,7 +69,7 @@ impl Values {
     }
 }
 
-/// Returns the length of a key or a value in bytes, as the `u32` in which lengths are stored.
+/// Returns the length of a key or a value in its stored form.
 pub(crate) fn length(text: &str) -> u32 {
     u32::try_from(text.len()).expect("keys and values are smaller than 4 GiB")
 }
@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pushed_values_are_read_back_unchanged() {
+    fn values_come_back_as_they_were() {
         let values: Values = ["b", "", "a c\n", "é"].into_iter().collect();
         assert_eq!(values.len(), 4);
         assert_eq!(values.iter().collect::<Vec<_>>(), ["b", "", "a c\n", "é"]);

@@ -64,7 +64,6 @@ pub fn for_each_word(contents: &[u8], mut each: impl FnMut(&str)) {
     }
 }
 
-/// Calls `each` for every word of `text`, in order.
 fn for_each_word_of(text: &str, each: &mut impl FnMut(&str)) {
     let (blocks, rest) = text.as_bytes().as_chunks();
     // The zero padding ends the last word.
@@ -132,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_word_is_a_sequence_of_letters() {
+    fn letters_make_words() {
         assert_eq!(words(b"Don't  stop_me\n42nd"), ["Don", "t", "stop", "me", "nd"]);
         assert_eq!(words("naïve 日本語,Ωmega".as_bytes()), ["naïve", "日本語", "Ωmega"]);
         assert_eq!(words(b"one\xfftwo\xc3"), ["one", "two"]);
@@ -140,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn only_characters_in_unicode_category_l_are_letters() {
+    fn letters_are_category_l_and_nothing_wider() {
         // A letter-like number and a combining mark, both of which `char::is_alphabetic` accepts.
         assert!('Ⅷ'.is_alphabetic() && '\u{345}'.is_alphabetic());
         assert_eq!(words("aⅧb\u{345}c".as_bytes()), ["a", "b", "c"]);

@@ -5,7 +5,7 @@ const HEADER: Header = Header { job: 7, map: 1, reduce: 2 };
 fn write_intermediate_file(groups: &[(&str, &[&str])]) -> tempfile::NamedTempFile {
     let groups: Vec<(&str, Values)> =
         groups.iter().map(|(key, values)| (*key, values.iter().copied().collect())).collect();
-    let groups: Vec<KeyGroup<'_>> = groups.iter().map(|(key, values)| (*key, values)).collect();
+    let groups: Vec<Group<'_>> = groups.iter().map(|(key, values)| (*key, values)).collect();
     let mut file = tempfile::NamedTempFile::new().unwrap();
     let bytes = write(file.as_file_mut(), HEADER, &groups).unwrap();
     assert_eq!(bytes, file.path().metadata().unwrap().len());
@@ -32,7 +32,7 @@ fn key_with_values(key: &str, values: &[&str]) -> (String, Vec<String>) {
 /// the release wrote.
 #[test]
 fn file_tags_are_unchanged() {
-    let tags = [super::HEADER_TAG, BLOCK_TAG].map(|tag| u32::from_le_bytes(tag.bytes()));
+    let tags = [super::HEADER, BLOCK].map(|tag| u32::from_le_bytes(tag.bytes()));
     assert_eq!(tags, [0x2958_1fe6, 0x7135_d853]);
 }
 
@@ -68,7 +68,7 @@ fn a_key_may_have_many_long_values_and_files_may_be_empty() {
 
 /// Records whose key and value are both empty are written and read back like any others.
 #[test]
-fn empty_records_survive_a_round_trip() {
+fn records_without_text_are_records() {
     assert_eq!(
         merge_files(&[&write_intermediate_file(&[("", &["", ""])])]).unwrap(),
         [key_with_values("", &["", ""])]
@@ -84,7 +84,7 @@ fn a_failed_write_is_an_error() {
 }
 
 #[test]
-fn a_file_is_refused_if_it_is_truncated_or_from_another_job() {
+fn foreign_and_damaged_files_are_refused() {
     let good = write_intermediate_file(&[("a", &["1", "2"])]);
     let other = Header { job: 8, ..HEADER };
     assert!(

@@ -65,7 +65,7 @@ fn a_late_report_counts_once() {
 }
 
 #[test]
-fn a_task_is_not_reassigned_after_a_late_report() {
+fn a_task_finished_late_is_not_reassigned() {
     let mut job = scheduler(2, 1);
     assert_eq!(job.assign(1, seconds(0)), Run(Map(0)));
     assert_eq!(job.assign(2, seconds(5)), Run(Map(1)));
@@ -79,7 +79,7 @@ fn a_task_is_not_reassigned_after_a_late_report() {
 }
 
 #[test]
-fn the_task_of_a_disconnected_worker_is_reassigned_immediately() {
+fn a_worker_that_has_gone_is_not_waited_for() {
     let mut job = scheduler(2, 1);
     assert_eq!(job.assign(1, seconds(0)), Run(Map(0)));
     assert_eq!(job.assign(2, seconds(0)), Run(Map(1)));
@@ -154,7 +154,7 @@ fn one_slow_task_does_not_delay_backups() {
 }
 
 #[test]
-fn a_task_gets_no_backup_in_its_first_ten_seconds() {
+fn no_backup_within_ten_seconds() {
     let mut job = scheduler_with_long_timeout(2);
     assert_eq!(job.assign(1, seconds(0)), Run(Map(0)));
     assert_eq!(job.assign(2, seconds(0)), Run(Map(1)));
@@ -185,7 +185,7 @@ enum Event {
     Pass(u64),
 }
 
-fn any_event_sequence() -> impl Strategy<Value = Vec<Event>> {
+fn events() -> impl Strategy<Value = Vec<Event>> {
     let event = prop_oneof![
         6 => (0..6_u64).prop_map(Event::Ask),
         4 => any::<prop::sample::Index>().prop_map(Event::Finish),
@@ -206,7 +206,7 @@ struct Model {
 }
 
 impl Model {
-    fn apply_event(&mut self, event: &Event) {
+    fn step(&mut self, event: &Event) {
         match event {
             Event::Ask(worker) => self.request_task_and_check(*worker),
             Event::Finish(index) if !self.running.is_empty() => {
@@ -259,11 +259,11 @@ proptest! {
 
     /// The rules hold for any sequence of events, and one reliable worker can then finish the job.
     #[test]
-    fn the_scheduler_matches_the_model_and_the_job_finishes(maps in 0..6_u32, reduces in 1..5_u32, timeout in 10..60_u64, events in any_event_sequence()) {
+    fn rules_hold_and_the_job_ends(maps in 0..6_u32, reduces in 1..5_u32, timeout in 10..60_u64, events in events()) {
         let settings = Settings { timeout: seconds(timeout), ..Settings::default() };
         let job = Scheduler::new(maps, reduces, settings);
         let mut model = Model { job, maps, now: Duration::ZERO, running: Vec::new(), done: BTreeSet::new() };
-        events.iter().for_each(|event| model.apply_event(event));
+        events.iter().for_each(|event| model.step(event));
         for _ in 0..=(maps + reduces) {
             model.now += seconds(61);
             model.running.clear();

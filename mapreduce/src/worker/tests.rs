@@ -59,7 +59,7 @@ struct Fixture {
 impl Fixture {
     fn new() -> Fixture {
         let folder = tempfile::tempdir().expect("a folder");
-        fs::create_dir(JobPaths::for_job(folder.path(), JOB_ID).private_directory())
+        fs::create_dir(Workplace::of(folder.path(), JOB_ID).own())
             .expect("the job's directory can be created");
         fs::write(folder.path().join("input"), "a b").expect("an input");
         let socket = UnixListener::bind(folder.path().join("socket")).expect("a socket");
@@ -71,10 +71,7 @@ impl Fixture {
         &self,
         map: impl Fn() + Send + Sync + 'static,
     ) -> tokio::task::JoinHandle<Result<()>> {
-        tokio::spawn(run(
-            app_with_map_callback(map),
-            options(&self.folder, Duration::from_secs(60)),
-        ))
+        tokio::spawn(run(app(map), options(&self.folder, Duration::from_secs(60))))
     }
 
     /// Runs the next mock coordinator until it has received `count` requests or the worker
@@ -82,10 +79,10 @@ impl Fixture {
     async fn collect_worker_requests(&self, order: Order, count: usize) -> Vec<WorkerRequest> {
         let (heard, mut all) = unbounded_channel();
         let mut wire: Box<dyn Wire> = Box::new(self.socket.accept().await.expect("a worker").0);
-        greeting::exchange_greetings(&mut wire).await.expect("the worker sends its greeting");
+        greeting::exchange(&mut wire).await.expect("the worker sends its greeting");
         let mock = MockCoordinator { order, silence: self.silence, heard };
-        let requests = BaseChannel::with_defaults(framed_transport(wire, REQUEST_TAG, REPLY_TAG))
-            .execute(mock.serve());
+        let requests =
+            BaseChannel::with_defaults(transport(wire, REQUEST, REPLY)).execute(mock.serve());
         let mut received = Vec::new();
         tokio::select! {
             () = requests.for_each_concurrent(None, |request| request) => {}
@@ -105,8 +102,7 @@ impl Fixture {
     }
 }
 
-/// Returns an application whose map function only calls `map`, and emits nothing.
-fn app_with_map_callback(map: impl Fn() + Send + Sync + 'static) -> Box<dyn Application> {
+fn app(map: impl Fn() + Send + Sync + 'static) -> Box<dyn Application> {
     Box::new(Functions {
         map: move |_: &str, _: &[u8], _: &mut Emit<'_>| map(),
         reduce: |_: &str, _: &Values| String::new(),
@@ -124,7 +120,7 @@ fn options(folder: &TempDir, retry: Duration) -> Options {
     }
 }
 
-fn map_task_order() -> Order {
+fn map_task() -> Order {
     let split = Some(Split { file: PathBuf::from("input"), range: None });
     Order::Run(TaskOrder { job: JOB_ID, task: Task::Map(0), split, maps: 1, reduces: 1 })
 }
@@ -134,7 +130,7 @@ fn map_task_order() -> Order {
 #[tokio::test]
 async fn a_missing_coordinator_is_an_error() {
     let folder = tempfile::tempdir().expect("a folder");
-    let error = run(app_with_map_callback(|| ()), options(&folder, Duration::ZERO))
+    let error = run(app(|| ()), options(&folder, Duration::ZERO))
         .await
         .expect_err("no coordinator is running")
         .to_string();
@@ -147,7 +143,7 @@ async fn a_missing_coordinator_is_an_error() {
 async fn an_unanswered_report_is_sent_first_to_the_next_coordinator() {
     let fixture = Fixture::new();
     let worker = fixture.start_worker(|| ());
-    let first = fixture.collect_worker_requests(map_task_order(), 2).await;
+    let first = fixture.collect_worker_requests(map_task(), 2).await;
     assert!(
         matches!(
             &first[..],
@@ -155,7 +151,7 @@ async fn an_unanswered_report_is_sent_first_to_the_next_coordinator() {
         ),
         "{first:?}"
     );
-    let next = fixture.collect_worker_requests(map_task_order(), 1).await;
+    let next = fixture.collect_worker_requests(map_task(), 1).await;
     assert!(
         matches!(&next[..], [WorkerRequest::Report(Report { task: Task::Map(0), .. })]),
         "{next:?}"
@@ -168,10 +164,10 @@ async fn an_unanswered_report_is_sent_first_to_the_next_coordinator() {
 #[tokio::test]
 async fn no_report_is_sent_for_a_finished_job() {
     let fixture = Fixture::new();
-    let own = JobPaths::for_job(fixture.folder.path(), JOB_ID).private_directory().to_owned();
+    let own = Workplace::of(fixture.folder.path(), JOB_ID).own().to_owned();
     let worker =
         fixture.start_worker(move || fs::remove_dir_all(&own).expect("the job's directory exists"));
-    let received = fixture.collect_worker_requests(map_task_order(), 2).await;
+    let received = fixture.collect_worker_requests(map_task(), 2).await;
     assert!(matches!(received[..], [WorkerRequest::Ask, WorkerRequest::Ask]), "{received:?}");
     worker.abort();
 }
@@ -182,7 +178,7 @@ async fn no_report_is_sent_for_a_finished_job() {
 async fn a_panic_is_reported() {
     let fixture = Fixture::new();
     let worker = fixture.start_worker(|| panic::resume_unwind(Box::new("out of luck")));
-    let received = fixture.collect_worker_requests(map_task_order(), 2).await;
+    let received = fixture.collect_worker_requests(map_task(), 2).await;
     let [WorkerRequest::Ask, WorkerRequest::Report(Report { result: Err(reason), .. })] =
         &received[..]
     else {
@@ -197,10 +193,10 @@ async fn a_panic_is_reported() {
 #[tokio::test]
 async fn a_worker_in_another_directory_fails_at_its_second_task() {
     let fixture = Fixture::new();
-    fs::remove_dir(JobPaths::for_job(fixture.folder.path(), JOB_ID).private_directory())
+    fs::remove_dir(Workplace::of(fixture.folder.path(), JOB_ID).own())
         .expect("the job's directory is empty");
     let worker = fixture.start_worker(|| ());
-    let received = fixture.collect_worker_requests(map_task_order(), 3).await;
+    let received = fixture.collect_worker_requests(map_task(), 3).await;
     assert!(matches!(received[..], [WorkerRequest::Ask, WorkerRequest::Ask]), "{received:?}");
     let error = worker
         .await
@@ -217,7 +213,7 @@ async fn a_worker_exits_when_one_thread_learns_that_the_job_is_over() {
     let fixture = Fixture::new();
     let two = NonZeroUsize::MIN.saturating_add(1);
     let options = Options { threads: two, ..options(&fixture.folder, Duration::ZERO) };
-    let worker = tokio::spawn(run(app_with_map_callback(|| ()), options));
+    let worker = tokio::spawn(run(app(|| ()), options));
     fixture.collect_worker_requests(Order::Exit { failure: None }, usize::MAX).await;
     drop(fixture.socket);
     worker.await.expect("no panic").expect("the job is over");
@@ -229,8 +225,7 @@ async fn a_worker_exits_when_one_thread_learns_that_the_job_is_over() {
 #[tokio::test(start_paused = true)]
 async fn late_answers_are_waited_for() {
     let fixture = Fixture { silence: Duration::from_secs(60), ..Fixture::new() };
-    let worker =
-        tokio::spawn(run(app_with_map_callback(|| ()), options(&fixture.folder, Duration::ZERO)));
+    let worker = tokio::spawn(run(app(|| ()), options(&fixture.folder, Duration::ZERO)));
     fixture
         .collect_worker_requests(Order::Exit { failure: Some("no room".into()) }, usize::MAX)
         .await;

@@ -212,13 +212,8 @@ fn invalid_files_and_options_are_explained() {
 fn the_trace_contains_the_message_of_a_failed_check() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
-    let lab = |arguments: &[&str]| {
-        Command::new(test_support::lab_program_path())
-            .args(arguments)
-            .output()
-            .expect("lab can be run")
-    };
-    let run = lab(&["test", "TestFixtureCheck", "--seed", "1", "--trace", &file]);
+    let lab = test_support::LabRunner::new();
+    let run = lab.run(&["test", "TestFixtureCheck", "--seed", "1", "--trace", &file]);
     assert_eq!(run.status.code(), Some(1), "{}", stdout(&run));
     let found = run_lab_logs(&["--first-bad", &file]);
     assert_eq!(found.status.code(), Some(1), "{}", stdout(&found));
@@ -227,7 +222,7 @@ fn the_trace_contains_the_message_of_a_failed_check() {
         "{}",
         stdout(&found)
     );
-    assert_eq!(lab(&["view", &file]).status.code(), Some(0));
+    assert_eq!(lab.run(&["view", &file]).status.code(), Some(0));
     let page = fs::read_to_string(folder.path().join("trace.html")).expect("the page is there");
     assert!(page.contains("FAILURE: one is not two") && !page.contains("\"failure\":null"));
 }
@@ -255,13 +250,8 @@ fn the_first_bad_event_is_shown_even_if_the_columns_do_not_fit() {
 fn a_refused_vote_is_shown_with_its_reason() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
-    let lab = |arguments: &[&str]| {
-        Command::new(test_support::lab_program_path())
-            .args(arguments)
-            .output()
-            .expect("lab can be run")
-    };
-    let run = lab(&["test", "TestBackup2B", "--seed", "1", "--trace", &file]);
+    let lab = test_support::LabRunner::new();
+    let run = lab.run(&["test", "TestBackup2B", "--seed", "1", "--trace", &file]);
     assert_eq!(run.status.code(), Some(0), "{}", stdout(&run));
     let votes = stdout(&run_lab_logs(&[&file, "--topic", "vote", "--list"]));
     let refused: Vec<&str> = votes.lines().filter(|line| line.contains(" refuses ")).collect();
@@ -274,7 +264,7 @@ fn a_refused_vote_is_shown_with_its_reason() {
     for why in whys {
         assert!(refused.iter().any(|line| line.ends_with(why)), "{why}: {votes}");
     }
-    assert_eq!(lab(&["view", &file]).status.code(), Some(0));
+    assert_eq!(lab.run(&["view", &file]).status.code(), Some(0));
     let page = fs::read_to_string(folder.path().join("trace.html")).expect("the page is there");
     assert!(
         page.contains("no vote for 2: its term 4 is older than 5"),

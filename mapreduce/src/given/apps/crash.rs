@@ -2,8 +2,8 @@ use std::{thread, time::Duration};
 
 use crate::{Application, Emit, Values};
 
-/// A test application that emits a few facts about each file. If `may_crash` is set, one call in
-/// three exits the worker and one in three sleeps.
+/// Emits a few facts about each file. If `may_crash` is set, one call in three exits the worker and
+/// one in three sleeps.
 pub(super) struct Crash {
     pub(super) may_crash: bool,
 }

@@ -2,8 +2,7 @@ use std::{thread, time::Duration};
 
 use crate::{Application, Emit, Values};
 
-/// A test application that detects workers that exit before the job is done. It makes two reduce
-/// calls so slow that the other workers are idle in the meantime.
+/// Makes two reduce calls so slow that the other workers are idle in the meantime.
 pub(super) struct EarlyExit;
 
 impl Application for EarlyExit {

@@ -9,7 +9,6 @@ struct Grep {
     expression: Regex,
 }
 
-/// Creates the application from its argument, which must be a regular expression.
 pub(super) fn make(argument: Option<&str>) -> Result<Box<dyn Application>> {
     let expression = argument.context("grep needs a regular expression: use grep:EXPRESSION")?;
     let expression = Regex::new(expression)
@@ -37,7 +36,6 @@ impl Application for Grep {
         format!("({}x)", ones.len())
     }
 
-    /// Allows a large input file to be cut only between lines.
     fn border(&self) -> Border {
         Border::Line
     }

@@ -14,8 +14,7 @@ use anyhow::{Result, bail};
 
 use crate::Application;
 
-/// The type of a function that constructs an application from the part after the colon in
-/// `name:argument`.
+/// Constructs an application from the part after the colon in `name:argument`.
 pub type Make = fn(argument: Option<&str>) -> Result<Box<dyn Application>>;
 
 /// The name, description and constructor of every application.
@@ -49,8 +48,7 @@ pub const APPLICATIONS: &[(&str, &str, Make)] = &[
 /// The minimum similarity at which a name is suggested as a correction.
 const SUGGESTION_SIMILARITY_MIN: f64 = 0.5;
 
-/// Returns `app` in a box, for an application that takes no argument. Fails if an argument was
-/// given.
+/// Returns `app`, which takes no argument. Fails if an argument was given.
 fn plain(argument: Option<&str>, app: impl Application + 'static) -> Result<Box<dyn Application>> {
     match argument {
         Some(argument) => bail!("this application takes no argument, but was given `{argument}`"),
@@ -84,7 +82,7 @@ fn unknown_application_message(name: &str) -> String {
     text + &format!(" There are: {}", names.collect::<Vec<_>>().join(", "))
 }
 
-/// Formats the names and descriptions of all applications as a table for `--help`.
+/// Formats the table for `--help`.
 pub fn list() -> String {
     let mut text = "Applications:\n".to_owned();
     for (name, what, _) in APPLICATIONS {

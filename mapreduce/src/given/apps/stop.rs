@@ -4,9 +4,7 @@ use nix::sys::signal::{Signal, raise};
 
 use crate::{Application, Emit, Values, for_each_word};
 
-/// A test application that counts words, and suspends its worker on request. The test creates the
-/// file `mr-worker-stop-map` or `mr-worker-stop-reduce`. The next call of that function removes the
-/// file, and stops its process until the process receives `SIGCONT`.
+/// Counts words, and lets a test stop a worker in the middle of a task.
 ///
 /// The test creates the file `mr-worker-stop-map` or `mr-worker-stop-reduce`. The next call of that
 /// function removes the file, and stops its process until the process receives `SIGCONT`.

@@ -17,7 +17,6 @@ impl Application for WordCount {
         Some(add_count_to_total)
     }
 
-    /// Allows a large input file to be cut at white space, so that no word is cut.
     fn border(&self) -> Border {
         Border::Space
     }

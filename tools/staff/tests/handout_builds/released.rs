@@ -3,6 +3,9 @@
 //! The sources come from the git history. A release's reference solution stands for a finished
 //! guided handout, and its empty implementation for a blank one. Each submission has all five labs,
 //! and is combined with today's workspace by the grader's own code.
+//!
+//! An old solution of Lab 1 is compiled together with today's provided files in `mapreduce/src`, so
+//! even the private names that those files share with the student's files must not change.
 
 use std::{
     fs,
