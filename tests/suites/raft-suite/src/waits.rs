@@ -85,7 +85,7 @@ impl Config {
 
     /// Spawns a task that checks Election Safety (§5.2) every millisecond until the test ends: at
     /// most one server leads each term, however briefly and whether or not it is connected. Await
-    /// the task after [`Config::end_section`].
+    /// the task after [`Config::end`].
     pub fn watch_election_safety(&self) -> JoinHandle<()> {
         let cfg = self.clone();
         let leaders: Arc<Mutex<BTreeMap<Term, usize>>> = Arc::default();
