@@ -120,9 +120,8 @@ impl Grader {
         if file_in(own, name, TRACE_BYTES_MAX).is_none() {
             return Ok(Vec::new());
         }
-        let cause = trace::history::diagnosis_text(
-            &Trace::read(&own.join(name)).map_err(io::Error::other)?,
-        );
+        let cause =
+            diagnosis::diagnosis_text(&Trace::read(&own.join(name)).map_err(io::Error::other)?);
         Ok(cause
             .lines()
             .map(|line| shorten(line, PartToKeep::Start(LINE_BYTES_MAX)))

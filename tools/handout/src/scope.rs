@@ -35,6 +35,7 @@ const SUPPORT_CRATES: &[(&str, &[&str])] = &[
     ("support/raft-storage", &["2"]),
     ("tests/framework/clients", &["3", "kvsrv1"]),
     ("tests/framework/cluster", &["2"]),
+    ("tests/framework/diagnosis", &[]),
     ("tests/framework/linearizability", &["3", "kvsrv1"]),
     ("tests/framework/protocol", &[]),
     ("tests/framework/referee", &[]),

@@ -9,11 +9,12 @@ use std::{
     time::Duration,
 };
 
+use diagnosis::diagnose;
 use protocol::{
     Clock, Failure, FailureKind, TestCase, TestKind, shell::variables_for_make_command,
 };
 use runner::{select, suites};
-use trace::{Trace, history::diagnose};
+use trace::Trace;
 
 use super::{
     cli::OutputFormat,

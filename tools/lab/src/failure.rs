@@ -3,17 +3,14 @@
 
 use std::{fs, path::PathBuf};
 
+use diagnosis::{Diagnosis, diagnose};
 use protocol::{Failure, FailureKind, shell};
 use runner::{
     failure::{fail_line, failure_kind_name, format_failure_report, is_handout_todo_panic},
     output::indented,
     replace::check_may_overwrite,
 };
-use trace::{
-    Trace,
-    history::{Diagnosis, diagnose},
-    truncate_with_ellipsis,
-};
+use trace::{Trace, truncate_with_ellipsis};
 
 use super::{last_events, plan::Job, replay, report::JobOutcome};
 

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use diagnosis::Line;
 use protocol::shell;
-use trace::{Event, EventKind, Trace, history::Line, invariants::suspect};
+use trace::{Event, EventKind, Trace, invariants::suspect};
 
 /// The message with which Lab 2's tests report that there is no leader.
 const NO_LEADER_MESSAGE: &str = "expected one leader, got none";
@@ -56,7 +57,7 @@ pub(super) fn why_command_if_no_leader(trace: &Trace, file: &Path, report: &str)
 /// Formats the history of the key that the failure is about. Returns `None` if there is no such
 /// history, as in a run without shards.
 fn key_history(trace: &Trace) -> Option<String> {
-    let way = trace::history::history_before_failure(trace, KEY_HISTORY_LINES_MAX)?;
+    let way = diagnosis::history_before_failure(trace, KEY_HISTORY_LINES_MAX)?;
     let cut = |line: &Line| {
         format!("      {}", line.format_with_time().trim_end())
             .chars()

@@ -93,7 +93,7 @@ pub(crate) async fn replay_and_save(
     let otherwise =
         again.map_or_else(|| "it passes".to_owned(), |again| first_line(&again.message).to_owned());
     let trace = Trace::read(&events).ok();
-    let cause = trace.as_ref().map(trace::history::diagnosis_text).unwrap_or_default();
+    let cause = trace.as_ref().map(diagnosis::diagnosis_text).unwrap_or_default();
     // The search wrote this schedule, so it is valid.
     let listed = Schedule::parse(&found.schedule).unwrap_or_default();
     let (decisions, delays) = decisions_to_show(&listed);

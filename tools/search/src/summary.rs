@@ -8,7 +8,7 @@ use std::{
 use protocol::schedule::{Decision, Schedule, ScheduleAction};
 use trace::{
     Event, EventKind, Importance, Messages, SummarySentence, Trace, format_micros_as_seconds,
-    history, paper_style_server_name,
+    paper_style_server_name,
 };
 
 /// The maximum number of lines in a summary.
@@ -37,7 +37,7 @@ struct SummaryLine<'a> {
 /// history replaces Raft's events.
 pub(crate) fn summary(trace: &Trace) -> Vec<String> {
     let mut lines = candidate_lines(trace);
-    let (mut texts, most) = match history::history_before_failure(trace, AFFECTED_KEY_LINES_MAX) {
+    let (mut texts, most) = match diagnosis::history_before_failure(trace, AFFECTED_KEY_LINES_MAX) {
         None => (Vec::new(), LINES_MAX),
         Some(way) => {
             lines.retain(|line| line.sentence.weight >= Importance::Fault);

@@ -12,7 +12,6 @@
 //! | `messages` | groups the events of each message |
 //! | [`payload`] | encodes the bytes of log entries, snapshots and messages |
 //! | [`invariants`] | finds the event that violates a rule of the paper |
-//! | [`history`] | shows what happened to one key, shard or client, and what is wrong |
 //! | [`fold`] | folds repeated events |
 //! | [`diagram`] | renders a trace as a page |
 //!
@@ -20,7 +19,6 @@
 
 pub mod diagram;
 pub mod fold;
-pub mod history;
 pub mod invariants;
 mod messages;
 mod named;
@@ -45,7 +43,10 @@ pub use names::Name;
 pub use old_names::*;
 pub use read::{Event, Trace, TraceReadError};
 pub use row::{Fields, Importance};
-pub use table::{EventKind, RECORDED_VALUE_CHARACTERS_MAX, TOPICS};
+pub use table::{
+    EventKind, RECORDED_VALUE_CHARACTERS_MAX, TOPICS, format_operation,
+    format_operation_with_result,
+};
 pub use words::{
     SummarySentence, format_micros_as_seconds, paper_style_server_name, truncate_with_ellipsis,
 };

@@ -234,7 +234,7 @@ fn with_ellipsis_if_truncated(value: &str) -> String {
 
 /// Formats a call as the linearizability checker does, such as `get('k')`. For a state machine that
 /// is not a map, returns just the command.
-pub(crate) fn format_operation(op: &str, key: &str, value: &str) -> String {
+pub fn format_operation(op: &str, key: &str, value: &str) -> String {
     match op.to_lowercase().as_str() {
         "get" => format!("get('{key}')"),
         op @ ("put" | "append") => {
@@ -245,7 +245,7 @@ pub(crate) fn format_operation(op: &str, key: &str, value: &str) -> String {
 }
 
 /// Formats a call with its result, such as `get('k') -> 'v'`.
-pub(crate) fn format_operation_with_result(op: &str, key: &str, output: &str) -> String {
+pub fn format_operation_with_result(op: &str, key: &str, output: &str) -> String {
     match op.to_lowercase().as_str() {
         "get" => format!("get('{key}') -> '{}'", with_ellipsis_if_truncated(output)),
         op @ ("put" | "append") => format!("{op}('{key}')"),

@@ -41,7 +41,7 @@ pub(super) fn show(question: &cli::LogsArgs) -> io::Result<u8> {
     }
     if question.cause {
         return io::stdout()
-            .write_all(trace::history::diagnosis_text(&trace).as_bytes())
+            .write_all(diagnosis::diagnosis_text(&trace).as_bytes())
             .map(|()| exit::PASSED);
     }
     if let Some(subject) = subject::requested_key_shard_or_client(question) {
@@ -144,6 +144,6 @@ fn show_first_bad_event(
     for row in after.iter().filter(|row| row.first_event_index() > bad).take(CONTEXT_LINES_AFTER) {
         write!(out, "{}", sheet.format_row(trace, row))?;
     }
-    write!(out, "{}", trace::history::diagnosis_text(trace))?;
+    write!(out, "{}", diagnosis::diagnosis_text(trace))?;
     Ok(EXIT_PROBLEM_FOUND)
 }

@@ -6,15 +6,11 @@ use std::{
     io::{self, Write},
 };
 
-use runner::exit;
-use trace::{
-    EventKind, Trace,
-    history::{
-        History, HistorySubject, Line, concerned, diagnose, diagnosis_text,
-        last_lines_and_shard_moves,
-    },
-    invariants::suspect::BadEvent,
+use diagnosis::{
+    History, HistorySubject, Line, concerned, diagnose, diagnosis_text, last_lines_and_shard_moves,
 };
+use runner::exit;
+use trace::{EventKind, Trace, invariants::suspect::BadEvent};
 
 use super::{CONTEXT_LINES_BEFORE, EXIT_PROBLEM_FOUND, columns::Layout, report_usage_error};
 use crate::cli;

@@ -234,6 +234,7 @@ const FRAMEWORK_CRATES: &[&str] = &[
     "support/raft-storage",
     "tests/framework/clients",
     "tests/framework/cluster",
+    "tests/framework/diagnosis",
     "tests/framework/linearizability",
     "tests/framework/protocol",
     "tests/framework/referee",

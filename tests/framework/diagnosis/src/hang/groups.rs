@@ -2,14 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use trace::{EventKind, Message, gid_of};
+
 use super::{
     GroupWait, HangInvestigation, InvestigationResult, STUCK_CALL_MICROS_MIN, WaitKind,
     first_server_name,
 };
-use crate::{
-    EventKind, Message, gid_of,
-    history::{contents::contains_bytes, shards::ShardMove},
-};
+use crate::{contents::contains_bytes, shards::ShardMove};
 
 impl<'e> HangInvestigation<'e> {
     /// Follows the groups that wait for each other, beginning with `first`.

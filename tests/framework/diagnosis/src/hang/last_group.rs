@@ -1,10 +1,9 @@
 //! Diagnoses a group that others wait for, but that waits for no other group itself.
 
+use trace::{Message, gid_of};
+
 use super::{GroupWait, HangInvestigation, InvestigationResult, WaitKind, first_server_name};
-use crate::{
-    Message, gid_of,
-    history::{Line, evidence::snapshot_name},
-};
+use crate::{Line, evidence::snapshot_name};
 
 impl HangInvestigation<'_> {
     /// Diagnoses the group at the end of the chain, which waits for no other group.

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use trace::gid_of;
+
 use super::{HangInvestigation, InvestigationResult, ShardData, first_server_name};
-use crate::{gid_of, history::contents::InterGroupMessage};
+use crate::contents::InterGroupMessage;
 
 /// The rule that a group breaks if it loses a shard that arrives before its configuration.
 const EARLY_SHARD_RULE: &str = "A group must refuse a shard from a configuration that it has not \

@@ -6,7 +6,9 @@ use std::{
     ops::{Deref, Range},
 };
 
-use super::{
+use trace::{EventKind, Message, Messages, Trace, gid_of, truncate_with_ellipsis};
+
+use crate::{
     History, Line, Moment,
     calls::{Attempt, Call},
     contents::{
@@ -14,7 +16,6 @@ use super::{
         encoded_number, group_prefix_of,
     },
 };
-use crate::{EventKind, Message, Messages, Trace, gid_of, truncate_with_ellipsis};
 
 /// The maximum number of bytes by which a log entry may be larger than the client's request that it
 /// contains.

@@ -1,7 +1,7 @@
 //! Tests the diagnoses on small scripted runs, each with one usual bug.
 
 use super::{builder::*, *};
-use crate::history::contents::encoded_number;
+use crate::contents::encoded_number;
 
 /// Asserts that the cause in the diagnosis contains the text `cause`.
 #[track_caller]

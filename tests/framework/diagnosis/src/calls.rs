@@ -3,12 +3,12 @@
 use std::borrow::Cow;
 
 use rustc_hash::FxHashMap;
-
-use super::{Line, Moment, contents};
-use crate::{
+use trace::{
     EventKind, Messages, Name, RECORDED_VALUE_CHARACTERS_MAX, Trace, format_micros_as_seconds,
-    gid_of, table, truncate_with_ellipsis,
+    format_operation, format_operation_with_result, gid_of, truncate_with_ellipsis,
 };
+
+use crate::{Line, Moment, contents};
 
 /// A request field whose name contains one of these strings is assumed to only route the request,
 /// so it may change between the attempts of one call.
@@ -166,7 +166,7 @@ impl<'a> Call<'a> {
 
     /// Formats the operation, with the beginning of a long value.
     pub(super) fn format_operation(&self) -> String {
-        table::format_operation(self.op, self.key, &truncate_with_ellipsis(&self.value, 24))
+        format_operation(self.op, self.key, &truncate_with_ellipsis(&self.value, 24))
     }
 
     /// Returns the attempt whose reply completed the call. Returns `None` if the call is pending,
@@ -231,7 +231,7 @@ impl<'a> Call<'a> {
 
     /// Returns the lines for the call, its unsuccessful attempts and its answer.
     pub(super) fn lines(&self) -> Vec<Line> {
-        let operation = table::format_operation(self.op, self.key, last_characters(&self.value));
+        let operation = format_operation(self.op, self.key, last_characters(&self.value));
         let mut lines = vec![Line::at(
             self.at,
             format!("{} calls {operation}, its call {}", self.client, self.number),
@@ -267,7 +267,7 @@ impl<'a> Call<'a> {
     pub(super) fn answer_line(&self, answer: &Answer<'_>) -> Line {
         let by = self.answering_server().map_or(String::new(), |server| format!(" by {server}"));
         let result =
-            table::format_operation_with_result(self.op, self.key, last_characters(&answer.output));
+            format_operation_with_result(self.op, self.key, last_characters(&answer.output));
         Line::at(answer.at, format!("{} is answered{by}: {result}", self.client))
     }
 }

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::calls::Call;
+use crate::calls::Call;
 
 /// How many of the latest Puts are tried as the beginning of the value.
 const CANDIDATE_PUTS_MAX: usize = 50;

@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
+use trace::{Event, Name, Trace, payload};
 
-use super::Moment;
-use crate::{Event, Name, Trace, payload};
+use crate::Moment;
 
 /// The maximum total size, in bytes, of the decoded payloads of a trace.
 const DECODED_BYTES_MAX: usize = 1 << 30;

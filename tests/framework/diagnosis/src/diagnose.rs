@@ -3,14 +3,14 @@
 use std::fmt;
 
 use protocol::Failure;
+use trace::{EventKind, Trace, format_micros_as_seconds, gid_of, invariants::suspect};
 
-use super::{
+use crate::{
     HistorySubject, Line, Moment,
     calls::Call,
     evidence::{Evidence, Findings, server_name},
     wrong_read::{self, ReadFault},
 };
-use crate::{EventKind, Trace, format_micros_as_seconds, gid_of, invariants::suspect};
 
 /// The maximum number of lines of evidence.
 const EVIDENCE_LINES_MAX: usize = 11;

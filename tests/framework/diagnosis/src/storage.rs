@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{
+use trace::gid_of;
+
+use crate::{
     Diagnosis, Moment,
     calls::Call,
     contents::{Entry, Snapshot, contains_bytes, group_prefix_of},
     evidence::{Evidence, Findings, group_name, server_name, shorten_and_quote, snapshot_name},
     lost::DISTINCTIVE_TEXT_LENGTH_MIN,
 };
-use crate::gid_of;
 
 impl Evidence<'_> {
     /// Returns the server that has the most bytes of committed entries after its last snapshot,

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::{DISTINCTIVE_TEXT_LENGTH_MIN, LostWrite};
-use crate::history::{
+use crate::{
     Line, Moment,
     contents::{Entry, Snapshot, contains_bytes, group_prefix_of},
     evidence::{Findings, server_name, snapshot_name},

@@ -6,9 +6,9 @@ mod lines;
 
 use protocol::Clock;
 use serde_json::{Value, json};
+use trace::{Header, VERSION};
 
 use super::*;
-use crate::{Header, VERSION};
 
 fn call_event(t: u64, client: &str, op: &str, value: &str) -> Value {
     json!({"t": t, "topic": "CLIENT", "event": "call", "client": client, "op": op, "key": "0", "value": value})

@@ -1,7 +1,8 @@
 //! Finds the key that a failure is about.
 
-use super::HistorySubject;
-use crate::{EventKind, Trace};
+use trace::{EventKind, Trace};
+
+use crate::HistorySubject;
 
 /// The prefix of a failure that names a write that was applied too often.
 const EXACTLY_ONCE_FAILURE_PREFIX: &str = "Exactly once ";

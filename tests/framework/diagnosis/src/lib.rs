@@ -1,5 +1,6 @@
-//! The history of one key, shard or client across all groups: who called, who answered, which group
-//! owned the shard, and which messages carried its data.
+//! Explains a failed run of Lab 3 or Lab 4 from its trace. The basis is the history of one key, shard
+//! or client across all groups: who called, who answered, which group owned the shard, and which
+//! messages carried its data.
 //!
 //! | file | purpose |
 //! | --- | --- |
@@ -8,7 +9,7 @@
 //! | `concerned` | finds the key that a failure is about |
 //! | `contents` | decodes log entries, snapshots and the messages between groups |
 //! | `evidence` | answers the questions that all diagnoses ask |
-//! | `diagnosis` | chooses the diagnosis that fits a failure |
+//! | `diagnose` | chooses the diagnosis that fits a failure |
 //! | `wrong_read` | finds the write that a value lacks or repeats |
 //! | `lost`, `doubled` | follows that write to the place where it goes wrong |
 //! | `hang` | follows who waits for whom |
@@ -16,12 +17,12 @@
 //!
 //! It needs no events from the solution and knows none of its types, because keys, values and
 //! client IDs can be found in any encoded message. A diagnosis names a cause only if its evidence
-//! shows it. Start reading at [`diagnose`].
+//! shows it. Start reading at [`diagnose()`].
 
 mod calls;
 pub mod concerned;
 mod contents;
-mod diagnosis;
+mod diagnose;
 mod doubled;
 mod evidence;
 mod hang;
@@ -32,11 +33,11 @@ mod storage;
 mod tests;
 mod wrong_read;
 
-use calls::Call;
-pub use diagnosis::{Diagnosis, diagnose};
-use shards::Shards;
+use trace::{Event, EventKind, Name, Trace, gid_of, invariants::suspect};
 
-use crate::{Event, EventKind, Name, Trace, gid_of, invariants::suspect};
+use calls::Call;
+pub use diagnose::{Diagnosis, diagnose};
+use shards::Shards;
 
 /// A point in a run: the index of an event, and its time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

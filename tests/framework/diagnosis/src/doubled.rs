@@ -1,7 +1,7 @@
 //! Follows a write that was applied twice, to the place where the duplicate should have been
 //! recognized.
 
-use super::{
+use crate::{
     Diagnosis, Moment,
     calls::{Call, format_fields},
     contents::{Entry, InterGroupMessage, contains_bytes, contains_string, group_prefix_of},

@@ -3,8 +3,9 @@
 
 use std::{collections::BTreeMap, ops::Range};
 
-use super::{Line, Moment};
-use crate::{EventKind, Trace, gid_of};
+use trace::{EventKind, Trace, gid_of};
+
+use crate::{Line, Moment};
 
 /// The course's number of shards, which is assumed if there is no configuration.
 const DEFAULT_SHARD_COUNT: usize = 10;

@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use crate::history::{
+use crate::{
     Diagnosis, Moment,
     calls::{Attempt, Call, format_fields},
     contents::{Entry, contains_string, group_prefix_of},
@@ -98,7 +98,7 @@ impl<'e> Evidence<'e> {
 
     /// Diagnoses a read that the test rejects although some order of the calls explains it. That
     /// happens if the test knows when a write must take effect, and the write never did.
-    pub(in crate::history) fn diagnose_read_after_uncommitted_write(
+    pub(crate) fn diagnose_read_after_uncommitted_write(
         &self,
         read: &Call<'_>,
     ) -> Option<Diagnosis> {
@@ -123,7 +123,7 @@ impl<'e> Evidence<'e> {
     }
 
     /// Checks whether a write was acknowledged without being committed.
-    pub(in crate::history) fn diagnose_uncommitted_write(
+    pub(crate) fn diagnose_uncommitted_write(
         &self,
         write: &Call<'_>,
         findings: &mut Findings,
@@ -204,7 +204,7 @@ impl<'e> Evidence<'e> {
 
     /// Returns a cause if a read was answered without a committed log entry, and without the server
     /// confirming with a peer that it is still the leader.
-    pub(in crate::history) fn diagnose_unconfirmed_read(
+    pub(crate) fn diagnose_unconfirmed_read(
         &self,
         read: &Call<'_>,
         findings: &mut Findings,

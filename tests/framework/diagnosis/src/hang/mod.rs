@@ -10,13 +10,14 @@ mod transfers;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use trace::{Message, Name, format_micros_as_seconds, gid_of};
+
 use super::{
     Diagnosis, Moment,
     calls::{Attempt, Call},
     contents::{LeaderLogState, contains_bytes, contains_string, group_prefix_of},
     evidence::{Evidence, Findings, group_name, server_name, shorten_and_quote},
 };
-use crate::{Message, Name, format_micros_as_seconds, gid_of};
 
 /// A call that has been pending for this many microseconds counts as stuck.
 const STUCK_CALL_MICROS_MIN: u64 = 1_000_000;

@@ -1,14 +1,13 @@
 //! Follows a lost write through the moves of its shard from group to group.
 
+use trace::gid_of;
+
 use super::LostWrite;
 use crate::{
-    gid_of,
-    history::{
-        Moment,
-        contents::{Entry, GroupLog, InterGroupMessage, group_prefix_of},
-        evidence::{Findings, group_name},
-        shards::ShardMove,
-    },
+    Moment,
+    contents::{Entry, GroupLog, InterGroupMessage, group_prefix_of},
+    evidence::{Findings, group_name},
+    shards::ShardMove,
 };
 
 impl<'e> LostWrite<'e> {

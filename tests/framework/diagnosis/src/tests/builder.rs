@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use trace::payload;
+
 use super::*;
-use crate::{history::contents::encoded_number, payload};
+use crate::contents::encoded_number;
 
 /// The leader of group 100.
 pub(super) const GROUP_100_LEADER: &str = "server-100-0";
