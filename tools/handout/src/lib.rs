@@ -209,6 +209,11 @@ impl Handout {
         let omitted = manifest::omitted_crates(&root, scope)
             .map_err(|error| Error::Invalid("Cargo.toml".into(), error.to_string()))?;
         self.edit_toml("Cargo.toml", |root| manifest::adapt_workspace(root, scope, &omitted))?;
+        let lints = manifest::lints_for_labs(&self.files)?;
+        for lab in Lab::ALL.into_iter().filter(|lab| scope.contains(*lab)) {
+            let path = format!("{}/Cargo.toml", lab.folder());
+            self.edit_toml(&path, |manifest| manifest["lints"] = lints.clone())?;
+        }
         self.edit_toml("Cargo.lock", |lock| manifest::adapt_lock_file(lock, &omitted))?;
         for folder in CRATES_WITH_OMITTED_TESTS {
             let path = format!("{folder}/Cargo.toml");
@@ -344,6 +349,8 @@ pub fn hand_out(
     let mut handout = Handout::new(&reference, scope)?;
     rules.into_iter().for_each(|rules| handout.add_rules(rules));
     handout.write(dir)?;
+    xtask::reuse::record_origin_of_handout(dir, &reference)
+        .map_err(|error| Error::Io(dir.to_path_buf(), error))?;
     let (parts, first) = (scope.parts().join(", "), scope.parts()[0]);
     let task = match scope.style() {
         HandoutStyle::Guided => {
@@ -352,16 +359,10 @@ pub fn hand_out(
         HandoutStyle::Blank => format!("your task is to design and write part {parts}"),
     };
     let make = format!("make -C {}", shell::quote_path(dir));
-    let mut text = format!("{}: {task}\n", dir.display());
-    // Suggest `make reuse` as a separate command and not as part of the test command. It discards
-    // the handout's build, and users run the test command repeatedly.
-    if runner::build::query_cargo_directories(&reference)
-        .is_ok_and(|built| built.build_dir.join("debug").is_dir())
-    {
-        text += &format!(
-            "to halve the time of the first build, run this once: {make} reuse FROM={}\n",
-            shell::quote_path(&reference)
-        );
-    }
-    Ok(text + &format!("read {}, then run: {make} test-{first}\n", dir.join(TASK_PAGE).display()))
+    let page = dir.join(TASK_PAGE);
+    Ok(format!(
+        "{}: {task}\nread {}, then run: {make} test-{first}\n",
+        dir.display(),
+        page.display()
+    ))
 }

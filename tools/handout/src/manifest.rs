@@ -63,13 +63,27 @@ pub(crate) fn adapt_workspace(
     // Limit `cargo test` to the current lab, because all the rest takes minutes.
     workspace["default-members"] = value(Array::from_iter([scope.lab().folder()]));
     workspace["metadata"] = value(InlineTable::from_iter([("lab", scope.lab().name())]));
-    let lints = &mut workspace["lints"]["rust"];
+}
+
+/// Returns the table `lints` for the labs' crates, which is more lenient than the workspace's. The
+/// workspace's table stays as it is, because cargo would otherwise compile the framework again.
+pub(crate) fn lints_for_labs(files: &Files) -> Result<Item, Error> {
+    let workspace = parse(files, Path::new("Cargo.toml"))?;
+    let mut all = Table::new();
+    all.set_implicit(true);
+    let tools = workspace["workspace"]["lints"].as_table_like();
+    for (tool, levels) in tools.into_iter().flat_map(TableLike::iter) {
+        let levels = levels.as_table_like().into_iter().flat_map(TableLike::iter);
+        all[tool] = Item::Table(levels.map(|(lint, level)| (lint, level.clone())).collect());
+    }
+    let lints = &mut all["rust"];
     // An unwritten lab has much unused code, and those warnings would hide the ones that matter.
     let allow = [("level", Value::from("allow")), ("priority", Value::from(-1))];
     lints["unused"] = value(InlineTable::from_iter(allow));
     // Also allow unnecessary `pub`, because students who design their first crate should not have
     // to think about visibility.
     lints["unreachable_pub"] = value("allow");
+    Ok(Item::Table(all))
 }
 
 /// Returns the lab that a handout was made for, given its workspace's `Cargo.toml`. The folders

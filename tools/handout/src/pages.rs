@@ -140,9 +140,9 @@ another service could reuse. You may copy code from it, or from your own solutio
 const GENERAL_ADVICE: &str = "
 Do not share a target folder (`CARGO_TARGET_DIR`) with another copy of this workspace, because cargo
 confuses crates of the same name. If you have done another lab on this machine,
-`make reuse FROM=../its-folder` copies its compiled dependencies, which halves the first build.
+`make reuse FROM=../its-folder` copies its compiled crates, which shortens the first build.
 
-The line `unused` in `Cargo.toml`, under `[workspace.lints.rust]`, turns off warnings about code that
+The line `unused` in your lab's `Cargo.toml`, under `[lints.rust]`, turns off warnings about code that
 nothing calls yet. Delete it when you are done.
 
 Keep your solution private. Courses that use these labs ask students not to publish solutions.

@@ -12,7 +12,8 @@ use std::{
 use xtask::{
     cargo::{self, Metadata},
     copy::{Replacement, WorkspaceCopy},
-    files::WORKSPACE_RECORD_FILE,
+    files::{WORKSPACE_RECORD_FILE, create_target_folder},
+    reuse,
     targets::REAL_SERVER_TESTS_FOLDER,
 };
 
@@ -87,6 +88,11 @@ impl BuildConfiguration {
         let mut build =
             Self { metadata, root, target_dir, features: None, environment: Vec::new() };
         build.clean_if_moved()?;
+        if let Err(error) = reuse::copy_from_origin_of_handout(&build.metadata) {
+            print_to_stderr(format_args!(
+                "note: the compiled crates of the folder that made this handout cannot be reused: {error}"
+            ));
+        }
         if on_disk {
             build = build.in_target_dir(build.target_dir.join("on-disk"));
             build.features = Some(format!("{DISK_FEATURES},kvraft/read-index,shardkv/servers"));
@@ -175,15 +181,7 @@ impl BuildConfiguration {
     /// Writes the workspace's path to a file in the target folder, so that `clean_if_moved` can
     /// detect a move.
     fn record_root(&self) -> std::io::Result<()> {
-        if !self.target_dir.is_dir() {
-            // Create `CACHEDIR.TAG` here, because cargo writes it only to a folder that cargo
-            // itself has created.
-            fs::create_dir_all(&self.target_dir)?;
-            fs::write(
-                self.target_dir.join("CACHEDIR.TAG"),
-                "Signature: 8a477f597d28d172789f06886806bc55\n",
-            )?;
-        }
+        create_target_folder(&self.target_dir)?;
         // Write a temporary file and rename it, so that a concurrent `make` never reads a partly
         // written path.
         let temporary =

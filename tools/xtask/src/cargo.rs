@@ -38,8 +38,19 @@ pub struct Metadata {
     pub target_dir: PathBuf,
     /// The folder for intermediate files, such as compiled dependencies.
     pub build_dir: PathBuf,
+    /// The members of the workspace.
+    pub packages: Vec<Package>,
     /// The integration tests that a plain `cargo test` runs.
     pub integration_tests: Vec<IntegrationTest>,
+}
+
+/// A member of a workspace.
+#[derive(Clone, Debug)]
+pub struct Package {
+    /// The name in its manifest.
+    pub name: String,
+    /// The folder of its manifest.
+    pub folder: PathBuf,
 }
 
 /// A test executable in the `tests` folder of a package.
@@ -52,6 +63,19 @@ pub struct IntegrationTest {
 }
 
 impl Metadata {
+    /// Asks cargo about a workspace other than the current one. The environment variables that set
+    /// cargo's output folders are ignored, because they are meant for the current workspace.
+    ///
+    /// # Errors
+    /// See [`Metadata::query`].
+    pub fn query_other_workspace(folder: &Path) -> io::Result<Self> {
+        let mut cargo = command();
+        for name in ["CARGO_TARGET_DIR", "CARGO_BUILD_TARGET_DIR", "CARGO_BUILD_BUILD_DIR"] {
+            cargo.env_remove(name);
+        }
+        Self::query(cargo.current_dir(folder))
+    }
+
     /// Asks cargo about the workspace that contains `folder`.
     ///
     /// # Errors
@@ -96,10 +120,17 @@ impl Metadata {
                 source: target.string("src_path")?.into(),
             })
         };
+        let package = |package: &Json| {
+            Some(Package {
+                name: package.string("name")?.into(),
+                folder: Path::new(package.string("manifest_path")?).parent()?.into(),
+            })
+        };
         Some(Self {
             root: json.string("workspace_root")?.into(),
             target_dir: target_dir.into(),
             build_dir: json.string("build_directory").unwrap_or(target_dir).into(),
+            packages: json.array("packages").iter().filter_map(package).collect(),
             integration_tests: tests.filter_map(test).collect(),
         })
     }

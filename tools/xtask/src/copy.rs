@@ -30,7 +30,7 @@ const UNCOPIED_FOLDERS: [&str; 3] = ["docs/book", "tests/solutions", "tests/muta
 const MARKER_CRATE_NAME: &str = "workspace-copy-marker";
 /// The crates, and folders of crates, that work the same whichever workspace compiled them. The
 /// labs do too. Other crates, such as the handout generator, read files of their own workspace.
-const LINKABLE_CRATE_FOLDERS: [&str; 10] = [
+const FRAMEWORK_CRATE_FOLDERS: [&str; 10] = [
     "labgob",
     "labrpc",
     "support",
@@ -147,9 +147,7 @@ impl WorkspaceCopy {
         let is_lab_that_stays = course::replaceable_labs().any(|lab| {
             folder == Path::new(lab.solution_folder) && !self.replaced.contains(&lab.solution)
         });
-        let is_listed =
-            |folder: &Path| LINKABLE_CRATE_FOLDERS.iter().any(|listed| folder == Path::new(listed));
-        is_lab_that_stays || is_listed(folder) || folder.parent().is_some_and(is_listed)
+        is_lab_that_stays || is_framework_crate(folder)
     }
 
     /// Returns the text that the manifest at the path `name` must have in the copy, so that the
@@ -173,6 +171,14 @@ impl WorkspaceCopy {
         };
         with_marker_dependency(manifest, name)
     }
+}
+
+/// Returns whether the crate in this folder of the workspace is not a lab, and works the same
+/// whichever workspace compiled it.
+pub(crate) fn is_framework_crate(folder: &Path) -> bool {
+    let is_listed =
+        |folder: &Path| FRAMEWORK_CRATE_FOLDERS.iter().any(|listed| folder == Path::new(listed));
+    is_listed(folder) || folder.parent().is_some_and(is_listed)
 }
 
 /// Returns the files of the empty crate whose version identifies a copy.

@@ -23,6 +23,19 @@ pub fn is_hidden_or_editor_file(name: &OsStr) -> bool {
 /// A file in a target folder in which the driver records which workspace was built there.
 pub const WORKSPACE_RECORD_FILE: &str = ".built-from";
 
+/// Creates a target folder, with the mark that tells backup programs to skip it. Cargo adds that
+/// mark only to a folder that it creates itself.
+///
+/// # Errors
+/// Fails if the folder cannot be written.
+pub fn create_target_folder(folder: &Path) -> io::Result<()> {
+    if folder.is_dir() {
+        return Ok(());
+    }
+    fs::create_dir_all(folder)?;
+    fs::write(folder.join("CACHEDIR.TAG"), "Signature: 8a477f597d28d172789f06886806bc55\n")
+}
+
 /// Returns whether `folder` holds cargo's output.
 pub fn is_build_folder(folder: &Path) -> bool {
     let is_default = folder.ends_with("target") && folder.with_file_name("Cargo.toml").is_file();

@@ -9,4 +9,5 @@ pub mod files;
 mod json;
 pub mod labs;
 pub mod old_layouts;
+pub mod reuse;
 pub mod targets;

@@ -161,7 +161,7 @@ const STUDENT_TARGETS: &[Target] = &[
             ("JOBS=1", "how many test runs execute in parallel"),
             ("ARGS=--only-archive", "skip the tests"),
         ]),
-    Target::new("reuse", "Copy compiled third-party crates from another workspace, to shorten the first build")
+    Target::new("reuse", "Copy compiled crates from another workspace, to shorten the first build")
         .with_variables(&[("FROM=folder", "a workspace in which you have run a test (required)")]),
 ];
 

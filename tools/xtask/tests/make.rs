@@ -13,7 +13,7 @@ use std::{
 };
 
 use tempfile::TempDir;
-use xtask::targets;
+use xtask::{reuse, targets};
 
 const WORKSPACE_MANIFEST: &str = r#"[workspace]
 members = ["raft"]
@@ -352,7 +352,7 @@ fn unreadable_files_are_left_out_with_a_note() {
 
 /// The third-party crate comes from a local folder, so the test needs no network.
 #[test]
-fn make_reuse_copies_only_third_party_crates_in_both_build_layouts() {
+fn make_reuse_copies_third_party_crates_but_no_lab_in_both_build_layouts() {
     let workspace = Workspace::new();
     workspace.write(
         "../vendor/third-party/Cargo.toml",
@@ -381,6 +381,62 @@ fn make_reuse_copies_only_third_party_crates_in_both_build_layouts() {
             "{layout}\n{text}"
         );
     }
+}
+
+/// Creates a workspace whose `lab` prints a name from `labgob`, which is a crate of the framework.
+fn workspace_with_framework_crate() -> Workspace {
+    let workspace = Workspace::new();
+    workspace.write("Cargo.toml", &format!("{WORKSPACE_MANIFEST}labgob.path = \"labgob\"\n"));
+    workspace.write("labgob/Cargo.toml", "[package]\nname = \"labgob\"\nedition = \"2024\"\n");
+    workspace.write("labgob/src/lib.rs", "pub const NAME: &str = \"original\";");
+    workspace.write("src/main.rs", &FAKE_LAB_SOURCE.replace("raft::NAME", "labgob::NAME"));
+    workspace
+}
+
+/// Copies the workspace's sources to `../NAME`, and makes the copy look like a new handout.
+fn create_handout(workspace: &Workspace, name: &str) {
+    let copy = format!("cp -R . ../{name} && rm -rf ../{name}/target");
+    workspace.run_shell_command(0, &copy);
+    reuse::record_origin_of_handout(&workspace.root.with_file_name(name), &workspace.root)
+        .expect("it can be written");
+}
+
+#[test]
+fn a_handout_reuses_the_framework_but_not_the_labs() {
+    for layout in ["", NEW_BUILD_LAYOUT_ENV] {
+        let workspace = workspace_with_framework_crate();
+        workspace.run_shell_command(0, &format!("{layout} make test-2A"));
+        create_handout(&workspace, "handout");
+        let test = format!("{layout} make -C ../handout test-2A");
+        let text = workspace.run_shell_command(0, &test);
+        assert!(text.contains("Compiling raft") && !text.contains("Compiling labgob"), "{text}");
+        workspace.write("../handout/labgob/src/lib.rs", "pub const NAME: &str = \"edited\";");
+        workspace.assert_exit_code_and_output(0, &test, "edited in");
+        workspace.assert_exit_code_and_output(0, &format!("{layout} make test-2A"), "original in");
+    }
+}
+
+#[test]
+fn a_handout_never_runs_a_framework_that_differs_from_its_own() {
+    let workspace = workspace_with_framework_crate();
+    // This handout's files are older than the crate that is compiled next.
+    create_handout(&workspace, "older");
+    workspace.write("labgob/src/lib.rs", "pub const NAME: &str = \"compiled\";");
+    workspace.run_shell_command(0, "make test-2A");
+    workspace.assert_exit_code_and_output(0, "make -C ../older test-2A", "original in");
+    // This handout's files equal those of its origin, but the origin's compiled crate is outdated.
+    workspace.write("labgob/src/lib.rs", "pub const NAME: &str = \"not compiled\";");
+    create_handout(&workspace, "newer");
+    workspace.assert_exit_code_and_output(0, "make -C ../newer test-2A", "not compiled in");
+}
+
+#[test]
+fn a_handout_builds_when_its_origin_is_gone() {
+    let workspace = workspace_with_framework_crate();
+    create_handout(&workspace, "handout");
+    workspace.run_shell_command(0, "make test-2A && rm Cargo.toml");
+    let text = workspace.run_shell_command(0, "make -C ../handout test-2A");
+    assert!(text.contains("Compiling labgob") && !text.contains("note:"), "{text}");
 }
 
 #[test]
