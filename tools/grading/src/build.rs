@@ -108,6 +108,15 @@ impl BuildResource {
     }
 }
 
+/// The Cargo profile of a build. Both have the same run-time checks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Profile {
+    /// The profile that needs the least time and memory to build everything.
+    Grade,
+    /// The profile of `make test-PART`, in which a student has already compiled most crates.
+    Dev,
+}
+
 /// Runs Cargo in a scratch workspace.
 pub(super) struct Builder<'a> {
     pub(super) scratch: &'a ScratchWorkspace,
@@ -115,6 +124,7 @@ pub(super) struct Builder<'a> {
     /// tests are built without the submission's code.
     pub(super) workspace: &'a Path,
     pub(super) capabilities: &'a Capabilities,
+    pub(super) profile: Profile,
     /// The folder for the compiler's temporary files.
     pub(super) folder: PathBuf,
     /// The CPU time limit of each process, which stops a compiler that never finishes.
@@ -145,7 +155,8 @@ impl Builder<'_> {
     async fn run_cargo(&self, programs: &[&str]) -> io::Result<Result<Vec<PathBuf>, BuildError>> {
         let mut command = self.command()?;
         command.args(build::cargo_build_arguments(programs));
-        command.args(["--profile=grade", "--offline", "--quiet"]);
+        command.args((self.profile == Profile::Grade).then_some("--profile=grade"));
+        command.args(["--offline", "--quiet"]);
         if !self.builds_tests_without_submission() {
             command.arg("--locked");
         }
@@ -199,6 +210,14 @@ impl Builder<'_> {
             // because most of them are the same.
             env_var_entry("CARGO_BUILD_BUILD_DIR", &self.scratch.target),
         ]);
+        if self.profile == Profile::Dev {
+            // The student's crates can be reused only with the settings that they were built with.
+            let settings = std::env::vars_os().filter_map(|(name, value)| {
+                let name = name.into_string().ok().filter(|name| is_dev_profile_setting(name))?;
+                Some(env_var_entry(&name, value))
+            });
+            environment.extend(settings);
+        }
         let mut sandbox = self.sandbox(&toolchain);
         sandbox.disable_landlock_if_broken()?;
         sandbox.command(&cargo_path_in_toolchain(&toolchain), &environment)
@@ -279,6 +298,11 @@ impl Builder<'_> {
         let pinned = command().env_remove("RUSTUP_TOOLCHAIN").output()?;
         if pinned.status.success() { Ok(pinned) } else { command().output() }
     }
+}
+
+/// Returns whether the environment variable with this name changes Cargo's profile `dev`.
+fn is_dev_profile_setting(name: &str) -> bool {
+    name == "CARGO_INCREMENTAL" || name.starts_with("CARGO_PROFILE_DEV_")
 }
 
 /// Returns the path of the toolchain's own `cargo`, or plain `cargo` if the toolchain has none.

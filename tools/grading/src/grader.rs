@@ -56,6 +56,8 @@ pub(super) struct Grader {
     pub(super) files: Files,
     /// Present if some runs give each of the submission's servers its own process.
     pub(super) isolation: Option<Isolation>,
+    /// The workspace of the student who runs `lab hand-in`, whose compiled crates are reused.
+    pub(super) student_workspace: Option<PathBuf>,
     /// The labs to build and test.
     pub(super) labs: Vec<Lab>,
     pub(super) jobs: usize,
@@ -103,6 +105,7 @@ impl Grader {
             cache,
             files,
             isolation: None,
+            student_workspace: None,
             labs,
             jobs,
             build_limit: Duration::MAX,

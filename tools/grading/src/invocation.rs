@@ -246,6 +246,7 @@ impl<'a> Invocation<'a> {
         )?;
         (grader.build_limit, grader.total_limit) = (self.policy.build, self.policy.total);
         grader.has_no_deadline = options.tied;
+        grader.student_workspace.clone_from(&options.student_workspace);
         if options.isolate != IsolationSetting::Never && can_isolate {
             let isolation = grader.isolation.insert(Isolation::new(
                 &self.workspace,
@@ -265,7 +266,7 @@ impl<'a> Invocation<'a> {
 
     /// Prints the points and any problems with the grading, and returns the exit code.
     fn print_result(&self, grade: &Grade) -> io::Result<u8> {
-        if !self.options.by_student {
+        if self.options.student_workspace.is_none() {
             grade
                 .notes
                 .iter()

@@ -13,7 +13,7 @@ use protocol::{TestCase, TestKind, course::is_my_test};
 
 use super::{
     options::IsolationSetting,
-    scratch::{edit_file_text, read_folder},
+    scratch::{parse_toml_file, read_folder},
     submission::Files,
 };
 use handout::{Lab, white_box};
@@ -23,11 +23,10 @@ use handout::{Lab, white_box};
 const REPLACEMENT_CRATES_FOLDER: &str = "tests/isolation/stand-ins";
 /// The environment variable that tells a run where the programs with the code under test are.
 pub(super) const HOST_PROGRAMS_ENV_VAR: &str = "LAB_HOSTS";
-/// The version line in the workspace's manifest, and its replacement for the build of the tests.
-/// Cargo names artifacts after a crate's version and its path in the workspace, so without this
-/// change they would have the same names as those of the submission's build.
-const VERSION_LINE_REPLACEMENT: (&str, &str) =
-    ("\nversion = \"0.1.0\"", "\nversion = \"0.1.0+judge\"");
+/// The version of the labs' crates in the build of the tests. Cargo identifies a compiled crate by
+/// its version, its path in the workspace and its dependencies. With this version, the two builds
+/// share the framework, but no lab and no crate that depends on a lab.
+const LAB_VERSION_FOR_TESTS: &str = "0.1.0+judge";
 
 /// The files and settings for isolated runs, in which each of a submission's servers has its own
 /// process.
@@ -135,8 +134,13 @@ fn test_workspace_files(workspace: &Path, pristine: &Files) -> io::Result<Files>
             .extend(there.into_iter().filter_map(|(path, bytes)| Some((moved(path).ok()?, bytes))));
         white_box::disable(&mut files, lab);
     }
-    edit_file_text(&mut files, Path::new("Cargo.toml"), |text| {
-        text.replacen(VERSION_LINE_REPLACEMENT.0, VERSION_LINE_REPLACEMENT.1, 1)
-    });
+    for lab in Lab::ALL {
+        let path = Path::new(lab.folder()).join("Cargo.toml");
+        if files.contains_key(&path) {
+            let mut manifest = parse_toml_file(&files, &path)?;
+            manifest["package"]["version"] = toml_edit::value(LAB_VERSION_FOR_TESTS);
+            files.insert(path, manifest.to_string().into_bytes());
+        }
+    }
     Ok(files)
 }

@@ -77,9 +77,10 @@ pub struct Options {
     /// Exit when standard input is closed, which means that the parent process has exited
     #[arg(long, hide = true)]
     pub(super) tied: bool,
-    /// Set by `lab hand-in`, which must not print notes about missing isolation.
+    /// The workspace in which a student runs `lab hand-in`. If it is set, the build reuses that
+    /// workspace's compiled crates, and no notes about missing isolation are printed.
     #[arg(skip)]
-    pub(super) by_student: bool,
+    pub(super) student_workspace: Option<PathBuf>,
 }
 
 /// Which runs of a test are isolated, so that their servers share only the network.

@@ -7,7 +7,7 @@ use protocol::course::MY_TESTS_SUITE;
 use runner::{build, output::print_note};
 
 use super::{
-    build::{BuildError, Builder, first_error},
+    build::{BuildError, Builder, Profile, first_error},
     grader::Grader,
     isolation,
     result::BuildOutcome,
@@ -30,7 +30,15 @@ impl Grader {
             .await
             .map_err(io::Error::other)??;
         let differs = scratch.sync_workspace(&self.files)?;
+        // Write both workspaces before the first build. They share the compiled framework, and Cargo
+        // would compile it again for a workspace with newer files.
+        if let Some(isolation) = &self.isolation {
+            scratch.sync_test_workspace(&isolation.files)?;
+        }
         let is_new = scratch.is_new();
+        if let Some(student) = self.student_workspace.as_ref().filter(|_| is_new) {
+            scratch.reuse_compiled_crates(student);
+        }
         if is_new {
             print_note(
                 "building the tests, which takes a few minutes the first time on this machine",
@@ -120,17 +128,18 @@ impl Grader {
             cpu_time.min(self.total_limit)
         };
         let folder = self.folder.path().join("build");
-        Builder { scratch, workspace, capabilities: &self.capabilities, folder, cpu_time, wall }
+        let profile = if self.student_workspace.is_some() { Profile::Dev } else { Profile::Grade };
+        let capabilities = &self.capabilities;
+        Builder { scratch, workspace, capabilities, profile, folder, cpu_time, wall }
     }
 
     /// Builds the tests without the submission, if isolation needs them. They contain only our
     /// code, so a failure is not the submission's fault.
     async fn build_tests(&self, scratch: &ScratchWorkspace) -> io::Result<Result<(), BuildError>> {
         let tests = isolation::isolated_test_programs(&self.labs);
-        let Some(judge) = self.isolation.as_ref().filter(|_| !tests.is_empty()) else {
+        if self.isolation.is_none() || tests.is_empty() {
             return Ok(Ok(()));
-        };
-        scratch.sync_test_workspace(&judge.files)?;
+        }
         match self
             .builder(scratch, &scratch.judge)
             .build(&tests, &self.test_programs_folder())

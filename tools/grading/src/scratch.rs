@@ -10,7 +10,11 @@ use std::{
 };
 
 use toml_edit::DocumentMut;
-use xtask::files::{FolderSynchronizer, list_files_to_copy};
+use xtask::{
+    cargo::Metadata,
+    files::{FolderSynchronizer, list_files_to_copy},
+    reuse,
+};
 
 use super::{lock::Lock, submission::Files};
 
@@ -58,6 +62,17 @@ impl ScratchWorkspace {
     /// submission.
     pub(super) fn is_new(&self) -> bool {
         !self.target.join(BUILT_MARKER_FILE).exists()
+    }
+
+    /// Copies the crates that the workspace `origin` has compiled and that can be reused here. A
+    /// failure is ignored, because it only makes the build take longer.
+    pub(super) fn reuse_compiled_crates(&self, origin: &Path) {
+        if !reuse::has_compiled_crates(&self.target)
+            && let Ok(origin) = Metadata::query_in_folder(origin)
+        {
+            reuse::copy_compiled_crates(&origin, &[&self.workspace, &self.judge], &self.target)
+                .ok();
+        }
     }
 
     /// Records that a build has completed.
@@ -137,13 +152,6 @@ pub(super) fn read_folder(workspace: &Path, folder: &Path, files: &mut Files) ->
         files.insert(path, fs::read(original)?);
     }
     Ok(())
-}
-
-/// Changes the text of a file.
-pub(super) fn edit_file_text(files: &mut Files, path: &Path, change: impl FnOnce(&str) -> String) {
-    if let Some(bytes) = files.get_mut(path) {
-        *bytes = change(&String::from_utf8_lossy(bytes)).into_bytes();
-    }
 }
 
 /// Parses one of the files as TOML.

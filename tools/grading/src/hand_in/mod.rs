@@ -25,7 +25,6 @@ use runner::{
 use zip::{ZipWriter, write::SimpleFileOptions};
 
 use super::{
-    DEFAULT_BUILD_CACHE,
     files::{read_report, replace},
     invocation::Invocation,
     options,
@@ -36,6 +35,9 @@ use super::{
     submission::{Files, Submission},
 };
 use original::OriginalWorkspace;
+
+/// The folder in which the archive is built, relative to the workspace.
+const BUILD_CACHE: &str = "target/hand-in";
 
 /// Help text shown below the options.
 pub const HELP: &str = "\
@@ -126,9 +128,9 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         out: Some(out.clone()),
         jobs: options.jobs,
         fail_under: Some(100.0),
-        by_student: true,
         workspace: Some(given.folder().to_owned()),
-        cache: Some(workspace.join(DEFAULT_BUILD_CACHE)),
+        cache: Some(workspace.join(BUILD_CACHE)),
+        student_workspace: Some(workspace),
         ..options::Options::default()
     };
     let code = Invocation::new(&call).map_or_else(report_usage_error, |order| order.run())?;

@@ -6,7 +6,7 @@ use std::{
     path::Path,
     process::Command,
     thread,
-    time::{Duration, Instant},
+    time::{Duration, Instant, SystemTime},
 };
 
 use nix::{
@@ -17,6 +17,7 @@ use regex_lite::Regex;
 use serde_json::Value;
 use staff::handout::{HandoutScope, HandoutStyle, Lab};
 use test_support::{assert_contains_all, output_to_string};
+use xtask::files::list_files_to_copy;
 
 use crate::{results, workspace::Workspace};
 
@@ -81,6 +82,26 @@ pub(super) fn check_commands_on_failed_test(
     if part == "4A" && scope.style() == HandoutStyle::Guided {
         check_stand_in_raft(workspace);
     }
+}
+
+/// Checks that `make hand-in` grades a Raft that is not written yet, and that it compiles neither a
+/// third-party crate nor the framework again.
+pub(super) fn check_hand_in_of_unwritten_raft(workspace: &Workspace) {
+    let started = SystemTime::now();
+    assert_contains_all(&run_make(workspace, 2, &["hand-in"]), &["2A       0 of 3"]);
+    let build = workspace.folder.join("target/hand-in/target/debug");
+    let files = list_files_to_copy(&build, Path::new(""), &|_| false).expect("it can be listed");
+    let was_compiled = |name: &str| {
+        files.values().any(|path| {
+            let file = path.file_name().unwrap_or_default().to_string_lossy();
+            file.starts_with(&format!("lib{name}-"))
+                && fs::metadata(path).and_then(|file| file.modified()).expect("it exists") > started
+        })
+    };
+    assert_eq!(
+        ["tokio", "trace", "simulator", "raft"].map(was_compiled),
+        [false, false, false, true]
+    );
 }
 
 /// Checks `make shrink` and `make explore-…`. Unwritten code fails without any injected fault.

@@ -86,6 +86,8 @@ fn check_handout(
         start.format_elapsed_times()
     );
     if name == "blank-2" {
+        commands::check_hand_in_of_unwritten_raft(workspace);
+        println!("{name}: make hand-in checked after {}", start.format_elapsed_times());
         play::check_play_page(workspace);
         println!("{name}: make play-2A checked after {}", start.format_elapsed_times());
     }
