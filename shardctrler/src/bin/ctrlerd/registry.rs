@@ -53,9 +53,11 @@ impl ControllerWithGroupIds {
 }
 
 impl StateMachine for ControllerWithGroupIds {
-    /// The serialization tag of log entries. It is the lab's tag, so that older logs stay readable.
+    /// The serialization tag of log entries. It equals the tag of Lab 4A's controller, so that
+    /// older logs stay readable.
     const ENTRY: Option<Tag> = ShardCtrler::ENTRY;
-    /// The serialization tag of the session table in snapshots. It is the lab's tag too.
+    /// The serialization tag of the session table in snapshots. It equals the tag of Lab 4A's
+    /// controller, so that older snapshots stay readable.
     const SESSIONS: Option<Tag> = ShardCtrler::SESSIONS;
 
     type Command = Command;
