@@ -67,11 +67,13 @@ impl ScratchWorkspace {
     /// Copies the crates that the workspace `origin` has compiled and that can be reused here. A
     /// failure is ignored, because it only makes the build take longer.
     pub(super) fn reuse_compiled_crates(&self, origin: &Path) {
+        // The workspace for the tests is empty if no run is isolated.
+        let mut workspaces = vec![&*self.workspace, &*self.judge];
+        workspaces.retain(|folder| folder.join("Cargo.toml").is_file());
         if !reuse::has_compiled_crates(&self.target)
             && let Ok(origin) = Metadata::query_in_folder(origin)
         {
-            reuse::copy_compiled_crates(&origin, &[&self.workspace, &self.judge], &self.target)
-                .ok();
+            reuse::copy_compiled_crates(&origin, &workspaces, &self.target).ok();
         }
     }
 

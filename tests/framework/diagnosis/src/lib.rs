@@ -1,6 +1,6 @@
-//! Explains a failed run of Lab 3 or Lab 4 from its trace. The basis is the history of one key, shard
-//! or client across all groups: who called, who answered, which group owned the shard, and which
-//! messages carried its data.
+//! Explains a failed run of Lab 3 or Lab 4 from its trace. The basis is the history of one key,
+//! shard or client across all groups: who called, who answered, which group owned the shard, and
+//! which messages carried its data.
 //!
 //! | file | purpose |
 //! | --- | --- |
