@@ -3,7 +3,7 @@
 use std::{
     fs::{self, File},
     os::unix::process::CommandExt,
-    path::Path,
+    path::{Path, PathBuf},
     process::Command,
     thread,
     time::{Duration, Instant, SystemTime},
@@ -84,24 +84,27 @@ pub(super) fn check_commands_on_failed_test(
     }
 }
 
-/// Checks that `make hand-in` grades a Raft that is not written yet, and that it compiles neither a
-/// third-party crate nor the framework again.
+/// Checks that `make hand-in` grades a Raft that is not written yet. It must reuse the third-party
+/// crates, and its two builds, with and without the submission, must share the framework but not
+/// Raft.
 pub(super) fn check_hand_in_of_unwritten_raft(workspace: &Workspace) {
     let started = SystemTime::now();
     assert_contains_all(&run_make(workspace, 2, &["hand-in"]), &["2A       0 of 3"]);
     let build = workspace.folder.join("target/hand-in/target/debug");
     let files = list_files_to_copy(&build, Path::new(""), &|_| false).expect("it can be listed");
-    let was_compiled = |name: &str| {
-        files.values().any(|path| {
+    let times_compiled = |name: &str| {
+        let is_new_library = |path: &&PathBuf| {
             let file = path.file_name().unwrap_or_default().to_string_lossy();
             file.starts_with(&format!("lib{name}-"))
+                && file.ends_with(".rlib")
                 && fs::metadata(path).and_then(|file| file.modified()).expect("it exists") > started
-        })
+        };
+        files.values().filter(is_new_library).count()
     };
-    assert_eq!(
-        ["tokio", "trace", "simulator", "raft"].map(was_compiled),
-        [false, false, false, true]
-    );
+    assert_eq!(["tokio", "raft"].map(times_compiled), [0, 2]);
+    // A student's framework is reused. Ours is not, because this handout lies inside the build
+    // directory, and so cargo has recorded other paths for its files.
+    assert!(times_compiled("trace") <= 1);
 }
 
 /// Checks `make shrink` and `make explore-…`. Unwritten code fails without any injected fault.

@@ -200,11 +200,25 @@ fn a_handout_includes_solutions_of_earlier_labs() {
                 files.into_iter().filter(|(path, _)| !is_course || !is_manifest(path))
             {
                 let original = fs::read(original(path)).expect("the file can be read");
-                let is_same = original == bytes || lacks_only_feature_gated_code(&original, bytes);
+                let (original, bytes) =
+                    (without_lints(path, &original), without_lints(path, bytes));
+                let is_same = original == bytes || lacks_only_feature_gated_code(&original, &bytes);
                 assert!(is_same, "{part}: {} differs from the reference", path.display());
             }
         }
     }
+}
+
+/// Returns a file's content, without the table `lints` if the file is a manifest. A handout has more
+/// lenient lints than the reference.
+fn without_lints(path: &Path, bytes: &[u8]) -> Vec<u8> {
+    if !path.ends_with("Cargo.toml") {
+        return bytes.to_vec();
+    }
+    let manifest = String::from_utf8_lossy(bytes).parse::<toml_edit::DocumentMut>();
+    let mut manifest = manifest.expect("the manifest is valid");
+    manifest.remove("lints");
+    manifest.to_string().into_bytes()
 }
 
 /// Returns whether `handed_out` is `original` without its feature-gated code. The check is
