@@ -1,11 +1,7 @@
 //! Client ends: the endpoints through which calls enter the network.
 
 use std::{
-    borrow::Borrow,
-    fmt,
-    marker::PhantomData,
-    sync::{Arc, OnceLock},
-};
+    borrow::Borrow, cell::RefCell, fmt, marker::PhantomData, sync::Arc};
 
 use labgob::fields::Contents;
 use serde::{Serialize, de::DeserializeOwned};
@@ -88,7 +84,6 @@ impl End {
     pub fn client<Req, Resp>(&self) -> ClientEnd<Req, Resp> {
         ClientEnd {
             end: self.clone(),
-            service: Arc::default(),
             is_attended: false,
             types: PhantomData,
         }
@@ -112,9 +107,6 @@ impl End {
 /// Cloning is cheap, and clones share the same end.
 pub struct ClientEnd<Req, Resp> {
     end: End,
-    /// The name of the service. It is taken from the first request, because all requests of this
-    /// end go to the same service.
-    service: Arc<OnceLock<Arc<str>>>,
     /// Whether each call runs in its caller's task. See [`ClientEnd::attended`].
     is_attended: bool,
     types: PhantomData<fn(Req) -> Resp>,
@@ -122,8 +114,7 @@ pub struct ClientEnd<Req, Resp> {
 
 impl<Req, Resp> Clone for ClientEnd<Req, Resp> {
     fn clone(&self) -> Self {
-        let (end, service) = (self.end.clone(), self.service.clone());
-        ClientEnd { end, service, is_attended: self.is_attended, types: PhantomData }
+        ClientEnd { end: self.end.clone(), is_attended: self.is_attended, types: PhantomData }
     }
 }
 
@@ -193,7 +184,7 @@ where
     /// labrpc, these are programming errors.
     pub async fn ask(&self, context: Context, request: impl Borrow<Req>) -> Result<Resp, RpcError> {
         let asked = request.borrow();
-        let service = self.service.get_or_init(|| service_name_of(asked.name())).clone();
+        let service = service_name_of(asked.name());
         // Encode the request before queuing it, so that caller and handler never share memory.
         let bytes = labgob::encode(asked)
             .unwrap_or_else(|e| panic!("labrpc: cannot encode {}: {e}", asked.name()));
@@ -228,6 +219,19 @@ where
 }
 
 /// Returns the service part of `Service.method`, which ends at the last dot.
+///
+/// Consecutive calls mostly go to the same service, so they share one allocation. A separate copy
+/// in each end would cost cache misses on every call if there are many ends.
 fn service_name_of(request_name: &str) -> Arc<str> {
-    request_name.rsplit_once('.').map_or(request_name, |(service, _)| service).into()
+    thread_local! {
+        static LATEST: RefCell<Arc<str>> = RefCell::default();
+    }
+    let length = request_name.bytes().rposition(|byte| byte == b'.').unwrap_or(request_name.len());
+    let service = &request_name[..length];
+    LATEST.with_borrow_mut(|latest| {
+        if **latest != *service {
+            *latest = service.into();
+        }
+        latest.clone()
+    })
 }
