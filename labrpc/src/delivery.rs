@@ -67,7 +67,8 @@ pub(crate) fn send(
 /// Carries one call to its server, and the reply back.
 ///
 /// Keep this future small. Allocations above a kilobyte are slower, and a thousand such calls no
-/// longer fit into the CPU cache.
+/// longer fit into the CPU cache. Each stage is a separate function so that their variables share
+/// memory, and timers are boxed because many calls need none.
 #[expect(clippy::manual_async_fn, reason = "an async fn would store its arguments twice")]
 fn deliver(
     shared: Arc<Shared>,
@@ -75,84 +76,82 @@ fn deliver(
     hop: Duration,
 ) -> impl Future<Output = EncodedReply> + Send {
     async move {
-        wait_for_link_latency(hop).await;
-        let held = shared.lock_state().release_signal_if_held(call.end, MessageDirection::Request);
-        if wait_while_held_and_check_if_dropped(held).await {
-            return record_missing_reply(call.id, "request lost");
-        }
-        let Route { slot, name, server, modes, passage } = match accept_and_route(&shared, &call) {
-            Ok(route) => route,
-            Err((delay, why)) => {
-                sleep_or_yield(delay).await;
-                return record_missing_reply(call.id, why);
-            }
-        };
-        if let Some(delay) = passage.copy {
-            Handle::current().spawn(deliver_and_drop_reply(
-                shared.clone(),
-                call.duplicate_without_caller(),
-                slot,
-                None,
-                Some(delay),
-            ));
-        }
-        if let Some(delay) = passage.delay {
-            sleep_or_yield(delay).await;
-        }
-        if passage.lost {
-            let late = shared.lock_state().decide_late_arrival(&call.name, &modes);
-            let reply = record_missing_reply(call.id, "request lost");
-            if late.is_some() {
-                Handle::current().spawn(deliver_and_drop_reply(
-                    shared,
-                    call,
-                    slot,
-                    Some(server),
-                    late,
-                ));
-            }
-            return reply;
-        }
-        // As in the course's labrpc, a delayed request still goes to the server that was chosen
-        // before the delay. With `Faults`, it goes to the server that is now registered under the
-        // destination's name.
-        let server = if modes.faults.is_none() {
-            Some(server)
-        } else {
-            shared.lock_state().server_at(slot).1
-        };
-        let Some(server) = server else { return record_missing_reply(call.id, "undeliverable") };
-        record_arrived(&shared, &call, "deliver");
-        let mut handler = call.dispatch(&server, name.clone());
-        let is_dead =
-            || shared.lock_state().is_end_disabled_or_server_gone(call.end, slot, &server);
-        let reply = tokio::select! {
-            biased;
-            reply = &mut handler => reply,
-            () = wait_until_end_or_server_is_dead(&shared, is_dead) => {
-                // Let the handler run to completion, and drop its result.
-                tasks::on_behalf_of(name, || tokio::spawn(handler));
-                return record_missing_reply(call.id, "died in its handler");
-            }
-        };
-        // Without this check, a crashed server could acknowledge data that it saved to storage
-        // which has already been replaced.
-        if is_dead() {
-            call.listener.iter().for_each(|listener| listener.discards(call.id));
-            return record_missing_reply(call.id, "died before its reply");
-        }
-        deliver_reply(&shared, &mut call, &modes, reply).await
+        let to = deliver_request(&shared, &mut call, hop).await?;
+        let reply = run_handler(&shared, &mut call, &to).await?;
+        deliver_reply(&shared, &mut call, &to.modes, reply).await
     }
 }
 
-/// The destination of a request, and what happens to it on the way.
+/// Carries a request to its server. Returns `None` if it does not arrive while its caller waits.
+async fn deliver_request(shared: &Arc<Shared>, call: &mut Call, hop: Duration) -> Option<Route> {
+    wait_for_link_latency(hop).await;
+    let held = shared.lock_state().release_signal_if_held(call.end, MessageDirection::Request);
+    if wait_while_held_and_check_if_dropped(held).await {
+        return record_missing_reply(call.id, "request lost");
+    }
+    let (mut route, passage) = match accept_and_route(shared, call) {
+        Ok(accepted) => accepted,
+        Err((delay, why)) => {
+            sleep_or_yield(delay).await;
+            return record_missing_reply(call.id, why);
+        }
+    };
+    if passage.copy.is_some() {
+        deliver_duplicate(shared, call, route.slot, None, passage.copy);
+    }
+    if let Some(delay) = passage.delay {
+        sleep_or_yield(delay).await;
+    }
+    if passage.lost {
+        let late = shared.lock_state().decide_late_arrival(&call.name, &route.modes);
+        let lost = record_missing_reply(call.id, "request lost");
+        if late.is_some() {
+            deliver_duplicate(shared, call, route.slot, Some(route.server), late);
+        }
+        return lost;
+    }
+    // As in the course's labrpc, a delayed request still goes to the server that was chosen before
+    // the delay. With `Faults`, it goes to the server that is now registered under the
+    // destination's name.
+    if route.modes.faults.is_some() {
+        let Some(server) = shared.lock_state().server_at(route.slot).1 else {
+            return record_missing_reply(call.id, "undeliverable");
+        };
+        route.server = server;
+    }
+    Some(route)
+}
+
+/// Runs the handler of a request that has arrived, and returns its reply. Returns `None` if the end
+/// is disabled or the server is gone by then.
+async fn run_handler(shared: &Shared, call: &mut Call, to: &Route) -> EncodedReply {
+    record_arrived(shared, call, "deliver");
+    let mut handler = call.dispatch(&to.server, to.name.clone());
+    let reply = tokio::select! {
+        biased;
+        reply = &mut handler => reply,
+        () = wait_until_end_or_server_is_dead(shared, call.end, to) => {
+            // Let the handler run to completion, and drop its result.
+            tasks::on_behalf_of(to.name.clone(), || tokio::spawn(handler));
+            return record_missing_reply(call.id, "died in its handler");
+        }
+    };
+    // Without this check, a crashed server could acknowledge data that it saved to storage which
+    // has already been replaced.
+    if is_end_or_server_dead(shared, call.end, to) {
+        call.listener.iter().for_each(|listener| listener.discards(call.id));
+        return record_missing_reply(call.id, "died before its reply");
+    }
+    Some(reply)
+}
+
+/// The destination of a request, and the modes that the network had when it accepted the request.
 struct Route {
     slot: usize,
     /// The name of the server.
     name: Arc<str>,
     server: Arc<Server>,
     modes: FaultModes,
-    passage: DeliveryDecision,
 }
 
 /// Reads all the network state that affects this call, once and under one lock.
@@ -160,7 +159,10 @@ struct Route {
 /// Returns `Err` with a delay and a reason if the request cannot be delivered. The call fails only
 /// after that delay, because otherwise a caller that retries would loop forever without time
 /// advancing.
-fn accept_and_route(shared: &Shared, call: &Call) -> Result<Route, (Duration, &'static str)> {
+fn accept_and_route(
+    shared: &Shared,
+    call: &Call,
+) -> Result<(Route, DeliveryDecision), (Duration, &'static str)> {
     let mut state = shared.lock_state();
     let modes = state.modes;
     let Some((slot, name, server)) = state.current_destination(call.end) else {
@@ -172,7 +174,25 @@ fn accept_and_route(shared: &Shared, call: &Call) -> Result<Route, (Duration, &'
         return Err((state.failure_delay(&call.name, false), "kept back"));
     }
     let passage = state.decide_delivery(&call.name, MessageDirection::Request, &modes);
-    Ok(Route { slot, name, server, modes, passage })
+    Ok((Route { slot, name, server, modes }, passage))
+}
+
+/// Spawns a task that passes a duplicate of the request to [`deliver_and_drop_reply`].
+fn deliver_duplicate(
+    shared: &Arc<Shared>,
+    call: &Call,
+    slot: usize,
+    only_to: Option<Arc<Server>>,
+    delay: Option<Duration>,
+) {
+    let duplicate = call.duplicate_without_caller();
+    Handle::current().spawn(deliver_and_drop_reply(
+        shared.clone(),
+        duplicate,
+        slot,
+        only_to,
+        delay,
+    ));
 }
 
 /// Delivers a duplicate or late request, and drops its reply. The request goes to the server that
@@ -207,19 +227,24 @@ pub(crate) async fn deliver_and_drop_reply(
     }
 }
 
+/// Returns whether the end is disabled, or the server that received its request is gone.
+fn is_end_or_server_dead(shared: &Shared, end: usize, to: &Route) -> bool {
+    shared.lock_state().is_end_disabled_or_server_gone(end, to.slot, &to.server)
+}
+
 /// Returns once a liveness check finds that the call's end is disabled or its server is gone.
 /// Checks happen every 100 ms. A check can fail only after the test has changed the network, so no
 /// timer is set before such a change.
-async fn wait_until_end_or_server_is_dead(shared: &Shared, is_dead: impl Fn() -> bool) {
+async fn wait_until_end_or_server_is_dead(shared: &Shared, end: usize, to: &Route) {
     let start = Instant::now();
     loop {
         let changed = shared.changed.notified();
-        if is_dead() {
+        if is_end_or_server_dead(shared, end, to) {
             let looks = start.elapsed().as_nanos() / LIVENESS_INTERVAL.as_nanos();
             Box::pin(sleep_until(start + LIVENESS_INTERVAL * (looks as u32 + 1))).await;
             // If the end and the server are available again by the time of the check, the call
             // continues as if nothing had happened.
-            if is_dead() {
+            if is_end_or_server_dead(shared, end, to) {
                 return;
             }
         } else {
@@ -263,7 +288,7 @@ async fn deliver_reply(
 }
 
 /// Records why a call gets no reply, and returns `None`.
-fn record_missing_reply(call: u64, why: &str) -> EncodedReply {
+fn record_missing_reply<T>(call: u64, why: &str) -> Option<T> {
     trace!(target: "labrpc", topic = "NET", call, why, "drop");
     None
 }
@@ -280,20 +305,20 @@ async fn wait_while_held_and_check_if_dropped(held: Option<oneshot::Receiver<()>
 /// yields to other tasks: see [`Chance::Takes`](crate::Chance::Takes).
 async fn wait_for_link_latency(time: Duration) {
     if time.as_millis() == 0 {
-        yield_repeatedly(time.as_micros()).await;
+        yield_repeatedly(time.subsec_micros()).await;
     } else {
-        sleep(time).await;
+        Box::pin(sleep(time)).await;
     }
 }
 
 /// Sleeps for `delay`. If that is zero, still yields to other tasks once.
 async fn sleep_or_yield(delay: Duration) {
-    if delay.is_zero() { yield_repeatedly(1).await } else { sleep(delay).await }
+    if delay.is_zero() { yield_repeatedly(1).await } else { Box::pin(sleep(delay)).await }
 }
 
 /// Yields to all other ready tasks, `rounds` times.
-async fn yield_repeatedly(mut rounds: u128) {
-    poll_fn(|cx| {
+fn yield_repeatedly(mut rounds: u32) -> impl Future<Output = ()> {
+    poll_fn(move |cx| {
         if rounds == 0 {
             return Poll::Ready(());
         }
@@ -301,7 +326,6 @@ async fn yield_repeatedly(mut rounds: u128) {
         cx.waker().wake_by_ref();
         Poll::Pending
     })
-    .await;
 }
 
 // --- Events for the trace and the listeners ---

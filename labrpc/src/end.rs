@@ -1,7 +1,6 @@
 //! Client ends: the endpoints through which calls enter the network.
 
-use std::{
-    borrow::Borrow, cell::RefCell, fmt, marker::PhantomData, sync::Arc};
+use std::{borrow::Borrow, cell::RefCell, fmt, marker::PhantomData, sync::Arc};
 
 use labgob::fields::Contents;
 use serde::{Serialize, de::DeserializeOwned};
@@ -82,11 +81,7 @@ impl End {
 
     /// Returns a typed client end for one tarpc service.
     pub fn client<Req, Resp>(&self) -> ClientEnd<Req, Resp> {
-        ClientEnd {
-            end: self.clone(),
-            is_attended: false,
-            types: PhantomData,
-        }
+        ClientEnd { end: self.clone(), is_attended: false, types: PhantomData }
     }
 
     fn server_name(&self) -> Option<String> {
