@@ -168,8 +168,9 @@ fn accept_and_route(
     let Some((slot, name, server)) = state.current_destination(call.end) else {
         return Err((state.failure_delay(&call.name, modes.long_delays), "undeliverable"));
     };
-    let held = &mut state.ends[call.end].held;
-    if held.keeps.as_mut().is_some_and(|keeps| keeps(call.bytes.len())) {
+    if let Some(held) = &mut state.ends[call.end].held
+        && held.keeps.as_mut().is_some_and(|keeps| keeps(call.bytes.len()))
+    {
         held.kept.push_back(KeptRequest { call: call.duplicate_without_caller(), slot, server });
         return Err((state.failure_delay(&call.name, false), "kept back"));
     }

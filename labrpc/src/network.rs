@@ -292,6 +292,6 @@ impl Network {
         end: impl Display,
         f: impl FnOnce(&mut DelayedMessages) -> T,
     ) -> T {
-        f(&mut self.shared.lock_state().end_state_mut(&end.to_string()).held)
+        f(self.shared.lock_state().end_state_mut(&end.to_string()).held.get_or_insert_default())
     }
 }

@@ -68,7 +68,8 @@ pub(crate) struct EndState {
     /// The server or client that sends through this end, for events. Empty if it has no name.
     pub(crate) owner: Arc<str>,
     pub(crate) listener: Option<Arc<dyn Listener>>,
-    pub(crate) held: DelayedMessages,
+    /// `None` until a test first delays this end's messages, so that most ends stay small.
+    pub(crate) held: Option<Box<DelayedMessages>>,
 }
 
 /// The messages of one end that a test has delayed: held messages, whose callers still wait, and
@@ -201,7 +202,7 @@ impl State {
         end: usize,
         leg: MessageDirection,
     ) -> Option<oneshot::Receiver<()>> {
-        let held = &mut self.ends[end].held;
+        let held = self.ends[end].held.as_mut()?;
         let waiting =
             if leg == MessageDirection::Request { &mut held.requests } else { &mut held.replies };
         waiting.as_mut().map(|waiting| {
