@@ -1,5 +1,5 @@
 //! The bytes behind a run's events: log entries, snapshots, messages between groups, and long
-//! values. [`history`](crate::history) searches them for the values that clients wrote.
+//! values. The crate `diagnosis` searches them for the values that clients wrote.
 //!
 //! A payload is an event with the topic [`TOPIC`]. Payloads with the same event name and the same
 //! `stream` usually differ very little, so each is stored as its difference from the previous one:
