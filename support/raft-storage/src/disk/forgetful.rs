@@ -5,7 +5,8 @@
 //! which unsynced changes become durable anyway.
 //!
 //! To inject errors, create a file named `fault` in the directory. If it contains `full`, writes
-//! fail. If it contains `sync`, syncs fail.
+//! fail. If it contains `sync`, syncs fail. With each such error, the disk appends the line
+//! `injected` to that file, so that a test can tell whether the error has happened yet.
 
 #![expect(clippy::disallowed_methods, reason = "the labs' tests do not use a real disk")]
 
@@ -161,9 +162,16 @@ impl ForgetfulFile {
         Ok(())
     }
 
-    /// Returns whether the file named `fault` selects this fault, which is `full` or `sync`.
-    fn has_fault(&self, fault: &str) -> bool {
-        fs::read_to_string(&self.fault).is_ok_and(|text| text.trim() == fault)
+    /// Returns whether the file named `fault` selects this fault, which is `full` or `sync`. If so,
+    /// records in that file that the fault is being injected.
+    fn injects_fault(&self, fault: &str) -> bool {
+        let is_selected = fs::read_to_string(&self.fault)
+            .is_ok_and(|text| text.split_whitespace().next() == Some(fault));
+        // The test may have removed the file in the meantime.
+        if is_selected && let Ok(mut file) = fs::File::options().append(true).open(&self.fault) {
+            file.write_all(b"\ninjected").ok();
+        }
+        is_selected
     }
 }
 
@@ -171,7 +179,7 @@ impl File for ForgetfulFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.power.count_operation()?;
         self.unsynced.extend_from_slice(bytes);
-        if self.has_fault("full") {
+        if self.injects_fault("full") {
             self.persist_random_prefix()?;
             return Err(io::ErrorKind::StorageFull.into());
         }
@@ -180,7 +188,7 @@ impl File for ForgetfulFile {
 
     fn sync(&mut self) -> io::Result<()> {
         let is_powered = self.power.count_operation();
-        if is_powered.is_err() || self.has_fault("sync") {
+        if is_powered.is_err() || self.injects_fault("sync") {
             self.persist_random_prefix()?;
             self.unsynced.clear();
             return is_powered.and(Err(io::Error::other("injected sync failure")));

@@ -1,7 +1,7 @@
 //! Starts, stops and monitors the server processes of one group.
 
 use std::{
-    fs,
+    fs, io,
     net::{Ipv4Addr, SocketAddr, TcpListener},
     path::{Path, PathBuf},
     process::{Child, Command, ExitStatus, Stdio},
@@ -173,8 +173,45 @@ impl ServerGroup {
         Ok(kill(Pid::from_raw(pid.cast_signed()), signal)?)
     }
 
+    /// Makes a server's test disk fail its writes (`full`) or its syncs (`sync`) from now on.
+    pub fn break_disk(&self, server: usize, fault: &str) -> io::Result<()> {
+        fs::write(self.disk_fault_file(server), fault)
+    }
+
+    /// Waits at most `time` for a server to get an error from its broken disk. Returns whether it
+    /// has got one.
+    pub async fn wait_for_disk_error(&self, server: usize, time: Duration) -> bool {
+        let since = Instant::now();
+        while !self.has_had_disk_error(server) && since.elapsed() < time {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+        self.has_had_disk_error(server)
+    }
+
+    /// Stops a server whose disk is broken, and repairs the disk. A server that has got an error
+    /// from the disk must exit by itself. One that has not used its disk is killed.
+    pub async fn stop_and_repair_disk(&mut self, server: usize) -> anyhow::Result<()> {
+        let killed = if self.has_had_disk_error(server) { Ok(()) } else { self.kill(server) };
+        // Check again, because the server may have got its error and exited just before the kill.
+        if self.has_had_disk_error(server) && self.running[server].is_some() {
+            self.wait_for_exit(server).await?;
+        } else {
+            killed?;
+        }
+        Ok(fs::remove_file(self.disk_fault_file(server))?)
+    }
+
+    fn has_had_disk_error(&self, server: usize) -> bool {
+        fs::read_to_string(self.disk_fault_file(server)).is_ok_and(|text| text.contains("injected"))
+    }
+
+    /// Returns the file that controls the errors of a server's test disk.
+    fn disk_fault_file(&self, server: usize) -> PathBuf {
+        self.data_directory(server).join("fault")
+    }
+
     /// Waits until a server exits by itself, as it must when its disk fails.
-    pub async fn wait_for_exit(&mut self, server: usize) -> anyhow::Result<ExitStatus> {
+    async fn wait_for_exit(&mut self, server: usize) -> anyhow::Result<ExitStatus> {
         let since = Instant::now();
         let child = self.running[server].as_mut().context("the server is not running")?;
         loop {
@@ -257,4 +294,40 @@ pub fn find_free_address() -> anyhow::Result<SocketAddr> {
     let ports = std::iter::repeat_with(|| rand::random_range(10_000..32_000));
     let mut addresses = ports.take(1000).map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
     addresses.find(|address| TcpListener::bind(address).is_ok()).context("no port is free")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Runs a shell script in place of a server whose disk is broken, and then stops it.
+    async fn stop_server_with_broken_disk(script: &str) -> anyhow::Result<()> {
+        let folder = tempfile::tempdir()?;
+        let mut group = ServerGroup::new("kv", Path::new("unused"), folder.path(), 1, None).await?;
+        fs::create_dir(group.data_directory(0))?;
+        group.break_disk(0, "full")?;
+        let mut shell = Command::new("sh");
+        shell.args(["-c", script]).current_dir(group.data_directory(0));
+        group.running[0] = Some(shell.spawn()?);
+        if script.contains("injected") {
+            assert!(group.wait_for_disk_error(0, EXIT_TIMEOUT).await);
+        }
+        group.stop_and_repair_disk(0).await?;
+        assert!(group.running[0].is_none() && !group.disk_fault_file(0).exists());
+        Ok(())
+    }
+
+    /// A follower that is receiving a large snapshot may write nothing for a long time.
+    #[tokio::test]
+    async fn a_server_that_never_uses_its_broken_disk_is_not_blamed() {
+        stop_server_with_broken_disk("exec sleep 600").await.expect("the server is killed");
+    }
+
+    #[tokio::test]
+    async fn a_server_that_gets_a_disk_error_must_exit_with_a_failure() {
+        let exiting_with = |code| format!("echo ' injected' >>fault; exit {code}");
+        stop_server_with_broken_disk(&exiting_with(1)).await.expect("the server is correct");
+        let error = stop_server_with_broken_disk(&exiting_with(0)).await.expect_err("it is wrong");
+        assert_eq!(error.to_string(), "kv-0 exited successfully after a disk failure");
+    }
 }

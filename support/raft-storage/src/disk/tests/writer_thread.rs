@@ -205,6 +205,8 @@ async fn nothing_is_written_after_a_disk_error() {
             persister.save_later(change("uncertain", 0..0, &[]));
         }
         tokio::time::timeout(TIMEOUT, persister.failure()).await.expect("the failure is reported");
+        let record = fs::read_to_string(folder.path().join("fault")).expect("the file exists");
+        assert!(record.starts_with(&format!("{fault}\ninjected")), "{record}");
         fs::remove_file(folder.path().join("fault")).expect("the file exists");
         persister.save_later(change("refused", 0..0, &[]));
         assert_eq!(persister.durable_saves(), 1, "no save is durable after a failure");

@@ -34,9 +34,11 @@ const ELECTION_TIMEOUT_MAX: Duration = Duration::from_millis(1500);
 /// recovering.
 const LONG_QUIET_PERIOD: Duration = Duration::from_millis(500);
 
-/// If a server with a failed disk has not exited after this time, the test forces it to write to
-/// the disk, so that it notices the failure.
+/// If a server has not used its broken disk after this time, the test tries to make it write.
 const DELAY_BEFORE_FORCED_WRITE: Duration = Duration::from_secs(1);
+/// How long the test then waits for that write. A correct server may take longer, for example while
+/// it receives a large snapshot.
+const FORCED_WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A fault injector, which Jepsen calls a nemesis. It holds one group of servers, and the means to
 /// inject faults into that group.
@@ -194,22 +196,20 @@ impl Nemesis {
     /// Makes a server's disk fail and waits for the server to exit. Then repairs the disk and
     /// restarts the server.
     async fn fail_disk(&mut self, server: usize, fault: &str) -> anyhow::Result<()> {
-        let file = self.servers.data_directory(server).join("fault");
-        fs::write(&file, fault)?;
-        match tokio::time::timeout(DELAY_BEFORE_FORCED_WRITE, self.servers.wait_for_exit(server))
-            .await
-        {
-            Ok(ended) => drop(ended?),
-            Err(_) => {
-                // An idle server writes nothing. Cutting it off forces a new term, which it must
-                // save.
-                self.proxies.set_links_of_server(server, LinkState::Cut);
-                tokio::time::sleep(ELECTION_TIMEOUT_MAX).await;
-                self.proxies.set_all_links(LinkState::Open);
-                self.servers.wait_for_exit(server).await?;
+        self.servers.break_disk(server, fault)?;
+        if !self.servers.wait_for_disk_error(server, DELAY_BEFORE_FORCED_WRITE).await {
+            // An idle server writes nothing. Cutting it off usually leads to a new term, which it
+            // must save.
+            self.proxies.set_links_of_server(server, LinkState::Cut);
+            tokio::time::sleep(ELECTION_TIMEOUT_MAX).await;
+            self.proxies.set_all_links(LinkState::Open);
+            if !self.servers.wait_for_disk_error(server, FORCED_WRITE_TIMEOUT).await {
+                let name = &self.servers.name;
+                let event = format!("{name}-{server} has not used its disk, and is killed instead");
+                self.recorder.print_event(self.since, &event);
             }
         }
-        fs::remove_file(&file)?;
+        self.servers.stop_and_repair_disk(server).await?;
         self.start(server)
     }
 
