@@ -70,7 +70,7 @@ impl Isolation {
     /// `needs_shared_memory` is true once an isolated run has failed, and all later runs are then
     /// isolated. Otherwise that failure would be the only one, and a rule such as `4 of 5` would
     /// tolerate it. A submission that could keep state across crashes is also isolated, but only
-    /// while `has_time` is true, because isolated runs take four times as long and must leave time
+    /// while `has_time` is true, because isolated runs take much longer and must leave time
     /// for the remaining tests.
     pub(super) fn required_run_modes(
         &self,
