@@ -21,6 +21,7 @@ use simulator::Case;
 
 /// All tests of your own.
 pub fn cases() -> Vec<Case> {
+    #[allow(unused_mut, reason = "some handouts have no further examples")]
     let mut all = ground::CASES.to_vec();
     all.extend_from_slice(lab_1::CASES);
     all.extend_from_slice(lab_2::CASES);
