@@ -40,9 +40,7 @@ impl Grader {
             scratch.reuse_compiled_crates(student);
         }
         if is_new {
-            print_note(
-                "building the tests, which takes a few minutes the first time on this machine",
-            );
+            print_note("building the tests, which takes a minute or more the first time");
         }
         let mut wanted =
             build::programs_needed_by_suites(self.labs.iter().map(|lab| lab.suite_crate_name()));
