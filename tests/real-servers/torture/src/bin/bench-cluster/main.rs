@@ -25,6 +25,8 @@ use crate::{
 
 /// Compares three servers of Lab 3 with three servers of etcd
 #[derive(Debug, Parser)]
+// `make` passes `--out` before the user's `ARGS`, which may give it again.
+#[command(args_override_self = true)]
 struct Arguments {
     /// The path of the kvserver program
     #[arg(long, value_name = "FILE")]
@@ -66,7 +68,7 @@ fn main() -> ExitCode {
 
 async fn run(arguments: &Arguments) -> anyhow::Result<()> {
     let out = &arguments.out;
-    torture::folder::create_or_clear(out)?;
+    let _lock = torture::folder::lock_and_clear(out)?;
     if !arguments.recovery.is_empty() {
         return recovery::measure_recovery_time(&arguments.server, out, &arguments.recovery).await;
     }

@@ -46,6 +46,8 @@ use crate::{
 /// Injects faults into a cluster of real servers, and checks that the clients' history is
 /// linearizable
 #[derive(Debug, Parser)]
+// `make` passes `--out` before the user's `ARGS`, which may give it again.
+#[command(args_override_self = true)]
 struct Arguments {
     /// The folder with the server programs
     #[arg(long, value_name = "FOLDER")]
@@ -104,7 +106,7 @@ async fn run(arguments: &Arguments) -> anyhow::Result<bool> {
     if clock::find_libfaketime().is_none() {
         println!("clocks will not jump: this machine has no libfaketime");
     }
-    torture::folder::create_or_clear(out)?;
+    let _lock = torture::folder::lock_and_clear(out)?;
     let (recorder, since) = (Arc::<HistoryRecorder>::default(), Instant::now());
     let mut groups =
         cluster::prepare_groups(*lab, programs, out, (*seed, &recorder, since)).await?;
