@@ -280,12 +280,16 @@ mod tests {
         assert_eq!(history(BytesFrame::BulkString("7".into())), Verdict::Illegal);
     }
 
+    /// The checker relies on this in `only_reads`. The test also fails if the model does not
+    /// support one of the generated commands.
     #[test]
-    fn the_model_supports_every_generated_command() {
+    fn a_generated_request_that_counts_as_a_read_changes_no_key() {
         let (mut rng, mut keys) = (SmallRng::seed_from_u64(1), ValuesByKey::new());
         for number in 0..1000 {
             let request = Request::random(&mut rng, "x".into(), number);
-            request.lines.iter().for_each(|line| drop(execute(&mut keys, line)));
+            let after = RedisModel.step(&keys, &request, &None).expect("any reply is possible");
+            assert!(!request.is_read() || after == keys, "{request:?} changed {keys:?}");
+            keys = after;
         }
     }
 }
