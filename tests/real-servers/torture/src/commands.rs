@@ -280,8 +280,8 @@ mod tests {
         assert_eq!(history(BytesFrame::BulkString("7".into())), Verdict::Illegal);
     }
 
-    /// The checker relies on this in `only_reads`. The test also fails if the model does not
-    /// support one of the generated commands.
+    /// `only_reads` tells the checker that a read changes no key, so `is_read` must never be true
+    /// for a write. The test also fails if the model does not support a generated command.
     #[test]
     fn a_generated_request_that_counts_as_a_read_changes_no_key() {
         let (mut rng, mut keys) = (SmallRng::seed_from_u64(1), ValuesByKey::new());
