@@ -4,5 +4,6 @@
 
 pub mod commands;
 pub mod folder;
+pub mod ports;
 pub mod proxies;
 pub mod servers;

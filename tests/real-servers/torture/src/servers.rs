@@ -2,7 +2,7 @@
 
 use std::{
     fs, io,
-    net::{Ipv4Addr, SocketAddr, TcpListener},
+    net::SocketAddr,
     path::{Path, PathBuf},
     process::{Child, Command, ExitStatus, Stdio},
     sync::Arc,
@@ -17,7 +17,7 @@ use nix::{
     unistd::Pid,
 };
 
-use crate::proxies::Proxies;
+use crate::{ports::reserve_address, proxies::Proxies};
 
 /// The name of the cluster.
 const CLUSTER_NAME: &str = "torture";
@@ -59,7 +59,7 @@ impl ServerGroup {
         proxies: Option<&Arc<Proxies>>,
     ) -> anyhow::Result<ServerGroup> {
         let addresses =
-            (0..count).map(|_| find_free_address()).collect::<anyhow::Result<Vec<_>>>()?;
+            (0..count).map(|_| reserve_address()).collect::<anyhow::Result<Vec<_>>>()?;
         let mut peers = Vec::new();
         for from in 0..=count {
             let mut view = Vec::new();
@@ -286,14 +286,6 @@ impl Drop for ServerGroup {
             child.kill().and_then(|()| child.wait().map(drop)).ok();
         }
     }
-}
-
-/// Returns an address with a free port. The port is below the ephemeral range, so that no outgoing
-/// connection takes it while its server is being restarted.
-pub fn find_free_address() -> anyhow::Result<SocketAddr> {
-    let ports = std::iter::repeat_with(|| rand::random_range(10_000..32_000));
-    let mut addresses = ports.take(1000).map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
-    addresses.find(|address| TcpListener::bind(address).is_ok()).context("no port is free")
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ use std::{
 
 use anyhow::Context;
 use clap::Parser;
-use torture::servers::{ServerGroup, find_free_address};
+use torture::{ports::reserve_address, servers::ServerGroup};
 
 use crate::{
     etcd::EtcdCluster,
@@ -78,7 +78,7 @@ async fn run(arguments: &Arguments) -> anyhow::Result<()> {
     let mut ours = ServerGroup::new("kv", &arguments.server, out, SERVER_COUNT, None).await?;
     (0..SERVER_COUNT).try_for_each(|server| ours.start(server, &[]))?;
     let addresses = (0..SERVER_COUNT)
-        .map(|_| Ok((find_free_address()?, find_free_address()?)))
+        .map(|_| Ok((reserve_address()?, reserve_address()?)))
         .collect::<anyhow::Result<Vec<_>>>()?;
     let mut etcd = EtcdCluster::start(out, &addresses)?;
     wait_until_both_clusters_have_a_leader(&ours, &etcd).await?;

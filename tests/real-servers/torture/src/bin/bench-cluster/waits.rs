@@ -23,7 +23,7 @@ use tokio::{
     task::JoinSet,
     time::sleep,
 };
-use torture::servers::{ServerGroup, find_free_address};
+use torture::{ports::reserve_address, servers::ServerGroup};
 
 use crate::SERVER_COUNT;
 
@@ -52,8 +52,7 @@ pub(crate) async fn measure_longest_latencies(
     keys: &[usize],
 ) -> anyhow::Result<()> {
     let mut servers = ServerGroup::new("waits", server, out, SERVER_COUNT, None).await?;
-    servers.redis =
-        (0..SERVER_COUNT).map(|_| find_free_address()).collect::<anyhow::Result<_>>()?;
+    servers.redis = (0..SERVER_COUNT).map(|_| reserve_address()).collect::<anyhow::Result<_>>()?;
     servers.arguments.push(format!("--log-bytes-max={LOG_BYTES_MAX}"));
     (0..SERVER_COUNT).try_for_each(|server| servers.start(server, &[]))?;
     servers.wait_until_recovered().await?;

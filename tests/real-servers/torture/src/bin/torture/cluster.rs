@@ -6,10 +6,7 @@ use kvraft::KvClerk;
 use labrpc::End;
 use shardctrler::Gid;
 use shardkv::real_server::AnyClerk;
-use torture::{
-    proxies::Proxies,
-    servers::{ServerGroup, find_free_address},
-};
+use torture::{ports::reserve_address, proxies::Proxies, servers::ServerGroup};
 
 use crate::{clients::HistoryRecorder, clock, nemesis::Nemesis};
 
@@ -35,9 +32,8 @@ pub(crate) async fn prepare_groups(
                 .await?;
         servers.arguments = arguments;
         if program != "ctrlerd" {
-            servers.redis = (0..SERVERS_PER_GROUP)
-                .map(|_| find_free_address())
-                .collect::<anyhow::Result<_>>()?;
+            servers.redis =
+                (0..SERVERS_PER_GROUP).map(|_| reserve_address()).collect::<anyhow::Result<_>>()?;
         }
         let (recorder, faketime) = (recorder.clone(), clock::find_libfaketime());
         anyhow::Ok(Nemesis {
