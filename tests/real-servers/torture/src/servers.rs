@@ -25,6 +25,8 @@ const CLUSTER_NAME: &str = "torture";
 const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Without further faults, a server that has lost its data must recover within this time.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
+/// How many lines of a server's log are shown when it exits unexpectedly.
+const QUOTED_LOG_LINES: usize = 10;
 
 /// A group of servers on this machine.
 pub struct ServerGroup {
@@ -233,15 +235,18 @@ impl ServerGroup {
         }
     }
 
-    /// Fails if a server has exited unexpectedly.
+    /// Fails if a server has exited unexpectedly. The error quotes the end of the server's log,
+    /// because a CI system may keep only the output.
     pub fn ensure_running(&mut self, server: usize) -> anyhow::Result<()> {
         if let Some(child) = &mut self.running[server]
             && let Some(status) = child.try_wait()?
         {
+            let log = self.log_path(server);
             bail!(
-                "{}-{server} exited unexpectedly ({status}); see {}",
+                "{}-{server} exited unexpectedly ({status}); {} ends with:\n{}",
                 self.name,
-                self.log_path(server).display()
+                log.display(),
+                quote_end_of_log(&log)
             );
         }
         Ok(())
@@ -288,6 +293,15 @@ impl Drop for ServerGroup {
     }
 }
 
+/// Returns the last lines of a log, indented for an error message.
+fn quote_end_of_log(path: &Path) -> String {
+    let log = fs::read(path).unwrap_or_else(|error| error.to_string().into_bytes());
+    let log = String::from_utf8_lossy(&log);
+    let lines: Vec<_> = log.lines().collect();
+    let last = &lines[lines.len().saturating_sub(QUOTED_LOG_LINES)..];
+    last.iter().map(|line| format!("    {line}")).collect::<Vec<_>>().join("\n")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -321,5 +335,18 @@ mod tests {
         stop_server_with_broken_disk(&exiting_with(1)).await.expect("the server is correct");
         let error = stop_server_with_broken_disk(&exiting_with(0)).await.expect_err("it is wrong");
         assert_eq!(error.to_string(), "kv-0 exited successfully after a disk failure");
+    }
+
+    #[tokio::test]
+    async fn an_unexpected_exit_is_reported_with_the_end_of_the_log() -> anyhow::Result<()> {
+        let folder = tempfile::tempdir()?;
+        let mut group = ServerGroup::new("kv", Path::new("false"), folder.path(), 1, None).await?;
+        fs::write(group.log_path(0), "started\n".repeat(100) + "error: the cause\n")?;
+        group.start(0, &[])?;
+        group.running[0].as_mut().expect("the server was started").wait()?;
+        let error = group.ensure_running(0).expect_err("the server has exited").to_string();
+        assert!(error.ends_with("\n    started\n    error: the cause"), "{error}");
+        assert_eq!(error.lines().count(), 1 + QUOTED_LOG_LINES, "{error}");
+        Ok(())
     }
 }
