@@ -15,7 +15,7 @@ use labrpc::{
 use tarpc::{context, server::Serve};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, copy_bidirectional},
-    net::{TcpListener, TcpStream},
+    net::{TcpListener, TcpSocket, TcpStream},
     sync::Notify,
     task::JoinHandle,
 };
@@ -102,10 +102,13 @@ async fn cancelling_a_call_does_not_cancel_its_handler() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_connects_once_the_server_is_up() {
     let counter = CallCountingServer::default();
-    let (listener, address) = listen("127.0.0.1:0").await;
-    drop(listener);
+    // A socket that is bound but does not listen keeps the other tests' servers off the port.
+    let placeholder = TcpSocket::new_v4().expect("a socket can be created");
+    placeholder.bind(([127, 0, 0, 1], 0).into()).expect("any port");
+    let address = placeholder.local_addr().expect("the socket is bound").to_string();
     let client = CountClient::from(process_identity("client").end(&address).client());
     client.count(context::current(), false).await.expect_err("the server is down");
+    drop(placeholder);
     let (listener, _) = listen(&address).await;
     spawn_server(listener, &counter);
     let answer = loop {

@@ -222,16 +222,12 @@ mod tests {
         assert_eq!(link.small.lock().await.failures, 0);
     }
 
-    /// A silent connection must be discarded. Nothing listens at the address, so reconnecting
-    /// fails.
+    /// A silent connection must be discarded. Nothing can listen at port 0, so reconnecting fails.
     #[tokio::test]
     async fn a_silent_connection_is_not_used_again() {
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("any port");
-        let address = listener.local_addr().expect("the socket is bound").to_string();
-        drop(listener);
         let link = ServerConnections::new(
             Party::new("test", "us").expect("the names are valid"),
-            &address,
+            "127.0.0.1:0",
             None,
         );
         let connection = Connection::with_stream(Box::new(duplex(1).0));
