@@ -209,7 +209,7 @@ pub(super) struct TestArgs {
 /// The arguments of `lab logs`.
 #[derive(Args)]
 pub(super) struct LogsArgs {
-    /// A trace from `lab test --trace FILE` or from a failed run; at most 256 MB
+    /// A trace from `lab test --trace FILE` or from a failed run; at most 1000 MB
     pub(super) file: PathBuf,
     /// Only these topics: TIMER VOTE LEADER TERM LOG COMMIT APPLY PERSIST SNAP NET CRASH CLIENT
     /// SHARD TEST NOTE

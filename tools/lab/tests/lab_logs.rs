@@ -187,8 +187,12 @@ fn invalid_files_and_options_are_explained() {
         write_trace_file(folder.path(), "good.jsonl", &[TRACE_HEADER, &good, "{broken", &good]);
     let newer = write_trace_file(folder.path(), "newer.jsonl", &[r#"{"trace":99}"#, &good]);
     let foreign = write_trace_file(folder.path(), "foreign.jsonl", &["hello"]);
-    let cases: [(&[&str], &str); 6] = [
+    let huge = write_trace_file(folder.path(), "huge.jsonl", &[TRACE_HEADER]);
+    let sparse = fs::File::options().write(true).open(&huge).expect("the file exists");
+    sparse.set_len(1_000_000_001).expect("the file can be extended");
+    let cases: [(&[&str], &str); 7] = [
         (&["missing.jsonl"], "missing.jsonl: No such file"),
+        (&[&huge], "huge.jsonl: larger than the limit of 1000 MB"),
         (&[&newer], "version 99"),
         (&[&foreign], "not a trace"),
         (&[&file, "--server", "x"], "no server is called x"),

@@ -1,14 +1,21 @@
 //! An event's fields, accessed by name.
 
-use std::hash::{DefaultHasher, Hash};
+use std::{
+    hash::{DefaultHasher, Hash},
+    sync::Arc,
+};
 
+use rustc_hash::FxHashSet;
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value};
+
+/// A field's name and value. Events that have an equal field can share it.
+type SharedField = Arc<(String, Value)>;
 
 /// All fields of an event, sorted by name. There are only about a dozen and they are read
 /// repeatedly, so a linear search is faster than a tree.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct NamedValues(Vec<(String, Value)>);
+pub struct NamedValues(Box<[SharedField]>);
 
 impl NamedValues {
     /// Returns the value of a field.
@@ -17,7 +24,7 @@ impl NamedValues {
     }
 
     fn iter(&self) -> impl Iterator<Item = (&String, &Value)> {
-        self.0.iter().map(|(name, value)| (name, value))
+        self.0.iter().map(|field| (&field.0, &field.1))
     }
 
     /// Returns all fields except those with these names.
@@ -37,13 +44,33 @@ impl NamedValues {
 
 impl From<Map<String, Value>> for NamedValues {
     fn from(fields: Map<String, Value>) -> Self {
-        NamedValues(fields.into_iter().collect())
+        NamedValues(fields.into_iter().map(Arc::new).collect())
     }
 }
 
 impl<'de> Deserialize<'de> for NamedValues {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Map::deserialize(deserializer).map(Into::into)
+    }
+}
+
+/// The distinct fields of a trace. Most fields, such as `"topic":"NET"`, occur in thousands of
+/// events, so storing each of them once saves most of a trace's memory.
+#[derive(Default)]
+pub(crate) struct FieldPool(FxHashSet<SharedField>);
+
+impl FieldPool {
+    /// Converts the fields of one event, and shares those that an earlier event had too.
+    pub(crate) fn intern(&mut self, fields: Map<String, Value>) -> NamedValues {
+        NamedValues(fields.into_iter().map(|field| self.intern_field(field)).collect())
+    }
+
+    fn intern_field(&mut self, field: (String, Value)) -> SharedField {
+        self.0.get(&field).cloned().unwrap_or_else(|| {
+            let field = Arc::new(field);
+            self.0.insert(field.clone());
+            field
+        })
     }
 }
 

@@ -10,13 +10,14 @@ use serde_json::Value;
 
 use super::{
     EventKind, Fields, Header, Name, VERSION,
-    named::NamedValues,
+    named::{FieldPool, NamedValues},
     payload::{self, Payload},
 };
 
-/// The size limit for a trace, in bytes. It is ten times what the longest official test writes. A
-/// trace takes eleven times its size in memory.
-const TRACE_BYTES_MAX: u64 = 256_000_000;
+/// The size limit for a trace, in bytes. A Lab 4B run whose groups retry a transfer until the
+/// test's time limit can write 400 MB. Reading a recorded trace takes about twice its size in
+/// memory.
+const TRACE_BYTES_MAX: u64 = 1_000_000_000;
 
 /// A trace in memory.
 #[derive(Debug)]
@@ -91,6 +92,7 @@ impl Trace {
     pub fn from_reader(mut text: impl BufRead) -> Result<Trace, TraceReadError> {
         let (mut first, mut events, mut broken) = (None, Vec::new(), Vec::new());
         let (mut bytes, mut payloads) = (Vec::new(), Vec::new());
+        let mut pool = FieldPool::default();
         for number in 1.. {
             bytes.clear();
             if text.read_until(b'\n', &mut bytes)? == 0 {
@@ -104,7 +106,8 @@ impl Trace {
                 first = Some(parse_header(line)?);
                 continue;
             }
-            match serde_json::from_slice(line).map(|fields| Event { line: number, fields }) {
+            let fields = serde_json::from_slice(line).map(|fields| pool.intern(fields));
+            match fields.map(|fields| Event { line: number, fields }) {
                 Ok(event) if event.topic() == payload::TOPIC => {
                     payloads.push(Payload { position: events.len(), event });
                 }
@@ -226,5 +229,17 @@ mod tests {
         assert_eq!(trace.events.iter().map(|event| event.line).collect::<Vec<_>>(), [3, 5]);
         assert_eq!(trace.broken.iter().map(|(line, _)| *line).collect::<Vec<_>>(), [4]);
         assert_eq!(trace.servers(), ["server-100-2", "server-100-10"]);
+    }
+
+    /// The size limit assumes this. Without sharing, a trace takes four times as much memory.
+    #[test]
+    fn events_share_a_field_only_if_its_name_and_value_are_equal() {
+        let events = [r#"{"to": "0", "t": 1}"#, r#"{"to": "0", "t": 2, "from": "0"}"#];
+        let text = format!("{HEADER}\n{}", events.join("\n"));
+        let trace = Trace::from_reader(text.as_bytes()).expect("it has a header");
+        let field = |event: usize, name| trace.events[event].fields.get(name).expect("it exists");
+        assert!(std::ptr::eq(field(0, "to"), field(1, "to")));
+        assert_eq!([field(0, "t"), field(1, "t")], [1, 2]);
+        assert_eq!(field(1, "from"), "0");
     }
 }
