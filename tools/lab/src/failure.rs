@@ -1,7 +1,10 @@
 //! Formats a failed run for people. The terminal gets one screen: what went wrong, the evidence,
 //! and the next command. Everything else that the framework knows goes to a file.
 
-use std::{fs, path::PathBuf};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
 
 use diagnosis::{Diagnosis, diagnose};
 use protocol::{Failure, FailureKind, shell};
@@ -46,7 +49,7 @@ pub(super) struct Report {
 /// Builds the report of a failed run, and writes the full version to a file. Returns an empty
 /// report if the run passed.
 pub(super) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
-    let notes: String = outcome.notes.iter().map(|note| indented(note, 4)).collect();
+    let mut notes: String = outcome.notes.iter().map(|note| indented(note, 4)).collect();
     let replay = format!("    replay: {}\n", replay_command_for_outcome(job, outcome));
     let events = outcome.trace.as_ref().map(|file| format!("    events: {}\n", file.display()));
     let events = events.unwrap_or_default();
@@ -59,7 +62,13 @@ pub(super) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
         return Report { screen, heading, message: notes, cause: None };
     };
     let file = outcome.trace.as_deref().filter(|_| !is_handout_todo_panic(failure));
-    let trace = file.and_then(|file| Some((file, Trace::read(file).ok()?)));
+    let trace = file.and_then(|file| match Trace::read(file) {
+        Ok(trace) => Some((file, trace)),
+        Err(error) => {
+            notes += &format!("    no diagnosis, because the trace cannot be read: {error}\n");
+            None
+        }
+    });
     let diagnosis = trace.as_ref().and_then(|(_, trace)| diagnose(trace));
     let whole = format_failure_report(job.case.name, failure) + &notes;
     let mut evidence = trace.as_ref().map_or_else(String::new, |(_, trace)| {
@@ -69,7 +78,8 @@ pub(super) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
     let why = trace
         .as_ref()
         .and_then(|(file, trace)| last_events::why_command_if_no_leader(trace, file, &whole));
-    let commands = suggested_commands(job, outcome, failure, why, diagnosis.is_some());
+    let readable = trace.as_ref().map(|(file, _)| *file);
+    let commands = suggested_commands(job, outcome, failure, readable, why, diagnosis.is_some());
 
     let details = trace
         .as_ref()
@@ -113,14 +123,15 @@ fn suggested_commands(
     job: &Job,
     outcome: &JobOutcome,
     failure: &Failure,
+    readable_trace: Option<&Path>,
     why: Option<String>,
     is_diagnosed: bool,
 ) -> Vec<(&'static str, String)> {
     let clock = outcome.record.clock;
-    let file = outcome.trace.as_deref().filter(|_| !is_handout_todo_panic(failure));
     let look = (
         "look",
-        file.map(|file| format!("make logs FILE={} ARGS=--first-bad", shell::quote_path(file))),
+        readable_trace
+            .map(|file| format!("make logs FILE={} ARGS=--first-bad", shell::quote_path(file))),
     );
     let debug = ("debug", replay::debug_command(job, clock, failure));
     let [first, second] = if is_diagnosed { [look, debug] } else { [debug, look] };

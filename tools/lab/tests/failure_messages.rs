@@ -61,3 +61,15 @@ fn a_broken_invariant_is_reported_without_a_source_location() {
         "the final Get should fail, so nothing may be reported as passed: {report}"
     );
 }
+
+/// An empty trace is refused like one that is too large, which would take minutes to record.
+#[test]
+fn a_report_says_why_its_trace_cannot_be_read_and_does_not_suggest_reading_it() {
+    let arguments = ["test", "TestFixtureCheck", "--seed", "1", "--trace", "/dev/null"];
+    let report = run_lab_expecting_code(1, &arguments);
+    assert_contains_all(
+        &report,
+        &["one is not two", "no diagnosis, because the trace cannot be read: not a trace"],
+    );
+    assert!(!report.contains("make logs"), "{report}");
+}
