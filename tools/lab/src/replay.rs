@@ -128,7 +128,12 @@ pub(super) async fn rerun_failure_with_tracing(
     outcome.notes.extend(lost.map(|why| {
         format!("the trace is incomplete, because its last events could not be written: {why}")
     }));
-    if let Some(difference) = describe_difference(failure, again.as_ref()) {
+    if let Some(again) = again.as_ref().filter(|again| ran_out_of_cpu_time_before(again, failure)) {
+        outcome.notes.push(format!(
+            "the trace ends at {:.3} s, because recording it exceeded the CPU time limit",
+            again.seconds
+        ));
+    } else if let Some(difference) = describe_difference(failure, again.as_ref()) {
         // A difference is a fault of the framework, unless one of the runs was stopped for taking
         // too long, which depends on the machine's speed.
         outcome.fault = !is_hang(failure) && !again.as_ref().is_some_and(is_hang);
@@ -152,6 +157,12 @@ pub(super) async fn rerun_failure_with_tracing(
 /// Returns whether the run was stopped for taking too long.
 pub(super) fn is_hang(failure: &Failure) -> bool {
     failure.kind.is_detected_by_watchdog()
+}
+
+/// Returns whether the traced run was stopped before it could reach the first run's failure.
+/// Recording a trace costs CPU time, so this is no evidence of nondeterminism.
+fn ran_out_of_cpu_time_before(traced: &Failure, first: &Failure) -> bool {
+    traced.kind == FailureKind::Slow && traced.seconds <= first.seconds
 }
 
 /// Describes how the repeated run (`second`, which is `None` if it passed) differs from the first
@@ -203,6 +214,17 @@ mod tests {
         );
         let later = Failure { seconds: 1.501, ..first.clone() };
         assert!(describe_difference(&first, Some(&later)).is_some());
+    }
+
+    #[test]
+    fn only_a_slow_run_that_stops_before_the_failure_is_blamed_on_recording() {
+        let first = failure(FailureKind::TimeLimit, "test took longer than 120 seconds");
+        let is_blamed = |kind, seconds| {
+            ran_out_of_cpu_time_before(&Failure { seconds, ..failure(kind, "") }, &first)
+        };
+        assert!(is_blamed(FailureKind::Slow, first.seconds - 1.0));
+        assert!(!is_blamed(FailureKind::Slow, first.seconds + 1.0), "it ran past the failure");
+        assert!(!is_blamed(FailureKind::Check, first.seconds - 1.0), "it failed another check");
     }
 
     #[test]
