@@ -72,7 +72,7 @@ pub(crate) struct MutationTestArgs {
     /// Reuse the recorded result of each mutant that has not changed
     #[arg(long)]
     pub(crate) resume: bool,
-    /// Run nothing. Print the recorded results, and list the mutants that have none
+    /// Run nothing. Print the latest recorded results, and list the mutants that have none
     #[arg(long, conflicts_with_all = ["resume", "search"])]
     pub(crate) known: bool,
     /// Also run `lab explore` on each mutant, and shrink the failures that its tests find

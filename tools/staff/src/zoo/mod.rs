@@ -96,8 +96,13 @@ async fn test_mutants(options: &cli::MutationTestArgs) -> Result<u8, Error> {
     let mut failed_builds = Vec::new();
     let mut without_result = Vec::new();
     for patch in patches {
-        let outcome = match results.get(patch).filter(|_| options.resume || options.known) {
-            Some(known) => known,
+        let recorded = if options.known {
+            results.latest(patch)
+        } else {
+            results.get(patch).filter(|_| options.resume)
+        };
+        let outcome = match recorded {
+            Some(recorded) => recorded,
             None if options.known => {
                 without_result.push(patch.name.as_str());
                 continue;
@@ -112,11 +117,11 @@ async fn test_mutants(options: &cli::MutationTestArgs) -> Result<u8, Error> {
                 Err(error) => return Err(error),
             },
         };
-        print_line(&page::format_outcome_line(&outcome))?;
+        print_line(&page::format_outcome_line(patch, &outcome))?;
         rows.push((patch, outcome));
     }
     if !without_result.is_empty() {
-        print_note(&format!("these mutants have no current result: {}", without_result.join(", ")));
+        print_note(&format!("these mutants have no result: {}", without_result.join(", ")));
     }
     let code = report_outcomes(options, (&root, &all), &rows, without_result.len())?;
     if failed_builds.is_empty() {
@@ -232,5 +237,6 @@ fn report_outcomes(
                 patch.group == MutantCategory::Harmless || patch.uncaught.is_some()
             }
         };
-    Ok(if rows.iter().all(is_expected) { PASSED } else { FAILED })
+    let mut current = rows.iter().filter(|(patch, outcome)| outcome.is_current(patch));
+    Ok(if current.all(is_expected) { PASSED } else { FAILED })
 }

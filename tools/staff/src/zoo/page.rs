@@ -15,7 +15,7 @@ const PREFACE: &str = include_str!("page.md");
 type MutantWithOutcome<'a> = (&'a MutantDefinition, MutantOutcome);
 
 /// Formats the result of one mutant, which is printed as soon as it is known.
-pub(super) fn format_outcome_line(outcome: &MutantOutcome) -> String {
+pub(super) fn format_outcome_line(patch: &MutantDefinition, outcome: &MutantOutcome) -> String {
     let MutantOutcome { mutant, verdicts, seconds, build_seconds, .. } = outcome;
     let Verdicts { all, plain, official } = verdicts;
     let mut result = match all {
@@ -34,6 +34,9 @@ pub(super) fn format_outcome_line(outcome: &MutantOutcome) -> String {
             write!(result, "; official tests only: {}", describe_verdict(official))
                 .expect(STRING_WRITE_CANNOT_FAIL);
         }
+    }
+    if !outcome.is_current(patch) {
+        result += " (for an earlier version of the mutant)";
     }
     format!("{mutant}: {result} [built in {build_seconds:.0} s, {seconds:.0} s in total]")
 }
@@ -62,10 +65,10 @@ fn describe_verdict(verdict: &Verdict) -> String {
     }
 }
 
-/// Lists the unexpected results, followed by the totals.
+/// Lists the current results that are unexpected, followed by the totals.
 pub(super) fn summary(rows: &[MutantWithOutcome<'_>]) -> String {
     let mut lines = Vec::new();
-    for (patch, outcome) in rows {
+    for (patch, outcome) in rows.iter().filter(|(patch, outcome)| outcome.is_current(patch)) {
         let (name, is_harmless) = (&patch.name, patch.group == MutantCategory::Harmless);
         let detection = match &outcome.verdicts.all {
             Verdict::Detected(detection) => detection,
@@ -123,6 +126,11 @@ fn format_totals(rows: &[MutantWithOutcome<'_>]) -> String {
     }
     write!(text, ". {passed} of {} harmless changes passed", harmless.len())
         .expect(STRING_WRITE_CANNOT_FAIL);
+    let outdated = rows.iter().filter(|(patch, outcome)| !outcome.is_current(patch)).count();
+    if outdated > 0 {
+        write!(text, ". Results for an earlier version of their mutant: {outdated}")
+            .expect(STRING_WRITE_CANNOT_FAIL);
+    }
     text
 }
 
@@ -190,7 +198,7 @@ pub(super) const EXERCISE_MUTANTS: [&str; 20] = [
 ];
 
 /// Renders the documentation page. `without_result` is the number of mutants that are omitted
-/// because their current version has no result.
+/// because they have no result.
 pub(super) fn render_markdown_page(
     rows: &[MutantWithOutcome<'_>],
     all: &[MutantDefinition],

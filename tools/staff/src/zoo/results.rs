@@ -24,13 +24,20 @@ pub(super) struct MutantOutcome {
     /// The mutant's name.
     #[serde(rename = "bug")]
     pub(super) mutant: String,
-    /// The patch's digest. The result is invalid once the patch has changed.
+    /// The patch's digest. The result is outdated once the patch has changed.
     pub(super) patch: String,
     #[serde(flatten)]
     pub(super) verdicts: Verdicts,
     /// The wall time of the build. `seconds` is the total wall time.
     pub(super) build_seconds: f64,
     pub(super) seconds: f64,
+}
+
+impl MutantOutcome {
+    /// Returns whether this is a result for the present version of `patch`.
+    pub(super) fn is_current(&self, patch: &MutantDefinition) -> bool {
+        self.mutant == patch.name && self.patch == patch.content_hash()
+    }
 }
 
 /// The verdicts of three sets of tests, from the largest to the smallest.
@@ -101,11 +108,13 @@ impl MutantResultsFile {
 
     /// Returns the result of this exact version of the patch, if there is one.
     pub(super) fn get(&self, patch: &MutantDefinition) -> Option<MutantOutcome> {
-        let digest = patch.content_hash();
-        self.all
-            .iter()
-            .rfind(|outcome| outcome.mutant == patch.name && outcome.patch == digest)
-            .cloned()
+        self.all.iter().rfind(|outcome| outcome.is_current(patch)).cloned()
+    }
+
+    /// Returns the current result of the mutant, or else the last result of an earlier version.
+    pub(super) fn latest(&self, patch: &MutantDefinition) -> Option<MutantOutcome> {
+        let outdated = || self.all.iter().rfind(|outcome| outcome.mutant == patch.name).cloned();
+        self.get(patch).or_else(outdated)
     }
 
     /// Records a result.

@@ -11,7 +11,7 @@ use runner::select::select;
 
 use super::{
     Error, MUTANTS_DIR,
-    page::EXERCISE_MUTANTS,
+    page::{self, EXERCISE_MUTANTS},
     patch::{self, MutantCategory, MutantDefinition},
     results::{self, Detection, MutantOutcome, MutantResultsFile, Verdict, Verdicts},
 };
@@ -140,6 +140,37 @@ fn the_first_bad_event_must_match_the_one_that_the_mutant_declares() {
     assert!(accepts(unknown, None), "a run on the real clock needs no report, as it has no trace");
 }
 
+/// Returns a result in which no test detected the present version of this mutant.
+fn undetected_outcome(definition: &MutantDefinition) -> MutantOutcome {
+    let undetected = Verdict::Undetected { seeds: 7 };
+    let verdicts =
+        Verdicts { all: undetected.clone(), plain: undetected.clone(), official: undetected };
+    let (mutant, patch) = (definition.name.clone(), definition.content_hash());
+    MutantOutcome { mutant, patch, verdicts, build_seconds: 0.0, seconds: 0.0 }
+}
+
+/// Renaming something in the reference changes many mutants, and running them again takes hours.
+#[test]
+fn an_outdated_result_is_shown_with_a_label_but_is_not_reused() {
+    let (root, mutant) =
+        (tempfile::tempdir().expect("a folder can be created"), &read_all_mutants()[0]);
+    let mut results = MutantResultsFile::open(root.path()).expect("the results are not locked");
+    let outdated = MutantOutcome { patch: "another digest".into(), ..undetected_outcome(mutant) };
+    let describe_latest = |results: &MutantResultsFile| {
+        let outcome = results.latest(mutant).expect("there is a result");
+        [page::format_outcome_line(mutant, &outcome), page::summary(&[(mutant, outcome)])]
+    };
+    let has_label = |text: &String| text.contains("for an earlier version");
+
+    results.add(outdated.clone()).expect("the result can be written");
+    assert!(results.get(mutant).is_none());
+    assert!(describe_latest(&results).iter().all(has_label));
+
+    results.add(undetected_outcome(mutant)).expect("the result can be written");
+    results.add(outdated).expect("the result can be written");
+    assert!(!describe_latest(&results).iter().any(has_label), "a current result is preferred");
+}
+
 /// Results are reused, and two invocations do not interfere. The test publishes a result and looks
 /// it up, then tries to open the results while they are locked.
 #[test]
@@ -147,11 +178,7 @@ fn published_results_are_reused_and_a_second_invocation_is_locked_out() {
     let (root, mutants) =
         (tempfile::tempdir().expect("a folder can be created"), read_all_mutants());
     fs::create_dir_all(root.path().join(MUTANTS_DIR)).expect("a folder can be created");
-    let undetected = Verdict::Undetected { seeds: 7 };
-    let verdicts =
-        Verdicts { all: undetected.clone(), plain: undetected.clone(), official: undetected };
-    let (mutant, patch) = (mutants[0].name.clone(), mutants[0].content_hash());
-    let outcome = MutantOutcome { mutant, patch, verdicts, build_seconds: 0.0, seconds: 0.0 };
+    let outcome = undetected_outcome(&mutants[0]);
     results::publish(root.path(), [&outcome].into_iter()).expect("the results can be written");
     let results = MutantResultsFile::open(root.path()).expect("the results are not locked");
     assert!(results.get(&mutants[0]).is_some() && results.get(&mutants[1]).is_none());
