@@ -42,7 +42,7 @@ async fn two_leaders(sim: Sim) {
         new_term > old_term,
         format!("the new leader {new} has term {new_term}, which should be later than term {old_term} of the old leader {old}"),
     );
-    check_still_leader(&cfg, old, old_term);
+    skip_unless_still_leader(&cfg, old, old_term);
     sim.narrate(format!(
         "server {new} is elected in term {new_term}; {old} has not noticed, so there are two leaders, in different terms"
     ));
@@ -50,7 +50,7 @@ async fn two_leaders(sim: Sim) {
     let (index, _) = submit_to_leader(&cfg, old, 200);
     cfg.one(300, 4, true).await;
     check_commands_committed(&cfg, index..=index, &[300], 4);
-    check_still_leader(&cfg, old, old_term);
+    skip_unless_still_leader(&cfg, old, old_term);
     let commit_index = status(&cfg, old).map_or(0, |status| status.commit_index);
     sim.check(
         commit_index < index,
@@ -74,12 +74,19 @@ async fn two_leaders(sim: Sim) {
     watch.await.expect("the watching task runs until the test ends");
 }
 
+/// Skips the scenario if server `i`, which was cut off while it led `term`, has stepped down. A
+/// leader may do so when it no longer hears from a majority (Ongaro's dissertation, 6.2).
 #[track_caller]
-fn check_still_leader(cfg: &Config, i: usize, term: Term) {
-    let state = cfg.running_raft(i).get_state();
-    let says = if state.1 { "leads" } else { "does not lead" };
-    let message = format!("server {i} should lead term {term}; it {says} term {}", state.0);
-    cfg.sim().check(state == (term, true), message);
+fn skip_unless_still_leader(cfg: &Config, i: usize, term: Term) {
+    let (now, leads) = cfg.running_raft(i).get_state();
+    if !leads {
+        cfg.sim().skip(
+            "this solution's leader steps down when it is cut off, so the rest of the scenario \
+             does not apply",
+        );
+    }
+    let message = format!("server {i} leads term {now}, although it was cut off in term {term}");
+    cfg.sim().check(now == term, message);
 }
 
 /// Goal: a candidate that loses a connection during an election wins with votes from its own term
@@ -224,7 +231,6 @@ async fn try_election_with_vote_in_flight(cfg: &Config) -> bool {
     let rest = [1, 2].map(|k| (candidate + k) % 3);
     rest.into_iter().for_each(|i| cfg.connect(i));
     let (other, later) = cfg.wait_for_leader_among(&rest).await;
-    check_still_leader(cfg, candidate, term);
     cfg.sim().check(
         later > term,
         format!("the new leader {other} has term {later}, which should be later than term {term} of the isolated leader {candidate}"),
