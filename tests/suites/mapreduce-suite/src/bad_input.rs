@@ -10,6 +10,7 @@ use std::{
 use simulator::{Case, Sim, cases};
 
 use super::{
+    exit::ExpectedExit,
     interface::SOCKET,
     process::Process,
     rig::{JobHarness, to_owned_arguments},
@@ -31,14 +32,8 @@ pub(super) const REFUSAL_TIME_MAX: Duration = Duration::from_secs(10);
 /// results.
 pub(super) async fn check_refused(rig: &JobHarness, mut process: Process, words: &[&str]) {
     let status = process.wait_for_exit_within(REFUSAL_TIME_MAX).await;
+    ExpectedExit::error(words).check(rig, &process, status);
     let output = process.output();
-    rig.check(
-        status.is_some_and(|status| status.code() == Some(1)),
-        &format!("--- expected exit status 1, got {status:?}: {output}"),
-    );
-    for word in words {
-        rig.check(output.contains(word), &format!("--- `{word}` is missing in: {output}"));
-    }
     let panicked = output.contains("panicked at") || output.contains("RUST_BACKTRACE");
     rig.check(!panicked, &format!("--- a panic: {output}"));
     rig.check(

@@ -13,6 +13,8 @@ mod bad_input;
 mod edge_cases;
 mod elsewhere;
 #[cfg(feature = "inside")]
+mod exit;
+#[cfg(feature = "inside")]
 mod faults;
 pub mod interface;
 #[cfg(feature = "inside")]

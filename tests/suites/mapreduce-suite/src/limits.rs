@@ -1,7 +1,7 @@
 //! Tests of difficult environments: a low limit on open files, file names that are not UTF-8, other
 //! programs on the socket, and terminals that close.
 
-use std::{ffi::OsString, fs, os::unix::ffi::OsStringExt, process::ExitStatus, time::Duration};
+use std::{ffi::OsString, fs, os::unix::ffi::OsStringExt, time::Duration};
 
 use nix::sys::signal::Signal;
 use simulator::{Case, Sim, cases};
@@ -9,6 +9,7 @@ use tokio::{io::AsyncWriteExt, net::UnixListener};
 
 use super::{
     bad_input::check_refused,
+    exit::ExpectedExit,
     interface::SOCKET,
     rig::{JobHarness, to_owned_arguments},
 };
@@ -53,10 +54,9 @@ async fn job_completes_with_few_file_descriptors(sim: Sim) {
                  reported that the limit on open files is too low",
             );
         }
-        rig.check(
-            ends.iter().all(ExitStatus::success),
-            &format!("--- {ends:?}: {}", worker.output()),
-        );
+        for (process, status) in [&coordinator, &worker].into_iter().zip(ends) {
+            ExpectedExit::success(&[]).check(&rig, process, Some(status));
+        }
         rig.check_merged_output("wc", &correct);
         rig.check_no_leftover_files();
     }
@@ -121,7 +121,7 @@ async fn non_utf8_file_names(sim: Sim) {
     rig.check(status.success(), &format!("--- mrsequential: {status}"));
     rig.check(
         rig.merged_output_lines() == expected,
-        &format!("--- mrsequential: {:?}", rig.merged_output_lines()),
+        &format!("--- wrong output of mrsequential: {:?}", rig.merged_output_lines()),
     );
     rig.remove_outputs();
     let option = |option: &str, byte| OsString::from_vec([option.as_bytes(), &[byte]].concat());
@@ -131,7 +131,7 @@ async fn non_utf8_file_names(sim: Sim) {
     rig.wait_and_check_exit_statuses([coordinator, rig.start("mrworker", &worker)]).await;
     rig.check(
         rig.merged_output_lines() == expected,
-        &format!("--- {:?}", rig.merged_output_lines()),
+        &format!("--- wrong output: {:?}", rig.merged_output_lines()),
     );
     let missing = rig.start("mrcoordinator", &[name(b"../b", 0xFF)]);
     rig.remove_outputs();
@@ -183,17 +183,7 @@ async fn wrong_addresses_and_protocols(sim: Sim) {
         rig.start("mrworker", &to_owned_arguments(&["--threads=1", "--coordinator=silent", "wc"]));
     let (wire, _) = silent.accept().await.expect("a worker comes");
     let status = worker.wait_for_exit_within(Duration::from_secs(20)).await;
-    let output = worker.output();
-    rig.check(
-        status.is_some_and(|status| status.code() == Some(1)),
-        &format!("--- expected exit status 1, got {status:?}: {output}"),
-    );
-    rig.check(
-        output.contains("nobody has greeted within 10 s"),
-        &format!(
-            "--- the worker should report that its peer sent no greeting, but printed: {output}"
-        ),
-    );
+    ExpectedExit::error(&["nobody has greeted within 10 s"]).check(&rig, &worker, status);
     drop(wire);
     let _step = rig.begin_round("a peer that hangs up");
     let closing =
@@ -236,11 +226,7 @@ async fn terminated_coordinator_leaves_no_socket_or_partial_results(sim: Sim) {
         .await;
         coordinator.signal(signal);
         let status = coordinator.wait_for_exit().await;
-        let output = coordinator.output();
-        rig.check(
-            status.code() == Some(1) && output.contains("interrupted"),
-            &format!("--- {status}: {output}"),
-        );
+        ExpectedExit::error(&["interrupted"]).check(&rig, &coordinator, Some(status));
         rig.check(!listening(), &format!("--- {signal} left the socket behind"));
         worker.kill().await;
         for name in rig.file_names().iter().filter(|name| name.starts_with("mr-worker")) {

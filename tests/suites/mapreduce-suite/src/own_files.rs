@@ -9,6 +9,7 @@ use simulator::{Case, Sim, cases};
 
 use super::{
     bad_input::REFUSAL_TIME_MAX,
+    exit::ExpectedExit,
     process::Process,
     rig::{JobHarness, is_result_file_name, to_owned_arguments},
 };
@@ -98,17 +99,14 @@ async fn chained_jobs(sim: Sim) {
             let arguments: Vec<&str> = app.into_iter().chain([input]).collect();
             let mut job = rig.start(program, &to_owned_arguments(&arguments));
             let status = job.wait_for_exit_within(REFUSAL_TIME_MAX).await;
-            let is_explained = job.output().contains("run `mkdir next; cd next` first");
-            rig.check(
-                status.is_some_and(|status| status.code() == Some(1)) && is_explained,
-                &job.output(),
-            );
+            ExpectedExit::error(&["run `mkdir next; cd next` first"]).check(&rig, &job, status);
             rig.check(
                 read_working_directory(&rig) == before,
                 "--- a job that was refused has changed files in the directory",
             );
         }
     }
+    let _step = rig.begin_round("the second job in another directory");
     let next = rig.working_directory().join("next");
     fs::create_dir(&next).expect("a folder can be made");
     let inputs = ["../mr-out-0", "../mr-out-1", "../mr-out-2"];
@@ -150,11 +148,10 @@ async fn new_job_replaces_only_earlier_results(sim: Sim) {
     for option in
         ["--journal=no/such/folder", "--checkpoint=no/such/folder", "--listen=no/such/folder"]
     {
+        let _step = rig.begin_round(option);
         let mut refused = rig.start_coordinator_for_files(std::slice::from_ref(&second), &[option]);
-        rig.check(
-            refused.wait_for_exit().await.code() == Some(1),
-            &format!("--- {option}: {}", refused.output()),
-        );
+        let status = refused.wait_for_exit().await;
+        ExpectedExit::error(&[]).check(&rig, &refused, Some(status));
         rig.check(
             read_working_directory(&rig) == before,
             &format!(
@@ -162,13 +159,16 @@ async fn new_job_replaces_only_earlier_results(sim: Sim) {
             ),
         );
     }
+    let step = rig.begin_round("a job whose input would be removed");
     let mut refused = rig.start_coordinator_for_files(&["mr-0-9".into()], &[]);
-    let code = refused.wait_for_exit().await.code();
-    let is_explained = refused.output().contains("is a file of an earlier job");
+    let status = refused.wait_for_exit().await;
+    ExpectedExit::error(&["is a file of an earlier job"]).check(&rig, &refused, Some(status));
     rig.check(
-        code == Some(1) && is_explained && read_working_directory(&rig) == before,
-        "--- a job whose input would be removed was not refused with an explanation",
+        read_working_directory(&rig) == before,
+        "--- a job that was refused has changed files in the directory",
     );
+    drop(step);
+    let _step = rig.begin_round("a job with fewer reduce tasks");
     let job = rig.start_coordinator_for_files(&[second], &["--reducers=3"]);
     rig.wait_and_check_exit_statuses([job, rig.start_worker_with_connect_retry("wc", &[])]).await;
     let expected = [("old-mr-out-1", "j 1, I think"), ("old-mr-out-12", "mine")];
@@ -357,14 +357,11 @@ async fn job_resumes_from_first_release_checkpoint(sim: Sim) {
         rig.wait_and_check_exit_statuses([worker]).await;
         rig.sim.skip("this scheduler does not count its attempts, which is optional");
     }
-    rig.check(
-        status.success() && output.contains("\"attempts\":2"),
-        &format!("--- {status}: {output}"),
-    );
+    ExpectedExit::success(&["\"attempts\":2"]).check(&rig, &coordinator, Some(status));
     rig.wait_and_check_exit_statuses([worker]).await;
     rig.check(
         rig.merged_output_lines() == ["one 1", "three 1", "two 3"],
-        &format!("--- {:?}", rig.merged_output_lines()),
+        &format!("--- wrong output: {:?}", rig.merged_output_lines()),
     );
     rig.check_no_leftover_files();
     rig.report_passed();

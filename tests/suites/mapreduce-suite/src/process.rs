@@ -33,6 +33,7 @@ pub struct Process {
     place: ProcessHandle,
     /// The task that reads standard error. It ends when the stream closes.
     listener: Option<JoinHandle<()>>,
+    program: String,
     pid: i32,
     log: PathBuf,
 }
@@ -83,7 +84,12 @@ impl Process {
             sim.clone(),
             place.clone(),
         )));
-        Self { child, place, listener, pid, log }
+        Self { child, place, listener, program: name.into_owned(), pid, log }
+    }
+
+    /// Returns the name of the program.
+    pub fn program(&self) -> &str {
+        &self.program
     }
 
     /// Returns the process ID.

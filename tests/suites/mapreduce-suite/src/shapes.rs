@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use simulator::{Case, Sim, cases};
 
-use super::rig::JobHarness;
+use super::{exit::ExpectedExit, rig::JobHarness};
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "known answers" course_books_give_known_results "*** Starting known answers test.";
@@ -190,13 +190,9 @@ async fn workers_exit_promptly_after_the_job(sim: Sim) {
         status.is_some_and(|status| status.success()),
         &format!("--- the coordinator did not exit successfully in time: {status:?}"),
     );
-    // A worker that starts after the job has ended must exit at once.
+    let _step = rig.begin_round("a worker that is started after the job has ended");
     let mut late = rig.start_single_threaded_worker("wc");
     let status = late.wait_for_exit_within(WORKER_EXIT_TIME_MAX).await;
-    rig.check(
-        status.is_some_and(|status| status.code() == Some(1)),
-        &format!("--- a worker that was started after the job had ended should exit with status 1, but its status is {status:?}"),
-    );
-    rig.check(late.output().contains("no coordinator at mr-socket"), &late.output());
+    ExpectedExit::error(&["no coordinator at mr-socket"]).check(&rig, &late, status);
     rig.report_passed();
 }

@@ -8,7 +8,7 @@ use std::{
 
 use simulator::{Case, Sim, cases};
 
-use super::{bad_input::check_refused, rig::JobHarness};
+use super::{bad_input::check_refused, exit::ExpectedExit, rig::JobHarness};
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "lines as grep has them" input_is_split_into_lines_as_in_grep "*** Starting lines as grep has them test.";
@@ -148,19 +148,15 @@ async fn invalid_text_is_reported(sim: Sim) {
     for app in ["wc", "indexer", "grep:noir"] {
         let _step = rig.begin_round(app);
         let mut sequential = rig.start("mrsequential", &[app, &file[0]]);
-        rig.check(
-            sequential.wait_for_exit().await.success() && sequential.output().contains(note),
-            &sequential.output(),
-        );
+        let status = sequential.wait_for_exit().await;
+        ExpectedExit::success(&[note]).check(&rig, &sequential, Some(status));
         rig.remove_outputs();
         let (coordinator, mut worker) = (
             rig.start_coordinator_for_files(&file, &[]),
             rig.start_worker_with_connect_retry(app, &[]),
         );
-        rig.check(
-            worker.wait_for_exit().await.success() && worker.output().contains(note),
-            &worker.output(),
-        );
+        let status = worker.wait_for_exit().await;
+        ExpectedExit::success(&[note]).check(&rig, &worker, Some(status));
         rig.wait_and_check_exit_statuses([coordinator]).await;
     }
     rig.report_passed();
