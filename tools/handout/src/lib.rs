@@ -61,7 +61,7 @@ pub use error::Error;
 pub use examples::remove_examples;
 pub use lab::Lab;
 pub use links::{link_targets, resolve_link_target};
-pub use manifest::lab_of_handout;
+pub use manifest::{edition_of_course_workspace, lab_of_handout};
 pub use real_servers::remove_from_sources as remove_real_servers;
 pub use rules::{POLICY_FILE, PublicGradingRules};
 pub use scope::{HandoutScope, HandoutStyle, KvraftKind};

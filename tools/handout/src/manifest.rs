@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use protocol::course::Edition;
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, TableLike, TomlError, Value, value};
 
 use crate::{Error, Files, HandoutScope, Lab};
@@ -91,6 +92,14 @@ pub(crate) fn lints_for_labs(files: &Files) -> Result<Item, Error> {
 pub fn lab_of_handout(manifest: &[u8]) -> Option<Lab> {
     let manifest: DocumentMut = str::from_utf8(manifest).ok()?.parse().ok()?;
     Lab::named(manifest.get("workspace")?.get("metadata")?.get("lab")?.as_str()?)
+}
+
+/// Returns the edition of a workspace for a whole course, given its `Cargo.toml`. Returns `None` for
+/// the handout of one lab, and for the full repository.
+pub fn edition_of_course_workspace(manifest: &[u8]) -> Option<Edition> {
+    let manifest: DocumentMut = str::from_utf8(manifest).ok()?.parse().ok()?;
+    let year = manifest.get("workspace")?.get("metadata")?.get("course")?.as_str()?;
+    Edition::ALL.into_iter().find(|edition| edition.year() == year)
 }
 
 /// Removes the dependencies on omitted crates from a crate's manifest.
