@@ -1,6 +1,5 @@
 //! Loads a page in a real browser. If none is installed, prints a note and loads nothing.
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -28,10 +27,7 @@ fn find_browser() -> Option<PathBuf> {
 pub(crate) fn find_browser_or_note_skip(page: &str) -> Option<PathBuf> {
     let found = find_browser();
     if found.is_none() {
-        // Write to standard error directly, because the test runner would hide the output of
-        // `eprintln`.
-        let skipped = "SKIPPED: no browser was found (install chromium, chromium-browser or google-chrome, or set CHROMIUM), so this page was not tested:";
-        writeln!(std::io::stderr(), "{skipped} {page}").expect("stderr");
+        crate::skip(format_args!("{page} needs a browser; install chromium, or set CHROMIUM"));
     }
     found
 }

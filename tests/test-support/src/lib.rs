@@ -13,6 +13,7 @@ mod figure_8;
 mod processes;
 mod programs;
 mod saved;
+mod skip;
 mod stage;
 mod visit;
 
@@ -25,5 +26,6 @@ pub use figure_8::play_figure_8;
 pub use processes::{descendants, poll_until_some, wait_until_all_exit};
 pub use programs::{all_test_cases, build_programs_once, lab_program_path};
 pub use saved::text_in_each_encoding;
+pub use skip::skip;
 pub use stage::{PlayPage, PlayServer, for_each_play_page};
 pub use visit::BrowserPage;

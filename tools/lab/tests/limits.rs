@@ -77,7 +77,7 @@ fn a_blocking_call_is_detected_without_the_proc_file_system() {
     fs::write(&suite, script).expect("it is ours");
     fs::set_permissions(&suite, Permissions::from_mode(0o755)).expect("it is ours");
     if !geteuid().is_root() {
-        return eprintln!("SKIPPED: only root can hide /proc");
+        return test_support::skip("only root can hide /proc");
     }
     for (fixture, why) in [
         (
@@ -270,7 +270,7 @@ impl Drop for MemoryCgroup {
 #[test]
 fn an_oom_kill_is_reported_as_a_lack_of_memory() {
     let Some(room) = MemoryCgroup::new(100 << 20) else {
-        return eprintln!("SKIPPED: no control group can be made here");
+        return test_support::skip("no control group can be made here");
     };
     let enter = format!("echo $$ > '{}/cgroup.procs'", room.0.display());
     let output = UlimitFixture::new()

@@ -237,8 +237,8 @@ fn a_truncated_trace_is_reported_as_incomplete() {
     let output = command.current_dir(lab.folder.path()).env("TMPDIR", lab.folder.path()).output();
     let printed = output.map(|output| output_to_string(&output.stdout)).unwrap_or_default();
     if printed.is_empty() {
-        return eprintln!(
-            "SKIPPED: only root can mount the small file system that this test fills"
+        return test_support::skip(
+            "only root can mount the small file system that this test fills",
         );
     }
     assert_contains_all(

@@ -4,8 +4,7 @@
 //! version of `tsc --checkJs`, installed with npm. Without npm, the test prints a note and passes.
 
 use std::{
-    env, fs,
-    io::Write,
+    fs,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -56,11 +55,6 @@ fn find_or_install_typescript_compiler() -> Option<PathBuf> {
         Ok(output) => output_to_string(&output.stderr),
         Err(error) => error.to_string(),
     };
-    // A developer without a network cannot install TypeScript. In CI, that is an error if npm
-    // exists.
-    assert!(env::var_os("CI").is_none() || missing.contains("os error 2"), "{missing}");
-    // The test runner would capture the output of `eprintln`.
-    writeln!(std::io::stderr(), "SKIPPED: no {TYPESCRIPT_NPM_PACKAGE} from npm: {missing}")
-        .expect("stderr");
+    test_support::skip(format_args!("no {TYPESCRIPT_NPM_PACKAGE} from npm: {missing}"));
     None
 }
