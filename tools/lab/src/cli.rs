@@ -69,6 +69,8 @@ pub(super) enum OutputFormat {
     Text,
     /// One JSON object per line, for programs
     Jsonl,
+    /// One table row per lab, and details only for failures; includes the quick extra tests
+    Summary,
     /// The rules of the paper's Figure 2 and their results: see [`TestArgs::figure2`]
     #[value(skip)]
     Figure2,

@@ -12,7 +12,7 @@
 //! | `beyond` | runs the quick extra tests after a part |
 //! | `warnings` | collects the warnings and skipped checks of runs that passed |
 //! | `report` | defines the types that carry results |
-//! | `writers` | picks `official`, `soak` (with `table` and `confidence`), `figure2` or `jsonl` |
+//! | `writers` | picks `official`, `soak` (with `table`), `summary`, `figure2` or `jsonl` |
 //! | `failure` | formats a failure |
 //!
 //! In addition, `hints` explains a test, `debug` opens one in a debugger, and `doctor` examines the
@@ -49,6 +49,7 @@ mod session;
 mod smallest;
 mod soak;
 mod subcommands;
+mod summary;
 mod table;
 mod traces;
 mod view;

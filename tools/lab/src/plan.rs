@@ -107,13 +107,26 @@ pub(super) struct Job {
     pub(super) strict: bool,
 }
 
+/// A set of runs that has its own workers, and so its own limit on parallel runs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Queue {
+    Ordinary,
+    /// Runs that wait for real processes, as in Lab 1, and leave the CPUs to the ordinary ones.
+    MostlyAsleep,
+}
+
 impl Plan {
     /// Builds the plan from the command line.
     pub(super) fn new(args: cli::TestArgs) -> Result<Self, RequestError> {
         // No pattern means all tests, so `--extra` is implied.
         let extra = args.choice.extra || args.choice.patterns.is_empty();
         let all = suites::cases();
-        let cases = args.choice.select(&all, extra).map_err(RequestError::Unmatched)?;
+        let mut cases = args.choice.select(&all, extra).map_err(RequestError::Unmatched)?;
+        if args.format == OutputFormat::Summary {
+            let with_extra = args.choice.select(&all, true).map_err(RequestError::Unmatched)?;
+            cases =
+                with_extra.into_iter().filter(|case| case.early || cases.contains(case)).collect();
+        }
         let repeated = args.runs.get() > 1 || args.check_determinism;
         let cases = if repeated { without_threaded_tests(cases) } else { cases };
         let mut plan = Self {
@@ -174,12 +187,18 @@ impl Plan {
         job.index < self.len()
     }
 
-    /// Returns whether this run is exempt from the limit on parallel runs. Tests on real threads
-    /// are exempt, because they mostly wait and should not delay other runs.
-    pub(super) fn ignores_job_limit(&self, job: &Job) -> bool {
-        self.jobs > NonZeroUsize::MIN
-            && self.runs == NonZeroU64::MIN
-            && job.case.kind == TestKind::Threaded
+    /// Returns the queue from which a worker takes this run, or `None` if the run is exempt from
+    /// the limit on parallel runs.
+    pub(super) fn queue_of(&self, job: &Job) -> Option<Queue> {
+        let may_overlap = self.jobs > NonZeroUsize::MIN && self.runs == NonZeroU64::MIN;
+        if may_overlap && job.case.kind == TestKind::Threaded {
+            // These tests wait for a second, and should not delay other runs.
+            None
+        } else if may_overlap && job.case.real_clock {
+            Some(Queue::MostlyAsleep)
+        } else {
+            Some(Queue::Ordinary)
+        }
     }
 
     /// Returns whether each test runs with many seeds and the results are written as text, without

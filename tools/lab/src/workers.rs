@@ -21,7 +21,7 @@ use tokio::{runtime::Builder, sync::mpsc, task::JoinSet, time::Instant};
 use super::{
     attempt::execute_job,
     beyond::{self, ExtraTestResults},
-    plan::{Job, Plan},
+    plan::{Job, Plan, Queue},
     report::{Reporter, Totals, WorkerEvent},
     session::JobContext,
     smallest,
@@ -104,14 +104,22 @@ fn start_workers(
     events: &mpsc::Sender<WorkerEvent>,
     steps: bool,
 ) -> JoinSet<()> {
-    let (plan, next) = (&session.plan, Arc::new(AtomicU64::new(0)));
+    let plan = &session.plan;
     let worker = || Worker { session: Arc::clone(session), events: events.clone(), steps };
     let workers = (plan.jobs.get() as u64).min(plan.len());
-    let mut all: JoinSet<()> = (0..workers).map(|_| worker().run_jobs(Arc::clone(&next))).collect();
+    let mut all = JoinSet::new();
+    let mut serve = |queue| {
+        let next = Arc::new(AtomicU64::new(0));
+        for _ in 0..workers {
+            all.spawn(worker().run_jobs(queue, Arc::clone(&next)));
+        }
+    };
+    serve(Queue::Ordinary);
     if plan.runs == NonZeroU64::MIN {
+        serve(Queue::MostlyAsleep);
         let unlimited = (0..plan.len())
             .filter_map(|index| plan.job_at(index))
-            .filter(|job| plan.ignores_job_limit(job));
+            .filter(|job| plan.queue_of(job).is_none());
         for job in unlimited {
             let worker = worker();
             all.spawn(async move {
@@ -130,10 +138,10 @@ struct Worker {
 }
 
 impl Worker {
-    /// Executes jobs one after another, until none is left or the event channel is closed.
-    async fn run_jobs(self, next: Arc<AtomicU64>) {
+    /// Executes the jobs of `queue` in turn, until none is left or the event channel is closed.
+    async fn run_jobs(self, queue: Queue, next: Arc<AtomicU64>) {
         while let Some(job) = self.session.plan.job_at(next.fetch_add(1, Ordering::Relaxed)) {
-            if !self.session.plan.ignores_job_limit(&job) && !self.run(job).await {
+            if self.session.plan.queue_of(&job) == Some(queue) && !self.run(job).await {
                 break;
             }
         }

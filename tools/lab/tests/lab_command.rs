@@ -525,3 +525,20 @@ fn json_output_stays_valid_after_a_kill() {
     let rest: Vec<String> = lines.map_while(Result::ok).collect();
     assert!(parse_json_lines(&[first, rest].concat().join("\n")).len() >= 5);
 }
+
+#[test]
+fn a_summary_has_a_row_per_lab_and_explains_only_failures() {
+    let tests = ["TestGOB", "2A", "TestFixtureIndex2B"];
+    let printed = run_lab_expecting_code(
+        1,
+        &[&["test", "--format=summary", "--seed=7"][..], &tests].concat(),
+    );
+    let is_quick = |case: &&protocol::TestCase| case.part == "2A" && case.early;
+    let quick = test_support::all_test_cases().iter().filter(is_quick).count();
+    let raft = format!("2022 Lab 2: raft 3 of 3 {quick} of {} FAILED", quick + 1);
+    assert_contains_all(
+        &printed.split_whitespace().collect::<Vec<_>>().join(" "),
+        &["got index 1 but expected 5", "provided libraries 1 of 1 - ok", &raft],
+    );
+    assert!(!printed.contains("Passed") && !printed.contains("TestGOB"), "{printed}");
+}

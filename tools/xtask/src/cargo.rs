@@ -1,4 +1,4 @@
-//! Asks cargo for the locations of the workspace, its tests and its build output.
+//! Asks cargo for the locations of the workspace, its packages and its build output.
 //!
 //! Environment variables, configuration files and the version of cargo all change where it puts
 //! its output, so no tool should guess.
@@ -40,8 +40,6 @@ pub struct Metadata {
     pub build_dir: PathBuf,
     /// The members of the workspace.
     pub packages: Vec<Package>,
-    /// The integration tests that a plain `cargo test` runs.
-    pub integration_tests: Vec<IntegrationTest>,
 }
 
 /// A member of a workspace.
@@ -51,15 +49,6 @@ pub struct Package {
     pub name: String,
     /// The folder of its manifest.
     pub folder: PathBuf,
-}
-
-/// A test executable in the `tests` folder of a package.
-#[derive(Clone, Debug)]
-pub struct IntegrationTest {
-    /// The name that `cargo test --test` takes.
-    pub name: String,
-    /// The path of its main file.
-    pub source: PathBuf,
 }
 
 impl Metadata {
@@ -108,18 +97,6 @@ impl Metadata {
     fn parse(text: &str) -> Option<Self> {
         let json = Json::parse(text)?;
         let target_dir = json.string("target_directory")?;
-        let targets = json.array("packages").iter().flat_map(|package| package.array("targets"));
-        let tests = targets.filter(|target| {
-            target.array("kind") == [Json::String("test".into())]
-                && target.is_true("test")
-                && target.array("required-features").is_empty()
-        });
-        let test = |target: &Json| {
-            Some(IntegrationTest {
-                name: target.string("name")?.into(),
-                source: target.string("src_path")?.into(),
-            })
-        };
         let package = |package: &Json| {
             Some(Package {
                 name: package.string("name")?.into(),
@@ -131,7 +108,6 @@ impl Metadata {
             target_dir: target_dir.into(),
             build_dir: json.string("build_directory").unwrap_or(target_dir).into(),
             packages: json.array("packages").iter().filter_map(package).collect(),
-            integration_tests: tests.filter_map(test).collect(),
         })
     }
 }

@@ -33,11 +33,6 @@ impl Json {
     pub(crate) fn array(&self, key: &str) -> &[Json] {
         if let Some(Json::Array(elements)) = self.field(key) { elements } else { &[] }
     }
-
-    /// Returns whether the field `key` is `true`.
-    pub(crate) fn is_true(&self, key: &str) -> bool {
-        matches!(self.field(key), Some(Json::Literal(text)) if text == "true")
-    }
 }
 
 /// Skips white space, then consumes `expected` if it comes next. Returns whether it was consumed.
@@ -116,10 +111,7 @@ mod tests {
         let json = Json::parse(text).expect("it is JSON");
         assert_eq!(json.string("path"), Some("/it's \"ü\"\\\t\u{1}"));
         assert_eq!(json.array("a")[1].string("b"), Some("x"));
-        assert_eq!(
-            (json.is_true("yes"), json.is_true("no"), json.string("no")),
-            (true, false, None)
-        );
+        assert_eq!((json.string("yes"), json.string("no")), (None, None));
     }
 
     #[test]

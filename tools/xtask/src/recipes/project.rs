@@ -1,7 +1,6 @@
 //! The targets that test, lint, document and measure the whole project.
 
 use std::{
-    collections::BTreeSet,
     env, fs,
     path::{Path, PathBuf},
     process::Command,
@@ -9,6 +8,7 @@ use std::{
 
 use course::{Edition, MY_TESTS_SUITE};
 use xtask::{
+    cargo::Metadata,
     labs,
     targets::{self, REAL_SERVER_TESTS_FOLDER, STAFF_TOOLS_FOLDER},
 };
@@ -24,7 +24,7 @@ use crate::{
     build::{BuildConfiguration, DISK_FEATURES, refuse_replacements, requested_crate_replacements},
     process::{
         CommandRunExt, Failure, MACHINE_FAULT_EXIT_CODE, Result, is_installed, print,
-        print_to_stderr,
+        print_to_stderr, require_success, start_failure,
     },
     request::{MakeInvocation, format_option},
 };
@@ -42,19 +42,43 @@ fn workspace_test_command(build: &BuildConfiguration) -> Command {
     cargo
 }
 
-/// Runs the tests that need no optional tool and no network except crates.io.
+/// Implements `make test`: runs the cargo tests of the labs and their libraries, and then the
+/// official and quick extra tests. These need no optional tool and no network except crates.io.
 pub(crate) fn test(request: &MakeInvocation) -> Result {
     let build = BuildConfiguration::without_replacements(request)?;
-    // Leave out the integration tests under `tests` and `tools`, because they start browsers, cargo
-    // and package managers.
-    let is_tool = |source: &Path| {
-        ["tests", "tools"].iter().any(|tools| source.starts_with(build.metadata.root.join(tools)))
-    };
-    let of_labs = build.metadata.integration_tests.iter().filter(|test| !is_tool(&test.source));
-    let selected: BTreeSet<_> = of_labs.map(|test| format_option("test", &test.name)).collect();
-    let mut cargo = workspace_test_command(&build);
-    cargo.args(["--lib", "--bins"]).args(selected).args(SKIP_LAB_TESTS).arg("--quiet").run()?;
-    test_all_labs(&build, request)
+    let mut request = request.clone();
+    if !request.args.iter().any(|arg| is_output_option(&arg.to_string_lossy())) {
+        request.args.push("--format=summary".into());
+    }
+    print_to_stderr("[1/3] Building the labs and their tests");
+    let mut lab_tests = all_labs_command(&build, &request)?;
+    print_to_stderr("[2/3] Building and running the unit tests of the labs and their libraries");
+    run_unit_tests_of_labs(&build)?;
+    print_to_stderr("[3/3] Running the tests of the labs");
+    lab_tests.replace_process()
+}
+
+/// Returns whether an option of `lab test` chooses the form of the output.
+fn is_output_option(option: &str) -> bool {
+    matches!(option.split('=').next(), Some("--format" | "--figure2" | "--verbose" | "-v"))
+}
+
+/// Runs the cargo tests of all packages outside `tests` and `tools`, and prints their output only
+/// if one fails.
+fn run_unit_tests_of_labs(build: &BuildConfiguration) -> Result {
+    let Metadata { root, packages, .. } = &build.metadata;
+    let of_labs = packages.iter().filter(|package| {
+        !["tests", "tools"].iter().any(|folder| package.folder.starts_with(root.join(folder)))
+    });
+    let mut cargo = build.cargo_command("test");
+    cargo.args(of_labs.map(|package| format_option("package", &package.name)));
+    cargo.args(["--tests", "--no-fail-fast", "--quiet"]);
+    let output = cargo.output().map_err(|error| start_failure(&cargo, &error))?;
+    if !output.status.success() {
+        print(String::from_utf8_lossy(&output.stdout));
+        print_to_stderr(String::from_utf8_lossy(&output.stderr));
+    }
+    require_success(output.status)
 }
 
 /// Implements `make check-workspace`: runs all cargo tests, and then all tests of all labs.
@@ -65,10 +89,11 @@ pub(crate) fn check_workspace(request: &MakeInvocation) -> Result {
     if !request.has_arg("--extra") {
         request.args.push("--extra".into());
     }
-    test_all_labs(&build, &request)
+    all_labs_command(&build, &request)?.replace_process()
 }
 
-fn test_all_labs(build: &BuildConfiguration, request: &MakeInvocation) -> Result {
+/// Builds all suites, and returns the `lab test` command that runs them.
+fn all_labs_command(build: &BuildConfiguration, request: &MakeInvocation) -> Result<Command> {
     let options = test_options(request)?;
     let mut names = all_suite_and_extra_programs(&["lab"]);
     names.extend(needs_my_tests_suite(request).then_some(MY_TESTS_SUITE));
@@ -77,7 +102,8 @@ fn test_all_labs(build: &BuildConfiguration, request: &MakeInvocation) -> Result
     if patterns.is_empty() {
         patterns.extend(Edition::ALL.map(|edition| edition.year().to_owned()));
     }
-    lab.args(options).args(patterns).replace_process()
+    lab.args(options).args(patterns);
+    Ok(lab)
 }
 
 /// Implements `make test-all`: runs `check-workspace`, and then the slow checks.
