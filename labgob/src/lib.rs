@@ -91,17 +91,17 @@
 //!
 //! * `tag.rs` computes the type tags.
 //! * `writer.rs` writes bytes, and `reader.rs` reads them and enforces the limits.
-//! * `guard.rs` implements serde's `Deserializer` on top of the reader.
+//! * `deserializer.rs` implements serde's `Deserializer` on top of the reader.
 //! * `fault.rs` is the internal error type, and `error.rs` has the public ones.
 //! * `stream.rs` encodes several values in sequence.
 //! * `lent.rs` avoids copying payloads.
 //! * `round_trip.rs` and `layout.rs` are checks for tests.
 //! * `fields.rs` walks any value by the names of its fields.
 
+mod deserializer;
 mod error;
 mod fault;
 pub mod fields;
-mod guard;
 mod layout;
 pub mod lent;
 mod reader;

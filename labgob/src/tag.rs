@@ -71,7 +71,9 @@ impl Tag {
     /// Returns the default tag of `T`, which [`encode`](crate::encode) and
     /// [`decode`](crate::decode) use. It is based on the compiler's name for the type. Borrowed and
     /// owned forms share a tag, so you can encode one and decode the other. This covers `T`, `&T`
-    /// and `&mut T`; `str` and `String`; `[T]` and `Vec<T>`; and tuples of references.
+    /// and `&mut T`; `str` and `String`; `[T]` and `Vec<T>`; and tuples of references. A slice
+    /// inside a tuple is the exception: `(u64, &[T])` does not decode as `(u64, Vec<T>)`, so encode
+    /// `(u64, &Vec<T>)` instead.
     #[inline]
     pub fn of<T: ?Sized>() -> Self {
         Self(type_name::<T>())

@@ -1,11 +1,18 @@
-//! A request that is travelling through the network.
+//! A request that is travelling through the network, and the future that its caller awaits.
 
-use std::{backtrace::Backtrace, mem, sync::Arc};
+use std::{
+    backtrace::Backtrace,
+    mem,
+    panic::{AssertUnwindSafe, catch_unwind},
+    pin::Pin,
+    sync::Arc,
+    task::{self, Poll},
+};
 
 use futures::future::BoxFuture;
 use labgob::fields::Contents;
 use tarpc::context::Context;
-use tokio::sync::oneshot;
+use tokio::{runtime::Handle, sync::oneshot, task::JoinHandle};
 
 use crate::{
     observer::Listener,
@@ -66,5 +73,71 @@ impl Call {
             reply: None,
             ..*self
         }
+    }
+}
+
+/// The encoded reply, or `None` if the call has failed.
+pub(crate) type EncodedReply = Option<Vec<u8>>;
+
+/// A future that returns the reply to a call.
+///
+/// Polling it drives the request through the network. If it is dropped, a new task finishes the
+/// job, because a request is not cancelled when its caller goes away.
+pub(crate) struct PendingCall(CallDriver);
+
+/// The party that polls a call: its caller, a separate task, or nobody once it has finished.
+enum CallDriver {
+    Caller(BoxFuture<'static, EncodedReply>),
+    Task(JoinHandle<EncodedReply>),
+    Finished,
+}
+
+impl PendingCall {
+    pub(crate) fn new(path: impl Future<Output = EncodedReply> + Send + 'static) -> Self {
+        PendingCall(CallDriver::Caller(Box::pin(path)))
+    }
+
+    /// Moves the rest of the call into its own task.
+    pub(crate) fn continue_in_own_task(&mut self) {
+        self.0 = match mem::replace(&mut self.0, CallDriver::Finished) {
+            // If the runtime has shut down, so has the network.
+            CallDriver::Caller(path) => match Handle::try_current() {
+                Ok(runtime) => CallDriver::Task(runtime.spawn(path)),
+                Err(_) => CallDriver::Finished,
+            },
+            other => other,
+        };
+    }
+}
+
+impl Future for PendingCall {
+    type Output = EncodedReply;
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<EncodedReply> {
+        if tasks::are_asked() {
+            // Use a separate task, so that the report of a hang can show where the caller waits and
+            // where the handler waits.
+            self.continue_in_own_task();
+        }
+        let reply = match &mut self.0 {
+            CallDriver::Caller(path) => {
+                // A panic in the handler fails only this call and not the caller, just as it would
+                // in a separate task.
+                catch_unwind(AssertUnwindSafe(|| tasks::apart(|| path.as_mut().poll(cx))))
+                    .unwrap_or(Poll::Ready(None))
+            }
+            CallDriver::Task(task) => Pin::new(task).poll(cx).map(|reply| reply.ok().flatten()),
+            CallDriver::Finished => Poll::Ready(None),
+        };
+        if reply.is_ready() {
+            self.0 = CallDriver::Finished;
+        }
+        reply
+    }
+}
+
+impl Drop for PendingCall {
+    fn drop(&mut self) {
+        self.continue_in_own_task();
     }
 }

@@ -36,6 +36,6 @@ pub const LATE_REQUEST_DELAY_MS: RangeInclusive<u64> = 27..=999;
 /// of the course's model.
 pub const FAULTY_DELAY: Duration = Duration::from_millis(20);
 
-/// An alias of `FAULTY_DELAY`.
 #[doc(hidden)]
+#[deprecated(note = "use `FAULTY_DELAY`")]
 pub const ROUGH_DELAY: Duration = FAULTY_DELAY;

@@ -2,32 +2,29 @@
 
 use std::{
     future::{poll_fn, ready},
-    mem,
-    panic::{AssertUnwindSafe, catch_unwind},
-    pin::Pin,
     sync::{Arc, atomic::Ordering},
-    task::{self, Poll},
+    task::Poll,
     time::Duration,
 };
 
-use futures::future::BoxFuture;
-use labgob::fields::{Contents, in_words};
+use labgob::fields::Contents;
 use tarpc::context::Context;
 use tokio::{
     runtime::Handle,
     sync::oneshot,
-    task::JoinHandle,
     time::{Instant, sleep, sleep_until},
 };
-use tracing::trace;
 
 use crate::{
-    call::Call,
+    call::{Call, EncodedReply, PendingCall},
     constants::LIVENESS_INTERVAL,
     faults::{DeliveryDecision, FaultModes, MessageDirection},
-    observer::{Message, is_tracing_enabled},
+    observer::{
+        record_arrived, record_handler_returned, record_missing_reply, record_reply_delivered,
+        record_sent,
+    },
     server::Server,
-    state::{KeptRequest, Shared, State},
+    state::{KeptRequest, Shared},
     tasks,
 };
 
@@ -41,7 +38,7 @@ pub(crate) fn send(
     (method, contents): (&str, Option<&dyn Contents>),
     bytes: Vec<u8>,
 ) -> PendingCall {
-    let (call, hop) = {
+    let (call, latency) = {
         let mut state = shared.lock_state();
         if state.closed {
             return PendingCall::new(ready(None));
@@ -56,13 +53,13 @@ pub(crate) fn send(
         state.check_request_rate(&call, method);
         state.check_deadline(&call);
         call.name = state.request_name(&call, method);
-        let hop = state.link_latency(&call.name, MessageDirection::Request);
-        (call, hop)
+        let latency = state.link_latency(&call.name, MessageDirection::Request);
+        (call, latency)
     };
     if let (Some(listener), Some(contents)) = (&call.listener, contents) {
         listener.asks(call.id, contents);
     }
-    PendingCall::new(deliver(shared.clone(), call, hop))
+    PendingCall::new(deliver(shared.clone(), call, latency))
 }
 
 /// Carries one call to its server, and the reply back.
@@ -74,36 +71,40 @@ pub(crate) fn send(
 fn deliver(
     shared: Arc<Shared>,
     mut call: Call,
-    hop: Duration,
+    latency: Duration,
 ) -> impl Future<Output = EncodedReply> + Send {
     async move {
-        let to = deliver_request(&shared, &mut call, hop).await?;
+        let to = deliver_request(&shared, &mut call, latency).await?;
         let reply = run_handler(&shared, &mut call, &to).await?;
         deliver_reply(&shared, &mut call, &to.modes, reply).await
     }
 }
 
 /// Carries a request to its server. Returns `None` if it does not arrive while its caller waits.
-async fn deliver_request(shared: &Arc<Shared>, call: &mut Call, hop: Duration) -> Option<Route> {
-    wait_for_link_latency(hop).await;
+async fn deliver_request(
+    shared: &Arc<Shared>,
+    call: &mut Call,
+    latency: Duration,
+) -> Option<Route> {
+    wait_for_link_latency(latency).await;
     let held = shared.lock_state().release_signal_if_held(call.end, MessageDirection::Request);
-    if wait_while_held_and_check_if_dropped(held).await {
+    if is_dropped_while_held(held).await {
         return record_missing_reply(call.id, "request lost");
     }
-    let (mut route, passage) = match accept_and_route(shared, call) {
+    let (mut route, decision) = match accept_and_route(shared, call) {
         Ok(accepted) => accepted,
         Err((delay, why)) => {
             sleep_or_yield(delay).await;
             return record_missing_reply(call.id, why);
         }
     };
-    if passage.copy.is_some() {
-        deliver_duplicate(shared, call, route.slot, None, passage.copy);
+    if decision.copy.is_some() {
+        deliver_duplicate(shared, call, route.slot, None, decision.copy);
     }
-    if let Some(delay) = passage.delay {
+    if let Some(delay) = decision.delay {
         sleep_or_yield(delay).await;
     }
-    if passage.lost {
+    if decision.lost {
         let late = shared.lock_state().decide_late_arrival(&call.name, &route.modes);
         let lost = record_missing_reply(call.id, "request lost");
         if late.is_some() {
@@ -175,8 +176,8 @@ fn accept_and_route(
         held.kept.push_back(KeptRequest { call: call.duplicate_without_caller(), slot, server });
         return Err((state.failure_delay(&call.name, false), "kept back"));
     }
-    let passage = state.decide_delivery(&call.name, MessageDirection::Request, &modes);
-    Ok((Route { slot, name, server, modes }, passage))
+    let decision = state.decide_delivery(&call.name, MessageDirection::Request, &modes);
+    Ok((Route { slot, name, server, modes }, decision))
 }
 
 /// Spawns a task that passes a duplicate of the request to [`deliver_and_drop_reply`].
@@ -242,8 +243,8 @@ async fn wait_until_end_or_server_is_dead(shared: &Shared, end: usize, to: &Rout
     loop {
         let changed = shared.changed.notified();
         if is_end_or_server_dead(shared, end, to) {
-            let looks = start.elapsed().as_nanos() / LIVENESS_INTERVAL.as_nanos();
-            Box::pin(sleep_until(start + LIVENESS_INTERVAL * (looks as u32 + 1))).await;
+            let checks = start.elapsed().as_nanos() / LIVENESS_INTERVAL.as_nanos();
+            Box::pin(sleep_until(start + LIVENESS_INTERVAL * (checks as u32 + 1))).await;
             // If the end and the server are available again by the time of the check, the call
             // continues as if nothing had happened.
             if is_end_or_server_dead(shared, end, to) {
@@ -265,15 +266,15 @@ async fn deliver_reply(
 ) -> EncodedReply {
     record_handler_returned(call, true);
     let held = shared.lock_state().release_signal_if_held(call.end, MessageDirection::Reply);
-    if wait_while_held_and_check_if_dropped(held).await {
+    if is_dropped_while_held(held).await {
         return record_missing_reply(call.id, "reply lost");
     }
-    let (DeliveryDecision { lost, delay, .. }, hop) = {
+    let (DeliveryDecision { lost, delay, .. }, latency) = {
         let mut state = shared.lock_state();
-        let passage = state.decide_delivery(&call.name, MessageDirection::Reply, modes);
-        let hop =
+        let decision = state.decide_delivery(&call.name, MessageDirection::Reply, modes);
+        let latency =
             modes.faults.is_none().then(|| state.link_latency(&call.name, MessageDirection::Reply));
-        (passage, hop)
+        (decision, latency)
     };
     if let Some(delay) = delay {
         sleep_or_yield(delay).await;
@@ -281,22 +282,16 @@ async fn deliver_reply(
     if lost {
         return record_missing_reply(call.id, "reply lost");
     }
-    if let Some(hop) = hop {
-        wait_for_link_latency(hop).await;
+    if let Some(latency) = latency {
+        wait_for_link_latency(latency).await;
     }
     shared.total_bytes.fetch_add(reply.len() as u64, Ordering::Relaxed);
     record_reply_delivered(shared, call, &reply);
     Some(reply)
 }
 
-/// Records why a call gets no reply, and returns `None`.
-fn record_missing_reply<T>(call: u64, why: &str) -> Option<T> {
-    trace!(target: "labrpc", topic = "NET", call, why, "drop");
-    None
-}
-
 /// Waits for as long as the test holds this message back. Returns true if the test then drops it.
-async fn wait_while_held_and_check_if_dropped(held: Option<oneshot::Receiver<()>>) -> bool {
+async fn is_dropped_while_held(held: Option<oneshot::Receiver<()>>) -> bool {
     match held {
         Some(released) => released.await.is_err(),
         None => false,
@@ -328,127 +323,4 @@ fn yield_repeatedly(mut rounds: u32) -> impl Future<Output = ()> {
         cx.waker().wake_by_ref();
         Poll::Pending
     })
-}
-
-// --- Events for the trace and the listeners ---
-
-/// Records that a request was sent. This event has all the details of the call, and later events
-/// refer to it by number.
-fn record_sent(state: &State, call: &Call, method: &str, contents: Option<&dyn Contents>) {
-    if is_tracing_enabled() {
-        let (from, to) = state.sender_and_receiver_names(call.end);
-        let (bytes, says) = (call.bytes.len(), contents.map(in_words));
-        trace!(target: "labrpc", topic = "NET", call = call.id, from, to, method, bytes, says, "send");
-    }
-}
-
-/// Records that a request has arrived and its handler is starting.
-fn record_arrived(shared: &Shared, call: &Call, how: &str) {
-    trace!(target: "labrpc", topic = "NET", call = call.id, "{how}");
-    pass_to_trace_reader(shared, call.end, &call.bytes, false);
-    if let Some(listener) = &call.listener {
-        listener.arrives(call.id);
-    }
-}
-
-/// Records that the handler has returned. `is_heard` is true if a caller is waiting for the reply.
-fn record_handler_returned(call: &mut Call, is_heard: bool) {
-    let reply = call.reply.take().and_then(|mut reply| reply.try_recv().ok());
-    if is_heard {
-        let says = reply.as_deref().filter(|_| is_tracing_enabled()).map(|reply| in_words(reply));
-        trace!(target: "labrpc", topic = "NET", call = call.id, says, "reply");
-    }
-    if let (Some(listener), Some(reply)) = (&call.listener, reply) {
-        listener.answers(call.id, &*reply, is_heard);
-    }
-}
-
-/// Records that the reply has reached the caller.
-fn record_reply_delivered(shared: &Shared, call: &Call, reply: &[u8]) {
-    trace!(target: "labrpc", topic = "NET", call = call.id, bytes = reply.len(), "return");
-    pass_to_trace_reader(shared, call.end, reply, true);
-    if let Some(listener) = &call.listener {
-        listener.returns(call.id);
-    }
-}
-
-/// Passes a message that has arrived to the network's reader, if the run is being traced.
-fn pass_to_trace_reader(shared: &Shared, end: usize, bytes: &[u8], is_reply: bool) {
-    if !is_tracing_enabled() {
-        return;
-    }
-    let state = shared.lock_state();
-    if let Some(reader) = &state.reader {
-        let (caller, server) = state.sender_and_receiver_names(end);
-        let (from, to) = if is_reply { (server, caller) } else { (caller, server) };
-        reader(Message { from, to, bytes, is_reply });
-    }
-}
-
-// --- The caller's side of a call ---
-
-/// The encoded reply, or `None` if the call has failed.
-pub(crate) type EncodedReply = Option<Vec<u8>>;
-
-/// A future that returns the reply to a call.
-///
-/// Polling it drives the request through the network. If it is dropped, a new task finishes the
-/// job, because a request is not cancelled when its caller goes away.
-pub(crate) struct PendingCall(CallDriver);
-
-/// The party that polls a call: its caller, a separate task, or nobody once it has finished.
-enum CallDriver {
-    Caller(BoxFuture<'static, EncodedReply>),
-    Task(JoinHandle<EncodedReply>),
-    Finished,
-}
-
-impl PendingCall {
-    pub(crate) fn new(path: impl Future<Output = EncodedReply> + Send + 'static) -> Self {
-        PendingCall(CallDriver::Caller(Box::pin(path)))
-    }
-
-    /// Moves the rest of the call into its own task.
-    pub(crate) fn continue_in_own_task(&mut self) {
-        self.0 = match mem::replace(&mut self.0, CallDriver::Finished) {
-            // If the runtime has shut down, so has the network.
-            CallDriver::Caller(path) => match Handle::try_current() {
-                Ok(runtime) => CallDriver::Task(runtime.spawn(path)),
-                Err(_) => CallDriver::Finished,
-            },
-            other => other,
-        };
-    }
-}
-
-impl Future for PendingCall {
-    type Output = EncodedReply;
-
-    fn poll(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<EncodedReply> {
-        if tasks::are_asked() {
-            // Use a separate task, so that the report of a hang can show where the caller waits and
-            // where the handler waits.
-            self.continue_in_own_task();
-        }
-        let reply = match &mut self.0 {
-            CallDriver::Caller(path) => {
-                // A panic in the handler fails only this call and not the caller, just as it would
-                // in a separate task.
-                catch_unwind(AssertUnwindSafe(|| tasks::apart(|| path.as_mut().poll(cx))))
-                    .unwrap_or(Poll::Ready(None))
-            }
-            CallDriver::Task(task) => Pin::new(task).poll(cx).map(|reply| reply.ok().flatten()),
-            CallDriver::Finished => Poll::Ready(None),
-        };
-        if reply.is_ready() {
-            self.0 = CallDriver::Finished;
-        }
-        reply
-    }
-}
-
-impl Drop for PendingCall {
-    fn drop(&mut self) {
-        self.continue_in_own_task();
-    }
 }

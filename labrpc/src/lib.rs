@@ -32,6 +32,7 @@
 
 mod call;
 mod chooser;
+mod compat;
 pub mod constants;
 mod delivery;
 mod end;
@@ -48,6 +49,8 @@ pub mod tcp;
 mod timeout;
 
 pub use chooser::{Chance, Chooser, Draw};
+#[doc(hidden)]
+pub use compat::*;
 pub use end::{Carrier, ClientEnd, End, no_answer};
 pub use faults::Faults;
 pub use network::Network;
@@ -56,11 +59,3 @@ pub use random::Latency;
 pub use server::{Server, Service};
 pub use timeout::{idle_timeout, idle_timeout_with};
 pub use tokio::tasks;
-
-// Older names, kept for compatibility.
-#[doc(hidden)]
-pub use {
-    chooser::Chooser as Pilot,
-    faults::Faults as Rough,
-    timeout::{idle_timeout as while_heard, idle_timeout_with as while_heard_by},
-};

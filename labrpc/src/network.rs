@@ -145,12 +145,6 @@ impl Network {
         self.shared.lock_state().modes.faults = faults;
     }
 
-    /// An alias of `Network::faults`.
-    #[doc(hidden)]
-    pub fn rough(&self, faults: Option<Faults>) {
-        self.faults(faults);
-    }
-
     /// Lets `chooser` decide what happens to all messages. Call this before anything is sent.
     pub fn steer(&self, chooser: Arc<dyn Chooser>) {
         self.shared.lock_state().chooser = Some(chooser);

@@ -1,9 +1,14 @@
-//! The interfaces through which a test's checks observe the messages of a run.
+//! Reports each step of a call to the trace, and to the listeners with which tests check messages.
 
 use std::sync::Arc;
 
-use labgob::fields::Contents;
-use tracing::{Level, event_enabled};
+use labgob::fields::{Contents, in_words};
+use tracing::{Level, event_enabled, trace};
+
+use crate::{
+    call::Call,
+    state::{Shared, State},
+};
 
 /// Observes the messages of one end. Each call is identified by a number. A listener must not use
 /// the network.
@@ -42,4 +47,68 @@ pub(crate) type MessageTraceCallback = Arc<dyn Fn(Message<'_>) + Send + Sync>;
 /// Returns whether the run's messages are being traced.
 pub(crate) fn is_tracing_enabled() -> bool {
     event_enabled!(target: "labrpc", Level::TRACE)
+}
+
+/// Records that a request was sent. This event has all the details of the call, and later events
+/// refer to it by number.
+pub(crate) fn record_sent(
+    state: &State,
+    call: &Call,
+    method: &str,
+    contents: Option<&dyn Contents>,
+) {
+    if is_tracing_enabled() {
+        let (from, to) = state.sender_and_receiver_names(call.end);
+        let (bytes, says) = (call.bytes.len(), contents.map(in_words));
+        trace!(target: "labrpc", topic = "NET", call = call.id, from, to, method, bytes, says, "send");
+    }
+}
+
+/// Records that a request has arrived and its handler is starting.
+pub(crate) fn record_arrived(shared: &Shared, call: &Call, how: &str) {
+    trace!(target: "labrpc", topic = "NET", call = call.id, "{how}");
+    pass_to_trace_reader(shared, call.end, &call.bytes, false);
+    if let Some(listener) = &call.listener {
+        listener.arrives(call.id);
+    }
+}
+
+/// Records that the handler has returned. `is_heard` is true if a caller is waiting for the reply.
+pub(crate) fn record_handler_returned(call: &mut Call, is_heard: bool) {
+    let reply = call.reply.take().and_then(|mut reply| reply.try_recv().ok());
+    if is_heard {
+        let says = reply.as_deref().filter(|_| is_tracing_enabled()).map(|reply| in_words(reply));
+        trace!(target: "labrpc", topic = "NET", call = call.id, says, "reply");
+    }
+    if let (Some(listener), Some(reply)) = (&call.listener, reply) {
+        listener.answers(call.id, &*reply, is_heard);
+    }
+}
+
+/// Records that the reply has reached the caller.
+pub(crate) fn record_reply_delivered(shared: &Shared, call: &Call, reply: &[u8]) {
+    trace!(target: "labrpc", topic = "NET", call = call.id, bytes = reply.len(), "return");
+    pass_to_trace_reader(shared, call.end, reply, true);
+    if let Some(listener) = &call.listener {
+        listener.returns(call.id);
+    }
+}
+
+/// Passes a message that has arrived to the network's reader, if the run is being traced.
+fn pass_to_trace_reader(shared: &Shared, end: usize, bytes: &[u8], is_reply: bool) {
+    if !is_tracing_enabled() {
+        return;
+    }
+    let state = shared.lock_state();
+    if let Some(reader) = &state.reader {
+        let (caller, server) = state.sender_and_receiver_names(end);
+        let (from, to) = if is_reply { (server, caller) } else { (caller, server) };
+        reader(Message { from, to, bytes, is_reply });
+    }
+}
+
+/// Records why a call gets no reply, and returns `None`.
+pub(crate) fn record_missing_reply<T>(call: u64, why: &str) -> Option<T> {
+    trace!(target: "labrpc", topic = "NET", call, why, "drop");
+    None
 }

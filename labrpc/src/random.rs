@@ -60,7 +60,7 @@ impl NetworkRng {
     /// Decides what happens to a message under these modes.
     pub(crate) fn decide_delivery(
         &mut self,
-        leg: MessageDirection,
+        direction: MessageDirection,
         modes: &FaultModes,
     ) -> DeliveryDecision {
         if let Some(faults) = &modes.faults {
@@ -70,10 +70,10 @@ impl NetworkRng {
                 self.true_with_probability(faults.doubled).then(|| self.delay_under_faults(faults));
             return DeliveryDecision { lost, delay, copy };
         }
-        let wait = (modes.unreliable && leg == MessageDirection::Request)
+        let wait = (modes.unreliable && direction == MessageDirection::Request)
             .then(|| self.duration_in_millis_range(UNRELIABLE_DELAY_MS));
         let lost = modes.unreliable && self.0.random_ratio(LOSS, LOSS_OF);
-        let held_back = if modes.long_reordering && leg == MessageDirection::Reply {
+        let held_back = if modes.long_reordering && direction == MessageDirection::Reply {
             self.random_reorder_delay()
         } else {
             None

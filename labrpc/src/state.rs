@@ -165,8 +165,8 @@ impl State {
     /// Returns the slot, name and server that a request from this end would go to now. Returns
     /// `None` if the end is disabled or unconnected, or the server does not exist.
     pub(crate) fn current_destination(&self, end: usize) -> Option<(usize, Arc<str>, Arc<Server>)> {
-        let port = &self.ends[end];
-        let slot = port.slot.filter(|_| port.enabled)?;
+        let end = &self.ends[end];
+        let slot = end.slot.filter(|_| end.enabled)?;
         let (name, server) = self.server_at(slot);
         Some((slot, name, server?))
     }
@@ -203,11 +203,14 @@ impl State {
     pub(crate) fn release_signal_if_held(
         &mut self,
         end: usize,
-        leg: MessageDirection,
+        direction: MessageDirection,
     ) -> Option<oneshot::Receiver<()>> {
         let held = self.ends[end].held.as_mut()?;
-        let waiting =
-            if leg == MessageDirection::Request { &mut held.requests } else { &mut held.replies };
+        let waiting = if direction == MessageDirection::Request {
+            &mut held.requests
+        } else {
+            &mut held.replies
+        };
         waiting.as_mut().map(|waiting| {
             let (release, released) = oneshot::channel();
             waiting.push(release);
@@ -246,26 +249,26 @@ impl State {
     pub(crate) fn decide_delivery(
         &mut self,
         request: &Option<Arc<str>>,
-        leg: MessageDirection,
+        direction: MessageDirection,
         modes: &FaultModes,
     ) -> DeliveryDecision {
-        let drawn = self.random.decide_delivery(leg, modes);
+        let drawn = self.random.decide_delivery(direction, modes);
         let lost = self
-            .decide(request, leg, Chance::Lost, drawn.lost.then_some(Duration::ZERO), None)
+            .decide(request, direction, Chance::Lost, drawn.lost.then_some(Duration::ZERO), None)
             .is_some();
-        let delay = self.decide(request, leg, Chance::Waits, drawn.delay, None);
+        let delay = self.decide(request, direction, Chance::Waits, drawn.delay, None);
         let (delay, may_be_copied) = match modes.faults {
             Some(_) => (Some(delay.unwrap_or_default()), true),
             // As in the course's labrpc, a call whose reply is lost fails without a delay.
-            None => (delay.filter(|_| !lost || leg == MessageDirection::Request), !lost),
+            None => (delay.filter(|_| !lost || direction == MessageDirection::Request), !lost),
         };
-        if leg == MessageDirection::Reply || !may_be_copied {
+        if direction == MessageDirection::Reply || !may_be_copied {
             return DeliveryDecision { lost, delay, copy: None };
         }
         DeliveryDecision {
             lost,
             delay,
-            copy: self.decide(request, leg, Chance::Again, drawn.copy, None),
+            copy: self.decide(request, direction, Chance::Again, drawn.copy, None),
         }
     }
 
@@ -294,7 +297,7 @@ impl State {
     fn decide(
         &self,
         request: &Option<Arc<str>>,
-        leg: MessageDirection,
+        direction: MessageDirection,
         chance: Chance,
         drawn: Option<Duration>,
         calm: Option<Duration>,
@@ -302,7 +305,7 @@ impl State {
         match (&self.chooser, request) {
             (Some(chooser), Some(request)) => chooser.decide(
                 request,
-                leg == MessageDirection::Reply,
+                direction == MessageDirection::Reply,
                 chance,
                 Draw { drawn, calm },
             ),
@@ -321,7 +324,7 @@ impl State {
     pub(crate) fn link_latency(
         &mut self,
         request: &Option<Arc<str>>,
-        leg: MessageDirection,
+        direction: MessageDirection,
     ) -> Duration {
         let drawn = self.random.random_link_latency(self.latency);
         let usual = if self.latency == Latency::Slow {
@@ -329,6 +332,6 @@ impl State {
         } else {
             USUAL_LINK_LATENCY
         };
-        self.decide(request, leg, Chance::Takes, Some(drawn), Some(usual)).unwrap_or(usual)
+        self.decide(request, direction, Chance::Takes, Some(drawn), Some(usual)).unwrap_or(usual)
     }
 }

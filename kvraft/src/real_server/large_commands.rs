@@ -46,12 +46,6 @@ impl Command {
 }
 
 impl Request<Command> {
-    /// The earlier name of [`Request::probe`].
-    #[doc(hidden)]
-    pub fn scout(&self) -> Option<Request<Command>> {
-        self.probe()
-    }
-
     /// If this request is large, returns a probe: a small Get that only the leader of the key's
     /// group can answer. Returns `None` for a small request.
     pub fn probe(&self) -> Option<Request<Command>> {
@@ -103,12 +97,6 @@ impl KvClerk {
     pub async fn submit_any_size(&mut self, command: Command) -> String {
         let request = self.identity.request(command);
         self.retry_until_answered(&request).await
-    }
-
-    /// The earlier name of [`KvClerk::submit_any_size`].
-    #[doc(hidden)]
-    pub async fn carry_out(&mut self, command: Command) -> String {
-        self.submit_any_size(command).await
     }
 
     /// Like [`KvClerk::submit_any_size`], but keeps pipelined commands in order. The future `turn`

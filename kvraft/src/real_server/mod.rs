@@ -14,6 +14,7 @@
 //! | `registration` | the RPCs about the identities and addresses of the groups of Lab 4 |
 
 mod chunks;
+mod compat;
 mod config_file;
 pub(crate) mod durable;
 mod kv_store;
@@ -37,14 +38,12 @@ use labrpc::tcp::PROTOCOL;
 use raft::persister::FORMAT;
 
 pub use self::process::ServerProcess;
+#[doc(hidden)]
+pub use compat::*;
 pub use kv_store::{KvFrontEnd, KvStore};
 pub use redis::{SLOTS, SlotOwner, Store, slot};
 pub use settings::{CLUSTER, Settings, address, paths};
 pub use steps::Steps;
-
-// The earlier names of renamed types.
-#[doc(hidden)]
-pub use self::{KvFrontEnd as KvDoor, ServerProcess as Place, SlotOwner as Part};
 
 /// The exit code for invalid arguments or an invalid configuration. Other errors exit with 1.
 const USAGE_EXIT_CODE: u8 = 2;

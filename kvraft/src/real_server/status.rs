@@ -81,12 +81,6 @@ pub struct StatusReporter {
 pub use self::StatusReporter as Informant;
 
 impl StatusReporter {
-    /// The earlier name of [`StatusReporter::report`].
-    #[doc(hidden)]
-    pub async fn tell(&self) -> ServerStatus {
-        self.report().await
-    }
-
     /// Returns the server's current status.
     pub async fn report(&self) -> ServerStatus {
         // `Raft::status` returns `None` while Raft is locked.

@@ -209,12 +209,6 @@ impl Party {
         }
     }
 
-    /// An alias of [`Party::accept`].
-    #[doc(hidden)]
-    pub async fn welcome(&self, stream: TcpStream) -> io::Result<Box<dyn Wire>> {
-        self.accept(stream).await
-    }
-
     /// Connects to `address`, exchanges greetings, and returns the name of the process there. Use
     /// this to find out why calls get no reply.
     ///

@@ -10,6 +10,7 @@
 #![warn(clippy::disallowed_methods)]
 
 pub mod apply;
+mod compat;
 #[cfg(feature = "disk")]
 mod disk;
 pub mod persister;

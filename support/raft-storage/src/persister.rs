@@ -99,12 +99,6 @@ const RESERVE_FOR_DELETIONS: usize = 64 << 20;
 static INCARNATIONS: AtomicU64 = AtomicU64::new(0);
 
 impl Persister {
-    /// An alias of [`Persister::next_incarnation`].
-    #[doc(hidden)]
-    pub fn next_life() -> u64 {
-        Self::next_incarnation()
-    }
-
     /// Returns a new number for each start of a server. Traces use the number to tell a restarted
     /// server from its crashed predecessor, whose tasks may still write to the trace.
     pub fn next_incarnation() -> u64 {

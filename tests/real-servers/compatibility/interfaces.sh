@@ -32,6 +32,10 @@ inline_storage() (
         cp -R "support/raft-storage/src/$source" raft/src/
     done
     sed -i "s/^$reexport\$/pub mod apply; pub mod persister; pub mod status; #[cfg(feature = \"disk\")] mod disk;/" raft/src/lib.rs
+    if [ -f support/raft-storage/src/compat.rs ]; then
+        cp support/raft-storage/src/compat.rs raft/src/
+        echo 'mod compat;' >>raft/src/lib.rs
+    fi
     sed -i 's/^\[dependencies\]$/&\ncrc32fast.workspace = true\nmemmap2.workspace = true/' raft/Cargo.toml
 )
 

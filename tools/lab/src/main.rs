@@ -9,7 +9,7 @@
 //! | `plan` | plans the runs and checks that they are possible |
 //! | `workers` | executes runs in parallel and handles Ctrl-C |
 //! | `session`, `attempt` | executes one job, and repeats it if needed (`determinism`, `replay`) |
-//! | `beyond` | runs the quick extra tests after a part |
+//! | `extra_tests` | runs the quick extra tests after a part |
 //! | `warnings` | collects the warnings and skipped checks of runs that passed |
 //! | `report` | defines the types that carry results |
 //! | `writers` | picks `official`, `soak` (with `table`), `summary`, `figure2` or `jsonl` |
@@ -25,13 +25,13 @@
 //! because their dependencies take long to compile. Start reading at `plan`.
 
 mod attempt;
-mod beyond;
 mod catalogue;
 mod cli;
 mod confidence;
 mod debug;
 mod determinism;
 mod doctor;
+mod extra_tests;
 mod failure;
 mod figure2;
 mod hangs;

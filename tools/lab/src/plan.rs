@@ -22,8 +22,8 @@ use runner::{
 };
 
 use super::{
-    beyond,
     cli::{self, OutputFormat},
+    extra_tests,
 };
 
 /// The reason why the request is refused before any test runs.
@@ -146,7 +146,7 @@ impl Plan {
             beyond: Vec::new(),
         };
         plan.validate()?;
-        plan.beyond = beyond::quick_extra_tests(&plan);
+        plan.beyond = extra_tests::quick_extra_tests(&plan);
         Ok(plan)
     }
 
@@ -168,7 +168,7 @@ impl Plan {
                 (&self.beyond, place % self.beyond.len() as u64, place / self.beyond.len() as u64)
             }
         };
-        if index >= asked && round >= beyond::SEEDS_PER_EXTRA_TEST {
+        if index >= asked && round >= extra_tests::SEEDS_PER_EXTRA_TEST {
             return None;
         }
         let case = *cases.get(usize::try_from(place).ok()?)?;

@@ -20,7 +20,7 @@ use tokio::{runtime::Builder, sync::mpsc, task::JoinSet, time::Instant};
 
 use super::{
     attempt::execute_job,
-    beyond::{self, ExtraTestResults},
+    extra_tests::{self, ExtraTestResults},
     plan::{Job, Plan, Queue},
     report::{Reporter, Totals, WorkerEvent},
     session::JobContext,
@@ -193,8 +193,9 @@ async fn collect_results(
         || (matches!(totals.exit_code(), PASSED | FAILED) && !totals.is_unwritten)
     {
         if totals.are_all_runs_over() && extra_deadline.is_none() {
-            extra_deadline =
-                Some(Instant::now() + beyond::extra_tests_time_limit(totals.exit_code() == PASSED));
+            extra_deadline = Some(
+                Instant::now() + extra_tests::extra_tests_time_limit(totals.exit_code() == PASSED),
+            );
         }
         if extra_deadline.is_some_and(|extra_deadline| extra_deadline <= Instant::now())
             && beyond.each_test_ran_at_least_once(plan.beyond.len())

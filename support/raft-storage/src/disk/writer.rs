@@ -93,12 +93,6 @@ impl Persister {
         let done = tokio::task::spawn_blocking(work).await;
         done.unwrap_or_else(|error| panic!("the service has failed: {error}"))
     }
-
-    /// An alias of [`Persister::run_blocking`].
-    #[doc(hidden)]
-    pub async fn aside<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
-        self.run_blocking(work).await
-    }
 }
 
 impl DiskWriterHandle {

@@ -52,20 +52,6 @@ fn record_long_value_in_full(sim: &Sim, key: &str, value: &str) {
     }
 }
 
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl CallRecorder {
-    pub async fn call(
-        &mut self,
-        sim: &Sim,
-        op: Op,
-        [key, value]: [&str; 2],
-        answer: impl Future<Output = String>,
-    ) -> String {
-        self.await_and_record(sim, op, [key, value], answer).await
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -72,12 +72,6 @@ impl OperationLog {
         let (moments, annotations) = (self.moments.clone(), self.annotations.clone());
         OperationLog { model: Arc::new(model), moments, operations: Arc::default(), annotations }
     }
-
-    /// An alias of [`OperationLog::with_model`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn beside<M: Model>(&self, model: M) -> OperationLog<M> {
-        self.with_model(model)
-    }
 }
 
 impl<M: Model> OperationLog<M> {
@@ -255,34 +249,6 @@ fn undecided_history_message(operations: usize, report: &Report) -> String {
     format!(
         "could not decide whether this history of {operations} operations is linearizable: after {states} states, {why}"
     )
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl<M: Model> OperationLog<M> {
-    pub fn stamp(&self) -> u64 {
-        self.next_timestamp()
-    }
-
-    pub fn write_down(&self, client: usize, call: u64, input: M::Input, output: M::Output) {
-        self.record_completed_operation(client, call, input, output);
-    }
-
-    pub fn give_up(&self, client: usize, call: u64, input: M::Input, output: M::Output) {
-        self.record_abandoned_operation(client, call, input, output);
-    }
-
-    pub fn note(&self, kind: AnnotationKind, text: String) {
-        self.add_annotation(kind, text);
-    }
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl OperationLog {
-    pub fn add(&self, client: usize, call: u64, op: Op, texts: [&str; 3]) {
-        self.record_kv_operation(client, call, op, texts);
-    }
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@
 #![warn(clippy::disallowed_methods)]
 
 mod caller;
+mod compat;
 mod difference;
 mod events;
 mod history;
@@ -20,18 +21,11 @@ mod preempted;
 mod section;
 
 pub use caller::CallRecorder;
+#[doc(hidden)]
+pub use compat::*;
 pub use difference::describe_first_difference;
 pub use events::{trace_command_call, trace_command_return, trace_kv_call, trace_kv_return};
 pub use history::{CHECK_OF_KEYS, OperationLog};
 pub use pace::CallsPerInstantCounter;
 pub use preempted::PreemptedLeader;
 pub use section::SectionStartCounters;
-
-// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-pub use self::{
-    CallRecorder as Caller, CallsPerInstantCounter as Pace, OperationLog as Log,
-    SectionStartCounters as Baseline, describe_first_difference as difference,
-    trace_command_call as client_submits, trace_command_return as client_is_answered,
-    trace_kv_call as client_calls, trace_kv_return as client_returns,
-};

@@ -34,15 +34,6 @@ impl CallsPerInstantCounter {
     }
 }
 
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl CallsPerInstantCounter {
-    #[track_caller]
-    pub fn count(&mut self, sim: &Sim) {
-        self.count_returned_call(sim);
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::panic::{AssertUnwindSafe, catch_unwind};

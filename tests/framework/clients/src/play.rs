@@ -59,12 +59,6 @@ impl PendingCalls {
         self.calls.lock().push((client, self.log.next_timestamp(), call.clone()));
     }
 
-    /// An alias of [`Self::record_call_start`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn begins(&self, client: usize, call: &Call) {
-        self.record_call_start(client, call);
-    }
-
     /// Records that the client's call has returned.
     pub fn record_call_return(&self, client: usize) {
         self.calls.lock().retain(|(other, _, _)| *other != client);
@@ -84,26 +78,6 @@ impl PendingCalls {
 // The names of earlier releases, kept for compatibility.
 #[doc(hidden)]
 pub use self::PendingCalls as Unanswered;
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Call {
-    pub fn read(text: &str) -> Result<Call, String> {
-        Self::parse(text)
-    }
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl PendingCalls {
-    pub fn is_answered(&self, client: usize) {
-        self.record_call_return(client);
-    }
-
-    pub fn write_down(&self) {
-        self.add_pending_writes_to_log();
-    }
-}
 
 #[cfg(test)]
 mod tests {

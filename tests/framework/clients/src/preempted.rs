@@ -85,17 +85,6 @@ impl PreemptedLeader {
         client
     }
 
-    /// An alias of [`Self::check_replies_when_preempted`], kept for compatibility.
-    #[doc(hidden)]
-    pub async fn answers<C, F: Future<Output = C>>(
-        &self,
-        what: &str,
-        client: C,
-        call: impl Fn(C) -> F,
-    ) -> C {
-        self.check_replies_when_preempted(what, client, call).await
-    }
-
     /// Preempts the next handler after its `nth` unlock of Raft's mutex. Returns `false` if the
     /// handler finished before that unlock, or if it did not reply because leadership changed.
     async fn preempt_next_handler(&self, what: &str, nth: usize, slowest: Duration) -> bool {

@@ -45,14 +45,6 @@ impl SectionStartCounters {
     }
 }
 
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl SectionStartCounters {
-    pub fn section(&self, sim: &Sim, net: &Network, servers: usize, operations: u64) -> Section {
-        self.statistics_since_start(sim, net, servers, operations)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -19,12 +19,6 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.slots.lock().reviver = Some(Arc::new(restart));
     }
 
-    /// An alias of [`Self::set_restart_function`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn revive_by(&self, restart: impl Fn(usize) + Send + Sync + 'static) {
-        self.set_restart_function(restart);
-    }
-
     /// Marks a point at which a schedule may inject a fault into any live, connected server.
     /// `moment` is the end of the point's name, e.g. `at step 2`.
     pub fn mark_fault_point(&self, moment: &str) {
@@ -32,12 +26,6 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             let fault = self.sim.fault_at(&format!("{} {moment}", self.name(i)));
             self.inject_server_fault(i, fault);
         }
-    }
-
-    /// An alias of [`Self::mark_fault_point`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn moment(&self, moment: &str) {
-        self.mark_fault_point(moment);
     }
 
     /// Returns a function that acts as a weak handle to this group, for tasks that must not keep it

@@ -13,6 +13,7 @@
 #![warn(clippy::disallowed_methods)]
 
 mod changes;
+mod compat;
 mod controls;
 mod faults;
 mod links;
@@ -34,6 +35,8 @@ use rand::{RngExt, distr::Alphanumeric, rngs::SmallRng};
 use simulator::{Lock, Sim};
 use tokio::sync::watch;
 
+#[doc(hidden)]
+pub use compat::*;
 pub use controls::ServerControls;
 
 /// The reason for skipping a test that needs to see the state of a server.
@@ -335,22 +338,10 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// An alias of [`Self::record_applied_entry`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn applies(&self, i: usize, index: Index, command: &[u8]) {
-        self.record_applied_entry(i, index, command);
-    }
-
     /// Records that the service on server `i` starts from its own stored snapshot, which covers the
     /// log up to `index`.
     pub fn record_restored_snapshot(&self, i: usize, index: Index) {
         self.referee.observe_start_from_snapshot(i, index);
-    }
-
-    /// An alias of [`Self::record_restored_snapshot`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn restores(&self, i: usize, index: Index) {
-        self.record_restored_snapshot(i, index);
     }
 
     /// Records that Raft on server `i` has passed a leader's snapshot to its service. The snapshot
@@ -359,12 +350,6 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         if self.is_alive(i) {
             self.referee.observe_installed_snapshot(i, index);
         }
-    }
-
-    /// An alias of [`Self::record_installed_snapshot`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn resets(&self, i: usize, index: Index) {
-        self.record_installed_snapshot(i, index);
     }
 
     /// Passes the term and role that server `i` reports to the checks, until the server crashes.
@@ -474,45 +459,4 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 /// Returns a unique random name.
 fn random_name(rng: &mut SmallRng) -> String {
     (0..20).map(|_| char::from(rng.sample(Alphanumeric))).collect::<String>()
-}
-
-// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-pub use self::{MISSING_STATUS_SKIP_REASON as NEEDS_STATUS, ServerControls as Controls};
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl<R: Clone + Send + 'static> Cluster<R> {
-    pub fn on(sim: &Sim, net: Network, servers: usize) -> Self {
-        Self::on_network(sim, net, servers)
-    }
-
-    pub fn named(sim: &Sim, net: Network, prefix: &str, servers: usize) -> Self {
-        Self::with_name_prefix(sim, net, prefix, servers)
-    }
-
-    #[must_use]
-    pub fn replace(&self) -> Self {
-        self.replace_with_empty_group()
-    }
-
-    pub fn fresh_ends(&self, i: usize) -> Vec<End> {
-        self.create_server_endpoints(i)
-    }
-
-    pub fn needs_status(&self, sim: &Sim) {
-        self.skip_test_unless_status_is_reported(sim);
-    }
-
-    pub fn status(&self) -> Vec<String> {
-        self.server_status_lines()
-    }
-
-    pub fn next_persister(&self, i: usize) -> Persister {
-        self.prepare_persister_for_start(i)
-    }
-
-    pub fn install(&self, i: usize, replica: R, controls: ServerControls) {
-        self.install_server(i, replica, controls);
-    }
 }

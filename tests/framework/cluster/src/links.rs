@@ -110,27 +110,3 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         format!("{}clerk-{clerk}-{i}", self.prefix)
     }
 }
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl<R: Clone + Send + 'static> Cluster<R> {
-    pub fn link(&self, i: usize, j: usize, enabled: bool) {
-        self.set_link_enabled(i, j, enabled);
-    }
-
-    pub fn end(&self, i: usize, j: usize) -> Option<String> {
-        self.endpoint_name(i, j)
-    }
-
-    pub fn clerk_ends(&self, clerk: u64, rng: &mut SmallRng) -> Vec<End> {
-        self.create_clerk_endpoints(clerk, rng)
-    }
-
-    pub fn clerk_end(&self, clerk: u64, i: usize) -> String {
-        self.clerk_endpoint_name(clerk, i)
-    }
-
-    pub fn name_clerk(&self, clerk: u64, name: &str) {
-        self.set_clerk_name(clerk, name);
-    }
-}

@@ -24,12 +24,6 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// An alias of [`Self::cancel_planned_crash`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn crash_no_more(&self, i: usize) {
-        self.cancel_planned_crash(i);
-    }
-
     /// Installs a hook that runs after each save of server `i`, until the server crashes. The hook
     /// injects a schedule's faults, and crashes the server after `planned` saves. If `planned` is
     /// 0, no such crash is planned.

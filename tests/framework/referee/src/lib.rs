@@ -19,6 +19,8 @@
 
 mod all_servers;
 mod append_entries;
+mod coverage;
+mod election_progress;
 mod figure;
 mod group;
 mod install_snapshot;
@@ -26,16 +28,14 @@ mod leaders;
 mod log;
 mod messages;
 mod names;
+mod recorded_message;
 mod replicated;
+mod replication_progress;
 mod request_vote;
-mod said;
 mod server;
-mod spread;
 mod stale;
-mod standing;
 mod suspicions;
 mod timers;
-mod understood;
 
 use std::{collections::VecDeque, fmt, time::Duration};
 
@@ -43,18 +43,18 @@ use labgob::fields::Contents;
 use rustc_hash::FxHashMap;
 
 use append_entries::AppendEntriesFields;
+use coverage::MessageCoverage;
+pub use coverage::RULES_NOT_CHECKED_PHRASE;
+pub use election_progress::{ServerActivity, VoteExchange};
 pub use figure::Rule;
 use group::Group;
 use messages::{LogPosition, Reply, Request};
 use names::FieldNameCache;
+pub use recorded_message::RecordedMessage;
 pub use replicated::SentLogEntries;
-pub use said::RecordedMessage;
+pub use replication_progress::{AppendEntriesExchange, ReplicationProgress};
 use server::StateBeforeRequest;
-pub use spread::{AppendEntriesExchange, ReplicationProgress};
-pub use standing::{ServerActivity, VoteExchange};
 use timers::TimerReset;
-use understood::MessageCoverage;
-pub use understood::RULES_NOT_CHECKED_PHRASE;
 
 /// An event in a group of servers. Servers are identified by their numbers.
 #[derive(Clone, Copy)]
@@ -238,9 +238,8 @@ impl Referee {
     /// Returns a message for the student if requests or fields were not recognized. In that case
     /// some or all rules are not checked.
     pub fn unrecognized_messages_advice(&self) -> Option<String> {
-        let hidden = || {
-            self.has_entries_without_commands().then(understood::note_on_entries_without_commands)
-        };
+        let hidden =
+            || self.has_entries_without_commands().then(coverage::note_on_entries_without_commands);
         self.coverage.advice().or_else(hidden)
     }
 

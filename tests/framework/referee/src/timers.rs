@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::{Rule, group::Group, standing::newest_term};
+use crate::{Rule, election_progress::newest_term, group::Group};
 
 /// A lower bound for election timeouts. Any timeout that works with ten heartbeats per second is
 /// longer.

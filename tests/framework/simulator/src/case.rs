@@ -71,12 +71,3 @@ macro_rules! cases {
         &[$($crate::case!($part, $kind, $name, $function, $title)$(.$more())*),*]
     };
 }
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Case {
-    #[must_use]
-    pub fn played(self, name: &'static str, schedule: &'static str) -> Self {
-        self.with_fixed_schedule(name, schedule)
-    }
-}

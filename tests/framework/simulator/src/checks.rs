@@ -136,12 +136,6 @@ impl Checks {
         self.warn(BrokenRule { rule, message });
     }
 
-    /// An alias of [`Self::report_warning`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn found(&self, rule: &'static str, message: String) {
-        self.report_warning(rule, message);
-    }
-
     /// Returns whether this run is strict, which means that a warning fails it.
     pub fn is_strict(&self) -> bool {
         self.shared.strict
@@ -249,33 +243,6 @@ impl Checks {
 
 fn lock_ignoring_poison<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Checks {
-    pub fn state(&self, server: &str, term: u64, is_leader: bool) {
-        self.check_get_state_result(server, term, is_leader);
-    }
-
-    pub fn advise_by(&self, adviser: impl Fn() -> Option<String> + Send + Sync + 'static) {
-        self.add_skipped_checks_reporter(adviser);
-    }
-
-    pub fn count_by(&self, counter: impl Fn() -> Vec<RuleStatistics> + Send + Sync + 'static) {
-        self.add_rule_counter(counter);
-    }
-
-    pub fn storage(&self, server: &str, saves: impl Fn() -> SaveCounts + Send + Sync + 'static) {
-        self.register_server_storage(server, saves);
-    }
-
-    pub fn explain_by(
-        &self,
-        explainer: impl Fn(Duration) -> Option<String> + Send + Sync + 'static,
-    ) {
-        self.add_failure_explainer(explainer);
-    }
 }
 
 #[cfg(test)]

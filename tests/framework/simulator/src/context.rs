@@ -266,12 +266,6 @@ impl Sim {
         FrameworkWorkGuard { sim: self.clone() }
     }
 
-    /// An alias of [`Self::begin_framework_work`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn own_work(&self) -> FrameworkWorkGuard {
-        self.begin_framework_work()
-    }
-
     /// Returns whether the test framework is doing lengthy work that is not charged to the run. See
     /// [`Sim::begin_framework_work`].
     pub(crate) fn is_doing_framework_work(&self) -> bool {
@@ -474,44 +468,3 @@ impl Sim {
 #[cfg(test)]
 mod tests;
 mod unwatched;
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Sim {
-    pub async fn scatter(&self) {
-        self.yield_randomly().await;
-    }
-
-    #[track_caller]
-    pub fn step(&self, what: impl Display) -> StepGuard {
-        self.begin_step(what)
-    }
-
-    pub fn report_servers_by(&self, reporter: impl Fn() -> Vec<String> + Send + Sync + 'static) {
-        self.set_server_state_reporter(reporter);
-    }
-
-    pub fn count_by(&self, counter: impl Fn() -> String + Send + Sync + 'static) {
-        self.set_work_done_reporter(counter);
-    }
-
-    pub fn processor_time(&self) -> Duration {
-        self.cpu_time()
-    }
-
-    pub fn begin(&self, title: &str) {
-        self.begin_section(title);
-    }
-
-    pub fn scene(&self, text: impl Display) {
-        self.narrate(text);
-    }
-
-    pub fn passed(&self, section: Section) {
-        self.report_section_passed(section);
-    }
-
-    pub fn step_at(&self, what: impl Display, at: &Location<'_>) -> StepGuard {
-        self.begin_step_at(what, at)
-    }
-}

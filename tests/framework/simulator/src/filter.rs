@@ -32,12 +32,6 @@ impl TraceEventFilter {
         }
     }
 
-    /// An alias of [`Self::inspect_text_field`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn see(&mut self, field: &str, text: &str) {
-        self.inspect_text_field(field, text);
-    }
-
     /// Returns whether the event is needed.
     #[inline]
     pub fn wants_event(&self) -> bool {

@@ -53,6 +53,7 @@
 mod careless;
 mod case;
 mod checks;
+mod compat;
 mod context;
 mod filter;
 mod guard;
@@ -79,25 +80,16 @@ mod work;
 
 pub use case::{Case, TestBodyFuture};
 pub use checks::Checks;
+#[doc(hidden)]
+pub use compat::*;
 pub use context::{FrameworkWorkGuard, Sim, StepGuard};
 pub use filter::TraceEventFilter;
 pub use lock::Lock;
 pub use payloads::Payload;
 pub use preemption::{PreemptedCallOutcome, Preempter};
 pub use program::suite_main;
-/// An alias of [`AllowedFaults`], kept for compatibility.
-#[doc(hidden)]
-pub use scheduler::AllowedFaults as Perils;
 pub use scheduler::{AllowedFaults, Fault, TimedAction, TimedActionKind};
 pub use system::{clock, entropy};
 pub use trace::invariants::SaveCounts;
 // Re-exported because the `case!` macro refers to these types.
 pub use protocol::{TestCase, TestKind};
-
-// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-pub use self::{
-    FrameworkWorkGuard as OwnWork, PreemptedCallOutcome as Preempted, Preempter as Preemption,
-    StepGuard as Step, TestBodyFuture as Body, TimedAction as Due, TimedActionKind as Act,
-    TraceEventFilter as Filter, suite_main as program,
-};

@@ -38,18 +38,6 @@ impl Sim {
     }
 }
 
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Sim {
-    pub fn run_in_words(&self) -> String {
-        self.describe_run()
-    }
-
-    pub fn replay_line(&self) -> String {
-        self.replay_command()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -379,16 +379,3 @@ mod tests {
         assert!(find_mutex(&|| drop(lock.write())).is_none());
     }
 }
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Preempter {
-    pub async fn run<T: Send + 'static, M>(
-        &self,
-        nth: usize,
-        call: impl Future<Output = T> + Send + 'static,
-        meanwhile: impl Future<Output = M>,
-    ) -> PreemptedCallOutcome<T, M> {
-        self.run_with_preemption(nth, call, meanwhile).await
-    }
-}

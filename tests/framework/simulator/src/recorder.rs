@@ -283,14 +283,6 @@ fn create_trace_file(
     Ok(file)
 }
 
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Sim {
-    pub fn lacks_states(&self) -> bool {
-        self.must_record_server_states()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -58,12 +58,6 @@ impl Sim {
         }
     }
 
-    /// An alias of [`Self::declare_whether_servers_have_disks`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn have_disks(&self, is_so: bool) {
-        self.declare_whether_servers_have_disks(is_so);
-    }
-
     /// Returns the schedule's timed actions for servers, links and clients. The caller picks the
     /// actions that it is responsible for, waits for each with [`Sim::wait_until_due`], and
     /// performs it.
@@ -81,22 +75,10 @@ impl Sim {
         }
     }
 
-    /// An alias of [`Self::wait_until_due`], kept for compatibility.
-    #[doc(hidden)]
-    pub async fn comes(&self, due: &TimedAction) {
-        self.wait_until_due(due).await;
-    }
-
     /// Returns the start time of a search that begins in the middle of a run. Server faults are
     /// possible immediately at that time.
     pub fn search_start_time(&self) -> Option<Duration> {
         self.shared.scheduler.as_ref()?.search_start_time()
-    }
-
-    /// An alias of [`Self::search_start_time`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn searches_from(&self) -> Option<Duration> {
-        self.search_start_time()
     }
 
     /// Returns each client with its scheduled calls, in order of time.
@@ -154,12 +136,6 @@ impl Sim {
             .map_or(Duration::ZERO, |scheduler| scheduler.allow_faults(allowed))
     }
 
-    /// An alias of [`Sim::allow_faults`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn may_go_wrong(&self, allowed: AllowedFaults) -> Duration {
-        self.allow_faults(allowed)
-    }
-
     /// Declares that the rest of the test repeats earlier steps. From now on, a search injects
     /// faults only into runs that have already had one, because a first fault here would only
     /// repeat an earlier one slightly later.
@@ -167,48 +143,6 @@ impl Sim {
         if let Some(scheduler) = &self.shared.scheduler {
             scheduler.inject_only_into_faulty_runs();
         }
-    }
-
-    /// An alias of [`Self::mark_remaining_steps_as_repetitions`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn nothing_new(&self) {
-        self.mark_remaining_steps_as_repetitions();
-    }
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Sim {
-    pub fn network_with(&self, latency: Latency) -> Network {
-        self.network_with_virtual_latency(latency)
-    }
-
-    pub fn network_always_with(&self, latency: Latency) -> Network {
-        self.network_with_latency_on_both_clocks(latency)
-    }
-
-    pub fn is_steered(&self) -> bool {
-        self.has_only_chosen_faults()
-    }
-
-    pub fn timetable(&self) -> Vec<TimedAction> {
-        self.timed_actions()
-    }
-
-    pub fn calls(&self) -> Vec<(String, Vec<(TimedAction, String)>)> {
-        self.scheduled_calls_by_client()
-    }
-
-    pub fn stage_time(&self) -> Duration {
-        self.scheduled_test_duration()
-    }
-
-    pub fn servers(&self) -> Option<usize> {
-        self.scheduled_server_count()
-    }
-
-    pub fn network(&self) -> Network {
-        self.create_network()
     }
 }
 

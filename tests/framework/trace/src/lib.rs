@@ -8,7 +8,7 @@
 //! | --- | --- |
 //! | `table` | lists all events with their fields, lanes and wordings |
 //! | `row`, `words` | defines that table's columns, and fills them in for an event |
-//! | `names`, `named`, `read` | looks up fields and reads a file |
+//! | `names`, `field_values`, `read` | looks up fields and reads a file |
 //! | `messages` | groups the events of each message |
 //! | [`payload`] | encodes the bytes of log entries, snapshots and messages |
 //! | [`invariants`] | finds the event that violates a rule of the paper |
@@ -17,13 +17,13 @@
 //!
 //! This crate must not depend on any lab or on how a run is executed. Start reading at `table.rs`.
 
+mod compat;
 pub mod diagram;
+mod field_values;
 pub mod fold;
 pub mod invariants;
 mod messages;
-mod named;
 mod names;
-mod old_names;
 pub mod payload;
 mod read;
 mod row;
@@ -37,10 +37,10 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use compat::*;
 pub use messages::{Message, Messages};
 pub use names::Name;
-#[doc(hidden)]
-pub use old_names::*;
 pub use read::{Event, Trace, TraceReadError};
 pub use row::{Fields, Importance};
 pub use table::{

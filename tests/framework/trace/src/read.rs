@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::{
     EventKind, Fields, Header, Name, VERSION,
-    named::{FieldPool, NamedValues},
+    field_values::{FieldPool, NamedValues},
     payload::{self, Payload},
 };
 

@@ -6,32 +6,27 @@
 //! | `labrpc` | what the network may do to a message, and how often |
 //! | `sim` | fixtures for every way in which a run can fail |
 //!
-//! For your own tests, [`Setup`] provides a network with one server, which records when its
-//! handlers start and end. [`make_connected_end`] creates more endpoints.
+//! For your own tests, [`NetworkWithProbe`] provides a network with one server, which records when
+//! its handlers start and end. [`make_connected_end`] creates more endpoints.
 //!
 //! This crate must not depend on Raft or anything above it, so that it compiles and passes whatever
 //! state a student's lab is in. Start reading at `labrpc/basic.rs`.
 
+mod compat;
 mod labgob;
 mod labrpc;
 mod sim;
 
 pub use self::labrpc::{
-    make_connected_end, plug,
+    make_connected_end,
     probe::{CallOutcome, Client, NetworkWithProbe, ProbeServer, await_call_outcomes},
 };
+#[doc(hidden)]
+pub use compat::*;
 
 use simulator::Case;
-
-/// An alias of [`Setup`], which students' own tests may use.
-#[doc(hidden)]
-pub type Bench = NetworkWithProbe;
 
 /// All foundation tests, in the course's order.
 pub fn cases() -> Vec<Case> {
     [labgob::cases(), labrpc::cases(), sim::cases()].concat()
 }
-
-// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-pub use self::{CallOutcome as Ended, NetworkWithProbe as Setup, await_call_outcomes as ends};

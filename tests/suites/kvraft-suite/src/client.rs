@@ -65,12 +65,6 @@ impl Client {
         &mut self.clerk
     }
 
-    /// An alias of [`Self::inner_clerk`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn bare(&mut self) -> &mut KvClerk {
-        self.inner_clerk()
-    }
-
     /// Sets the number by which reports and events refer to this client. It should be the number in
     /// the texts that the client appends; see [`text_to_append`].
     #[must_use]
@@ -80,23 +74,10 @@ impl Client {
         self
     }
 
-    /// An alias of [`Self::with_client_number`], kept for compatibility.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn called(self, client: usize) -> Self {
-        self.with_client_number(client)
-    }
-
     /// Like `with_client_number`, but also records the operations in `log` as those of `client`.
     pub fn with_operation_log(mut self, log: &OperationLog, client: usize) -> Self {
         self.caller.log = Some((log.clone(), client));
         self.with_client_number(client)
-    }
-
-    /// An alias of [`Self::with_operation_log`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn logged(self, log: &OperationLog, client: usize) -> Self {
-        self.with_operation_log(log, client)
     }
 
     /// Returns the value of a key, which is empty if the key does not exist.
@@ -217,15 +198,6 @@ fn excerpt_around(text: &str, at: usize) -> String {
         text[at..].chars().count() > EXCERPT_CHARACTERS,
     );
     format!("{}{}{after}{}", dots(left), before.into_iter().rev().collect::<String>(), dots(right))
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Client {
-    #[track_caller]
-    pub fn check(&mut self, key: &str, wanted: &str) -> impl Future<Output = ()> + Send {
-        self.check_value(key, wanted)
-    }
 }
 
 #[cfg(test)]

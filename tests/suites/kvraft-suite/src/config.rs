@@ -217,12 +217,6 @@ impl<S: Server> Harness<S> {
         self.all_server_ids().into_iter().for_each(|i| self.shared.cluster.cancel_planned_crash(i));
     }
 
-    /// An alias of [`Self::cancel_planned_crashes`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn crash_no_more(&self) {
-        self.cancel_planned_crashes();
-    }
-
     /// Connects all servers with each other. Clerks are not affected.
     pub fn connect_all(&self) {
         self.operation_log().end_partition();
@@ -413,63 +407,5 @@ async fn record_leadership_changes(
         if is_leader {
             log.add_annotation(AnnotationKind::Leader, format!("server {i} leads term {term}"));
         }
-    }
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl<S: Server> Harness<S> {
-    pub fn make_for_one(
-        sim: &Sim,
-        servers: usize,
-        unreliable: bool,
-        raft_state_bytes_max: Option<usize>,
-    ) -> Self {
-        Self::make_for_single_client(sim, servers, unreliable, raft_state_bytes_max)
-    }
-
-    pub fn needs_status(&self) {
-        self.skip_unless_status_is_reported();
-    }
-
-    pub fn random_fault(&self, most: u64) -> u64 {
-        self.random_number_for_faults(most)
-    }
-
-    pub fn op(&self) {
-        self.count_operation();
-    }
-
-    #[must_use]
-    pub fn begun(self) -> Self {
-        self.begin_with_test_title()
-    }
-
-    pub fn servers(&self) -> usize {
-        self.server_count()
-    }
-
-    pub fn all(&self) -> Vec<usize> {
-        self.all_server_ids()
-    }
-
-    pub fn log(&self) -> &OperationLog {
-        self.operation_log()
-    }
-
-    pub fn next_clerk(&self, to: &[usize]) -> (u64, Vec<labrpc::End>) {
-        self.allocate_clerk_endpoints(to)
-    }
-
-    pub fn clerk_end(&self, number: u64, i: usize) -> String {
-        self.name_of_clerk_endpoint(number, i)
-    }
-
-    pub fn chance(&self, percent: u64) -> bool {
-        self.random_bool_with_percent(percent)
-    }
-
-    pub fn end(&self) {
-        self.end_section();
     }
 }

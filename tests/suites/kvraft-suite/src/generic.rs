@@ -288,12 +288,3 @@ macro_rules! generic {
     };
 }
 pub(super) use generic;
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl<S: Server> Harness<S> {
-    #[track_caller]
-    pub fn check_sizes(&self) {
-        self.check_log_and_snapshot_sizes();
-    }
-}

@@ -6,7 +6,7 @@
 //!   service. [`Harness`] does the same for any other service on Raft that implements
 //!   [`interface::Server`].
 //! * [`Client`] is a clerk whose calls the tests can record: `get`, `put`, `append` and `check`.
-//! * [`Generic`] is the body of most official tests. Clients work while the configured faults
+//! * [`GenericTest`] is the body of most official tests. Clients work while the configured faults
 //!   happen.
 //! * [`element`] builds the text that clients append, and [`check_appends`] checks that all of it
 //!   is present.
@@ -18,6 +18,7 @@
 
 mod bounded;
 mod client;
+mod compat;
 mod config;
 mod extra;
 mod fixtures;
@@ -31,6 +32,8 @@ mod play;
 mod quiet;
 
 pub use client::{Client, check_appends, text_to_append};
+#[doc(hidden)]
+pub use compat::*;
 pub use config::{Config, Harness};
 pub use generic::{ELECTION_TIMEOUT, GenericTest};
 
@@ -50,7 +53,3 @@ pub fn cases() -> Vec<Case> {
     ]
     .concat()
 }
-
-// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-pub use self::{GenericTest as Generic, text_to_append as element};

@@ -78,12 +78,6 @@ async fn wait_for_committed_value(cfg: &Config, index: Index, value: &Value) -> 
 }
 
 impl Config {
-    /// An alias of [`Config::random_faults`], which students' own tests may use.
-    #[doc(hidden)]
-    pub async fn inject_random_faults(&self, rounds: usize) {
-        self.random_faults(rounds).await;
-    }
-
     /// Disconnects, crashes and restores servers independently at random, for `rounds` rounds of
     /// 0.7 s each.
     pub async fn random_faults(&self, rounds: usize) {
@@ -137,13 +131,5 @@ impl Config {
             };
         }
         values
-    }
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Submitters {
-    pub async fn seen(self) -> Vec<Value> {
-        self.stop_and_collect_committed().await
     }
 }

@@ -90,12 +90,6 @@ impl Config {
         Self::start_on_network(sim, sim.create_network(), servers, reliable, Some(pace))
     }
 
-    /// An alias of [`Self::make_with_service_timing`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn paced(sim: &Sim, servers: usize, reliable: bool, pace: ServiceTimingByServer) -> Config {
-        Self::make_with_service_timing(sim, servers, reliable, pace)
-    }
-
     /// Creates a second group in the same run, on its own network. Each server's name is `prefix`
     /// followed by its ID.
     pub fn make_second_group(sim: &Sim, prefix: &str, servers: usize) -> Config {
@@ -196,13 +190,6 @@ impl Config {
         self.raft(i).unwrap_or_else(dead)
     }
 
-    /// An alias of [`Self::running_raft`], kept for compatibility.
-    #[doc(hidden)]
-    #[track_caller]
-    pub fn alive(&self, i: usize) -> Raft {
-        self.running_raft(i)
-    }
-
     /// Whether the harness has connected this server.
     pub fn is_connected(&self, i: usize) -> bool {
         self.shared.cluster.is_connected(i % self.server_count())
@@ -267,12 +254,6 @@ impl Config {
     /// Cancels the crashes that [`Config::crash_after_saves`] has scheduled.
     pub fn cancel_planned_crashes(&self) {
         (0..self.server_count()).for_each(|i| self.shared.cluster.cancel_planned_crash(i));
-    }
-
-    /// An alias of [`Self::cancel_planned_crashes`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn crash_no_more(&self) {
-        self.cancel_planned_crashes();
     }
 
     /// Crashes a server, whatever its state, starts it again from its storage, and connects it.
@@ -432,51 +413,5 @@ impl Config {
             bytes,
             operations,
         }
-    }
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Config {
-    pub fn on(sim: &Sim, net: Network, servers: usize, reliable: bool, snapshots: bool) -> Config {
-        Self::make_on_network(sim, net, servers, reliable, snapshots)
-    }
-
-    pub fn link(&self, i: usize, j: usize, enabled: bool) {
-        self.set_one_way_link_enabled(i, j, enabled);
-    }
-
-    #[track_caller]
-    pub fn end_of(&self, i: usize, j: usize) -> String {
-        self.endpoint_name(i, j)
-    }
-
-    pub fn needs_storage(&self) {
-        self.skip_unless_state_is_persisted();
-    }
-
-    pub fn big(&self) -> Value {
-        self.random_command()
-    }
-
-    #[must_use]
-    pub fn begun(self) -> Self {
-        self.begin_with_test_title()
-    }
-
-    pub fn chance(&self, numerator: u64) -> bool {
-        self.chance_per_thousand(numerator)
-    }
-
-    pub fn second_group(sim: &Sim, prefix: &str, servers: usize) -> Config {
-        Self::make_second_group(sim, prefix, servers)
-    }
-
-    pub fn servers(&self) -> usize {
-        self.server_count()
-    }
-
-    pub fn logs(&self) -> MutexGuard<'_, DeliveredCommands> {
-        self.lock_delivered_logs()
     }
 }

@@ -21,6 +21,7 @@ mod bounded;
 mod bounded_liveness;
 mod checks;
 mod churn;
+mod compat;
 mod config;
 mod election_2a;
 mod extra;
@@ -42,6 +43,8 @@ mod waits;
 pub use applier::{ServiceTiming, ServiceTimingByServer};
 pub use checks::CommitWaitOutcome;
 pub use churn::Submitters;
+#[doc(hidden)]
+pub use compat::*;
 pub use config::{Config, ELECTION_TIMEOUT};
 pub use logs::{DeliveredCommands, Value};
 pub use waits::ELECTION_TIME_LIMIT;
@@ -69,10 +72,3 @@ pub fn cases() -> Vec<Case> {
     ];
     parts.concat()
 }
-
-// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-pub use self::{
-    CommitWaitOutcome as Waited, DeliveredCommands as Logs, ELECTION_TIME_LIMIT as ELECTED_WITHIN,
-    ServiceTiming as Pace, ServiceTimingByServer as Paces,
-};

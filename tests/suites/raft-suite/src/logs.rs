@@ -126,12 +126,6 @@ impl DeliveredCommands {
         self.last_applied[server] = 0;
     }
 
-    /// An alias of [`Self::record_server_start`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn comes_up(&mut self, server: usize) {
-        self.record_server_start(server);
-    }
-
     /// Replaces what `server` has delivered by the snapshot that it was started with.
     pub fn restore_from_snapshot(&mut self, server: usize, content: Vec<Option<Value>>) {
         self.replace_with_snapshot_content(server, content);
@@ -215,12 +209,6 @@ impl DeliveredCommands {
         Ok((count, found.cloned()))
     }
 
-    /// An alias of [`Self::commit_count_and_command`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn committed(&self, index: Index) -> Result<(usize, Option<Value>), String> {
-        self.commit_count_and_command(index)
-    }
-
     /// Describes which servers have delivered which command at `index`.
     pub fn describe_deliveries_at(&self, index: Index) -> String {
         let delivered: Vec<String> = (0..self.delivered.len())
@@ -234,12 +222,6 @@ impl DeliveredCommands {
         }
     }
 
-    /// An alias of [`Self::describe_deliveries_at`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn whereabouts(&self, index: Index) -> String {
-        self.describe_deliveries_at(index)
-    }
-
     /// Describes at which indices `value` has been delivered, and by which servers.
     pub fn describe_deliveries_of(&self, value: &Value) -> String {
         let places: Vec<String> = (1..=self.max_index)
@@ -250,44 +232,5 @@ impl DeliveredCommands {
             })
             .collect();
         if places.is_empty() { "by nobody".to_owned() } else { places.join(", ") }
-    }
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl DeliveredCommands {
-    pub fn places_of(&self, value: &Value) -> String {
-        self.describe_deliveries_of(value)
-    }
-
-    pub fn deliver(&mut self, server: usize, index: Index, value: Value) -> Result<(), String> {
-        self.record_delivery(server, index, value)
-    }
-
-    pub fn prefix(&self, server: usize, index: Index) -> Vec<Option<Value>> {
-        self.commands_up_to(server, index)
-    }
-
-    pub fn restore(&mut self, server: usize, content: Vec<Option<Value>>) {
-        self.restore_from_snapshot(server, content);
-    }
-
-    pub fn install(
-        &mut self,
-        server: usize,
-        index: Index,
-        content: Vec<Option<Value>>,
-    ) -> Result<(), String> {
-        self.install_snapshot(server, index, content)
-    }
-
-    pub fn note_snapshot(
-        &mut self,
-        server: usize,
-        index: Index,
-        term: Option<Term>,
-        bytes: &Bytes,
-    ) -> Result<(), String> {
-        self.record_snapshot(server, index, term, bytes)
     }
 }

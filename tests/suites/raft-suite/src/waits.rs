@@ -110,21 +110,3 @@ impl Config {
         })
     }
 }
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Config {
-    #[track_caller]
-    pub fn eventually<T>(
-        &self,
-        what: &str,
-        find: impl FnMut() -> Option<T>,
-    ) -> impl Future<Output = T> {
-        self.poll_until_some(what, find)
-    }
-
-    #[track_caller]
-    pub fn require_leader(&self, candidates: &[usize]) -> impl Future<Output = (usize, Term)> {
-        self.wait_for_leader_among(candidates)
-    }
-}

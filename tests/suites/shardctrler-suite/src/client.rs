@@ -107,12 +107,6 @@ impl Client {
         &mut self.clerk
     }
 
-    /// An alias of [`Self::inner_clerk`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn bare(&mut self) -> &mut shardctrler::Clerk {
-        self.inner_clerk()
-    }
-
     /// Counts a call, and records it as the test's current step, so that the report of a hang names
     /// it.
     fn begin_call_step(&self, what: String, at: &Location<'_>) -> StepGuard {
@@ -150,13 +144,4 @@ pub fn group(gid: Gid, servers: &[&str]) -> Groups {
 /// Returns one group whose server names are its gid followed by each of `endings`.
 pub fn group_with_gid_prefixed_servers(gid: Gid, endings: &[&str]) -> Groups {
     Groups::from([(gid, endings.iter().map(|ending| format!("{gid}{ending}")).collect())])
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Client {
-    #[track_caller]
-    pub fn newest(&mut self) -> impl Future<Output = ShardConfig> + Send {
-        self.query_newest_config()
-    }
 }

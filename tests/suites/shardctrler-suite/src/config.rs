@@ -217,28 +217,3 @@ pub fn start_server(cluster: &Cluster<ShardCtrlerServer>, i: usize) {
     let controls = ServerControls::new(server.raft(), server.services(), move || killed.kill());
     cluster.install_server(i, server, controls);
 }
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Config {
-    pub async fn same_history(&self, newest: ConfigNum) {
-        self.check_config_history(newest).await;
-    }
-
-    #[must_use]
-    pub fn begun(self) -> Self {
-        self.begin_with_test_title()
-    }
-
-    pub fn all(&self) -> Vec<usize> {
-        self.all_server_ids()
-    }
-
-    pub fn end(&self) {
-        self.end_section();
-    }
-
-    pub fn finish(&self) {
-        self.finish_test();
-    }
-}

@@ -17,6 +17,7 @@ mod basic;
 mod bounded;
 mod checks;
 mod client;
+mod compat;
 mod config;
 mod extra;
 mod fixtures;
@@ -28,6 +29,8 @@ mod play;
 
 pub use checks::{check_groups_and_balance, check_same_config, check_servers};
 pub use client::{Client, Groups, group, group_with_gid_prefixed_servers};
+#[doc(hidden)]
+pub use compat::*;
 pub use config::{Config, start_server};
 
 use simulator::Case;
@@ -37,7 +40,3 @@ pub fn cases() -> Vec<Case> {
     [basic::CASES, multi::CASES, &extra::cases(), bounded::CASES, play::CASES, fixtures::CASES]
         .concat()
 }
-
-// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-pub use self::{check_groups_and_balance as check, group_with_gid_prefixed_servers as numbered};

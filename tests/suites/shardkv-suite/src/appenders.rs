@@ -84,11 +84,3 @@ impl Appenders {
         ExpectedValues(values)
     }
 }
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Appenders {
-    pub async fn values(self) -> ExpectedValues {
-        self.stop_and_collect_values().await
-    }
-}

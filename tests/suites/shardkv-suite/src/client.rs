@@ -51,12 +51,6 @@ impl Client {
         self
     }
 
-    /// An alias of [`Self::with_operation_log`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn logged(self) -> Self {
-        self.with_operation_log()
-    }
-
     /// Returns the value of a key, which is empty if the key does not exist.
     #[track_caller]
     pub fn get(&mut self, key: &str) -> impl Future<Output = String> + Send {
@@ -201,37 +195,5 @@ impl ExpectedValues {
             self.verify_key(client, key).await;
             self.append(config, client, key, length).await;
         }
-    }
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Client {
-    #[track_caller]
-    pub fn check(&mut self, key: &str, wanted: &str) -> impl Future<Output = ()> + Send {
-        self.check_value(key, wanted)
-    }
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl ExpectedValues {
-    pub async fn fill(
-        config: &Config,
-        client: &mut Client,
-        keys: usize,
-        length: usize,
-    ) -> ExpectedValues {
-        Self::put_random_values(config, client, keys, length).await
-    }
-
-    #[track_caller]
-    pub fn verify(&self, client: &mut Client) -> impl Future<Output = ()> + Send {
-        self.verify_all_keys(client)
-    }
-
-    #[track_caller]
-    pub fn verify_one(&self, client: &mut Client, key: usize) -> impl Future<Output = ()> + Send {
-        self.verify_key(client, key)
     }
 }

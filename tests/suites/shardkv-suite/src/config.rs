@@ -20,7 +20,7 @@ use simulator::{Lock, Sim};
 use super::{
     agreement::merge_status_lines,
     group::{EndpointFactory, Group, SERVERS_PER_GROUP},
-    sight::ShardObserver,
+    shard_observer::ShardObserver,
 };
 
 /// The number of groups in the course's tests. Their gids are 100, 101 and 102.
@@ -423,46 +423,4 @@ pub(super) fn start_controller(
 pub(super) fn start_controller_server(controller: &Cluster<ShardCtrlerServer>, i: usize) {
     shardctrler_suite::start_server(controller, i);
     controller.connect(i);
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Config {
-    pub fn random_fault(&self, most: u64) -> u64 {
-        self.random_number_for_faults(most)
-    }
-
-    #[must_use]
-    pub fn begun(self) -> Self {
-        self.begin_with_test_title()
-    }
-
-    pub fn make_fast(sim: &Sim, unreliable: bool, raft_state_bytes_max: Option<usize>) -> Config {
-        Self::make_without_real_clock_latency(sim, unreliable, raft_state_bytes_max)
-    }
-
-    pub fn log(&self) -> &OperationLog {
-        self.operation_log()
-    }
-
-    pub fn all(&self) -> Vec<usize> {
-        self.all_group_indices()
-    }
-
-    pub async fn newest(&self) -> Configuration {
-        self.query_newest_config().await
-    }
-
-    #[track_caller]
-    pub fn check_logs(&self) {
-        self.check_log_and_snapshot_sizes();
-    }
-
-    pub fn random(&self, most: u64) -> u64 {
-        self.random_number_up_to(most)
-    }
-
-    pub fn random_pause(&self) -> Duration {
-        self.random_pause_duration()
-    }
 }

@@ -92,12 +92,6 @@ impl Config {
             .unwrap_or_else(|| self.sim().skip(SERVED_SHARDS_UNKNOWN_SKIP_REASON))
     }
 
-    /// An alias of [`Self::groups_serving`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn serving(&self, shard: usize) -> Vec<Gid> {
-        self.groups_serving(shard)
-    }
-
     /// Like `groups_serving`, but returns `None` if the solution does not report this.
     pub(super) fn serving_groups_if_reported(&self, shard: usize) -> Option<Vec<Gid>> {
         let mut serving = Vec::new();
@@ -257,36 +251,5 @@ impl Config {
     /// Creates a clerk of the controller whose server names start with `prefix`.
     pub(super) fn make_controller_clerk(&self, prefix: &str) -> shardctrler::Clerk {
         shardctrler::Clerk::new(&self.shared.ends.make_controller_endpoints("tester", prefix).1)
-    }
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Config {
-    pub fn isolate(&self, group: usize, i: usize, cut: bool) {
-        self.set_server_isolated(group, i, cut);
-    }
-
-    #[track_caller]
-    pub fn settle(&self, groups: &[usize], usually: Duration) -> impl Future<Output = ()> + Send {
-        self.wait_for_shard_transfers(groups, usually)
-    }
-
-    #[track_caller]
-    pub fn must_serve(
-        &self,
-        newest: &Configuration,
-        shards: &[usize],
-        limit: Duration,
-    ) -> impl Future<Output = ()> + Send {
-        self.wait_until_owners_serve_shards(newest, shards, limit)
-    }
-
-    pub fn shutdown_controller(&self, i: usize) {
-        self.shutdown_controller_server(i);
-    }
-
-    pub fn replicas(&self, group: usize) -> Vec<ShardKvServer> {
-        self.running_servers(group)
     }
 }

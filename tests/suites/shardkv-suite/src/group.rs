@@ -198,11 +198,3 @@ fn server_controls(server: &ShardKvServer) -> ServerControls {
     };
     ServerControls { status: Box::new(status), ..controls }
 }
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Group {
-    pub fn names(&self) -> Vec<String> {
-        self.server_names()
-    }
-}

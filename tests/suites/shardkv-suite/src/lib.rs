@@ -21,26 +21,29 @@ mod basic;
 mod bounded;
 mod challenge;
 mod client;
+mod compat;
 mod concurrent;
 mod config;
 mod config_extra;
+#[cfg(feature = "inside")]
+mod controller_protocol;
 mod extra;
 mod fixtures;
 mod group;
 pub mod interface;
-#[cfg(feature = "inside")]
-mod language;
 #[cfg(not(feature = "inside"))]
 mod language_unknown;
 mod play;
 mod random_ops;
 mod script;
-mod sight;
+mod shard_observer;
 mod unreliable;
 mod views;
 
 pub use appenders::{AppenderSettings, Appenders};
 pub use client::{Client, ExpectedValues, join_first_group_and_put_ten_keys};
+#[doc(hidden)]
+pub use compat::*;
 pub use config::Config;
 pub use group::{Group, SERVERS_PER_GROUP};
 pub use random_ops::RandomOpClients;
@@ -62,11 +65,3 @@ pub fn cases() -> Vec<Case> {
 const fn ms(milliseconds: u64) -> Duration {
     Duration::from_millis(milliseconds)
 }
-
-// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-pub use self::{
-    AppenderSettings as Appending, ExpectedValues as Values, RandomOpClients as RandomOps,
-    SERVERS_PER_GROUP as SERVERS, ScriptedController as Script,
-    join_first_group_and_put_ten_keys as ten_keys,
-};

@@ -14,8 +14,8 @@ use simulator::{Lock, Sim};
 
 use super::{
     config::{Config, GROUP_COUNT},
+    controller_protocol,
     group::{Group, SERVERS_PER_GROUP},
-    language,
 };
 
 /// The name prefix of the servers that answer from the list.
@@ -57,8 +57,9 @@ impl ScriptedController {
             ScriptedController { list: Arc::new(Lock::new(vec![Configuration::default()])) };
         for i in 0..SERVERS_PER_GROUP {
             let list = script.clone();
-            let service =
-                language::query_service(sim, move |num| list.configuration_or_newest(num));
+            let service = controller_protocol::query_service(sim, move |num| {
+                list.configuration_or_newest(num)
+            });
             cfg.net().add_server(
                 format!("{SCRIPTED_CONTROLLER_PREFIX}{i}"),
                 Server::new().with(service),
@@ -117,12 +118,4 @@ fn parse_configuration(cfg: &Config, num: usize, text: &str) -> Result<Configura
         .map(|group| (group.gid, group.server_names()))
         .collect();
     Ok(Configuration { num: num as u64, shards, groups: named })
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl ScriptedController {
-    pub fn next(&self, cfg: &Config, shards: &str) -> Configuration {
-        self.add_configuration(cfg, shards)
-    }
 }

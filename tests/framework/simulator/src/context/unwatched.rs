@@ -14,12 +14,6 @@ impl Sim {
         Sim::new_with_optional_scheduler(seed, None)
     }
 
-    /// An alias of [`Self::new_without_watchdog`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn unwatched(seed: u64) -> Sim {
-        Self::new_without_watchdog(seed)
-    }
-
     /// Like `new_without_watchdog`, but the run follows a schedule.
     pub fn new_with_schedule(schedule: &str) -> Sim {
         let sim = Sim::new_without_watchdog(1);
@@ -27,22 +21,10 @@ impl Sim {
         Sim::new_with_optional_scheduler(1, scheduler)
     }
 
-    /// An alias of [`Self::new_with_schedule`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn playing(schedule: &str) -> Sim {
-        Self::new_with_schedule(schedule)
-    }
-
     /// Returns the name of the invariant that this run's servers violated, if any, and clears the
     /// violation.
     pub fn take_violated_invariant(&self) -> Option<&'static str> {
         Some(self.shared.checks.take_violation()?.rule)
-    }
-
-    /// An alias of [`Self::take_violated_invariant`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn broken(&self) -> Option<&'static str> {
-        self.take_violated_invariant()
     }
 
     /// Like `new_without_watchdog`, but with an optional scheduler that decides the run's faults.

@@ -31,13 +31,3 @@ pub fn make_connected_end<Req, Resp>(
     net.enable(&end, true);
     port.client()
 }
-
-/// An alias of [`make_connected_end`], kept for compatibility.
-#[doc(hidden)]
-pub fn plug<Req, Resp>(
-    net: &Network,
-    end: impl Display,
-    server: impl Display,
-) -> ClientEnd<Req, Resp> {
-    make_connected_end(net, end, server)
-}

@@ -59,12 +59,6 @@ impl ProbeServer {
         self.started[id].get().copied()
     }
 
-    /// An alias of [`Self::handler_start_time`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn started(&self, id: usize) -> Option<Instant> {
-        self.handler_start_time(id)
-    }
-
     /// Returns the time at which the handler of this call finished, or `None` if it has not
     /// finished.
     pub fn handler_end_time(&self, id: usize) -> Option<Instant> {
@@ -74,12 +68,6 @@ impl ProbeServer {
     /// Returns how many handlers have started.
     pub fn started_handler_count(&self) -> usize {
         self.started.iter().filter(|at| at.get().is_some()).count()
-    }
-
-    /// An alias of [`Self::started_handler_count`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn started_len(&self) -> usize {
-        self.started_handler_count()
     }
 
     /// Releases all waiting handlers, and all future ones.
@@ -159,12 +147,6 @@ impl NetworkWithProbe {
         spawn_timed_call(async move { client.mark(context::current(), id).await })
     }
 
-    /// An alias of [`Self::spawn_instant_call`], kept for compatibility.
-    #[doc(hidden)]
-    pub fn mark(&self, id: usize) -> JoinHandle<CallOutcome> {
-        self.spawn_instant_call(id)
-    }
-
     /// Starts a call whose handler takes `millis` milliseconds.
     pub fn work(&self, id: usize, millis: u64) -> JoinHandle<CallOutcome> {
         let client = self.client.clone();
@@ -197,12 +179,6 @@ impl NetworkWithProbe {
             sleep(Duration::from_millis(1)).await;
         }
     }
-
-    /// An alias of [`Self::wait_until_delivered_or_lost`], kept for compatibility.
-    #[doc(hidden)]
-    pub async fn all_taken(&self, calls: &[JoinHandle<CallOutcome>]) {
-        self.wait_until_delivered_or_lost(calls).await;
-    }
 }
 
 /// Runs `call` in a new task, which returns whether the call was answered and when it ended.
@@ -221,24 +197,4 @@ pub async fn await_call_outcomes(
 ) -> Vec<CallOutcome> {
     let ended = futures::future::join_all(calls).await;
     ended.into_iter().map(|end| end.expect("the network does not panic")).collect()
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl ProbeServer {
-    pub fn ended(&self, id: usize) -> Option<Instant> {
-        self.handler_end_time(id)
-    }
-
-    pub fn server(&self) -> Server {
-        self.to_labrpc_server()
-    }
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl NetworkWithProbe {
-    pub async fn start_of(&self, id: usize) -> Instant {
-        self.wait_for_handler_start(id).await
-    }
 }

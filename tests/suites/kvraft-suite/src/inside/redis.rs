@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use kvraft::program::{KvDoor, KvStore};
+use kvraft::real_server::{KvFrontEnd, KvStore};
 use linearizability::kv::{Input, Op};
 use simulator::{Case, Lock, Sim, cases};
 use tokio::{
@@ -51,7 +51,7 @@ async fn redis_3b(sim: Sim) {
 }
 
 /// The Redis front end of a running server, and its connections.
-type RunningFrontEnd = (KvDoor, JoinSet<io::Result<()>>);
+type RunningFrontEnd = (KvFrontEnd, JoinSet<io::Result<()>>);
 
 /// All servers, as their clients see them.
 struct RedisFrontEnds {
@@ -105,7 +105,7 @@ impl RedisFrontEnds {
         let (server, (_, group)) =
             (self.cfg.server(i), self.cfg.allocate_clerk_endpoints(&self.cfg.all_server_ids()));
         let store = KvStore::new(server.raft().clone(), &Arc::new(server.services()), group);
-        self.open.lock()[i] = Some((KvDoor::new(store, self.cfg.persister(i)), JoinSet::new()));
+        self.open.lock()[i] = Some((KvFrontEnd::new(store, self.cfg.persister(i)), JoinSet::new()));
     }
 
     /// Crashes a random server, or cuts it off from the other servers.

@@ -11,7 +11,7 @@ use crate::{
     basic::count_gets_that_complete,
     client::{ExpectedValues, join_first_group_and_put_ten_keys},
     config::{CONTROLLER_NAME_PREFIX, Config, start_controller},
-    language,
+    controller_protocol,
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -198,7 +198,8 @@ async fn groups_wait_for_each_other(sim: Sim) {
 async fn groups_swap_shards_in_one_configuration(sim: Sim) {
     let cfg =
         Config::make_without_real_clock_latency(&sim, false, Some(500)).begin_with_test_title();
-    let controller = language::start_shard_swapping_controller(&sim, cfg.net(), "swapper");
+    let controller =
+        controller_protocol::start_shard_swapping_controller(&sim, cfg.net(), "swapper");
     cfg.restart_groups_with_controller("swapper");
     let mut clerk = cfg.make_controller_clerk("swapper");
     let both = [0, 1].map(|group| (cfg.group(group).gid, cfg.group(group).server_names()));

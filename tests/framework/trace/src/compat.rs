@@ -11,23 +11,22 @@ pub use crate::{
     shrunk_trace_path as shrunk, truncate_with_ellipsis as cut, view_page_path as view_page,
 };
 
+#[doc(hidden)]
 impl Trace {
-    /// An alias of [`Trace::from_reader`], kept for compatibility.
-    #[doc(hidden)]
+    #[deprecated(note = "use `from_reader`")]
     pub fn hear(text: impl BufRead) -> Result<Trace, Refusal> {
         Trace::from_reader(text)
     }
 }
 
+#[doc(hidden)]
 impl Event {
-    /// An alias of [`Event::kind`], kept for compatibility.
-    #[doc(hidden)]
+    #[deprecated(note = "use `kind`")]
     pub fn what(&self) -> What<'_> {
         self.kind()
     }
 
-    /// An alias of [`Event::is_message_step`], kept for compatibility.
-    #[doc(hidden)]
+    #[deprecated(note = "use `is_message_step`")]
     pub fn is_of_message(&self) -> bool {
         self.is_message_step()
     }
