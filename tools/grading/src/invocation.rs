@@ -130,7 +130,9 @@ impl<'a> Invocation<'a> {
             .map_err(|why| anyhow!("--submission {}: {why}", given.display()))?;
         let found = Submission::find(&upload.dir).default_labs();
         let likely = if options.lab.is_empty() { &found } else { &options.lab };
-        let (file, cases) = (options.policy.as_deref(), all_test_cases(&workspace)?);
+        // A student's later labs may not compile, so `lab hand-in` does not need their suites.
+        let needed = if options.student_workspace.is_some() { &likely[..] } else { &Lab::ALL };
+        let (file, cases) = (options.policy.as_deref(), all_test_cases(&workspace, needed)?);
         let policy = Policy::read(file, hidden_seeds_from_env()?, &cases, likely)?;
         // Take the labs from the command line, or else the policy, or else the submission.
         let chosen = policy.labs.as_ref().filter(|_| options.lab.is_empty()).unwrap_or(likely);
@@ -172,7 +174,10 @@ impl<'a> Invocation<'a> {
             grade.build = BuildOutcome::Refused(format!("{reason:#}"));
             return sheet.finish().and_then(|()| self.print_result(&sheet.grade));
         }
-        grade.own_lines = own_lines::student_line_hashes(&submission.files, &pristine);
+        // The lines of earlier labs would hide that the graded lab is a copy.
+        let mut graded = submission.files.clone();
+        graded.retain(|path, _| labs.iter().any(|lab| path.starts_with(lab.folder())));
+        grade.own_lines = own_lines::student_line_hashes(&graded, &pristine);
         // Skip the check for copied work if staff grade this workspace itself, or if a student runs
         // `lab hand-in`.
         if options.submission.is_some() && options.workspace.is_none() {
@@ -182,7 +187,7 @@ impl<'a> Invocation<'a> {
             grade.findings.extend(labs.iter().filter_map(copied));
         }
         if options.fingerprint {
-            files::write_fingerprints(&submission.files, &self.out)?;
+            files::write_fingerprints(&graded, &self.out)?;
         }
         let (there, missing): (Vec<Lab>, Vec<Lab>) =
             labs.iter().partition(|lab| submission.present.contains(lab));
@@ -191,7 +196,7 @@ impl<'a> Invocation<'a> {
             missing.iter().map(|&lab| format!("{}: {absent}", source_folder(lab).display())),
         );
         sheet.write_reports()?;
-        let grader = self.create_grader(there, &submission.files, &pristine, &mut sheet.grade)?;
+        let grader = self.create_grader(there, &submission, &pristine, &mut sheet.grade)?;
         let sheet = RefCell::new(sheet);
         if let Some(code) = grade_until_interrupted(&grader, &sheet, options.tied)? {
             return sheet.borrow_mut().write_reports().map(|()| code);
@@ -225,17 +230,17 @@ impl<'a> Invocation<'a> {
         ScoreSheet::new(self.upload.name.clone(), version, &self.policy, tests, &self.out)
     }
 
-    /// Creates the grader for the submitted files `theirs`. Adds a note to `grade` if they may keep
+    /// Creates the grader for a submission. Adds a note to `grade` if its code may keep
     /// global state.
     fn create_grader(
         &self,
         labs: Vec<Lab>,
-        theirs: &Files,
+        submission: &Submission,
         pristine: &Files,
         grade: &mut Grade,
     ) -> io::Result<Grader> {
-        let options = self.options;
-        let files = overlay(pristine, &labs, theirs, &self.student_files)?;
+        let (options, theirs) = (self.options, &submission.files);
+        let files = overlay(pristine, &submission.built_labs(&labs), theirs, &self.student_files)?;
         let can_isolate = labs.iter().any(|lab| lab.edition() == Edition::default());
         let cache =
             options.cache.clone().unwrap_or_else(|| self.workspace.join(DEFAULT_BUILD_CACHE));

@@ -68,7 +68,7 @@ pub use options::{HELP, Options};
 pub use step::{HELP as STEP_HELP, Options as StepOptions, run_grade_step};
 
 use handout::{Files, Lab, PublicGradingRules};
-use protocol::{TestCase, course};
+use protocol::{TestCase, course::Edition};
 use runner::{
     exit::{PASSED, USAGE_ERROR},
     output::{print_line, print_note},
@@ -135,7 +135,8 @@ pub fn prepare(submission: &Path, workspace: &Path) -> io::Result<PreparedSubmis
     let mut submission = Submission::find(submission);
     let labs = submission.default_labs();
     submission.read_graded_files(&labs, &rules, &pristine, workspace).map_err(io::Error::other)?;
-    let files = overlay::overlay(&pristine, &labs, &submission.files, &rules)?;
+    let files =
+        overlay::overlay(&pristine, &submission.built_labs(&labs), &submission.files, &rules)?;
     Ok(PreparedSubmission { files, notes: submission.notes })
 }
 
@@ -170,22 +171,34 @@ fn hidden_seeds_from_env() -> Result<Option<String>> {
 /// # Errors
 /// Fails if the policy is invalid.
 pub fn rules_for_students(policy: &Path, lab: Lab) -> Result<PublicGradingRules> {
-    let workspace = handout::find_workspace_root()
-        .context("no workspace was found; run this command inside the workspace")?;
-    let all = all_test_cases(&workspace)?;
-    Ok(Policy::read(Some(policy), hidden_seeds_from_env()?, &all, &[lab])?
-        .rules_for_handout(lab, &all))
+    public_rules(policy, &[lab])
 }
 
-/// Returns all tests in this workspace. A handout has the tests of its own lab and the earlier
-/// ones.
-fn all_test_cases(workspace: &Path) -> Result<Vec<TestCase>> {
+/// Returns the part of a policy file that the workspace for a whole course may contain.
+///
+/// # Errors
+/// Fails if the policy is invalid.
+pub fn rules_for_course(policy: &Path, edition: Edition) -> Result<PublicGradingRules> {
+    public_rules(policy, &Lab::of_edition(edition).collect::<Vec<_>>())
+}
+
+fn public_rules(policy: &Path, labs: &[Lab]) -> Result<PublicGradingRules> {
+    let workspace = handout::find_workspace_root()
+        .context("no workspace was found; run this command inside the workspace")?;
+    let all = all_test_cases(&workspace, &Lab::ALL)?;
+    let policy = Policy::read(Some(policy), hidden_seeds_from_env()?, &all, labs)?;
+    Ok(policy.rules_for_handout(labs, &all))
+}
+
+/// Returns the tests of all suites that are built. Fails if the workspace contains the suite of one
+/// of the labs in `needed`, and that suite is not built.
+fn all_test_cases(workspace: &Path, needed: &[Lab]) -> Result<Vec<TestCase>> {
     let is_built = |name: &str| suites::all().iter().any(|suite| suite.name == name);
-    let is_missing =
-        |lab: &&course::Lab| workspace.join(lab.suite_folder).is_dir() && !is_built(lab.suite);
-    match course::foundation_and_labs().find(is_missing) {
-        Some(course::Lab { suite, .. }) => Err(anyhow!(
-            "{suite} must be built before its tests can be listed: run `cargo build --workspace --bins`"
+    let mut labs = needed.iter().map(|lab| lab.course_table_entry());
+    match labs.find(|lab| lab.has_tests_in_workspace(workspace) && !is_built(lab.suite)) {
+        Some(lab) => Err(anyhow!(
+            "{} must be built before its tests can be listed: run `cargo build --workspace --bins`",
+            lab.suite
         )),
         None => Ok(suites::cases()),
     }

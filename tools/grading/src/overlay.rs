@@ -90,7 +90,7 @@ fn is_from_guided_handout(
     rules: &StudentFileRules,
 ) -> io::Result<bool> {
     let has_all = |sources: Vec<PathBuf>| sources.iter().all(|path| files.contains_key(path));
-    if rules.files_of_older_guided_handout(lab).is_some_and(has_all) {
+    if rules.older_guided_handouts(lab).any(has_all) {
         return Ok(true);
     }
     white_box::guided_handout_source_files(pristine, lab).map(has_all).map_err(io::Error::other)
@@ -102,6 +102,7 @@ fn add_old_mapreduce_paths(files: &mut Files, pristine: &Files) {
     let folder = Path::new(Lab::MAPREDUCE.folder());
     for (path, bytes) in pristine {
         let Ok(name) = path.strip_prefix(source_folder(Lab::MAPREDUCE)) else { continue };
+        let name = name.strip_prefix("real_jobs").unwrap_or(name);
         if name.starts_with("given") {
             files.insert(folder.join(name), bytes.clone());
         } else if OLD_MAPREDUCE_SERVER_MODULES

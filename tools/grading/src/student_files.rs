@@ -13,7 +13,7 @@ use serde::Deserialize;
 #[serde(deny_unknown_fields)]
 pub(super) struct StudentFileRules {
     given: Vec<PathBuf>,
-    earlier_guided: BTreeMap<String, Vec<PathBuf>>,
+    earlier_guided: BTreeMap<String, Vec<Vec<PathBuf>>>,
     pub(super) limits: Limits,
 }
 
@@ -54,11 +54,11 @@ impl StudentFileRules {
         self.given.iter().map(PathBuf::as_path).find(|given| file.starts_with(given))
     }
 
-    /// Returns the source files of an earlier version of the lab's guided handout, or `None` if the
-    /// white-box tests support no earlier version.
-    pub(super) fn files_of_older_guided_handout(&self, lab: Lab) -> Option<Vec<PathBuf>> {
-        let names = self.earlier_guided.get(lab.solution_crate_name())?;
-        Some(names.iter().map(|name| source_folder(lab).join(name)).collect())
+    /// Returns the source files of each earlier version of the lab's guided handout that the
+    /// white-box tests support.
+    pub(super) fn older_guided_handouts(&self, lab: Lab) -> impl Iterator<Item = Vec<PathBuf>> {
+        let lists = self.earlier_guided.get(lab.solution_crate_name()).into_iter().flatten();
+        lists.map(move |names| names.iter().map(|name| source_folder(lab).join(name)).collect())
     }
 }
 

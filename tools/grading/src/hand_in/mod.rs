@@ -32,7 +32,7 @@ use super::{
     report::{GRADE_JSON, STUDENT_PAGE_PATH},
     report_usage_error, scratch,
     student_files::StudentFileRules,
-    submission::{Files, Submission},
+    submission::{Files, Submission, course},
 };
 use original::OriginalWorkspace;
 
@@ -109,8 +109,11 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     }
     let archive = options.out.join(format!("{}.zip", archive_name(&labs)));
     fs::create_dir_all(&options.out)?;
+    if submission.course_labs.is_some() {
+        submission.files.extend([course::label(&labs)]);
+    }
     replace(&archive, &zip_files(&submission.files)?)?;
-    print_line(&output::describe_archive(&archive, &submission, &labs))?;
+    print_line(&output::describe_archive(&archive, &submission, &submission.built_labs(&labs)))?;
     if !handout::is_handout(&workspace) {
         print_note(
             "note: this folder came with our solutions, and courses do not accept them as your work. To write a lab yourself, run `make handout`",
@@ -153,6 +156,15 @@ fn labs_to_hand_in(
     policy: Option<&Path>,
     submission: &Submission,
 ) -> Result<Vec<Lab>> {
+    if let Some(course) = &submission.course_labs
+        && (options.lab.is_empty() || options.lab.iter().any(|lab| !course.contains(lab)))
+    {
+        let names: Vec<_> = course.iter().map(|lab| lab.name()).collect();
+        return Err(anyhow!(
+            "choose one of this workspace's labs with --lab: {}",
+            names.join(", ")
+        ));
+    }
     let likely = [&options.lab[..], &submission.default_labs()].concat();
     let read = |file| Policy::read(Some(file), None, &suites::cases(), &likely);
     let policy = policy.map(read).transpose()?;

@@ -85,9 +85,10 @@ pub(super) fn parse_and_plan_policy(
     all: &[TestCase],
     also: &[Lab],
 ) -> Result<Policy> {
-    let file: PolicyFile = toml::from_str(&source.text).map_err(|error| {
+    let mut file: PolicyFile = toml::from_str(&source.text).map_err(|error| {
         anyhow!("{}: {}", source.name, without_type_names(error.to_string().trim_end()))
     })?;
+    file.test.retain(|name, _| !is_test_of_unbuilt_suite(name.get_ref(), all));
     let default_policy: PolicyFile =
         toml::from_str(DEFAULT_POLICY_TOML).map_err(|error| anyhow!("default policy: {error}"))?;
     let planner = Planner {
@@ -119,6 +120,15 @@ pub(super) fn parse_and_plan_policy(
         visibility: file.visibility.unwrap_or_default(),
         late_percent: planner.late_penalty_percent()?,
         leaderboard: file.leaderboard.unwrap_or(false),
+    })
+}
+
+/// Returns whether a name such as `4B/TestStaticShards` belongs to a part that has no tests in
+/// `all`. The policy of a whole course names tests of labs that a student has not built yet.
+fn is_test_of_unbuilt_suite(name: &str, all: &[TestCase]) -> bool {
+    name.split_once('/').is_some_and(|(part, _)| {
+        let is_built = |case: &TestCase| case.part == part && case.kind == TestKind::Official;
+        Lab::of_part(part).is_some() && !all.iter().any(is_built)
     })
 }
 

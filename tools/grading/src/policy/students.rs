@@ -20,9 +20,10 @@ use crate::{
 const HANDOUT_LIMITS_TOML: &str = "[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n";
 
 impl Policy {
-    /// Returns the rules for this lab's handout. `all` lists every existing test.
-    pub(crate) fn rules_for_handout(&self, lab: Lab, all: &[TestCase]) -> PublicGradingRules {
-        let is_its = |case: &TestCase| Lab::of_part(case.part) == Some(lab);
+    /// Returns the rules for a handout of these labs. `all` lists every existing test.
+    pub(crate) fn rules_for_handout(&self, labs: &[Lab], all: &[TestCase]) -> PublicGradingRules {
+        let is_its =
+            |case: &TestCase| Lab::of_part(case.part).is_some_and(|lab| labs.contains(&lab));
         let tests = self.tests.iter().filter(|test| is_its(&test.case));
         let (shown, hidden): (Vec<_>, Vec<_>) = tests.cloned().partition(is_visible_to_students);
         let is_left_out = |case: &&TestCase| {
@@ -32,19 +33,19 @@ impl Policy {
         };
         let left_out: Vec<String> = all.iter().filter(is_left_out).map(full_name).collect();
         PublicGradingRules {
-            policy: self.policy_text(lab, &shown, &left_out),
+            policy: self.policy_text(labs, &shown, &left_out),
             description: self.describe_points_and_runs(&shown, &hidden),
         }
     }
 
     /// Returns the `policy.toml` of a handout. It grades the tests in `shown`, and skips those in
     /// `left_out`.
-    fn policy_text(&self, lab: Lab, shown: &[PlannedTest], left_out: &[String]) -> String {
+    fn policy_text(&self, labs: &[Lab], shown: &[PlannedTest], left_out: &[String]) -> String {
         let mut text = format!(
             "# The rules of your course, as `make hand-in` reads them.\n\
              # If the course also grades with hidden seeds, this file lists other seeds in their place.\n\
-             labs = [\"{}\"]\n\n[seeds]\npublic = {:?}\n\n{HANDOUT_LIMITS_TOML}\n[late]\npercent = {}\n\n# The settings for all other tests.\n[defaults]\nruns = 1\n",
-            lab.name(),
+             labs = {:?}\n\n[seeds]\npublic = {:?}\n\n{HANDOUT_LIMITS_TOML}\n[late]\npercent = {}\n\n# The settings for all other tests.\n[defaults]\nruns = 1\n",
+            labs.iter().map(|lab| lab.name()).collect_vec(),
             public_seeds_for_handout(shown),
             self.late_percent
         );

@@ -195,3 +195,17 @@ fn the_overview_has_points_and_runs_by_part() {
     );
     assert!(!text.contains("\n3A"), "labs that are not graded are left out:\n{text}");
 }
+
+/// A student hands in Lab 2 under the whole course's policy, while later labs do not compile.
+#[test]
+fn the_policy_of_a_whole_course_needs_only_the_suite_of_the_graded_lab() {
+    let mut cases = test_support::all_test_cases();
+    let labs: Vec<_> = Lab::of_edition(Edition::Spring2022).collect();
+    let policy = parse_policy("[part.2A]\npoints = 6", None).expect("it is good");
+    let text = policy.rules_for_handout(&labs, &cases).policy;
+    cases.retain(|case| Lab::of_part(case.part) == Some(Lab::RAFT));
+    let source = PolicySource { name: "p.toml".into(), text, folder: Path::new("."), hidden: None };
+    let public = plan::parse_and_plan_policy(&source, &cases, &[]).expect("it is good");
+    assert_eq!(public.labs, Some(labs));
+    assert_eq!(points_of_tests_in_part(&public.tests, "2A"), [2.0; 3]);
+}

@@ -5,6 +5,7 @@
 //! write.
 
 pub(super) mod archive;
+pub(super) mod course;
 mod dependencies;
 mod locate;
 mod protected;
@@ -40,11 +41,14 @@ pub(super) struct Submission {
     root: PathBuf,
     /// The labs whose folders the submission contains.
     pub(super) present: Vec<Lab>,
+    /// The labs that are offered for grading, if the submission comes from a workspace for a whole
+    /// course.
+    pub(super) course_labs: Option<Vec<Lab>>,
     /// The sources that are not in a lab's usual folder.
     loose: Vec<LooseSources>,
     /// Whether the sources to grade have been found and read.
     pub(super) has_sources: bool,
-    /// The files that are graded.
+    /// The files that are built.
     pub(super) files: Files,
     /// Files and folders that cannot be read, but that would or might be graded otherwise.
     pub(super) unreadable: Vec<PathBuf>,
@@ -66,6 +70,7 @@ impl Submission {
         });
         let mut found = Self {
             present: Vec::new(),
+            course_labs: course::offered_labs(&root),
             loose: if workspaces.len() > 1 { Vec::new() } else { find_loose_sources(&root) },
             has_sources: false,
             root,
@@ -105,6 +110,9 @@ impl Submission {
 
     /// Returns the lab that the submission's handout was made for, as far as the files tell.
     pub(super) fn main_lab(&self) -> Option<Lab> {
+        if let Some(labs) = &self.course_labs {
+            return labs.iter().copied().rfind(|lab| self.present.contains(lab));
+        }
         let manifest =
             walk::read_regular_file(&self.root, Path::new("Cargo.toml"), MANIFEST_BYTES_MAX);
         let named = manifest.and_then(|manifest| handout::lab_of_handout(&manifest));
@@ -123,11 +131,23 @@ impl Submission {
         named.filter(|lab| self.present.contains(lab)).or(last)
     }
 
-    /// Returns the labs that are graded if neither the command line nor the policy names any: all
-    /// labs of the submission's edition that it contains.
+    /// Returns the labs that are graded if neither the command line nor the policy names any: those
+    /// that the submission names, or else all labs of its edition that it contains.
     pub(super) fn default_labs(&self) -> Vec<Lab> {
+        if let Some(labs) = &self.course_labs {
+            return self.present.iter().copied().filter(|lab| labs.contains(lab)).collect();
+        }
         let edition = self.main_lab().map(Lab::edition);
         self.present.iter().copied().filter(|lab| Some(lab.edition()) == edition).collect()
+    }
+
+    /// Returns the labs that are built from the submission's sources when `graded` are graded.
+    pub(super) fn built_labs(&self, graded: &[Lab]) -> Vec<Lab> {
+        let is_used = |lab: &Lab| {
+            let mut submitted = graded.iter().filter(|graded| self.present.contains(graded));
+            self.course_labs.is_some() && submitted.any(|later| later.prerequisites().contains(lab))
+        };
+        self.present.iter().copied().filter(|lab| graded.contains(lab) || is_used(lab)).collect()
     }
 
     /// Reads the files that count for `labs`. `pristine` holds the original workspace's files, and
@@ -148,8 +168,7 @@ impl Submission {
             self.present = self.labs_with_sources();
         }
         let asked = if labs.is_empty() { &Lab::ALL } else { labs };
-        let present = labs.iter().copied().filter(|lab| self.present.contains(lab));
-        let labs: Vec<Lab> = present.unique_by(|lab| lab.folder()).collect();
+        let labs = self.built_labs(labs).into_iter().unique_by(|lab| lab.folder()).collect_vec();
         if labs.is_empty() {
             let there =
                 walk::walk(&self.root, Path::new(""), SEARCHED_ENTRIES_MAX).unwrap_or_default();

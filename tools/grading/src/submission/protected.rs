@@ -56,7 +56,9 @@ impl Submission {
         } else {
             self.edited_file_notes(rules, pristine, workspace)
         };
-        notes.extend(self.ungraded_lab_notes(labs, rules, pristine));
+        if self.course_labs.is_none() {
+            notes.extend(self.ungraded_lab_notes(labs, rules, pristine));
+        }
         let scripts = labs.iter().map(|lab| Path::new(lab.folder()).join("build.rs"));
         for path in BUILD_FILES.iter().map(PathBuf::from).chain(scripts) {
             if !pristine.contains_key(&path) && self.root.join(&path).symlink_metadata().is_ok() {

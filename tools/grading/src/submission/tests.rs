@@ -411,3 +411,27 @@ fn a_packed_lab_folder_of_2026_is_read_like_the_workspace() {
         assert_eq!(theirs.notes, [format!("{name}/src was used as {}/src", lab.folder())]);
     }
 }
+
+/// The student's earlier labs are built only if the submission comes from a workspace for a whole
+/// course. Other labs are never read, so they cannot get it refused.
+#[test]
+fn a_submission_from_a_whole_course_is_built_on_its_earlier_labs() {
+    let (label_file, label) = course::label(&[Lab::KVRAFT]);
+    let (label_file, label) = (label_file.to_string_lossy(), String::from_utf8_lossy(&label));
+    let both = ["kvraft/src/lib.rs", "raft/src/lib.rs"];
+    for (marker, built, default_labs) in [
+        ((&*label_file, &*label), &both[..], "3"),
+        (("Cargo.toml", "[workspace]\nmetadata = { course = \"2022\" }"), &both, "1 2 3 4B"),
+        (("Cargo.toml", "[workspace]\nmetadata = { lab = \"3\" }"), &both[..1], "1 2 3 4B"),
+    ] {
+        let sources = [both[0], both[1], "mapreduce/src/lib.rs", "shardkv/src/no_lib.rs"];
+        let dir = folder(&[&sources.map(|path| (path, "mine"))[..], &[marker]].concat());
+        let mut found = Submission::find(dir.path());
+        assert_eq!(found.default_labs().into_iter().map(Lab::name).join(" "), default_labs);
+        let (rules, pristine) = (StudentFileRules::load(), example_original_files());
+        found.read_graded_files(&[Lab::KVRAFT], &rules, &pristine, dir.path()).expect("good");
+        assert_eq!(found.files.keys().filter_map(|path| path.to_str()).collect_vec(), built);
+        let uses_our_raft = found.notes.iter().any(|note| note.ends_with(REFERENCE_USED_NOTE));
+        assert_eq!(uses_our_raft, built.len() == 1, "{:?}", found.notes);
+    }
+}

@@ -10,11 +10,11 @@ use nix::sys::signal::Signal;
 use serde_json::Value;
 
 use crate::{
-    interrupted::{send_signal, wait_until},
-    rig::{
+    fixture::{
         DEFAULT_POLICY, GradingFixture, copy_folder, graded_tests, is_process_running,
         stdout_and_stderr, unique_process_marker,
     },
+    interrupted::{send_signal, wait_until},
 };
 
 /// Returns the command that grades the submissions one after the other.

@@ -6,7 +6,7 @@ use std::{
     path::Path,
 };
 
-use crate::rig::{
+use crate::fixture::{
     GradingFixture, assert_all_failed, assert_all_passed, first_failure_message, graded_tests,
     missing_protections,
 };

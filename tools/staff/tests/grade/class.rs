@@ -17,7 +17,7 @@ use flate2::{Compression, write::GzEncoder};
 use staff::handout::{Handout, HandoutScope, Lab};
 use zip::{ZipWriter, write::SimpleFileOptions};
 
-use crate::rig::{GradingFixture, copy_folder, stdout_and_stderr, workspace};
+use crate::fixture::{GradingFixture, copy_folder, stdout_and_stderr, workspace};
 
 /// A policy that gives five points for each of four tests. One test is the teacher's own, and one
 /// is hidden.

@@ -8,8 +8,8 @@ use std::{
     time::{Duration, SystemTime},
 };
 
+use crate::fixture::{GradingFixture, assert_all_passed, grade_notes_text, stdout_and_stderr};
 use crate::machine::SimulatedMachine;
-use crate::rig::{GradingFixture, assert_all_passed, grade_notes_text, stdout_and_stderr};
 
 /// Changes the grading command's environment.
 type EnvironmentSetup = fn(&mut Command);

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::rig::{
+use crate::fixture::{
     DEFAULT_POLICY, GradingFixture, assert_all_failed, assert_all_passed, copy_folder,
     first_failure_message, graded_tests, is_process_running, missing_protections,
     unique_process_marker, workspace,

@@ -9,7 +9,7 @@ use std::{
 
 use serde_json::Value;
 
-use crate::rig::{
+use crate::fixture::{
     DEFAULT_POLICY, GradingFixture, assert_all_failed, assert_all_passed, grade_notes_text,
     graded_tests, points, stdout_and_stderr,
 };

@@ -14,7 +14,7 @@ use nix::{
 };
 use serde_json::Value;
 
-use crate::rig::{
+use crate::fixture::{
     DEFAULT_POLICY, GradingFixture, assert_all_passed, graded_tests, is_process_running, points,
     stdout_and_stderr, unique_process_marker,
 };

@@ -15,7 +15,7 @@ use messages::fork::{ForkedProcessResources, serve_forks};
 use protocol::shell::quote_word;
 use serde_json::Value;
 
-use crate::rig::{
+use crate::fixture::{
     GradingFixture, assert_all_failed, assert_all_passed, copy_folder, first_failure_message,
     grade_notes_text, graded_tests, points, workspace,
 };
@@ -269,7 +269,7 @@ fn hostile_servers_fail_only_their_run() {
         run.env("LAB_HOSTS", hosts.path())
             .env("LAB_SUITES", GradingFixture::shared_build_cache().join("tests/grade"));
         let output = run.output().expect("lab can be started");
-        let said = crate::rig::stdout_and_stderr(&output);
+        let said = crate::fixture::stdout_and_stderr(&output);
         assert_eq!(output.status.code(), Some(1), "the server {what}: {said}");
         assert!(
             said.contains("the process of a server or a clerk is gone"),

@@ -16,12 +16,12 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::{
-    machine::{SimulatedMachine, run_with_landlock_denying_everything},
-    rig::{
+    fixture::{
         DEFAULT_POLICY, GradingFixture, assert_all_failed, assert_all_passed,
         first_failure_message, grade_notes_text, graded_tests, is_process_running,
         missing_protections, stdout_and_stderr, unique_process_marker,
     },
+    machine::{SimulatedMachine, run_with_landlock_denying_everything},
 };
 
 /// Creates a file that every user may read and change, and one that only the grader may.

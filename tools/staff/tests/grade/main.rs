@@ -15,6 +15,7 @@ mod cheats;
 mod class;
 #[cfg(target_os = "linux")]
 mod environments;
+mod fixture;
 mod greedy;
 mod honest;
 mod interrupted;
@@ -26,4 +27,3 @@ mod machine;
 mod machines;
 mod reasons;
 mod refused;
-mod rig;

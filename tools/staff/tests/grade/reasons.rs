@@ -6,7 +6,7 @@ use std::fs;
 use serde_json::Value;
 use staff::handout::{Handout, HandoutScope, Lab};
 
-use crate::rig::{
+use crate::fixture::{
     GradingFixture, assert_all_passed, copy_folder, grade_notes_text, graded_tests, workspace,
 };
 

@@ -1,6 +1,6 @@
 //! Submissions and options that cannot be graded, and the reasons that the grader gives.
 
-use crate::rig::{
+use crate::fixture::{
     DEFAULT_POLICY, GradingFixture, assert_all_passed, grade_notes_text, graded_tests, points,
     stdout_and_stderr,
 };
