@@ -29,6 +29,20 @@
 //! * **The application panics, or the disk is full.** A retry would fail in the same way, so the
 //!   job fails with the reason and leaves no results.
 //!
+//! # What you can skip
+//!
+//! The folder `real_jobs` has the sockets, the command line, checkpoints and text encodings. To read
+//! the other files, you only need to know what these types of it stand for:
+//!
+//! | type | meaning |
+//! | --- | --- |
+//! | `Job` | the job's ID, its inputs and its number of reduce tasks |
+//! | [`Split`] | the input of one map task, which is normally a whole file |
+//! | `Workplace` | the paths of the job's temporary, intermediate and output files |
+//! | `JobFinder` | how a worker finds the coordinator and the `Workplace` |
+//! | `TaskChecks` | checks for a wrong application, a changed input, or a user's file in the way |
+//! | `Statistics` | the numbers for the progress display |
+//!
 //! # Performance
 //!
 //! The word count does not allocate a string for each occurrence of a word. A word is a slice of
@@ -44,35 +58,20 @@
 //! *Skipping bad records* (§4.6) is not implemented either, and the ordering guarantee (§4.2) holds
 //! only within each output file.
 
-// The modules that make up the lab itself.
 mod collect;
 pub mod coordinator;
 mod files;
 mod given;
 mod intermediate;
+mod real_jobs;
 pub mod rpc;
 mod scheduler;
 mod task;
 pub mod worker;
 
-// Support for real jobs: large inputs, encodings, checkpoints, sockets, and protecting unrelated
-// files. A guided handout provides these modules. Grading also builds them with solutions from
-// older handouts, so the items that the modules above use must keep their names.
-mod checkpoint;
-pub mod command;
-mod contents;
-mod descriptors;
-mod greeting;
-mod input;
-mod job;
-mod ownership;
-mod progress;
-pub mod sequential;
-mod signals;
-mod transport;
-mod workplace;
-
 use given::{values, words};
+// The modules of `real_jobs` refer to each other by these paths.
+use real_jobs::{checkpoint, contents, greeting, input, ownership, progress, transport, workplace};
 
 pub use files::partition;
 pub use given::{
@@ -81,6 +80,7 @@ pub use given::{
 };
 pub use input::{Input, Split};
 pub use progress::Summary;
+pub use real_jobs::{command, sequential};
 pub use scheduler::{Assignment, Counts, Scheduler, Settings, Task, WorkerId};
 pub use transport::{Address, SOCKET_DEFAULT};
 pub use values::Values;

@@ -1,19 +1,26 @@
 //! Tests of how the coordinator handles its workers' requests and reports.
 
+use std::{num::NonZeroU32, sync::Arc};
+
 use tarpc::client::{self, NewClient};
 use tempfile::TempDir;
 use tokio::io::AsyncReadExt;
 
 use super::*;
 use crate::{
-    checkpoint::Checkpoint,
-    journal,
+    Address,
+    journal::{self, Event, Journal},
+    real_jobs::{
+        checkpoint::Checkpoint,
+        coordinator_process::{GRACE_MAX, Server},
+        greeting,
+        transport::{Listener, REPLY, REQUEST, Wire, connect, transport},
+    },
     rpc::{CoordinatorClient, TaskOrder},
-    transport::connect,
 };
 
-/// Creates the service for a job with one map task and one reduce task, in its own directory.
-fn service() -> (Arc<Service>, TempDir) {
+/// Creates the server for a job with one map task and one reduce task, in its own directory.
+fn server() -> (Arc<Server>, TempDir) {
     let folder = tempfile::tempdir().expect("a folder");
     let input = folder.path().join("input");
     std::fs::write(&input, "a b").expect("the write succeeds");
@@ -32,7 +39,7 @@ fn service() -> (Arc<Service>, TempDir) {
     let place = Workplace::of(folder.path(), job.number);
     job.save(Vec::new, &place).expect("the write succeeds");
     let journal = Journal::open(Some(&folder.path().join("journal"))).expect("the write succeeds");
-    (Arc::new(Service::new(job, Vec::new(), place, options.settings, journal)), folder)
+    (Server::new(job, Vec::new(), place, options.settings, journal), folder)
 }
 
 /// Reports a result and returns the state of the job afterwards.
@@ -47,9 +54,9 @@ const DISK_FULL: Result<u64, &str> = Err("the disk is full");
 
 /// Connects a worker, runs `say`, and disconnects. Returns after the service has noticed the
 /// disconnection.
-async fn run_worker_session(service: &Arc<Service>, say: impl AsyncFnOnce(&CoordinatorClient)) {
+async fn run_worker_session(server: &Arc<Server>, say: impl AsyncFnOnce(&CoordinatorClient)) {
     let (ours, theirs) = tokio::io::duplex(1000);
-    service.state().connections += 1;
+    server.service.state().statistics.connections += 1;
     let worker = async {
         let mut wire: Box<dyn Wire> = Box::new(theirs);
         greeting::exchange(&mut wire).await.expect("the coordinator sends its greeting");
@@ -58,16 +65,17 @@ async fn run_worker_session(service: &Arc<Service>, say: impl AsyncFnOnce(&Coord
         drop(tokio::spawn(dispatch));
         say(&client).await;
     };
-    tokio::join!(service.clone().receive(Box::new(ours)), worker);
+    tokio::join!(server.clone().receive(Box::new(ours)), worker);
 }
 
 /// A late failure does not end the job if another worker has completed the task.
 #[tokio::test]
 async fn a_late_failure_of_a_finished_task_is_ignored() {
-    let (service, _folder) = service();
-    assert_eq!(report_task_result(&service, MAP_TASK, Ok(3)), End::Running);
+    let (server, _folder) = server();
+    let service = &server.service;
+    assert_eq!(report_task_result(service, MAP_TASK, Ok(3)), End::Running);
     assert_eq!(
-        report_task_result(&service, MAP_TASK, DISK_FULL),
+        report_task_result(service, MAP_TASK, DISK_FULL),
         End::Running,
         "another worker has completed the task"
     );
@@ -76,7 +84,8 @@ async fn a_late_failure_of_a_finished_task_is_ignored() {
 /// Work done for a coordinator that was killed does not count towards this job.
 #[tokio::test]
 async fn a_report_for_another_job_is_ignored() {
-    let (service, _folder) = service();
+    let (server, _folder) = server();
+    let service = &server.service;
     let job = service.job.number.wrapping_add(1);
     for result in [Ok(3), Err("the disk is full".into())] {
         service.take_report(Report { job, task: MAP_TASK, result });
@@ -91,7 +100,8 @@ async fn a_report_for_another_job_is_ignored() {
 /// test, a second worker asks while the first is running the only task.
 #[tokio::test(start_paused = true)]
 async fn a_waiting_worker_is_answered_in_time() {
-    let (service, _folder) = service();
+    let (server, _folder) = server();
+    let service = &server.service;
     assert!(matches!(service.order(1).await, Order::Run(_)));
     let start = Instant::now();
     assert!(matches!(service.order(2).await, Order::Wait));
@@ -102,7 +112,8 @@ async fn a_waiting_worker_is_answered_in_time() {
 /// request. In this test, a worker starts waiting two seconds before the timeout.
 #[tokio::test(start_paused = true)]
 async fn a_waiting_worker_gets_a_task_as_soon_as_it_times_out() {
-    let (service, _folder) = service();
+    let (server, _folder) = server();
+    let service = &server.service;
     assert!(matches!(service.order(1).await, Order::Run(_)));
     tokio::time::advance(Duration::from_secs(8)).await;
     assert!(
@@ -116,7 +127,8 @@ async fn a_waiting_worker_gets_a_task_as_soon_as_it_times_out() {
 /// worker takes the task and leaves, and another asks at once. The journal must record every step.
 #[tokio::test(start_paused = true)]
 async fn a_disconnected_worker_loses_its_task() {
-    let (service, folder) = service();
+    let (server, folder) = server();
+    let service = &server.service;
     let take = async |worker: &CoordinatorClient| {
         let order = worker
             .ask(tarpc::context::current())
@@ -125,8 +137,8 @@ async fn a_disconnected_worker_loses_its_task() {
         let Order::Run(TaskOrder { job, task, .. }) = order else { panic!("{order:?}") };
         (job, task)
     };
-    run_worker_session(&service, async |worker| assert_eq!(take(worker).await.1, MAP_TASK)).await;
-    run_worker_session(&service, async |worker| {
+    run_worker_session(&server, async |worker| assert_eq!(take(worker).await.1, MAP_TASK)).await;
+    run_worker_session(&server, async |worker| {
         let (job, task) = take(worker).await;
         for result in [Err("no room".into()), Ok(1)] {
             worker
@@ -158,9 +170,10 @@ async fn a_disconnected_worker_loses_its_task() {
 /// two workers fail, and then a worker asks for a task.
 #[tokio::test]
 async fn a_failed_job_reports_its_first_failure() {
-    let (service, _folder) = service();
-    report_task_result(&service, MAP_TASK, DISK_FULL);
-    let end = report_task_result(&service, MAP_TASK, Err("the job has gone"));
+    let (server, _folder) = server();
+    let service = &server.service;
+    report_task_result(service, MAP_TASK, DISK_FULL);
+    let end = report_task_result(service, MAP_TASK, Err("the job has gone"));
     assert_eq!(end, End::Failed("the disk is full".into()));
     let order = service.order(1).await;
     assert!(
@@ -173,15 +186,15 @@ async fn a_failed_job_reports_its_first_failure() {
 /// one worker is connected, and another is expected.
 #[tokio::test(start_paused = true)]
 async fn the_coordinator_waits_until_the_last_worker_has_left() {
-    let (service, _folder) = service();
+    let (server, _folder) = server();
     let know = async |expected| {
-        tokio::time::timeout(GRACE_MAX, service.until_all_workers_left(expected)).await.is_ok()
+        tokio::time::timeout(GRACE_MAX, server.until_all_workers_left(expected)).await.is_ok()
     };
     assert!(!know(1).await, "the expected worker has not connected yet");
     let short = async |_: &CoordinatorClient| tokio::time::sleep(GRACE_MAX / 2).await;
-    let (noticed, ()) = tokio::join!(know(1), run_worker_session(&service, short));
+    let (noticed, ()) = tokio::join!(know(1), run_worker_session(&server, short));
     assert!(noticed, "the coordinator must notice that the worker has left");
-    run_worker_session(&service, async |_| {
+    run_worker_session(&server, async |_| {
         assert!(!know(1).await, "the worker is still connected");
     })
     .await;
@@ -193,7 +206,8 @@ async fn the_coordinator_waits_until_the_last_worker_has_left() {
 /// each kind and reads the checkpoint.
 #[tokio::test]
 async fn finished_tasks_are_checkpointed() {
-    let (service, folder) = service();
+    let (server, folder) = server();
+    let service = &server.service;
     let tasks = [MAP_TASK, Task::Reduce(0)];
     for done in 0..=tasks.len() {
         let saved = Checkpoint::new(folder.path().join("save"))
@@ -201,7 +215,7 @@ async fn finished_tasks_are_checkpointed() {
             .expect("the checkpoint is valid");
         assert_eq!(saved.expect("the checkpoint exists").done, tasks[..done]);
         if let Some(task) = tasks.get(done) {
-            report_task_result(&service, *task, Ok(1));
+            report_task_result(service, *task, Ok(1));
         }
     }
 }
@@ -210,12 +224,13 @@ async fn finished_tasks_are_checkpointed() {
 /// one connection.
 #[tokio::test(start_paused = true)]
 async fn connections_beyond_the_limit_wait() {
-    let (service, folder) = service();
+    let (server, folder) = server();
+    let service = &server.service;
     let address = Address::Unix(folder.path().join("socket"));
     std::fs::create_dir(service.place.own()).expect("the job's directory can be created");
     let listener =
         Listener::bind(&address, &service.place).await.expect("the socket's path is unused");
-    let accepting = service.clone();
+    let accepting = server.clone();
     let accepting = tokio::spawn(async move { accepting.accept_workers(&listener, 1).await });
     let first = connect(&address).await.expect("the first connection is within the limit");
     let Address::Unix(path) = &address else { unreachable!("the address is a Unix socket") };
@@ -225,7 +240,7 @@ async fn connections_beyond_the_limit_wait() {
     for _ in 0..1000 {
         tokio::task::yield_now().await;
     }
-    assert_eq!(service.state().connections, 1, "only the first worker may be admitted");
+    assert_eq!(service.state().statistics.connections, 1, "only the first worker may be admitted");
     drop(first);
     let greeted = tokio::time::timeout(GRACE_MAX, second.read_u8()).await;
     greeted
@@ -238,10 +253,11 @@ async fn connections_beyond_the_limit_wait() {
 /// path.
 #[tokio::test]
 async fn a_failed_checkpoint_ends_the_job() {
-    let (service, folder) = service();
+    let (server, folder) = server();
+    let service = &server.service;
     let save = folder.path().join("save");
     std::fs::remove_file(&save).expect("the checkpoint exists");
     std::fs::create_dir(&save).expect("the write succeeds");
-    let end = report_task_result(&service, MAP_TASK, Ok(1));
+    let end = report_task_result(service, MAP_TASK, Ok(1));
     assert!(matches!(&end, End::Failed(why) if why.ends_with("save is a directory")), "{end:?}");
 }

@@ -6,7 +6,7 @@ use anyhow::Result;
 use tempfile::{NamedTempFile, TempPath};
 
 use super::{Header, Output, Reader, merge};
-use crate::{Values, workplace::Workplace};
+use crate::{Values, real_jobs::workplace::Workplace};
 
 /// A sorted file that is waiting to be merged. If the file is the temporary result of an earlier
 /// merge, dropping this value removes it.

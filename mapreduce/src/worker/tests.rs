@@ -1,7 +1,7 @@
 //! Tests of what a worker sends to a coordinator, and to its successor after a crash. The
 //! coordinators are mocks.
 
-use std::{fs, path::PathBuf};
+use std::{fs, num::NonZeroUsize, path::PathBuf};
 
 use futures::StreamExt;
 use tarpc::server::{BaseChannel, Channel};
@@ -12,7 +12,15 @@ use tokio::{
 };
 
 use super::*;
-use crate::{Emit, Functions, Split, Task, Values, greeting, rpc::Coordinator};
+use crate::{
+    Address, Application, Emit, Functions, Split, Task, Values,
+    real_jobs::{
+        greeting,
+        transport::{REPLY, REQUEST, Wire, transport},
+        workplace::Workplace,
+    },
+    rpc::Coordinator,
+};
 
 const JOB_ID: u64 = 7;
 

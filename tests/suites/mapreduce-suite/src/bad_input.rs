@@ -11,9 +11,9 @@ use simulator::{Case, Sim, cases};
 
 use super::{
     exit::ExpectedExit,
+    harness::{JobHarness, to_owned_arguments},
     interface::SOCKET,
     process::Process,
-    rig::{JobHarness, to_owned_arguments},
 };
 
 pub(super) const CASES: &[Case] = cases! {

@@ -7,9 +7,9 @@ use simulator::{Case, Sim, cases};
 use tokio::time::timeout;
 
 use super::{
+    harness::JobHarness,
     interface::{SEQUENTIAL, SOCKET},
     process::Process,
-    rig::JobHarness,
 };
 
 pub(super) const CASES: &[Case] = cases! {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use simulator::{Case, Sim, cases};
 
-use super::{interface::SOCKET, rig::JobHarness};
+use super::{harness::JobHarness, interface::SOCKET};
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "other file system" other_file_system "*** Starting other file system test.";

@@ -2,7 +2,7 @@
 
 use std::process::ExitStatus;
 
-use super::{process::Process, rig::JobHarness};
+use super::{harness::JobHarness, process::Process};
 
 /// The exit status and the message that a test expects from a program.
 #[derive(Clone, Copy)]

@@ -12,7 +12,7 @@ use rand::RngExt;
 use simulator::{Case, Sim, cases};
 use tarpc::context;
 
-use super::{interface::SOCKET, process::Process, rig::JobHarness};
+use super::{harness::JobHarness, interface::SOCKET, process::Process};
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "kill workers" kill_workers "*** Starting kill workers test.";

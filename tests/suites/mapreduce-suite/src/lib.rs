@@ -1,21 +1,23 @@
 //! The tests of Lab 1: each test of the course's script, and cases that the script does not cover.
 //! They run real processes in real time.
 //!
-//! To write your own test (the page *A test of your own* has an example), use [`Rig`], which
+//! To write your own test (the page *A test of your own* has an example), use [`JobHarness`]. It
 //! provides the books, a working directory, and the programs to run there. Each running program is
 //! a [`Process`]. Such a test runs on the real clock; see [`Case::on_real_clock`].
 //!
 //! This crate must not depend on how a solution distributes the work. It starts the programs listed
-//! in `interface.rs` and reads their files. Start reading at `official.rs`, then `rig.rs`.
+//! in `interface.rs` and reads their files. Start reading at `official.rs`, then `harness.rs`.
 
 #[cfg(feature = "inside")]
 mod bad_input;
+mod compat;
 mod edge_cases;
 mod elsewhere;
 #[cfg(feature = "inside")]
 mod exit;
 #[cfg(feature = "inside")]
 mod faults;
+mod harness;
 pub mod interface;
 #[cfg(feature = "inside")]
 mod limits;
@@ -28,7 +30,6 @@ mod own_files;
 mod panic_verdict;
 mod panics;
 mod process;
-mod rig;
 #[cfg(feature = "inside")]
 mod shapes;
 mod spring_2026;
@@ -38,8 +39,9 @@ mod test_folder;
 mod texts;
 mod work;
 
+pub use compat::*;
+pub use harness::JobHarness;
 pub use process::Process;
-pub use rig::JobHarness;
 
 use protocol::TestCase;
 use simulator::Case;
@@ -71,7 +73,3 @@ pub fn cases() -> Vec<Case> {
         .map(|case| Case { about: TestCase { real_clock: true, ..case.about }, ..*case });
     real.chain(after_green).collect()
 }
-
-// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-pub use self::JobHarness as Rig;

@@ -10,8 +10,8 @@ use tokio::{io::AsyncWriteExt, net::UnixListener};
 use super::{
     bad_input::check_refused,
     exit::ExpectedExit,
+    harness::{JobHarness, to_owned_arguments},
     interface::SOCKET,
-    rig::{JobHarness, to_owned_arguments},
 };
 
 pub(super) const CASES: &[Case] = cases! {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use regex_lite::Regex;
 use simulator::{Case, Sim, cases};
 
-use super::rig::JobHarness;
+use super::harness::JobHarness;
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Official "wc" wc "*** Starting wc test.";

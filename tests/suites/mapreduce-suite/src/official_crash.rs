@@ -8,7 +8,7 @@ use std::{
 use futures::future::join4;
 use simulator::{Case, Sim, cases};
 
-use super::{interface::SOCKET, rig::JobHarness};
+use super::{harness::JobHarness, interface::SOCKET};
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Official "crash" crash "*** Starting crash test.";

@@ -9,7 +9,7 @@ use std::{
 use mapreduce::journal::{self, Event};
 use simulator::{Case, Sim, cases};
 
-use super::rig::JobHarness;
+use super::harness::JobHarness;
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "options agree" options_do_not_change_results "*** Starting options agree test.";

@@ -10,8 +10,8 @@ use simulator::{Case, Sim, cases};
 use super::{
     bad_input::REFUSAL_TIME_MAX,
     exit::ExpectedExit,
+    harness::{JobHarness, is_result_file_name, to_owned_arguments},
     process::Process,
-    rig::{JobHarness, is_result_file_name, to_owned_arguments},
 };
 
 pub(super) const CASES: &[Case] = cases! {

@@ -155,15 +155,3 @@ async fn log_stderr_and_report_panics(
         panics.report(panic);
     }
 }
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl Process {
-    pub async fn exit(&mut self) -> ExitStatus {
-        self.wait_for_exit().await
-    }
-
-    pub async fn exit_within(&mut self, time: Duration) -> Option<ExitStatus> {
-        self.wait_for_exit_within(time).await
-    }
-}

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use simulator::{Case, Sim, cases};
 
-use super::{exit::ExpectedExit, rig::JobHarness};
+use super::{exit::ExpectedExit, harness::JobHarness};
 
 pub(super) const CASES: &[Case] = cases! {
-    "1" Extra "known answers" course_books_give_known_results "*** Starting known answers test.";
+    "1" Extra "known answers" known_inputs_give_known_results "*** Starting known answers test.";
     "1" Extra "one worker" one_worker "*** Starting one worker test.";
     "1" Extra "more workers than tasks" more_workers_than_tasks "*** Starting more workers than tasks test.";
     "1" Extra "more files than workers" more_files_than_workers "*** Starting more files than workers test.";
@@ -21,11 +21,17 @@ pub(super) const CASES: &[Case] = cases! {
 /// needs three seconds if the coordinator also waits a second before it exits.
 const WORKER_EXIT_TIME_MAX: Duration = Duration::from_secs(5);
 
-/// Goal: the course's books give the same results as with the course's programs. Method: the test
-/// counts and indexes the words and compares with known results. For other books, no results are
-/// known.
-async fn course_books_give_known_results(sim: Sim) {
+/// Goal: the sequential program, with which the other tests compare, is itself correct. Method: the
+/// test counts the words of one sentence. If `CORPUS` names the course's books, it also counts and
+/// indexes their words, and compares with the results of the course's programs.
+async fn known_inputs_give_known_results(sim: Sim) {
     let rig = JobHarness::new(&sim, "known answers");
+    let sentence = rig.write_input("sentence", "To be, or not to be: that's 1 question.\n");
+    let counts = rig.run_sequential_on_files("wc", &[sentence]).await;
+    rig.check(
+        counts == ["To 1", "be 2", "not 1", "or 1", "question 1", "s 1", "that 1", "to 1"],
+        &format!("--- the word counts of a sentence are wrong: {counts:?}"),
+    );
     if rig.real_books {
         let counts = rig.run_sequential("wc").await;
         let first = ["A 509", "ABOUT 2", "ACT 8", "ACTRESS 1", "ACTUAL 8", "ADLER 1"];

@@ -8,8 +8,8 @@ use regex_lite::Regex;
 use simulator::{Case, Sim, cases};
 
 use super::{
+    harness::{JobHarness, describe_first_difference},
     process::Process,
-    rig::{JobHarness, describe_first_difference},
     test_folder::find_files,
 };
 

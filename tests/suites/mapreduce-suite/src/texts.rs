@@ -8,7 +8,7 @@ use std::{
 
 use simulator::{Case, Sim, cases};
 
-use super::{bad_input::check_refused, exit::ExpectedExit, rig::JobHarness};
+use super::{bad_input::check_refused, exit::ExpectedExit, harness::JobHarness};
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "lines as grep has them" input_is_split_into_lines_as_in_grep "*** Starting lines as grep has them test.";

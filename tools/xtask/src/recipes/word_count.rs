@@ -14,10 +14,6 @@ use crate::{
     request::MakeInvocation,
 };
 
-/// The folder with the course's input texts (a set of books), if the user has put them next to the
-/// workspace.
-const COURSE_BOOKS_FOLDER: &str = "../shared/corpus";
-
 /// Implements `make wc`: counts words with a MapReduce coordinator and two workers.
 pub(crate) fn run(request: &MakeInvocation) -> Result {
     request.check_paths(&["CORPUS"])?;
@@ -58,17 +54,13 @@ pub(crate) fn run(request: &MakeInvocation) -> Result {
     Ok(())
 }
 
-/// Returns the folder with the input texts: `CORPUS` if it is set, or else the course's books, or
-/// else newly generated sample texts.
+/// Returns the folder with the input texts: `CORPUS` if it is set, or else newly generated texts.
 fn find_or_generate_corpus(
     request: &MakeInvocation,
     build: &BuildConfiguration,
 ) -> Result<PathBuf> {
     if let Some(folder) = request.get("CORPUS") {
         return Ok(folder.into());
-    }
-    if Path::new(COURSE_BOOKS_FOLDER).is_dir() {
-        return Ok(COURSE_BOOKS_FOLDER.into());
     }
     print_to_stderr(
         "Counting the words in generated sample texts. To use your own *.txt files, pass CORPUS=folder.",

@@ -256,11 +256,11 @@ fn remove_if_dead(own: &Path) -> std::io::Result<()> {
         fs::remove_dir(own).ok();
         return Ok(());
     };
-    let mut received = String::new();
+    let mut contents = String::new();
     // Accept any prefix of `LOCK_FILE_CONTENTS`, because the job may have died while writing the
     // lock file.
-    let is_ours = std::io::Read::read_to_string(&mut lock, &mut received).is_ok()
-        && LOCK_FILE_CONTENTS.starts_with(&received);
+    let is_ours = std::io::Read::read_to_string(&mut lock, &mut contents).is_ok()
+        && LOCK_FILE_CONTENTS.starts_with(&contents);
     if is_ours && lock.try_lock().is_ok() {
         let has_finished_work = fs::read_dir(own.join(INTERMEDIATE_FOLDER))
             .is_ok_and(|mut files| files.next().is_some());

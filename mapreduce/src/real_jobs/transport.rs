@@ -106,7 +106,7 @@ where
     In: DeserializeOwned,
     Out: Serialize,
 {
-    frames::transport(wire, tag_in, tag_out, MESSAGE_BYTES_MAX, frames::Moved::default())
+    frames::transport(wire, tag_in, tag_out, MESSAGE_BYTES_MAX, frames::LastProgress::default())
 }
 
 /// Connects to `address` and checks that the peer is a coordinator.
@@ -180,8 +180,11 @@ impl Listener {
     /// Waits for the next connection. Errors are retried, because a shortage of file descriptors
     /// ends when a worker disconnects.
     pub(crate) async fn next_worker(&self) -> Box<dyn Wire> {
-        frames::accepted(|| self.accept(), |error| eprintln!("a worker could not connect: {error}"))
-            .await
+        frames::accept_with_retry(
+            || self.accept(),
+            |error| eprintln!("a worker could not connect: {error}"),
+        )
+        .await
     }
 
     async fn accept(&self) -> io::Result<Box<dyn Wire>> {

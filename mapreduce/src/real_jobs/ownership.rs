@@ -21,13 +21,19 @@ use crate::{
 /// Gives a result its final name, replacing an earlier job's file. Any other file of that name is
 /// renamed first.
 pub(crate) fn publish(mut pending: Pending) -> Result<()> {
+    prepare_to_publish(&mut pending)?;
+    pending.publish()
+}
+
+/// Does everything that [`publish`] does before the rename.
+pub(crate) fn prepare_to_publish(pending: &mut Pending) -> Result<()> {
     claim(pending.path(), pending.target())?;
     // If the task ran twice, a checkpoint may already rely on the first copy being on disk.
     if pending.target().exists() {
         let flushed = pending.file().sync_all();
         flushed.with_context(|| format!("cannot flush {} to disk", pending.target().display()))?;
     }
-    pending.publish()
+    Ok(())
 }
 
 /// Prepares to rename `file` to `target`: marks `file` as written by a job, and moves a user's file

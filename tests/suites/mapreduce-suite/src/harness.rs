@@ -27,9 +27,7 @@ use super::{
 const WORKER_START_DELAY: Duration = Duration::from_secs(1);
 /// The polling interval when waiting for another process to do something.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
-/// The path of the course's books, relative to the workspace.
-const COURSE_BOOKS_PATH: &str = "../shared/corpus";
-/// The seed for generating input texts if the course's books are not available.
+/// The seed of the generated input texts.
 const INPUT_TEXT_SEED: u64 = 6824;
 
 /// The harness of a MapReduce test: a working directory and everything needed to run jobs in it.
@@ -251,12 +249,6 @@ impl JobHarness {
         coordinator
     }
 
-    /// An alias of [`Self::start_coordinator_expecting`], kept for compatibility.
-    #[doc(hidden)]
-    pub async fn coordinator_ahead(&self, workers: usize) -> Process {
-        self.start_coordinator_expecting(workers).await
-    }
-
     /// Runs the sequential reference program on all books, and returns all output lines in byte
     /// order.
     pub async fn run_sequential(&self, app: &str) -> Vec<String> {
@@ -334,13 +326,6 @@ impl JobHarness {
             }
             drop(step);
         }
-    }
-
-    /// An alias of [`Self::wait_until`], kept for compatibility.
-    #[doc(hidden)]
-    #[track_caller]
-    pub fn until(&self, what: &str, condition: impl Fn() -> bool) -> impl Future<Output = ()> {
-        self.wait_until(what, condition)
     }
 
     /// Fails with the course's message unless `holds` is true. The message is preceded by the
@@ -471,9 +456,8 @@ fn programs_directory() -> PathBuf {
     own.parent().expect("a program is in a folder").to_owned()
 }
 
-/// Puts the books in `root`, taking them from `CORPUS` if it is set, else from the course if
-/// available, else from the generator. Returns their paths relative to a subdirectory of `root`,
-/// and whether their results are known.
+/// Puts the books in `root`. They are generated, unless `CORPUS` names a folder. Returns their paths
+/// relative to a subdirectory of `root`, and whether their results are known.
 fn prepare_input_books(root: &Path) -> (Vec<String>, bool) {
     let workspace = Path::new(env!("CARGO_MANIFEST_DIR"))
         .ancestors()
@@ -482,8 +466,7 @@ fn prepare_input_books(root: &Path) -> (Vec<String>, bool) {
     let chosen = env::var_os("CORPUS")
         .filter(|folder| !folder.is_empty())
         .map(|folder| workspace.join(folder));
-    let official = workspace.join(COURSE_BOOKS_PATH);
-    match chosen.or_else(|| official.exists().then_some(official)) {
+    match chosen {
         Some(folder) => link_books(&folder, root),
         None => corpus::generate(root, INPUT_TEXT_SEED).expect("books can be written"),
     }
@@ -515,76 +498,4 @@ fn link_books(folder: &Path, root: &Path) {
         }
     }
     assert!(count > 0, "there is no *.txt in {}", folder.display());
-}
-
-/// The names of earlier releases, kept for compatibility.
-#[doc(hidden)]
-impl JobHarness {
-    pub fn start_after(
-        &self,
-        order: &str,
-        program: &str,
-        arguments: &[impl AsRef<OsStr>],
-    ) -> Process {
-        self.start_after_shell_command(order, program, arguments)
-    }
-
-    #[track_caller]
-    pub fn round(&self, what: impl Display) -> StepGuard {
-        self.begin_round(what)
-    }
-
-    pub fn coordinator_of(&self, files: &[String], options: &[&str]) -> Process {
-        self.start_coordinator_for_files(files, options)
-    }
-
-    pub fn early_worker(&self, app: &str, options: &[&str]) -> Process {
-        self.start_worker_with_connect_retry(app, options)
-    }
-
-    pub async fn sequential(&self, app: &str) -> Vec<String> {
-        self.run_sequential(app).await
-    }
-
-    pub async fn sequential_of(&self, app: &str, files: &[String]) -> Vec<String> {
-        self.run_sequential_on_files(app, files).await
-    }
-
-    pub fn merged(&self) -> Vec<String> {
-        self.merged_output_lines()
-    }
-
-    pub fn names(&self) -> Vec<String> {
-        self.file_names()
-    }
-
-    #[track_caller]
-    pub fn check_merged(&self, app: &str, correct: &[String]) {
-        self.check_merged_output(app, correct);
-    }
-
-    #[track_caller]
-    pub fn check_clean(&self) {
-        self.check_no_leftover_files();
-    }
-
-    pub async fn end_well(&self, workers: impl IntoIterator<Item = Process>) {
-        self.wait_and_check_exit_statuses(workers).await;
-    }
-
-    pub fn passed(&self) {
-        self.report_passed();
-    }
-
-    pub fn folder(&self) -> PathBuf {
-        self.working_directory()
-    }
-
-    pub fn coordinator(&self, options: &[&str]) -> Process {
-        self.start_coordinator_for_books(options)
-    }
-
-    pub fn worker(&self, app: &str) -> Process {
-        self.start_single_threaded_worker(app)
-    }
 }

@@ -8,9 +8,8 @@ use std::{
     time::Duration,
 };
 
+use labrpc::frames::Wire;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-
-use crate::transport::Wire;
 
 /// The first bytes that each side sends. A new protocol gets a new version number in the same
 /// position.

@@ -1,0 +1,105 @@
+//! What a worker checks when it starts a task, reads its input, and renames its files.
+
+use std::{
+    collections::BTreeSet,
+    io,
+    path::PathBuf,
+    sync::{
+        Mutex, PoisonError,
+        atomic::{AtomicU32, Ordering},
+    },
+};
+
+use anyhow::{Context, Result, bail};
+use nix::sys::signal::{Signal, raise};
+
+use super::{
+    contents::{self, Contents},
+    ownership,
+    workplace::{RecordedInputs, Workplace},
+};
+use crate::{Application, Split, files::Pending};
+
+/// Protects a job from a worker with another application, and from inputs that change. Also
+/// protects the user's files from the job.
+pub(crate) struct TaskChecks {
+    /// The name and argument of the application, if they are known.
+    app_name: Option<String>,
+    /// For tests: counts down the renames until the worker kills itself.
+    renames_left: Option<AtomicU32>,
+    /// The inputs for which a note about their contents has already been printed.
+    noted: Mutex<BTreeSet<PathBuf>>,
+    /// The directory of the latest job, and the record of its inputs.
+    inputs: Mutex<Option<(PathBuf, RecordedInputs)>>,
+}
+
+impl TaskChecks {
+    pub(super) fn new(app_name: Option<String>, die_before_rename: Option<u32>) -> Self {
+        let renames_left = die_before_rename.map(AtomicU32::new);
+        Self { app_name, renames_left, noted: Mutex::default(), inputs: Mutex::default() }
+    }
+
+    /// Fails if the job and this worker run different applications.
+    pub(crate) fn require_same_application(&self, place: &Workplace) -> Result<()> {
+        match self.application_mismatch(place).context("cannot record the application")? {
+            Some(mismatch) => bail!(mismatch),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns an explanation if the job and this worker run different applications.
+    pub(super) fn application_mismatch(&self, place: &Workplace) -> io::Result<Option<String>> {
+        let Some(ours) = &self.app_name else { return Ok(None) };
+        let theirs = place.choose_application(ours)?;
+        Ok((theirs != *ours).then(|| {
+            format!(
+                "this job runs `{theirs}`, but this worker runs `{ours}`; the first worker of a job chooses \
+                 its application"
+            )
+        }))
+    }
+
+    /// Reads a split for the application. If the file is not entirely text, prints a note that
+    /// explains why, once per file.
+    pub(crate) fn read_input(
+        &self,
+        place: &Workplace,
+        split: &Split,
+        app: &dyn Application,
+    ) -> Result<Vec<u8>> {
+        let Contents { text, note } = contents::read(&place.input(&split.file), split, app)?;
+        // The input is checked after the read, so that a change during the read is detected too.
+        self.check_input(place, split)?;
+        if let Some(note) = note
+            && self.noted.lock().unwrap_or_else(PoisonError::into_inner).insert(split.file.clone())
+        {
+            eprintln!("note: {note}");
+        }
+        Ok(text)
+    }
+
+    /// Checks that the input file is still the one that the coordinator saw.
+    fn check_input(&self, place: &Workplace, split: &Split) -> Result<()> {
+        let mut cached = self.inputs.lock().unwrap_or_else(PoisonError::into_inner);
+        let (_, recorded) = match &mut *cached {
+            Some(latest) if latest.0 == place.own() => latest,
+            stale => stale.insert((place.own().to_owned(), place.recorded_inputs()?)),
+        };
+        place.check_input(&split.file, recorded)
+    }
+
+    /// Prepares a finished file for its rename, so that it replaces none of the user's files. This
+    /// is also the moment at which a test can make the worker die.
+    pub(crate) fn before_rename(&self, pending: &mut Pending) -> Result<()> {
+        self.count_rename();
+        ownership::prepare_to_publish(pending)
+    }
+
+    /// Counts a rename that is about to happen, and kills the process if the count has run out.
+    fn count_rename(&self) {
+        if self.renames_left.as_ref().is_some_and(|left| left.fetch_sub(1, Ordering::Relaxed) <= 1)
+        {
+            raise(Signal::SIGKILL).expect("a process can end itself");
+        }
+    }
+}

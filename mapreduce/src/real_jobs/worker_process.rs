@@ -1,0 +1,210 @@
+//! The worker's process: it starts a task loop for each thread, and connects and reconnects those
+//! loops to the coordinator.
+
+use std::{
+    io::ErrorKind,
+    num::NonZeroUsize,
+    path::Path,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+    },
+    time::Duration,
+};
+
+use anyhow::{Result, bail, ensure};
+use tarpc::client::{self, NewClient};
+use tokio::time::Instant;
+
+use super::{
+    descriptors::{self, Budget},
+    task_checks::TaskChecks,
+    transport::{REPLY, REQUEST, Wire, connect, transport},
+    workplace::Workplace,
+};
+use crate::{
+    Address, Application,
+    rpc::CoordinatorClient,
+    task::TaskRunner,
+    worker::{ConnectionOutcome, Worker},
+};
+
+/// The interval between attempts to connect or reconnect to the coordinator.
+const RETRY_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The worker's command-line options.
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// The coordinator's address.
+    pub coordinator: Address,
+    /// The number of tasks to run in parallel.
+    pub threads: NonZeroUsize,
+    /// How long to keep trying to connect to a coordinator that is not running.
+    pub retry: Duration,
+    /// Whether to merge values of a key before they are written, if the application allows it.
+    pub combine: bool,
+    /// For tests: if this is `Some(n)`, the worker kills itself just before the n-th time that it
+    /// renames a finished file, counted from 1.
+    pub die_before_rename: Option<u32>,
+}
+
+/// Works for the coordinator until the job is over.
+///
+/// # Errors
+/// If there is no coordinator, or the job has failed.
+pub async fn run(app: Box<dyn Application>, options: Options) -> Result<()> {
+    run_with_app_name(None, app, options).await
+}
+
+/// Works like [`run`], but only for a job whose application has this name, including its argument.
+/// The first worker that joins a job through this function determines the job's application.
+///
+/// # Errors
+/// Fails like [`run`], and also if the job runs another application. The job then continues without
+/// this worker.
+pub async fn run_named(name: &str, app: Box<dyn Application>, options: Options) -> Result<()> {
+    run_with_app_name(Some(name.to_owned()), app, options).await
+}
+
+async fn run_with_app_name(
+    app_name: Option<String>,
+    app: Box<dyn Application>,
+    options: Options,
+) -> Result<()> {
+    let Budget { tasks, read_max } = descriptors::budget(options.threads);
+    if tasks < options.threads {
+        eprintln!(
+            "running {tasks} task(s) at a time instead of {}, because the limit on open files \
+             (ulimit -n) is too low",
+            options.threads
+        );
+    }
+    let runner = TaskRunner {
+        app,
+        combine: options.combine,
+        open_max: read_max,
+        checks: TaskChecks::new(app_name, options.die_before_rename),
+    };
+    let finder = JobFinder { options, over: AtomicBool::new(false), missed: AtomicU64::new(0) };
+    let worker = Arc::new(Worker { runner, finder });
+    futures::future::try_join_all((0..tasks.get()).map(|_| run_task_loop(&worker))).await.map(drop)
+}
+
+/// Runs one of the worker's task loops. Each loop has its own connection and runs one task at a
+/// time.
+async fn run_task_loop(worker: &Arc<Worker>) -> Result<()> {
+    let mut known = false;
+    // The report of a finished task that has not been delivered yet. It is kept so that a
+    // restarted coordinator does not have the task run again.
+    let mut unsent = None;
+    while let Some(client) = worker.finder.find_coordinator(known).await? {
+        known = true;
+        match worker.serve(&client, &mut unsent).await? {
+            ConnectionOutcome::Done => {
+                worker.finder.over.store(true, Ordering::Relaxed);
+                return Ok(());
+            }
+            // Usually the coordinator has exited because the job is done. Only `--retry` makes
+            // the worker wait for a restart.
+            ConnectionOutcome::Lost if worker.finder.options.retry.is_zero() => return Ok(()),
+            ConnectionOutcome::Lost => {}
+        }
+    }
+    Ok(())
+}
+
+/// Finds the coordinator, and the folder with its job's files.
+pub(crate) struct JobFinder {
+    options: Options,
+    /// Whether any of the worker's connections has learned that the job is over. The others then
+    /// stop looking for the coordinator, which may have exited.
+    over: AtomicBool,
+    /// The ID of the last job whose files this worker could not find.
+    missed: AtomicU64,
+}
+
+impl JobFinder {
+    /// Connects to the coordinator. Returns `None` if the job has ended: either another of the
+    /// worker's task loops has learned that, or this loop was connected before (`known`) and the
+    /// coordinator's socket is gone.
+    async fn find_coordinator(&self, known: bool) -> Result<Option<CoordinatorClient>> {
+        let address = &self.options.coordinator;
+        let deadline = Instant::now() + self.options.retry;
+        loop {
+            let error = match connect(address).await {
+                Ok(wire) => return Ok(Some(client_on_connection(wire))),
+                Err(error) => error,
+            };
+            if self.over.load(Ordering::Relaxed) {
+                return Ok(None);
+            }
+            // The peer is not a coordinator, so retrying will not help.
+            if error.kind() == ErrorKind::InvalidData {
+                bail!("no coordinator at {address}: {error}");
+            }
+            // A killed coordinator leaves its socket behind, but one that exits normally removes
+            // it.
+            if known && error.kind() == ErrorKind::NotFound {
+                return Ok(None);
+            }
+            if Instant::now() >= deadline {
+                bail!("no coordinator at {address}: {error}{}", self.missing_coordinator_advice());
+            }
+            tokio::time::sleep(RETRY_INTERVAL).await;
+        }
+    }
+
+    /// Returns advice for the user when no coordinator is found.
+    fn missing_coordinator_advice(&self) -> String {
+        let begin = match self.options.coordinator {
+            Address::Unix(_) => "start `mrcoordinator FILE...` in this directory",
+            Address::Tcp(_) => "start `mrcoordinator --listen ADDRESS FILE...` there",
+        };
+        match self.options.retry.as_secs_f64() {
+            0.0 => format!("\n  {begin} first, or have the worker wait for it: --retry SECONDS"),
+            waited => format!(" (kept trying for {waited} s)\n  {begin}"),
+        }
+    }
+
+    /// Finds the job's files, either in the working directory or next to the coordinator's socket.
+    /// Returns `None` if the job may have just ended.
+    pub(crate) fn find_job_files(
+        &self,
+        job: u64,
+        runner: &TaskRunner,
+    ) -> Result<Option<Workplace>> {
+        let next_to_socket = match &self.options.coordinator {
+            Address::Unix(socket) => socket.parent(),
+            Address::Tcp(_) => None,
+        };
+        let folders = [Some(Path::new("")), next_to_socket].into_iter().flatten();
+        let place = folders.map(|folder| Workplace::of(folder, job)).find(Workplace::exists);
+        let missed_twice = place.is_none() && self.missed.swap(job, Ordering::Relaxed) == job;
+        ensure!(!missed_twice, "this job runs in another directory: start the worker there");
+        // A worker that runs a different application than the job exits, so that its task goes to
+        // another worker. An I/O error in this check is ignored, because the task repeats the check
+        // and reports the error.
+        if let Some(Ok(Some(mismatch))) =
+            place.as_ref().map(|place| runner.checks.application_mismatch(place))
+        {
+            bail!(mismatch);
+        }
+        Ok(place)
+    }
+}
+
+/// Connects to a coordinator and returns a client for calling it directly.
+///
+/// # Errors
+/// Fails if there is no coordinator at `address`.
+pub async fn client(address: &Address) -> std::io::Result<CoordinatorClient> {
+    connect(address).await.map(client_on_connection)
+}
+
+fn client_on_connection(wire: Box<dyn Wire>) -> CoordinatorClient {
+    let NewClient { client, dispatch } =
+        CoordinatorClient::new(client::Config::default(), transport(wire, REPLY, REQUEST));
+    // The dispatcher ends when the connection closes. Pending calls then fail and report the error.
+    drop(tokio::spawn(dispatch));
+    client
+}
