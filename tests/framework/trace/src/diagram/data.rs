@@ -201,7 +201,9 @@ fn event_columns(events: &[&Event], topics: &[usize], lanes: &Lanes, said: &mut 
 /// Returns the Raft state that an event reports, or `None` if it has no term or no role.
 fn reported_raft_state(event: &Event, strings: &mut Strings) -> Option<State> {
     let (term, role) = (event.number(Name::Term)?, event.text(Name::Role)?);
-    let (commit, log) = (event.number(Name::Commit), event.text(Name::Log));
+    let commit = event.number(Name::Commit);
+    // `Event::text` would treat an empty log like one that is not reported.
+    let log = event.fields.get(Name::Log.text()).and_then(|log| log.as_str());
     // An event without a `voted_for` field means "has not voted" only if it reports the whole
     // state, including the log. Otherwise the vote is unknown.
     let vote =

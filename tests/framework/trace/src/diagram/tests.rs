@@ -59,6 +59,19 @@ fn lane_names(page: &Value) -> Vec<&str> {
         .collect()
 }
 
+/// The page shows a question mark only for a log that the server does not report.
+#[test]
+fn an_empty_log_differs_from_an_unknown_one() {
+    let shown_log = |log: Value| {
+        let mut event = raft_event(0, "0", "TERM", "comes up", "follower", 0);
+        event["log"] = log;
+        let page = page_data_of_events(&[event]);
+        let index = usize::try_from(page["states"][0][4].as_u64()?).ok()?;
+        Some(page["strings"][index].clone())
+    };
+    assert_eq!([json!(""), Value::Null].map(shown_log), [Some(json!("")), None]);
+}
+
 /// A 64-bit seed is preserved, and times and line numbers are stored as differences.
 #[test]
 fn events_are_stored_as_columns_of_differences() {
