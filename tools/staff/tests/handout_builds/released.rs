@@ -4,7 +4,7 @@
 //! guided handout, and its empty implementation for a blank one. Each submission has all five labs,
 //! and is combined with today's workspace by the grader's own code.
 //!
-//! An old solution of Lab 1 is compiled together with today's provided files in `mapreduce/src`, so
+//! An old solution of Lab 1 is compiled together with today's files in `real_jobs`, so
 //! even the private names that those files share with the student's files must not change.
 
 use std::{
@@ -13,6 +13,7 @@ use std::{
     process::Command,
 };
 
+use protocol::course::Edition;
 use staff::handout::{Files, HandoutScope, HandoutStyle, Lab, remove_real_servers};
 use test_support::output_to_string;
 use xtask::copy::{Replacement, WorkspaceCopy};
@@ -30,7 +31,14 @@ struct Release {
     white_box: &'static [Lab],
 }
 
-const RELEASES: [Release; 3] = [
+const FIRST_RELEASE_WITH_2026: Release = Release {
+    commit: "8f2d8de3",
+    blank_solutions: "tools/handout/blank-solutions",
+    omits_real_servers: true,
+    white_box: &[Lab::MAPREDUCE, Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV],
+};
+
+const RELEASES: [Release; 4] = [
     Release {
         commit: "d9b76f1",
         blank_solutions: "tests/blank",
@@ -49,16 +57,18 @@ const RELEASES: [Release; 3] = [
         omits_real_servers: true,
         white_box: &[Lab::MAPREDUCE, Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV],
     },
+    FIRST_RELEASE_WITH_2026,
 ];
 
 const LABS: [Lab; 5] = [Lab::MAPREDUCE, Lab::RAFT, Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV];
 
 /// The paths in a lab's folder that a blank handout took from the reference, in any release.
-const PROVIDED_PATHS: [&str; 13] = [
+const PROVIDED_PATHS: [&str; 14] = [
     "mapreduce/given",
     "mapreduce/src/app.rs",
     "mapreduce/src/apps",
     "mapreduce/src/corpus.rs",
+    "mapreduce/src/given",
     "mapreduce/src/journal.rs",
     "mapreduce/src/values.rs",
     "mapreduce/src/words.rs",
@@ -72,14 +82,11 @@ const PROVIDED_PATHS: [&str; 13] = [
 
 /// Type-checks the programs that grading would build for each release and style.
 pub(super) fn check_earlier_releases(workspace: &Workspace) {
-    let mut programs = runner::build::programs_needed_by_suites(LABS.map(Lab::suite_crate_name));
-    programs.extend(LABS.iter().flat_map(|lab| lab.course_table_entry().server_programs));
-    let mut arguments = runner::build::cargo_build_arguments(&programs);
-    arguments[0] = "check";
+    let arguments = check_arguments(&LABS);
     for style in [HandoutStyle::Guided, HandoutStyle::Blank] {
         for release in &RELEASES {
             let name = format!("{} {style:?}", release.commit);
-            let submission = release.create_submission(&workspace.reference, style);
+            let submission = release.create_submission(&workspace.reference, &LABS, style);
             let prepared = grading::prepare(submission.path(), &workspace.reference);
             let prepared = prepared.unwrap_or_else(|error| panic!("{name}: {error}"));
             let is_about_age = |note: &String| note.contains("from an older handout");
@@ -99,6 +106,36 @@ pub(super) fn check_earlier_releases(workspace: &Workspace) {
             }
         }
     }
+    check_labs_of_2026(workspace);
+}
+
+/// Type-checks today's suites of Spring 2026 with the released blank solutions, which shows that the
+/// suites require nothing new. That edition has no guided handouts.
+fn check_labs_of_2026(workspace: &Workspace) {
+    let labs: Vec<Lab> = Lab::of_edition(Edition::Spring2026).collect();
+    let submission = FIRST_RELEASE_WITH_2026.create_submission(&workspace.reference, &labs, HandoutStyle::Blank);
+    // With these folders, the grader would take it for a submission of 2022.
+    for lab in [Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV] {
+        fs::remove_dir_all(submission.path().join(lab.folder())).expect("the release has this lab");
+    }
+    let prepared = grading::prepare(submission.path(), &workspace.reference).expect("it is valid");
+    for lab in &labs {
+        let path = Path::new(lab.folder()).join("src/lib.rs");
+        let submitted = fs::read(submission.path().join(&path)).expect("the crate is a library");
+        assert!(prepared.files[&path] == submitted, "{lab} is not taken from the submission");
+    }
+    let files = prepared.files.iter().map(|(path, bytes)| (&**path, &**bytes));
+    workspace.synchronize_files(files, &HandoutScope::blank(Lab::SHARDKV));
+    assert_compiles(workspace, "Spring 2026", &check_arguments(&labs));
+}
+
+/// Returns cargo's arguments for type-checking the programs that grading builds for these labs.
+fn check_arguments(labs: &[Lab]) -> Vec<&'static str> {
+    let mut programs = runner::build::programs_needed_by_suites(labs.iter().map(|lab| lab.suite_crate_name()));
+    programs.extend(labs.iter().flat_map(|lab| lab.course_table_entry().server_programs));
+    let mut arguments = runner::build::cargo_build_arguments(&programs);
+    arguments[0] = "check";
+    arguments
 }
 
 /// Type-checks the tests of Lab 2 in the workspace that `make test-2A RAFT=folder` would build.
@@ -128,7 +165,7 @@ fn assert_compiles(workspace: &Workspace, name: &str, arguments: &[&str]) {
 
 impl Release {
     /// Returns a folder with the files that a student of this release would submit.
-    fn create_submission(&self, repository: &Path, style: HandoutStyle) -> tempfile::TempDir {
+    fn create_submission(&self, repository: &Path, labs: &[Lab], style: HandoutStyle) -> tempfile::TempDir {
         let mut git = Command::new("git");
         let output = git.args(["archive", self.commit]).current_dir(repository).output();
         let output = output.expect("git can be started");
@@ -139,7 +176,7 @@ impl Release {
         );
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         tar::Archive::new(&*output.stdout).unpack(folder.path()).expect("git wrote an archive");
-        for lab in LABS {
+        for lab in labs {
             let lab_folder = folder.path().join(lab.folder());
             let mut files = read_files_recursively(&lab_folder);
             if style == HandoutStyle::Blank {
@@ -150,7 +187,7 @@ impl Release {
                 };
                 files.retain(|path, _| is_provided(path));
                 files.extend(read_files_recursively(
-                    &folder.path().join(self.blank_solutions).join(lab.folder()),
+                    &folder.path().join(self.blank_solutions).join(lab.solution_crate_name()),
                 ));
             } else if self.omits_real_servers {
                 remove_real_servers(&mut files, Path::new("src")).expect("valid Rust");

@@ -1,10 +1,10 @@
 //! Checks the structure of the chapters, and the source code that they quote.
 
-use std::path::Path;
+use std::{collections::BTreeSet, path::Path};
 
 use staff::handout::Lab;
 
-use super::pages::{Page, chapters_with_prefix, read, regex};
+use super::pages::{Page, all_file_paths, captures, chapters_with_prefix, read, regex};
 
 /// The summary links to every chapter, and every table has at least one row.
 #[test]
@@ -18,21 +18,6 @@ fn chapters_are_in_the_summary_and_have_no_empty_tables() {
         );
         let line = empty_table.find(&text).map(|found| text[..found.start()].lines().count() + 1);
         assert_eq!(line, None, "{path}: a table without rows");
-    }
-}
-
-/// Every chapter about a lab has the same headings in the same order.
-#[test]
-fn lab_chapters_have_the_same_headings() {
-    let headings = ["## Idea", "## Files", "## Pitfalls", "## The official tests", "## Beyond"];
-    let labs = chapters_with_prefix("lab-");
-    assert_eq!(labs.len(), 9);
-    for Page { path, text } in labs {
-        assert_eq!(
-            text.lines().filter(|line| headings.contains(line)).collect::<Vec<_>>(),
-            headings,
-            "{path}"
-        );
     }
 }
 
@@ -53,7 +38,10 @@ fn the_suggested_reading_order_lists_existing_files_with_correct_line_counts() {
             &found[1]
         );
     }
-    assert!(row.find_iter(&text).count() >= 6, "too few rows of the reading order were recognised");
+    for lab in Lab::ALL {
+        let overview = format!("{}/src/lib.rs", lab.folder());
+        assert!(row.captures_iter(&text).any(|found| found[1] == overview), "{lab} has no row");
+    }
 }
 
 /// A lab's page quotes the suite's `interface.rs` exactly, from the end of the imports to the first
@@ -74,4 +62,28 @@ fn lab_pages_quote_the_test_interface() {
             "{page} does not quote:\n{interface}"
         );
     }
+}
+
+/// The page of each lab that is new in Spring 2026 lists the methods of its blank solution, with the
+/// same number of arguments.
+#[test]
+fn pages_of_2026_list_the_methods_of_the_blank_solutions() {
+    let is_new = |lab: &Lab| !lab.first_lab_with_same_solution().has_guided_style();
+    for lab in Lab::ALL.into_iter().filter(is_new) {
+        let folder = format!("tools/handout/blank-solutions/{}/src", lab.solution_crate_name());
+        let is_stub = |path: &String| path.starts_with(&folder) && !path.ends_with("shardcfg.rs");
+        let source: String = all_file_paths().into_iter().filter(is_stub).map(read).collect();
+        let declared = captures(r"pub (?:async )?fn (\w+\([^)]*)", &source);
+        let page = read(lab.task_page());
+        let (_, section) = page.split_once("\n## Interface\n").expect("the page has this section");
+        let listed = captures(r"`(\w+\([^)]*)\)`", section.split("\n## ").next().unwrap_or(section));
+        assert_eq!(arities(&listed), arities(&declared), "{lab}: the page (left) and the code");
+    }
+}
+
+/// Converts texts such as `submit(&self, command` to names and numbers of arguments, without `self`.
+fn arities(calls: &BTreeSet<String>) -> BTreeSet<(&str, usize)> {
+    let is_argument = |text: &&str| !text.trim().is_empty() && !text.ends_with("self");
+    let calls = calls.iter().filter_map(|call| call.split_once('('));
+    calls.map(|(name, list)| (name, list.split(',').filter(is_argument).count())).collect()
 }

@@ -3,6 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
+    path::Path,
     process::Command,
 };
 
@@ -51,7 +52,6 @@ fn dependency_graph() -> DependencyGraph {
 #[test]
 fn tools_do_not_depend_on_labs() {
     let graph = dependency_graph();
-    let labs = ["mapreduce", "raft", "kvraft", "shardctrler", "shardkv"];
     let reachable_from = |from: &str| {
         let (mut seen, mut next) = (BTreeSet::new(), vec![from.to_owned()]);
         while let Some(name) = next.pop() {
@@ -59,14 +59,16 @@ fn tools_do_not_depend_on_labs() {
         }
         seen
     };
-    for command in ["lab", "watch", "check", "staff"] {
-        let dependencies = reachable_from(command);
-        assert!(
-            !dependencies
-                .iter()
-                .any(|name| labs.contains(&name.as_str()) || name.ends_with("-suite")),
-            "{command}: {dependencies:?}"
-        );
+    let is_tool = |package: &Value| {
+        let manifest = package["manifest_path"].as_str().expect("a package has a manifest");
+        Path::new(manifest).starts_with(workspace().join("tools"))
+    };
+    let tools: Vec<Value> = packages().into_iter().filter(is_tool).collect();
+    assert!(!tools.is_empty(), "no package is in the folder `tools`");
+    for tool in tools.iter().filter_map(|package| package["name"].as_str()) {
+        let mut labs = reachable_from(tool);
+        labs.retain(|name| course::lab_of_crate(name).is_some());
+        assert!(labs.is_empty(), "{tool} depends on {labs:?}");
     }
     assert!(
         reachable_from("linearizability").is_empty(),

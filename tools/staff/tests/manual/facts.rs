@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 use test_support::run_lab_expecting_code;
 
-use super::{
-    figures::GENERATED_SECTION_MARKER,
-    pages::{Page, chapters_with_prefix, read, read_page, regex},
-};
+use super::pages::{Page, chapters_with_prefix, read, read_page, regex};
+
+/// Marks the start of the generated part of a page.
+const GENERATED_SECTION_MARKER: &str = "<!-- generated -->";
 
 /// Together, these runs produce every kind of event.
 const TESTS_COVERING_ALL_EVENTS: [&str; 4] = [

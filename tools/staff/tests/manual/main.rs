@@ -9,7 +9,7 @@
 //! | `chapters` | is each chapter complete, and does it quote the sources exactly? |
 //! | `facts`, `shown` | are events, scenarios, detecting tests and output those of real runs? |
 //! | `crates`, `clock_rules` | do cargo, make, CI and clippy agree with each other? |
-//! | `figures` | does each measured figure appear on one page only? |
+//! | `figures` | are the README's figures the measured ones? |
 
 mod chapters;
 mod clock_rules;

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use super::pages::{
-    Page, all_file_paths, all_source_text, captures, chapters_with_prefix, code_spans_and_blocks,
+    Page, all_file_paths, sources_without_comments, captures, chapters_with_prefix, code_spans_and_blocks,
     pages, regex,
 };
 
@@ -47,8 +47,7 @@ const NON_VARIABLE_WORDS: &[&str] = &[
 ];
 
 /// Options of third-party programs.
-const THIRD_PARTY_OPTIONS: [&str; 7] =
-    ["--cacert", "--cert", "--jq", "--key", "--network", "--tls", "--open"];
+const THIRD_PARTY_OPTIONS: &[&str] = &["cacert", "cert", "jq", "key", "network", "tls"];
 
 /// Every file name in a code span is the end of the path of a file in the workspace.
 #[test]
@@ -73,10 +72,10 @@ fn documented_files_exist() {
     assert!(missing.is_empty(), "files that do not exist:\n{}", missing.join("\n"));
 }
 
-/// Every upper-case name in a code span occurs in some source file.
+/// Every upper-case name in a code span occurs in code, and not only in a comment.
 #[test]
 fn documented_variables_occur_in_the_sources() {
-    let (sources, variable) = (all_source_text(), regex(r"\b([A-Z][A-Z_]{2,}[A-Z])\b"));
+    let (sources, variable) = (sources_without_comments().concat(), regex(r"\b([A-Z][A-Z_]{2,}[A-Z])\b"));
     let known: HashSet<&str> = sources
         .split(|character: char| !character.is_ascii_uppercase() && character != '_')
         .collect();
@@ -92,21 +91,30 @@ fn documented_variables_occur_in_the_sources() {
     assert!(unknown.is_empty(), "variables that nothing reads:\n{}", unknown.join("\n"));
 }
 
-/// Every option in a code span occurs in the sources, either literally or as a clap field.
+/// Every option in a code span is declared for one of our programs, unless it is given to cargo or
+/// listed as another program's. `commands.rs` also checks that `lab` accepts it where it is used.
 #[test]
-fn documented_options_exist() {
-    let (sources, option) = (all_source_text(), regex(r"(?:^|\s)--([a-z][a-z0-9-]+)"));
+fn documented_options_are_declared() {
+    let declaration = regex(r"(?s)#\[arg\((.*?)\)\]\s+(?:pub\S* )?(\w+):");
+    let long = regex(r#"\blong\b(?: = "([a-z0-9-]+)")?"#);
+    let mut declared: HashSet<String> = ["help", "version"].map(str::to_owned).into();
+    for source in sources_without_comments().iter().filter(|source| source.contains("#[arg(")) {
+        declared.extend(declaration.captures_iter(source).filter_map(|field| {
+            let explicit_name = long.captures(&field[1])?.get(1);
+            Some(explicit_name.map_or(&field[2], |name| name.as_str()).replace('_', "-"))
+        }));
+    }
+    let (option, mut unknown) = (regex(r"(?:^|[\s='])--([a-z][a-z0-9-]+)"), Vec::new());
     for page in pages() {
-        for line in code_spans_and_blocks(&page.text) {
-            for found in option.captures_iter(&line) {
-                let (flag, field) = (format!("--{}", &found[1]), found[1].replace('-', "_") + ":");
-                let is_known = THIRD_PARTY_OPTIONS.contains(&flag.as_str())
-                    || sources.contains(&flag)
-                    || sources.contains(&field);
-                assert!(is_known, "{}: no program has {flag}", page.path);
+        for line in code_spans_and_blocks(&page.text).iter().filter(|line| !line.contains("cargo ")) {
+            for found in option.captures_iter(line) {
+                if !declared.contains(&found[1]) && !THIRD_PARTY_OPTIONS.contains(&&found[1]) {
+                    unknown.push(format!("{}: --{} in {line}", page.path, &found[1]));
+                }
             }
         }
     }
+    assert!(unknown.is_empty(), "options that no program declares:\n{}", unknown.join("\n"));
 }
 
 /// Every test that a chapter mentions is registered in a suite.

@@ -69,22 +69,30 @@ pub(super) fn chapters_with_prefix(prefix: &str) -> Vec<Page> {
         .collect()
 }
 
-/// Returns the top-level pages, the pages in `docs/src`, and the README of each top-level folder.
+/// Returns the top-level pages, the pages in `docs/src`, and every README.
 pub(super) fn pages() -> Vec<Page> {
     let is_page = |path: &String| {
         path.ends_with(".md")
             && (!path.contains('/')
                 || path.starts_with("docs/src/")
-                || path.ends_with("/README.md") && path.matches('/').count() == 1)
+                || path.ends_with("/README.md"))
     };
     all_file_paths().into_iter().filter(is_page).map(|path| read_page(&path)).collect()
 }
 
-/// Returns the concatenated text of all files other than pages.
-pub(super) fn all_source_text() -> String {
-    let is_source = |path: &String| !path.ends_with(".md") && !path.ends_with(".jsonl");
-    let read = |path: String| fs::read_to_string(workspace().join(path)).unwrap_or_default();
-    all_file_paths().into_iter().filter(is_source).map(read).collect()
+/// Returns the code of each source file, script and configuration file, without comment lines. The
+/// tests of the manual are left out, because they mention names that need not exist.
+pub(super) fn sources_without_comments() -> Vec<String> {
+    let is_source = |path: &String| {
+        ![".md", ".jsonl", ".txt"].iter().any(|extension| path.ends_with(extension))
+            && !["docs/book/", "tools/staff/tests/manual/"].iter().any(|own| path.starts_with(own))
+    };
+    let is_code = |line: &&str| !["//", "# "].iter().any(|mark| line.trim_start().starts_with(mark));
+    let read_code = |path: String| {
+        let text = fs::read_to_string(workspace().join(path)).unwrap_or_default();
+        text.split_inclusive('\n').filter(is_code).collect()
+    };
+    all_file_paths().into_iter().filter(is_source).map(read_code).collect()
 }
 
 /// Returns the inline code spans of a page, and the lines of its untagged code blocks.

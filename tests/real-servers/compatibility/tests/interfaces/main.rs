@@ -5,5 +5,6 @@
 
 mod labs;
 mod signatures;
+mod spring_2026;
 mod stored;
 mod traces;
