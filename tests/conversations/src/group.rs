@@ -15,9 +15,14 @@ impl Recorder {
         vec![self.silent_end(name, name).client()]
     }
 
-    /// Returns the peers of one of [`SERVERS`].
+    /// Returns the peers of one of [`SERVERS`]. It cannot reach them until it is to be elected.
     pub(crate) fn peers(&self, me: usize) -> Vec<RaftEnd> {
-        SERVERS.map(|peer| self.silent_end(SERVERS[me], peer).client()).into()
+        let disabled_end = |peer| {
+            let end = self.silent_end(SERVERS[me], peer);
+            self.network.enable(link(SERVERS[me], peer), false);
+            end.client()
+        };
+        SERVERS.map(disabled_end).into()
     }
 
     /// Returns a clerk's ends to all [`SERVERS`].
@@ -27,6 +32,8 @@ impl Recorder {
 
     /// Makes `leader` win an election, by letting only its requests to `followers` through.
     pub(crate) async fn elect(&self, leader: usize, raft: &Raft, followers: &[usize]) {
+        // A server that lacks an entry cannot win, so let the old leader finish replicating.
+        sleep(LONG_TIME).await;
         for (from, sender) in SERVERS.iter().enumerate() {
             for (to, receiver) in SERVERS.iter().enumerate() {
                 let is_enabled = from == leader && followers.contains(&to);

@@ -113,7 +113,8 @@ pub(super) fn check_earlier_releases(workspace: &Workspace) {
 /// suites require nothing new. That edition has no guided handouts.
 fn check_labs_of_2026(workspace: &Workspace) {
     let labs: Vec<Lab> = Lab::of_edition(Edition::Spring2026).collect();
-    let submission = FIRST_RELEASE_WITH_2026.create_submission(&workspace.reference, &labs, HandoutStyle::Blank);
+    let submission =
+        FIRST_RELEASE_WITH_2026.create_submission(&workspace.reference, &labs, HandoutStyle::Blank);
     // With these folders, the grader would take it for a submission of 2022.
     for lab in [Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV] {
         fs::remove_dir_all(submission.path().join(lab.folder())).expect("the release has this lab");
@@ -131,7 +132,8 @@ fn check_labs_of_2026(workspace: &Workspace) {
 
 /// Returns cargo's arguments for type-checking the programs that grading builds for these labs.
 fn check_arguments(labs: &[Lab]) -> Vec<&'static str> {
-    let mut programs = runner::build::programs_needed_by_suites(labs.iter().map(|lab| lab.suite_crate_name()));
+    let mut programs =
+        runner::build::programs_needed_by_suites(labs.iter().map(|lab| lab.suite_crate_name()));
     programs.extend(labs.iter().flat_map(|lab| lab.course_table_entry().server_programs));
     let mut arguments = runner::build::cargo_build_arguments(&programs);
     arguments[0] = "check";
@@ -165,7 +167,12 @@ fn assert_compiles(workspace: &Workspace, name: &str, arguments: &[&str]) {
 
 impl Release {
     /// Returns a folder with the files that a student of this release would submit.
-    fn create_submission(&self, repository: &Path, labs: &[Lab], style: HandoutStyle) -> tempfile::TempDir {
+    fn create_submission(
+        &self,
+        repository: &Path,
+        labs: &[Lab],
+        style: HandoutStyle,
+    ) -> tempfile::TempDir {
         let mut git = Command::new("git");
         let output = git.args(["archive", self.commit]).current_dir(repository).output();
         let output = output.expect("git can be started");

@@ -76,7 +76,8 @@ fn pages_of_2026_list_the_methods_of_the_blank_solutions() {
         let declared = captures(r"pub (?:async )?fn (\w+\([^)]*)", &source);
         let page = read(lab.task_page());
         let (_, section) = page.split_once("\n## Interface\n").expect("the page has this section");
-        let listed = captures(r"`(\w+\([^)]*)\)`", section.split("\n## ").next().unwrap_or(section));
+        let listed =
+            captures(r"`(\w+\([^)]*)\)`", section.split("\n## ").next().unwrap_or(section));
         assert_eq!(arities(&listed), arities(&declared), "{lab}: the page (left) and the code");
     }
 }

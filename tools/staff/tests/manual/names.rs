@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 
 use super::pages::{
-    Page, all_file_paths, sources_without_comments, captures, chapters_with_prefix, code_spans_and_blocks,
-    pages, regex,
+    Page, all_file_paths, captures, chapters_with_prefix, code_spans_and_blocks, pages, regex,
+    sources_without_comments,
 };
 
 /// A word with one of these extensions is taken to be a file name.
@@ -16,6 +16,7 @@ const GENERATED_FILES: &[&str] = &[
     "HANDOUT.md",
     "STRUCTURE.md",
     "grade.json",
+    "hand-in.toml",
     "my-own.schedule",
     "policy.toml",
     "summary.md",
@@ -46,8 +47,12 @@ const NON_VARIABLE_WORDS: &[&str] = &[
     "UNWATCH",
 ];
 
-/// Options of third-party programs.
-const THIRD_PARTY_OPTIONS: &[&str] = &["cacert", "cert", "jq", "key", "network", "tls"];
+/// Options of third-party programs that the pages mention by themselves.
+const THIRD_PARTY_OPTIONS: &[&str] =
+    &["cacert", "cert", "git", "key", "network", "path", "release", "tls"];
+
+/// Third-party programs. The options on a line with one of them are not checked.
+const THIRD_PARTY_PROGRAMS: [&str; 4] = ["cargo", "gh", "multipass", "xcode-select"];
 
 /// Every file name in a code span is the end of the path of a file in the workspace.
 #[test]
@@ -75,7 +80,8 @@ fn documented_files_exist() {
 /// Every upper-case name in a code span occurs in code, and not only in a comment.
 #[test]
 fn documented_variables_occur_in_the_sources() {
-    let (sources, variable) = (sources_without_comments().concat(), regex(r"\b([A-Z][A-Z_]{2,}[A-Z])\b"));
+    let (sources, variable) =
+        (sources_without_comments().concat(), regex(r"\b([A-Z][A-Z_]{2,}[A-Z])\b"));
     let known: HashSet<&str> = sources
         .split(|character: char| !character.is_ascii_uppercase() && character != '_')
         .collect();
@@ -91,8 +97,8 @@ fn documented_variables_occur_in_the_sources() {
     assert!(unknown.is_empty(), "variables that nothing reads:\n{}", unknown.join("\n"));
 }
 
-/// Every option in a code span is declared for one of our programs, unless it is given to cargo or
-/// listed as another program's. `commands.rs` also checks that `lab` accepts it where it is used.
+/// Every option in a code span is declared for one of our programs, unless it belongs to a
+/// third-party program. `commands.rs` also checks that `lab` accepts it where it is used.
 #[test]
 fn documented_options_are_declared() {
     let declaration = regex(r"(?s)#\[arg\((.*?)\)\]\s+(?:pub\S* )?(\w+):");
@@ -104,9 +110,11 @@ fn documented_options_are_declared() {
             Some(explicit_name.map_or(&field[2], |name| name.as_str()).replace('_', "-"))
         }));
     }
+    let is_ours =
+        |line: &&String| !line.split(' ').any(|word| THIRD_PARTY_PROGRAMS.contains(&word));
     let (option, mut unknown) = (regex(r"(?:^|[\s='])--([a-z][a-z0-9-]+)"), Vec::new());
     for page in pages() {
-        for line in code_spans_and_blocks(&page.text).iter().filter(|line| !line.contains("cargo ")) {
+        for line in code_spans_and_blocks(&page.text).iter().filter(is_ours) {
             for found in option.captures_iter(line) {
                 if !declared.contains(&found[1]) && !THIRD_PARTY_OPTIONS.contains(&&found[1]) {
                     unknown.push(format!("{}: --{} in {line}", page.path, &found[1]));

@@ -87,7 +87,8 @@ pub(super) fn sources_without_comments() -> Vec<String> {
         ![".md", ".jsonl", ".txt"].iter().any(|extension| path.ends_with(extension))
             && !["docs/book/", "tools/staff/tests/manual/"].iter().any(|own| path.starts_with(own))
     };
-    let is_code = |line: &&str| !["//", "# "].iter().any(|mark| line.trim_start().starts_with(mark));
+    let is_code =
+        |line: &&str| !["//", "# "].iter().any(|mark| line.trim_start().starts_with(mark));
     let read_code = |path: String| {
         let text = fs::read_to_string(workspace().join(path)).unwrap_or_default();
         text.split_inclusive('\n').filter(is_code).collect()

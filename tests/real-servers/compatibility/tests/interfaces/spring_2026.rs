@@ -6,7 +6,10 @@ use std::collections::BTreeMap;
 use kvsrv1::{Error, KvClerk, Lock, Store};
 use labrpc::{End, Server};
 use raft::{Persister, Raft, RaftEnd};
-use shardkv1::{MakeEnd, ShardCtrler, ShardServer, shardcfg::{self, ShardConfig}};
+use shardkv1::{
+    MakeEnd, ShardCtrler, ShardServer,
+    shardcfg::{self, ShardConfig},
+};
 
 type GetResult = Result<(String, u64), Error>;
 type PutResult = Result<(), Error>;
@@ -33,7 +36,8 @@ fn released_signatures_are_unchanged() {
     let _: fn(&mut Store, String, String, u64) -> PutResult = Store::put;
     let _: fn(PutResult) -> PutResult = kvsrv1::result_of_retried_put;
 
-    let _: fn(Peers, usize, Persister, Option<usize>) -> kvraft1::KvServer = kvraft1::KvServer::start;
+    let _: fn(Peers, usize, Persister, Option<usize>) -> kvraft1::KvServer =
+        kvraft1::KvServer::start;
     let _: fn(&kvraft1::KvServer) -> &Raft = kvraft1::KvServer::raft;
     let _: fn(&kvraft1::KvServer) -> Server = kvraft1::KvServer::services;
     let _: fn(&[End]) -> kvraft1::Clerk = kvraft1::Clerk::new;
