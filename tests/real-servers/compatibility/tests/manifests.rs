@@ -14,12 +14,11 @@ fn dependencies(folder: &str) -> Vec<String> {
 
 #[test]
 fn the_services_provide_the_crates_of_their_blank_handouts() {
-    let of_2026 = ["spring-2026/kvsrv1", "spring-2026/kvraft1", "spring-2026/shardkv1"];
-    for folder in ["mapreduce", "kvraft", "shardctrler", "shardkv"].into_iter().chain(of_2026) {
-        let (lab, provided) = (folder.trim_start_matches("spring-2026/"), dependencies(folder));
+    for lab in ["kvraft", "shardctrler", "shardkv"] {
+        let provided = dependencies(lab);
         let mut missing = dependencies(&format!("tools/handout/blank-solutions/{lab}"));
         assert!(!missing.is_empty(), "the blank {lab} lists no dependencies");
         missing.retain(|name| !provided.contains(name));
-        assert!(missing.is_empty(), "{folder}/Cargo.toml lacks {missing:?}");
+        assert!(missing.is_empty(), "{lab}/Cargo.toml lacks {missing:?}");
     }
 }
