@@ -9,16 +9,18 @@ use std::{
     time::Duration,
 };
 
-use diagnosis::diagnose;
+use diagnosis::{Diagnosis, diagnose};
 use protocol::{
-    Clock, Failure, FailureKind, TestCase, TestKind, shell::variables_for_make_command,
+    Clock, Failure, FailureKind, TestCase, TestKind,
+    course::{Edition, edition_of, lab_of_part},
+    shell::variables_for_make_command,
 };
 use runner::{select, suites};
 use trace::Trace;
 
 use super::{
     cli::OutputFormat,
-    failure::diagnosis_text,
+    failure::{cause_text, diagnosis_text},
     plan::{Job, Plan},
     report::JobOutcome,
 };
@@ -42,20 +44,28 @@ pub(super) fn quick_extra_tests(plan: &Plan) -> Vec<TestCase> {
 fn unrequested_tests_of_fully_selected_parts(plan: &Plan) -> impl Iterator<Item = TestCase> {
     let parts = fully_selected_parts(plan);
     let all = plan.suites().into_iter().flat_map(|suite| &suite.listing.tests);
-    all.filter(move |case| parts.contains(case.part) && !plan.cases.contains(case)).copied()
+    all.filter(move |case| parts.contains(&stage_of(case)) && !plan.cases.contains(case)).copied()
 }
 
-/// Returns the parts whose official tests are all in `plan`.
-fn fully_selected_parts(plan: &Plan) -> BTreeSet<&'static str> {
+/// Returns the test's part, and for Spring 2026 also the step of that part with which the test's
+/// name ends, such as `3A`. Students work on one such step at a time.
+fn stage_of(case: &TestCase) -> (&'static str, Option<&'static str>) {
+    let ending = case.name.get(case.name.len().saturating_sub(2)..);
+    let is_step = |ending: &&str| matches!(ending.as_bytes(), [b'0'..=b'9', b'A'..=b'Z']);
+    (case.part, ending.filter(is_step).filter(|_| edition_of(case.part) == Edition::Spring2026))
+}
+
+/// Returns the parts and steps whose official tests are all in `plan`.
+fn fully_selected_parts(plan: &Plan) -> BTreeSet<(&'static str, Option<&'static str>)> {
     let all = suites::cases();
-    let whole = |part: &&str| {
+    let whole = |stage: &(&str, Option<&str>)| {
         let mut official = all
             .iter()
-            .filter(|case| case.part == *part && case.kind == TestKind::Official)
+            .filter(|case| stage_of(case) == *stage && case.kind == TestKind::Official)
             .peekable();
         official.peek().is_some() && official.all(|case| plan.cases.contains(case))
     };
-    plan.cases.iter().map(|case| case.part).filter(whole).collect()
+    plan.cases.iter().map(stage_of).filter(whole).collect()
 }
 
 /// How many failed extra tests are described in detail: 5 if the official tests passed, and 2 if
@@ -91,9 +101,13 @@ pub(super) struct ExtraTestResults {
 struct ExtraTestFailure {
     case: TestCase,
     seed: u64,
+    /// The run's index in the plan.
+    position: u64,
     message: String,
     /// Whether the failure names a rule of the paper.
     is_rule: bool,
+    /// The cause that the test itself has stated.
+    cause: Option<String>,
     trace: Option<PathBuf>,
 }
 
@@ -113,6 +127,7 @@ impl ExtraTestResults {
         let Some(failure) = outcome.record.failure else { return };
         let explanation =
             failure.explanation().map(|line| format!("\n    {line}")).unwrap_or_default();
+        let cause = failure.stated_cause().map(str::to_owned);
         let Failure { kind, message, file, line, .. } = failure;
         // A violation of one of the paper's rules has no location in a test.
         let is_rule = kind == FailureKind::Check && file.is_empty();
@@ -125,8 +140,10 @@ impl ExtraTestResults {
         self.failed.push(ExtraTestFailure {
             case: job.case,
             seed: job.seed,
+            position: job.index,
             message,
             is_rule,
+            cause,
             trace: outcome.trace,
         });
     }
@@ -139,8 +156,14 @@ impl ExtraTestResults {
 
     /// Returns the summary of the extra tests, which is printed before the totals. `is_green` is
     /// true if all official tests passed. In that case the summary is empty unless every extra test
-    /// has finished a run, because the user may have interrupted the extra tests.
-    pub(super) fn into_summary_text(mut self, plan: &Plan, is_green: bool) -> String {
+    /// has finished a run, because the user may have interrupted the extra tests. `has_cause` is
+    /// true if the report of an official test has named a cause.
+    pub(super) fn into_summary_text(
+        mut self,
+        plan: &Plan,
+        is_green: bool,
+        has_cause: bool,
+    ) -> String {
         let (all, planned) = (self.tried.len(), plan.beyond.len());
         if planned == 0 || (is_green && all < planned) || (!is_green && self.failed.is_empty()) {
             return String::new();
@@ -158,8 +181,7 @@ impl ExtraTestResults {
             let rest = self.skipped_tests_text() + &slow.unwrap_or_default();
             return format!("beyond the course: {played} {tests} {pass} too\n{rest}");
         }
-        // List failures that name a rule first, because they explain the others.
-        self.failed.sort_by_key(|found| (!found.is_rule, found.case.part, found.case.name));
+        let diagnosis = self.sort_and_diagnose_failures(has_cause);
         let points = if is_green {
             " (the official result is not affected, but your solution breaks a rule)"
         } else {
@@ -170,17 +192,17 @@ impl ExtraTestResults {
         let mut text = format!("beyond the course: {count} of {played} {tests} {fail}{points}\n");
         let (shown, others) =
             self.failed.split_at(count.min(DETAILED_FAILURES_MAX[usize::from(!is_green)]));
-        // If an official test failed, its report has already shown a diagnosis, so show no second
-        // one.
-        let mut is_explained = !is_green;
-        for ExtraTestFailure { case, seed, message, trace, .. } in shown {
+        for (position, ExtraTestFailure { case, seed, message, cause, .. }) in
+            shown.iter().enumerate()
+        {
             text += &format!("  {} {}: {message}\n", case.part, case.name);
-            let trace =
-                trace.as_ref().filter(|_| !is_explained).and_then(|file| Trace::read(file).ok());
-            if let Some(diagnosis) = trace.as_ref().and_then(diagnose) {
-                text += &diagnosis_text(&diagnosis);
-                is_explained = diagnosis.cause.is_some();
-            }
+            text.extend(cause.as_deref().map(cause_text));
+            text.extend(
+                diagnosis
+                    .as_ref()
+                    .filter(|found| position == 0 && (is_green || found.cause.is_some()))
+                    .map(diagnosis_text),
+            );
             let name = select::unique_pattern_for_test(case, []);
             text += &format!(
                 "    make test-{} TEST={name} SEED={seed}{}\n",
@@ -196,6 +218,26 @@ impl ExtraTestResults {
             );
         }
         if is_green { text + &self.skipped_tests_text() } else { text }
+    }
+
+    /// Puts the failures that explain most first: those that name a rule or a cause. If no cause is
+    /// known yet, looks for one in the traces, and returns the diagnosis of the first failure.
+    fn sort_and_diagnose_failures(&mut self, has_cause: bool) -> Option<Diagnosis> {
+        self.failed.sort_by_key(|found| (!found.is_rule, found.cause.is_none(), found.position));
+        if has_cause || self.failed.first()?.cause.is_some() {
+            return None;
+        }
+        let services =
+            self.failed.iter().take_while(|found| lab_of_part(found.case.part).solution != "raft");
+        let mut diagnoses = services.enumerate().filter_map(|(index, found)| {
+            Some((index, diagnose(&Trace::read(found.trace.as_ref()?).ok()?)?))
+        });
+        let first = diagnoses.next()?;
+        let explained =
+            first.1.cause.is_none().then(|| diagnoses.find(|(_, other)| other.cause.is_some()));
+        let (index, diagnosis) = explained.flatten().unwrap_or(first);
+        self.failed[..=index].rotate_right(1);
+        Some(diagnosis)
     }
 
     /// Returns one line for each reason why tests were skipped. A line lists only the tests that

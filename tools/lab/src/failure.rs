@@ -6,9 +6,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use diagnosis::{Diagnosis, diagnose};
+use diagnosis::{Diagnosis, HistorySubject, diagnose};
 use protocol::{
-    Failure, FailureKind,
+    Failure, FailureKind, TestKind,
     course::{Edition, edition_of},
     shell,
 };
@@ -17,7 +17,7 @@ use runner::{
     output::indented,
     replace::check_may_overwrite,
 };
-use trace::{Trace, truncate_with_ellipsis};
+use trace::{Event, EventKind, Trace, truncate_with_ellipsis};
 
 use super::{last_events, plan::Job, replay, report::JobOutcome};
 
@@ -35,6 +35,9 @@ const WRAP_COLUMN: usize = 116;
 /// How many characters of two long values are shown before and after their first difference.
 const CHARS_AROUND_DIFFERENCE: (usize, usize) = (30, 50);
 
+/// A run that takes more seconds than this cannot be repeated often enough for a brief shrink.
+const BRIEF_SHRINK_RUN_SECONDS_MAX: f64 = 0.5;
+
 /// The texts that describe one failed run.
 #[derive(Default)]
 pub(super) struct Report {
@@ -48,6 +51,8 @@ pub(super) struct Report {
     pub(super) message: String,
     /// The lines that name the cause, if it is known.
     pub(super) cause: Option<String>,
+    /// The run, if nothing explains its failure and it is short enough to be shrunk at once.
+    pub(super) unexplained: Option<Job>,
 }
 
 /// Builds the report of a failed run, and writes the full version to a file. Returns an empty
@@ -63,7 +68,7 @@ pub(super) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
         }
         let heading = fail_line(job.case.name, outcome.record.seconds);
         let screen = format!("{heading}{notes}{events}{replay}");
-        return Report { screen, heading, message: notes, cause: None };
+        return Report { screen, heading, message: notes, ..Report::default() };
     };
     let file = outcome.trace.as_deref().filter(|_| !is_handout_todo_panic(failure));
     let trace = file.and_then(|file| match Trace::read(file) {
@@ -79,11 +84,19 @@ pub(super) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
         last_events::describe_first_violation(trace, &whole)
     });
     evidence += &diagnosis.as_ref().map_or_else(String::new, diagnosis_text);
+    evidence.extend(failure.stated_cause().map(cause_text));
+    let cause =
+        diagnosis.as_ref().and_then(|found| found.cause.as_deref()).or(failure.stated_cause());
+    let needs_shrinking = cause.is_none()
+        && trace
+            .as_ref()
+            .is_some_and(|(_, trace)| may_depend_on_lost_messages(job, outcome, trace));
     let why = trace
         .as_ref()
         .and_then(|(file, trace)| last_events::why_command_if_no_leader(trace, file, &whole));
     let readable = trace.as_ref().map(|(file, _)| *file);
-    let commands = suggested_commands(job, outcome, failure, readable, why, diagnosis.is_some());
+    let mut commands = suggested_commands(job, outcome, failure, readable, why, diagnosis.as_ref());
+    commands.sort_by_key(|(name, _)| !(*name == "why" || needs_shrinking && *name == "shrink"));
 
     let details = trace
         .as_ref()
@@ -101,17 +114,25 @@ pub(super) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
     ending.extend(commands.first().map(|(_, line)| format!("    next: {line}\n")));
     let lines = |text: &str| text.lines().count();
     let room = REPORT_LINES_MAX.saturating_sub(lines(&notes) + lines(&evidence) + lines(&ending));
-    let mut screen = format_failure_report(
-        job.case.name,
-        &shorten_for_screen(failure, diagnosis.as_ref(), room),
-    ) + &notes
-        + &evidence;
-    if let (Some((_, trace)), None) = (&trace, &diagnosis) {
+    let short = shorten_for_screen(failure, diagnosis.as_ref(), room);
+    let mut screen = format_failure_report(job.case.name, &short) + &notes + &evidence;
+    if let (Some((_, trace)), None) = (&trace, &diagnosis)
+        && cause.is_none()
+    {
         screen += &last_events::last_server_events(
             trace,
             REPORT_LINES_MAX.saturating_sub(lines(&screen) + lines(&ending)),
         );
     }
+    let (heading, message) = heading_and_short_message(&screen, failure);
+    let is_short = outcome.record.wall_seconds < BRIEF_SHRINK_RUN_SECONDS_MAX;
+    let unexplained = (needs_shrinking && is_short).then_some(*job);
+    Report { screen: screen + &ending, heading, message, cause: cause.map(cause_text), unexplained }
+}
+
+/// Returns [`Report::heading`] and [`Report::message`] for a report that begins with `screen`.
+fn heading_and_short_message(screen: &str, failure: &Failure) -> (String, String) {
+    let lines = |text: &str| text.lines().count();
     let heading: String =
         screen.split_inclusive('\n').take_while(|line| !line.starts_with(' ')).collect();
     // For an apply error, the heading already contains the message, as in the course's tests.
@@ -120,8 +141,22 @@ pub(super) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
         .map_or_else(String::new, |line| truncate_with_ellipsis(line, 2 * WRAP_COLUMN) + "\n");
     let verdicts = failure.message.lines().skip(1).filter(|line| is_lab_1_verdict_line(line));
     message.extend(verdicts.map(|line| indented(line, 8)));
-    let cause = diagnosis.and_then(|diagnosis| diagnosis.cause).map(|cause| cause_text(&cause));
-    Report { screen: screen + &ending, heading, message, cause }
+    (heading, message)
+}
+
+/// Returns whether an official test has lost messages at random, and has failed without a panic
+/// or a broken rule that points to the bug.
+fn may_depend_on_lost_messages(job: &Job, outcome: &JobOutcome, trace: &Trace) -> bool {
+    let is_loss = |event: &Event| matches!(event.kind(), EventKind::Drops { why, .. } if why.ends_with("lost"));
+    let is_unexplained = |failure: &Failure| {
+        failure.kind != FailureKind::Panic
+            && !failure.message.contains(Failure::EARLIER_WARNING_PREFIX)
+            && !failure.message.lines().next().is_some_and(|line| line.contains('§'))
+            && replay::can_be_shrunk(job, outcome.record.clock, failure)
+    };
+    job.case.kind == TestKind::Official
+        && outcome.record.failure.as_ref().is_some_and(is_unexplained)
+        && trace.events.iter().any(is_loss)
 }
 
 /// Returns the line that tells how to draw the run, if the course's tester would have drawn it.
@@ -137,7 +172,7 @@ fn suggested_commands(
     failure: &Failure,
     readable_trace: Option<&Path>,
     why: Option<String>,
-    is_diagnosed: bool,
+    diagnosis: Option<&Diagnosis>,
 ) -> Vec<(&'static str, String)> {
     let clock = outcome.record.clock;
     let look = (
@@ -146,14 +181,26 @@ fn suggested_commands(
             .map(|file| format!("make logs FILE={} ARGS=--first-bad", shell::quote_path(file))),
     );
     let debug = ("debug", replay::debug_command(job, clock, failure));
-    let [first, second] = if is_diagnosed { [look, debug] } else { [debug, look] };
+    let hint = ("hint", replay::hint_command(&job.case));
+    // After a diagnosis, the first wrong event only repeats the report.
+    let [first, second, third] =
+        if diagnosis.is_some() { [hint, look, debug] } else { [debug, look, hint] };
+    let history = match (diagnosis.and_then(|found| found.subject.as_ref()), readable_trace) {
+        (Some(HistorySubject::Key(key)), Some(file)) => Some(format!(
+            "make logs FILE={} ARGS=--key={}",
+            shell::quote_path(file),
+            shell::quote_word(key)
+        )),
+        _ => None,
+    };
     let play = replay::play_command(job, clock, failure);
     let save = play.as_ref().map(|line| format!("{line} ARGS='--save run.html'"));
     let commands = [
         ("why", why),
+        ("history", history),
         first,
         second,
-        ("hint", replay::hint_command(&job.case)),
+        third,
         ("shrink", replay::shrink_command(job, clock, failure)),
         ("explore", replay::explore_command(job, failure)),
         ("play", play),
@@ -198,6 +245,13 @@ pub(super) fn cause_text(cause: &str) -> String {
 fn shorten_for_screen(failure: &Failure, diagnosis: Option<&Diagnosis>, room: usize) -> Failure {
     let mut short = Failure { message: shortened_message(&failure.message), ..failure.clone() };
     short.step = truncate_with_ellipsis(&failure.step, 2 * WRAP_COLUMN);
+    // Say only once that Raft does not report its state.
+    let mut unknown = 0;
+    short.servers.retain(|line| {
+        let is_unknown = line.ends_with("the optional method status()");
+        unknown += usize::from(is_unknown);
+        failure.stated_cause().is_none() && (!is_unknown || unknown == 1)
+    });
     if let Some(diagnosis) = diagnosis {
         // A diagnosis is more precise than the guessed causes and the servers' states, so omit
         // those.
@@ -247,7 +301,11 @@ fn is_lab_1_verdict_line(line: &str) -> bool {
 /// Limits the length and the number of a message's lines. An expected and a received value are
 /// shortened around their first difference.
 fn shortened_message(message: &str) -> String {
-    let mut lines: Vec<String> = message.lines().map(str::to_owned).collect();
+    let mut lines: Vec<String> = message
+        .lines()
+        .filter(|line| !line.starts_with(Failure::CAUSE_PREFIX))
+        .map(str::to_owned)
+        .collect();
     let separator = lines.iter().position(|line| line == "received:" || line == ", got");
     if let Some(at) = separator.filter(|at| (1..lines.len() - 1).contains(at)) {
         let same = lines[at - 1]

@@ -44,6 +44,8 @@ pub(super) struct GoTestReporter<W> {
     failures: usize,
     /// Whether the cause of one of the failures has already been written.
     has_cause: bool,
+    /// The first failed run, if shrinking it may show why it fails.
+    unexplained: Option<Job>,
 }
 
 /// A run and its buffered output.
@@ -95,7 +97,17 @@ impl<W: Write> GoTestReporter<W> {
         };
         let slots = plan.cases.iter().map(slot).collect();
         let (package, whole) = (PackageTotals::default(), plan.whole.clone());
-        Self { out, slots, current: 0, package, whole, lines: 0, failures: 0, has_cause: false }
+        Self {
+            out,
+            slots,
+            current: 0,
+            package,
+            whole,
+            lines: 0,
+            failures: 0,
+            has_cause: false,
+            unexplained: None,
+        }
     }
 
     /// Returns the output buffer of the run at `index` in the plan.
@@ -128,7 +140,9 @@ impl<W: Write> GoTestReporter<W> {
         if let Some(line) = self.slots[index].run_line.take_if(|_| has_started) {
             self.out.write_all(line.as_bytes())?;
         }
-        if let Some(Report { screen, heading, message, cause }) = self.slots[index].report.take() {
+        if let Some(Report { screen, heading, message, cause, unexplained }) =
+            self.slots[index].report.take()
+        {
             // Count the lines that the whole output needs at least. Each remaining test takes two:
             // its title and its result.
             let needed = self.lines
@@ -141,6 +155,7 @@ impl<W: Write> GoTestReporter<W> {
                 if self.slots[index].is_verbose { ("", &*heading) } else { (&*heading, "") };
             text += before;
             if self.failures == 0 {
+                self.unexplained = unexplained;
                 text += &screen[heading.len()..];
             } else {
                 if needed < OUTPUT_LINES_MAX || is_first_cause {
@@ -225,6 +240,14 @@ impl<W: Write> Reporter for GoTestReporter<W> {
         slot.report = report;
         slot.end = Some(RunResult { passed, skipped, seconds });
         self.write_ready_output()
+    }
+
+    fn has_named_a_cause(&self) -> bool {
+        self.has_cause
+    }
+
+    fn unexplained_run(&self) -> Option<Job> {
+        self.unexplained.filter(|_| !self.has_cause)
     }
 
     fn on_all_runs_over(&mut self, totals: &Totals) -> io::Result<()> {

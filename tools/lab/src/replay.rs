@@ -2,8 +2,7 @@
 //! record its trace.
 
 use protocol::{
-    Clock, Failure, FailureKind, TestCase, TestKind, TraceMode,
-    course::{self, Edition},
+    Clock, Failure, FailureKind, TestCase, TestKind, TraceMode, course,
     shell::{self, variables_for_make_command},
 };
 use runner::{child::FinishedRun, failure::is_handout_todo_panic};
@@ -40,7 +39,8 @@ pub(super) fn debug_command(job: &Job, clock: Clock, failure: &Failure) -> Optio
 
 /// Returns the command that opens the run in the browser, if `lab play` can show it.
 pub(super) fn play_command(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
-    let is_playable = course::edition_of(job.case.part) == Edition::Spring2022;
+    let lab = course::lab_of_part(job.case.part);
+    let is_playable = lab.is_playable() || *lab == course::FOUNDATION;
     (is_playable && can_be_shrunk(job, clock, failure)).then(|| {
         format!(
             "make play TEST={} SEED={}{}",

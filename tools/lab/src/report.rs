@@ -272,6 +272,16 @@ pub(super) trait Reporter {
         outcome: JobOutcome,
         totals: &Totals,
     ) -> io::Result<()>;
+    /// Returns whether the report so far names the cause of a failure.
+    fn has_named_a_cause(&self) -> bool {
+        false
+    }
+
+    /// Returns the failed run that is worth shrinking briefly, because its cause is not known.
+    fn unexplained_run(&self) -> Option<Job> {
+        None
+    }
+
     /// Called after the last run.
     fn on_all_runs_over(&mut self, totals: &Totals) -> io::Result<()>;
 }

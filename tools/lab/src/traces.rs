@@ -17,6 +17,8 @@ const TRACES_MAX: usize = 10;
 pub(super) struct TraceFileAllocator {
     folder: PathBuf,
     left: AtomicUsize,
+    /// The quick extra tests run last, but their short traces often show a cause best.
+    left_for_extra_tests: AtomicUsize,
     /// The lowest index of a failed run. The report explains the first failure in the plan, so that
     /// run is traced even if it finishes late.
     first: AtomicU64,
@@ -27,6 +29,7 @@ impl TraceFileAllocator {
         Self {
             folder: trace::failed_runs_folder(),
             left: AtomicUsize::new(TRACES_MAX),
+            left_for_extra_tests: AtomicUsize::new(TRACES_MAX),
             first: AtomicU64::new(u64::MAX),
         }
     }
@@ -40,8 +43,8 @@ impl TraceFileAllocator {
     pub(super) fn create_trace_file(&self, job: &Job, suffix: &str) -> io::Result<Option<PathBuf>> {
         let take = |left: usize| left.checked_sub(1);
         let is_first = self.first.fetch_min(job.index, Ordering::Relaxed) > job.index;
-        if self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).is_err() && !is_first
-        {
+        let left = if job.case.early { &self.left_for_extra_tests } else { &self.left };
+        if left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).is_err() && !is_first {
             return Ok(None);
         }
         let file =

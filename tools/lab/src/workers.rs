@@ -85,7 +85,15 @@ async fn run_plan(plan: Plan) -> io::Result<u8> {
     // Runs in progress are no longer needed. Dropping a run kills its process group.
     workers.shutdown().await;
     let beyond = collected?;
-    totals.beyond = beyond.into_summary_text(&session.plan, totals.exit_code() == PASSED);
+    totals.beyond = beyond.into_summary_text(
+        &session.plan,
+        totals.exit_code() == PASSED,
+        reporter.has_named_a_cause(),
+    );
+    if let Some(job) = reporter.unexplained_run().filter(|_| totals.interrupted.is_none()) {
+        totals.beyond +=
+            &smallest::find_needed_faults(&job, session.plan.jobs.get(), &mut signals).await?;
+    }
     let first = totals
         .first
         .filter(|_| session.plan.is_text_report_of_many_runs() && totals.interrupted.is_none());

@@ -29,6 +29,17 @@ fn a_part_that_passes_is_followed_by_the_extra_tests() {
     }
 }
 
+/// A student of 2026 who has written only elections gets the extra tests of elections, and scripts
+/// count the same lines as in the course.
+#[test]
+fn a_step_of_2026_is_followed_by_its_own_extra_tests() {
+    let [old, new] = [&["test", "2A", "--seed=1"][..], &["test", "raft1", "--run=3A", "--seed=1"]]
+        .map(|arguments| run_lab_expecting_code(0, arguments));
+    let summary = old.lines().find(|line| line.starts_with("beyond the course: "));
+    assert_contains_all(&new, &[summary.expect("part 2A has extra tests")]);
+    assert_eq!(["=== RUN", "--- PASS", "Passed"].map(|text| new.matches(text).count()), [3; 3]);
+}
+
 /// Returns the output and the exit status of `lab test PART` for a suite whose list of tests is
 /// altered. The named tests are listed under other names, so the suite cannot run them.
 fn run_part_with_unrunnable_tests(names: &[&str], part: &str) -> (Option<i32>, String) {

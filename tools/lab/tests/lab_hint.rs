@@ -106,7 +106,9 @@ fn every_extra_test_has_a_hint() {
     for case in test_support::all_test_cases().iter().filter(|case| {
         matches!(case.kind, TestKind::Threaded | TestKind::Extra | TestKind::Scenario)
     }) {
-        let (code, printed) = hint(case.name);
+        // Both editions have a `TestPlay3A`.
+        let part = if case.part == "raft1" { "raft1/" } else { "" };
+        let (code, printed) = hint(&format!("{part}{}", case.name));
         assert_eq!(code, Some(0), "{} has no goal", case.name);
         assert_contains_all(
             &printed,

@@ -25,7 +25,8 @@ pub(crate) struct Fault {
 pub(crate) fn faults_to_offer(trace: &Trace, command: char) -> Vec<Fault> {
     let mut order: Vec<&Event> = trace.events.iter().collect();
     order.sort_by_key(|event| event.micros());
-    let command = trace.header.part.starts_with('2').then_some(command);
+    let command =
+        (protocol::course::lab_of_part(&trace.header.part).solution == "raft").then_some(command);
     let mut faults = FaultCollector { command, ..FaultCollector::default() };
     let messages = Messages::new(order.iter().copied());
     // All events of one millisecond happen before any fault can be injected.

@@ -3,8 +3,7 @@
 use std::{fs, io, path::Path, time::Instant};
 
 use protocol::{
-    Clock, Failure, FailureKind, FaultSelection, RunSpec, TestCase, TestKind, TraceMode,
-    course::{self, Edition},
+    Clock, Failure, FailureKind, FaultSelection, RunSpec, TestCase, TestKind, TraceMode, course,
     schedule::Schedule,
 };
 use runner::{
@@ -85,14 +84,17 @@ impl InitialRun {
     pub(crate) fn new(args: &cli::PlayArgs) -> Result<InitialRun, StartupError> {
         let usage = |why: String| StartupError { why, code: USAGE_ERROR };
         let all = suites::cases();
-        let playground =
-            all.iter().find(|case| case.name == format!("TestPlay{}", args.test.to_uppercase()));
-        let cases = match playground {
-            Some(playground) => vec![*playground],
-            None => select(&all, std::slice::from_ref(&args.test), true).map_err(|unmatched| {
-                StartupError { why: unmatched.to_string(), code: NOTHING_MATCHED }
-            })?,
+        let own_name = format!("TestPlay{}", args.test.to_uppercase());
+        let pattern = match &*args.test {
+            // The servers of part 3C may crash, and take no snapshots.
+            "raft1" => "raft1/TestPlay3C".to_owned(),
+            _ if all.iter().any(|case| case.name == own_name) => own_name,
+            other => other.to_owned(),
         };
+        let cases = select(&all, &[pattern], true).map_err(|unmatched| StartupError {
+            why: unmatched.to_string(),
+            code: NOTHING_MATCHED,
+        })?;
         let [case] = cases[..] else {
             let names: Vec<String> =
                 cases.iter().map(|case| format!("{}/{}", case.part, case.name)).collect();
@@ -102,14 +104,15 @@ impl InitialRun {
                 names.join(", ")
             )));
         };
-        let edition = course::edition_of(case.part);
-        if edition != Edition::Spring2022 {
+        let lab = course::lab_of_part(case.part);
+        if lab.simulated && !lab.is_playable() {
             return Err(usage(format!(
-                "`lab play` is not available for the labs of Spring {}; to study a failed run, use \
-                 `lab shrink`, `lab view` or `lab logs`",
-                edition.year()
+                "`lab play` cannot show {}; to study a failed run, use `lab shrink`, `lab view` or \
+                 `lab logs`",
+                case.part
             )));
         }
+        let playground = case.name.strip_prefix("TestPlay");
         if case.real_clock || case.kind == TestKind::Threaded {
             return Err(usage(format!(
                 "{} runs in real time, so its runs cannot be replayed",
@@ -119,8 +122,7 @@ impl InitialRun {
         let schedule = match &args.schedule {
             Some(file) => plain_text::read(file, SCHEDULE_BYTES_MAX)
                 .map_err(|error| usage(format!("{} cannot be read: {error}", file.display())))?,
-            None if playground.is_some() => default_schedule(case.part).to_owned(),
-            None => String::new(),
+            None => playground.map_or("", |step| default_schedule(case.part, step)).to_owned(),
         };
         let outline = steps::parse_schedule_steps(&schedule);
         let schedule = outline.schedule.clone();
@@ -135,7 +137,9 @@ impl InitialRun {
 }
 
 /// Returns a part's default schedule of client calls.
-fn default_schedule(part: &str) -> &'static str {
+fn default_schedule(part: &str, step: &str) -> &'static str {
+    // Steps 3A to 3D of `raft1` are parts 2A to 2D of 2022.
+    let part = if part == "raft1" { &step.replace('3', "2") } else { part };
     match part {
         "2A" => include_str!("schedules/2A.schedule"),
         "2B" | "2C" => include_str!("schedules/2B.schedule"),

@@ -66,6 +66,9 @@ pub(crate) struct ShrinkArgs {
     /// Stop after this many seconds, and report the smallest schedule found so far
     #[arg(long, value_name = "SECS", value_parser = usage::parse_seconds, default_value = "30", env = "LAB_SECONDS", hide_env = true)]
     pub(crate) seconds: Duration,
+    /// Print only the faults, if they are few, and save nothing. `lab test` uses this
+    #[arg(long, hide = true)]
+    pub(crate) brief: bool,
     /// Number of parallel runs [default: the number of cores]
     #[arg(long, value_name = "J", env = "LAB_JOBS", hide_env = true)]
     jobs: Option<NonZeroUsize>,

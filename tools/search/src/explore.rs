@@ -49,11 +49,15 @@ pub(crate) async fn explore(args: &cli::ExploreArgs) -> io::Result<u8> {
     Ok(if found.is_some() { FAILED } else { PASSED })
 }
 
-/// Returns the scenarios that any of these patterns matches by part, lab or name.
+/// Returns the scenarios that any of these patterns matches by part, lab or name, or by a part and
+/// the end of a name, as in `raft1/3A`.
 fn matching_scenarios(patterns: &[String]) -> Vec<TestCase> {
     let matches = |case: &TestCase, pattern: &String| {
         let is_lab = pattern.len() == 1 && case.part.starts_with(pattern);
-        is_lab || case.part.eq_ignore_ascii_case(pattern) || case.name == *pattern
+        let is_step = pattern
+            .split_once('/')
+            .is_some_and(|(part, ending)| case.part == part && case.name.ends_with(ending));
+        is_lab || is_step || case.part.eq_ignore_ascii_case(pattern) || case.name == *pattern
     };
     let is_selected = |case: &TestCase| {
         case.kind == TestKind::World && patterns.iter().any(|pattern| matches(case, pattern))

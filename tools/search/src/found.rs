@@ -12,7 +12,7 @@ use protocol::{
 };
 use runner::{
     child::FinishedRun,
-    output::{format_with_commas, indented, print_note},
+    output::{format_with_commas, indented, print_line, print_note},
     select, suites,
 };
 use search::{FailingSchedule, TimeLimitOverrides};
@@ -203,7 +203,7 @@ impl FailureReport {
                 "    to shrink it further: make shrink TEST={part}/{test} SEED={seed} SECONDS=300{}",
                 variables_for_make_command()
             );
-            if course::lab_of_part(part).is_playable() {
+            if course::lab_of_part(part).simulated {
                 text += &format!(
                     "; or run `make explore-{part}`, which searches for failures with few faults"
                 );
@@ -245,6 +245,17 @@ fn decisions_to_show(schedule: &Schedule) -> (Vec<String>, usize) {
     let shown = if faults.len() + delays.len() <= SHOWN_DECISIONS_MAX { delays.len() } else { 0 };
     let decisions = faults.into_iter().chain(delays[..shown].iter().copied());
     (decisions.map(describe_decision).collect(), delays.len() - shown)
+}
+
+/// Prints a schedule's faults, without its normal message delays, if there are at most five.
+pub(crate) fn print_faults_if_few(schedule: &Schedule) -> io::Result<()> {
+    const FAULTS_MAX: usize = 5;
+    let faults =
+        schedule.decisions().iter().filter(|decision| decision.verb != ScheduleAction::Takes);
+    if faults.clone().count() > FAULTS_MAX {
+        return Ok(());
+    }
+    faults.map(describe_decision).try_for_each(|line| print_line(&line))
 }
 
 /// Formats a decision, with an explanation for cryptic lines such as `cut 2 of 0: happens`.

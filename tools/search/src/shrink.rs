@@ -23,7 +23,7 @@ use search::{FailingSchedule, TimeLimitOverrides};
 use crate::{
     answer::CommandResult,
     cli,
-    found::{replay_and_save, run, write_creating_folder},
+    found::{print_faults_if_few, replay_and_save, run, write_creating_folder},
     shape::failure_signature,
 };
 
@@ -56,8 +56,8 @@ pub(crate) async fn shrink(args: &cli::ShrinkArgs) -> io::Result<u8> {
     }
     let (folder, started) = (tempfile::tempdir()?, Instant::now());
     let (recorded, events) = (folder.path().join("noted"), folder.path().join("events"));
-    let (recording, mode) =
-        (FaultSelection::Noted(recorded.clone()), TraceMode::File(events.clone()));
+    let recording = FaultSelection::Noted(recorded.clone());
+    let mode = if args.brief { TraceMode::Off } else { TraceMode::File(events.clone()) };
     let first = run(&case, args.seed, recording, mode, TimeLimitOverrides::default()).await;
     let Some(failure) = first.record.failure else {
         print_note(&format!(
@@ -80,6 +80,9 @@ pub(crate) async fn shrink(args: &cli::ShrinkArgs) -> io::Result<u8> {
         (deadline, first.record.wall_seconds),
     );
     let smallest = shrinker.smallest_failing_schedule(recorded.decisions()).await?;
+    if args.brief {
+        return smallest.as_ref().map_or(Ok(()), print_faults_if_few).map(|()| FAILED);
+    }
     if smallest.is_none() && !shrinker.is_out_of_time() {
         print_note(
             "error: a replay with the same faults does not fail like the original run, so the code under test is not deterministic",

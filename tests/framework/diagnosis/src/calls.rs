@@ -4,11 +4,12 @@ use std::borrow::Cow;
 
 use rustc_hash::FxHashMap;
 use trace::{
-    EventKind, Messages, Name, RECORDED_VALUE_CHARACTERS_MAX, Trace, format_micros_as_seconds,
-    format_operation, format_operation_with_result, gid_of, truncate_with_ellipsis,
+    EventKind, Message, Messages, Name, RECORDED_VALUE_CHARACTERS_MAX, Trace,
+    format_micros_as_seconds, format_operation, format_operation_with_result, gid_of,
+    truncate_with_ellipsis,
 };
 
-use crate::{Line, Moment, contents};
+use crate::{Line, Moment, contents, versioned::parse_operation};
 
 /// A request field whose name contains one of these strings is assumed to only route the request,
 /// so it may change between the attempts of one call.
@@ -24,6 +25,9 @@ pub(super) struct Call<'a> {
     pub(super) op: &'a str,
     pub(super) key: &'a str,
     pub(super) value: Cow<'a, str>,
+    /// The version of a Put of Spring 2026. It is 0 for a Get of that edition, and `None` for any
+    /// other call.
+    pub(super) version: Option<u64>,
     /// Whether the trace has the call's complete value and output, and not only their last
     /// characters.
     pub(super) is_whole: bool,
@@ -59,7 +63,27 @@ pub(super) struct Attempt<'a> {
     is_duplicated: bool,
 }
 
-impl Attempt<'_> {
+impl<'a> Attempt<'a> {
+    /// Describes a request of `bytes` bytes. The caller fills in its first delivery.
+    fn new(trace: &'a Trace, message: &Message<'a>, bytes: u64) -> Self {
+        let moment = |event: usize| Moment { event, micros: trace.events[event].micros() };
+        let says = |event: usize| trace.events[event].text(Name::Says).unwrap_or_default();
+        // The reply to a duplicate may leave after the client has got the first reply.
+        let replied = message.replied.filter(|at| message.returned.is_none_or(|end| *at < end));
+        Attempt {
+            to: message.to,
+            at: moment(message.sent),
+            request: says(message.sent),
+            bytes: usize::try_from(bytes).unwrap_or(0),
+            reply: replied.map_or("", says),
+            delivered: None,
+            replied: replied.map(moment),
+            ended: message.returned.or(message.dropped).map(moment),
+            is_returned: message.returned.is_some(),
+            is_duplicated: message.is_duplicated,
+        }
+    }
+
     /// Returns when the reply reached the client.
     pub(super) fn reply_received_at(&self) -> Option<Moment> {
         self.ended.filter(|_| self.is_returned)
@@ -94,14 +118,17 @@ pub(super) fn calls_in_trace(trace: &Trace) -> Vec<Call<'_>> {
     // attempt within that call.
     let mut attempts = FxHashMap::default();
     let has_groups = trace.servers().iter().any(|server| gid_of(server).is_some());
-    let moment = |event: usize| Moment { event, micros: trace.events[event].micros() };
-    let says = |event: usize| trace.events[event].text(Name::Says).unwrap_or_default();
+    let has_configuration_server = trace.header.part == "shardkv1";
     for (event, fields) in trace.events.iter().enumerate() {
-        let at = moment(event);
+        let at = Moment { event, micros: fields.micros() };
         match fields.kind() {
             EventKind::Calls { client, op, key, value } => {
                 let number = *numbers.entry(client).and_modify(|number| *number += 1).or_insert(1);
                 open.insert(client, calls.len());
+                let (op, key, value, version) = parse_operation(op)
+                    .map_or((op, key, value, None), |(op, key, value, version)| {
+                        (op, key, value, Some(version))
+                    });
                 let ((value, is_whole), attempts) = (text(event, value), Vec::new());
                 calls.push(Call {
                     client,
@@ -109,6 +136,7 @@ pub(super) fn calls_in_trace(trace: &Trace) -> Vec<Call<'_>> {
                     op,
                     key,
                     value,
+                    version,
                     is_whole,
                     at,
                     attempts,
@@ -131,22 +159,15 @@ pub(super) fn calls_in_trace(trace: &Trace) -> Vec<Call<'_>> {
                 else {
                     continue;
                 };
-                // The reply to a duplicate may leave after the client has got the first reply.
-                let replied =
-                    message.replied.filter(|at| message.returned.is_none_or(|end| *at < end));
+                // A clerk's queries for the configuration are not attempts of its call.
+                if has_configuration_server
+                    && calls[call].version.is_some()
+                    && gid_of(to) == Some(0)
+                {
+                    continue;
+                }
                 attempts.insert(id, (call, calls[call].attempts.len()));
-                calls[call].attempts.push(Attempt {
-                    to,
-                    at,
-                    request: says(event),
-                    bytes: usize::try_from(bytes).unwrap_or(0),
-                    reply: replied.map_or("", says),
-                    delivered: None,
-                    replied: replied.map(moment),
-                    ended: message.returned.or(message.dropped).map(moment),
-                    is_returned: message.returned.is_some(),
-                    is_duplicated: message.is_duplicated,
-                });
+                calls[call].attempts.push(Attempt::new(trace, message, bytes));
             }
             EventKind::Delivers { call: id } => {
                 if let Some(&(call, attempt)) = attempts.get(&id) {
@@ -166,7 +187,16 @@ impl<'a> Call<'a> {
 
     /// Formats the operation, with the beginning of a long value.
     pub(super) fn format_operation(&self) -> String {
-        format_operation(self.op, self.key, &truncate_with_ellipsis(&self.value, 24))
+        let value = truncate_with_ellipsis(&self.value, 24);
+        match self.version.filter(|_| self.is_write()) {
+            Some(version) => format!("put('{}', '{value}', version {version})", self.key),
+            None => format_operation(self.op, self.key, &value),
+        }
+    }
+
+    /// Returns when the call returned.
+    pub(super) fn returned_at(&self) -> Option<Moment> {
+        Some(self.answer.as_ref()?.at)
     }
 
     /// Returns the attempt whose reply completed the call. Returns `None` if the call is pending,
@@ -231,7 +261,10 @@ impl<'a> Call<'a> {
 
     /// Returns the lines for the call, its unsuccessful attempts and its answer.
     pub(super) fn lines(&self) -> Vec<Line> {
-        let operation = format_operation(self.op, self.key, last_characters(&self.value));
+        let operation = match self.version {
+            Some(_) => self.format_operation(),
+            None => format_operation(self.op, self.key, last_characters(&self.value)),
+        };
         let mut lines = vec![Line::at(
             self.at,
             format!("{} calls {operation}, its call {}", self.client, self.number),
@@ -266,8 +299,12 @@ impl<'a> Call<'a> {
     /// Returns the history line that shows the call's result and which server sent it.
     pub(super) fn answer_line(&self, answer: &Answer<'_>) -> Line {
         let by = self.answering_server().map_or(String::new(), |server| format!(" by {server}"));
-        let result =
-            format_operation_with_result(self.op, self.key, last_characters(&answer.output));
+        let result = match self.version {
+            Some(_) => format!("{} -> {}", self.format_operation(), self.describe_outcome()),
+            None => {
+                format_operation_with_result(self.op, self.key, last_characters(&answer.output))
+            }
+        };
         Line::at(answer.at, format!("{} is answered{by}: {result}", self.client))
     }
 }

@@ -2,7 +2,7 @@
 
 use trace::{EventKind, Trace};
 
-use crate::HistorySubject;
+use crate::{HistorySubject, versioned::parse_operation};
 
 /// The prefix of a failure that names a write that was applied too often.
 const EXACTLY_ONCE_FAILURE_PREFIX: &str = "Exactly once ";
@@ -14,8 +14,8 @@ const LINEARIZABILITY_FAILURE_PREFIX: &str = "Linearizability ";
 pub fn subject_of_event(trace: &Trace, index: usize) -> Option<HistorySubject> {
     let event = trace.events.get(index)?;
     match event.kind() {
-        EventKind::Calls { key, .. } | EventKind::IsAnswered { key, .. } => {
-            Some(HistorySubject::Key(key.to_owned()))
+        EventKind::Calls { op, key, .. } | EventKind::IsAnswered { op, key, .. } => {
+            Some(HistorySubject::Key(key_of(op, key)?.to_owned()))
         }
         EventKind::Serves { shard, .. } | EventKind::Moves { shard, .. } => {
             Some(HistorySubject::Shard(shard))
@@ -25,7 +25,7 @@ pub fn subject_of_event(trace: &Trace, index: usize) -> Option<HistorySubject> {
             let read = before.iter().rev().take_while(|earlier| earlier.micros() == event.micros());
             let read =
                 read.filter(|_| is_about_a_value(why)).find_map(|earlier| match earlier.kind() {
-                    EventKind::IsAnswered { key, .. } => Some(key),
+                    EventKind::IsAnswered { op, key, .. } => key_of(op, key),
                     _ => None,
                 });
             read.or_else(|| longest_pending_key(trace, index))
@@ -40,7 +40,9 @@ fn longest_pending_key(trace: &Trace, index: usize) -> Option<&str> {
     let mut open: Vec<(&str, &str)> = Vec::new();
     for event in &trace.events[..index] {
         match event.kind() {
-            EventKind::Calls { client, key, .. } => open.push((client, key)),
+            EventKind::Calls { client, op, key, .. } => {
+                open.extend(key_of(op, key).map(|key| (client, key)));
+            }
             EventKind::IsAnswered { client, .. } => open.retain(|(other, _)| *other != client),
             _ => {}
         }
@@ -55,4 +57,9 @@ fn is_about_a_value(why: &str) -> bool {
         .iter()
         .any(|begin| why.starts_with(begin))
         || why.contains(" in Append result")
+}
+
+/// Returns the key of a call, if it has one. In Spring 2026, the key is part of the operation.
+fn key_of<'a>(op: &'a str, key: &'a str) -> Option<&'a str> {
+    Some(parse_operation(op).map_or(key, |(_, key, ..)| key)).filter(|key| !key.is_empty())
 }

@@ -15,7 +15,7 @@ use crate::{
 /// The maximum number of lines of evidence.
 const EVIDENCE_LINES_MAX: usize = 11;
 
-/// What a trace shows about a failure of Lab 3 or Lab 4.
+/// What a trace shows about the failure of a service.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Diagnosis {
     /// What went wrong, in one sentence.
@@ -66,21 +66,27 @@ impl Diagnosis {
 }
 
 /// Diagnoses the failure of a run. Returns `None` unless it is a wrong read, a call that hangs, or
-/// storage that has grown too large.
+/// storage that has grown too large. A test that states the cause itself needs no diagnosis.
 pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
     let (event, why, file) =
         trace.events.iter().enumerate().find_map(|(at, event)| match event.kind() {
             EventKind::Fails { why, file, .. } => Some((at, why, file)),
             _ => None,
         })?;
+    if why.lines().any(|line| line.starts_with(Failure::CAUSE_PREFIX)) {
+        return None;
+    }
+    let is_versioned = crate::is_spring_2026(trace);
     let end = Moment { event, micros: trace.events[event].micros() };
     let evidence = Evidence::new(trace, end);
-    let says = |parts: &[&str]| {
-        parts.iter().any(|part| why.lines().next().is_some_and(|line| line.contains(part)))
-    };
+    let headline = why.lines().next().unwrap_or_default();
+    let says = |parts: &[&str]| parts.iter().any(|part| headline.contains(part));
     let is_stuck = says(&["test took longer than", "no event is left"]);
     // Without configurations, the trace does not show what the groups are supposed to do.
-    if !evidence.has_shards() && trace.servers().iter().any(|server| gid_of(server).is_some()) {
+    if !is_versioned
+        && !evidence.has_shards()
+        && trace.servers().iter().any(|server| gid_of(server).is_some())
+    {
         return None;
     }
     // A failure located outside `tests/` is a panic in the solution, which needs no diagnosis.
@@ -96,24 +102,10 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
     if says(&["are too big"]) {
         return evidence.diagnose_undeleted_shards();
     }
-    if says(&["in minority completed"]) {
-        return evidence.diagnose_answer_from_minority(if says(&["Get"]) { "Get" } else { "Put" });
-    }
-    let misfit = suspect::find_non_linearizable_answer(trace).map(|found| found.event);
-    let reads = evidence.calls.iter().filter(|call| {
-        let is_checked = |at: Moment| misfit.map_or(at.micros == end.micros, |bad| bad == at.event);
-        call.op == "Get" && call.answer.as_ref().is_some_and(|answer| is_checked(answer.at))
-    });
-    let reads: Vec<&Call<'_>> = reads.collect();
-    let wrong_read =
-        reads.iter().rev().find_map(|read| evidence.diagnose_wrong_read(read)).or_else(|| {
-            let read = reads.last().filter(|_| says(&["Get("]))?;
-            Some(evidence.diagnose_read_after_uncommitted_write(read)?.with_subject_from_call(read))
-        });
-    let mut diagnosis = match wrong_read {
-        None if !is_stuck && evidence.ends_with_reply_to_administrator() => return None,
-        None if is_stuck || (reads.is_empty() && !file.is_empty()) => evidence.diagnose_hang()?,
-        found => found?,
+    let mut diagnosis = if is_versioned {
+        evidence.diagnose_versioned(headline)?
+    } else {
+        evidence.diagnose_reads_and_waits(headline, is_stuck, !file.is_empty())?
     };
     // The causes that a diagnosis gives assume a correct Raft, so omit the cause if the failure
     // also reports an earlier Raft violation.
@@ -124,6 +116,40 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
 }
 
 impl Evidence<'_> {
+    /// Diagnoses a wrong read or a hang of Spring 2022. `is_stuck` says that the run has reached its
+    /// time limit, and `is_check` that one of the test's checks has failed.
+    fn diagnose_reads_and_waits(
+        &self,
+        headline: &str,
+        is_stuck: bool,
+        is_check: bool,
+    ) -> Option<Diagnosis> {
+        if headline.contains("in minority completed") {
+            return self.diagnose_answer_from_minority(if headline.contains("Get") {
+                "Get"
+            } else {
+                "Put"
+            });
+        }
+        let misfit = suspect::find_non_linearizable_answer(self.trace).map(|found| found.event);
+        let reads = self.calls.iter().filter(|call| {
+            let is_checked =
+                |at: Moment| misfit.map_or(at.micros == self.end.micros, |bad| bad == at.event);
+            call.op == "Get" && call.answer.as_ref().is_some_and(|answer| is_checked(answer.at))
+        });
+        let reads: Vec<&Call<'_>> = reads.collect();
+        let wrong_read =
+            reads.iter().rev().find_map(|read| self.diagnose_wrong_read(read)).or_else(|| {
+                let read = reads.last().filter(|_| headline.contains("Get("))?;
+                Some(self.diagnose_read_after_uncommitted_write(read)?.with_subject_from_call(read))
+            });
+        match wrong_read {
+            None if !is_stuck && self.ends_with_reply_to_administrator() => None,
+            None if is_stuck || (reads.is_empty() && is_check) => self.diagnose_hang(),
+            found => found,
+        }
+    }
+
     /// Diagnoses a Get that returned a wrong value. Returns `None` if the clients' calls do not
     /// prove what is wrong with the value.
     fn diagnose_wrong_read(&self, read: &Call<'_>) -> Option<Diagnosis> {

@@ -249,6 +249,15 @@ impl<'a> Evidence<'a> {
         &self.messages.list[self.messages.list.partition_point(|message| message.sent < event)..]
     }
 
+    /// Returns the last time that a server started, crashed or was removed.
+    pub(super) fn last_crash_event(&self, server: &str) -> Option<(Moment, EventKind<'a>)> {
+        let events = &self.trace.events[..self.end.event];
+        let at = events
+            .iter()
+            .rposition(|event| event.topic() == "CRASH" && event.server() == server)?;
+        Some((self.moment_of_event(at), events[at].kind()))
+    }
+
     /// Returns the snapshots of one server.
     pub(super) fn snapshots_of(
         &self,
@@ -282,8 +291,10 @@ impl<'a> Evidence<'a> {
             let Some(delivered) = message.delivered else { continue };
             let saved = self.snapshots_of(server).find(|snapshot| snapshot.at.event > delivered);
             let is_leaders = |saved: &&Snapshot<'_>| {
+                // The leader's own snapshot may be recorded only when the reply returns.
+                let is_at_once = saved.at.micros == self.moment_of_event(delivered).micros;
                 self.snapshots_of(message.from)
-                    .any(|sent| sent.at < saved.at && sent.bytes == saved.bytes)
+                    .any(|sent| (is_at_once || sent.at < saved.at) && sent.bytes == saved.bytes)
             };
             let snapshot = saved.filter(is_leaders);
             restores.extend(snapshot.map(|snapshot| SnapshotRestore {
@@ -372,6 +383,7 @@ pub(super) fn server_name(server: &str) -> String {
 /// Returns the name of a server's group as a report prints it, such as "group 100".
 pub(super) fn group_name(server: &str) -> String {
     match gid_of(server) {
+        Some(0) => "the cluster".to_owned(),
         Some(gid) => format!("group {gid}"),
         None if group_prefix_of(server).is_empty() => "the cluster".to_owned(),
         None => "the controller".to_owned(),

@@ -1,4 +1,4 @@
-//! Explains a failed run of Lab 3 or Lab 4 from its trace. The basis is the history of one key,
+//! Explains a failed run of a service from its trace. The basis is the history of one key,
 //! shard or client across all groups: who called, who answered, which group owned the shard, and
 //! which messages carried its data.
 //!
@@ -14,6 +14,7 @@
 //! | `lost`, `doubled` | follows that write to the place where it goes wrong |
 //! | `hang` | follows who waits for whom |
 //! | `storage` | explains a log or a snapshot that is too large |
+//! | `versioned` | diagnoses the Puts, locks, shards and controllers of Spring 2026 |
 //!
 //! It needs no events from the solution and knows none of its types, because keys, values and
 //! client IDs can be found in any encoded message. A diagnosis names a cause only if its evidence
@@ -31,13 +32,20 @@ mod shards;
 mod storage;
 #[cfg(test)]
 mod tests;
+mod versioned;
 mod wrong_read;
 
+use protocol::course::{Edition, edition_of};
 use trace::{Event, EventKind, Name, Trace, gid_of, invariants::suspect};
 
 use calls::Call;
 pub use diagnose::{Diagnosis, diagnose};
 use shards::Shards;
+
+/// Returns whether the trace is of a test of Spring 2026.
+fn is_spring_2026(trace: &Trace) -> bool {
+    edition_of(&trace.header.part) == Edition::Spring2026
+}
 
 /// A point in a run: the index of an event, and its time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -51,7 +59,7 @@ struct Moment {
 pub enum HistorySubject {
     /// A key that clients use.
     Key(String),
-    /// A shard of Lab 4B.
+    /// A shard, by its number.
     Shard(u64),
     /// A client, by its name.
     Client(String),
@@ -118,6 +126,16 @@ impl<'a> History<'a> {
     /// Returns whether the servers are divided into groups that own shards.
     pub fn has_shards(&self) -> bool {
         self.shards.has_configurations()
+    }
+
+    /// Returns the number of shards, which is 0 in a run without shards.
+    pub fn shard_count(&self) -> u64 {
+        self.shards.shard_numbers().end
+    }
+
+    /// Returns the key of each call that has one.
+    pub fn keys(&self) -> impl Iterator<Item = &'a str> {
+        self.calls.iter().map(|call| call.key).filter(|key| !key.is_empty())
     }
 
     /// Returns all lines about the subject, in time order.
@@ -192,7 +210,10 @@ impl<'a> History<'a> {
 
     /// Returns a line for each time that a different group starts to answer for the shard.
     fn answering_group_lines(&self, shard: u64) -> Vec<Line> {
-        let of_shard = self.calls.iter().filter(|call| self.shards.shard_of_key(call.key) == shard);
+        let of_shard = self
+            .calls
+            .iter()
+            .filter(|call| !call.key.is_empty() && self.shards.shard_of_key(call.key) == shard);
         let mut answers: Vec<_> =
             of_shard.filter_map(|call| Some((call, call.answer.as_ref()?))).collect();
         answers.sort_by_key(|(_, answer)| answer.at);

@@ -41,12 +41,18 @@ pub(super) struct Shards<'a> {
     /// For each group and configuration, when the group first learned of it and on which server.
     heard: BTreeMap<(u64, u64), (u64, usize, &'a str)>,
     carried: Vec<ShardMessage<'a>>,
+    /// Whether a key's shard follows from its FNV-1a hash, as in 2026, or from its first byte.
+    hashes_keys: bool,
 }
 
 impl<'a> Shards<'a> {
     pub(super) fn new(trace: &'a Trace) -> Self {
-        let mut shards =
-            Shards { configurations: BTreeMap::new(), heard: BTreeMap::new(), carried: Vec::new() };
+        let mut shards = Shards {
+            configurations: BTreeMap::new(),
+            heard: BTreeMap::new(),
+            carried: Vec::new(),
+            hashes_keys: crate::is_spring_2026(trace),
+        };
         for (event, fields) in
             trace.events.iter().enumerate().filter(|(_, event)| event.topic() == "SHARD")
         {
@@ -125,7 +131,13 @@ impl<'a> Shards<'a> {
             .values()
             .next()
             .map_or(DEFAULT_SHARD_COUNT, |config| config.owners.len());
-        (key.bytes().next().map_or(0, usize::from) % count.max(1)) as u64
+        let step = |hash: u32, byte| (hash ^ u32::from(byte)).wrapping_mul(16_777_619);
+        let number = if self.hashes_keys {
+            key.bytes().fold(2_166_136_261, step)
+        } else {
+            key.bytes().next().map_or(0, u32::from)
+        };
+        u64::from(number) % count.max(1) as u64
     }
 
     /// Returns the group that owns the shard in configuration `num`, or 0 if none does.

@@ -96,7 +96,7 @@ impl Evidence<'_> {
             }
             (_, None) => Some(format!(
                 "no server of {group} has ever saved a snapshot. The service must call Raft's snapshot() when the \
-                 Raft state reaches maxraftstate."
+                 Raft state reaches maxraftstate, and Raft must save it."
             )),
             (_, Some(newest)) if newest.at > since && newest.server != server => {
                 findings.add_line(

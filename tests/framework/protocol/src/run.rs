@@ -287,6 +287,15 @@ impl Failure {
     pub const EARLIER_WARNING_PREFIX: &str = "earlier in this run: ";
     /// The prefix of the line in a failure's message that suggests a possible, unproven cause.
     pub const POSSIBLE_CAUSE_PREFIX: &str = "possibly related: ";
+    /// The prefix of the line in which a directed test states the cause that its steps prove.
+    pub const CAUSE_PREFIX: &str = "cause: ";
+
+    /// Returns the cause that the test itself has stated. Such a cause assumes a correct Raft, so
+    /// it does not count after a warning.
+    pub fn stated_cause(&self) -> Option<&str> {
+        let cause = self.message.lines().find_map(|line| line.strip_prefix(Self::CAUSE_PREFIX));
+        cause.filter(|_| !self.message.contains(Self::EARLIER_WARNING_PREFIX))
+    }
 
     /// Returns the line of the message that may explain the failure, including its prefix.
     pub fn explanation(&self) -> Option<&str> {

@@ -152,6 +152,10 @@ pub(crate) fn check_reply(
         let last = prev.index + entries.len() as i64;
         if server.log.last_known_entry().is_some_and(|known| known.index > last) {
             group.obeyed.increment(Rule::KeepEntries);
+            server.shorter =
+                Some(StaleRequest { rule: Rule::KeepEntries, leader: call.from, term, last, at });
+        } else {
+            server.shorter = None;
         }
         if shows_log {
             server.log.record_entries(prev, entries);

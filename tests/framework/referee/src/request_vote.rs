@@ -103,6 +103,19 @@ fn check_entries_persisted(
     }
     let late = if last.term < known.term { Rule::Conflict } else { Rule::KeepEntries };
     let (rule, since) = cause_of_lost_entries(server).unwrap_or((late, ""));
+    if let Some(request) =
+        server.shorter.filter(|request| (request.rule, request.last) == (rule, last.index))
+    {
+        let why = format!(
+            "server {} has lost {}: at {:.3} s it accepted an AppendEntries with {}, and its \
+             RequestVote shows that its log now ends there. Only conflicting entries may be removed",
+            server.name,
+            describe_entries_after(last, known),
+            request.at.as_secs_f64(),
+            request.describe(group)
+        );
+        return Some(stale::mention_stale_request(group, candidate, Violation::new(rule, why)));
+    }
     let (name, last, known) = (&server.name, describe_log_end(last), describe_entry(known));
     let why = format!(
         "server {name} asks for votes with a log that {last}, although its log already had {known}{since}"
@@ -360,6 +373,15 @@ fn describe_log_end(last: LogPosition) -> String {
         "is empty".to_owned()
     } else {
         format!("ends with {}", describe_entry(last))
+    }
+}
+
+/// Describes the entries after `kept`, up to `last`.
+fn describe_entries_after(kept: LogPosition, last: LogPosition) -> String {
+    if kept.index + 1 == last.index {
+        describe_entry(last)
+    } else {
+        format!("entries {} to {}", kept.index + 1, last.index)
     }
 }
 

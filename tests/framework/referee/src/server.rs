@@ -37,6 +37,8 @@ pub(crate) struct Server {
     /// The last request from a leader of an older term that would have changed the server's log if
     /// the server had obeyed it. It is cleared when a message shows the log again.
     pub(crate) stale: Option<StaleRequest>,
+    /// The last request that the server accepted, if it ended before the end of the server's log.
+    pub(crate) shorter: Option<StaleRequest>,
     /// An upper bound for the last index of the server's log, or `None` if no bound is known.
     pub(crate) end_max: Option<i64>,
     /// How many requests with entries or a snapshot the server has received.
@@ -241,6 +243,7 @@ impl Server {
             log: KnownLog::default(),
             conflicting_snapshot: None,
             stale: None,
+            shorter: None,
             end_max: None,
             appends: 0,
             campaign: RepliesInTerm::new(0, servers),

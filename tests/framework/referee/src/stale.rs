@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use crate::{Rule, Violation, group::Group};
 
-/// A request of an older term that would have changed the server's log.
+/// An outdated request that must not change the server's log.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StaleRequest {
     /// The rule that requires the server to ignore the request.

@@ -43,7 +43,8 @@ pub enum Payload<'a> {
         /// The last entry that the snapshot covers, if the server reports it.
         index: Option<u64>,
     },
-    /// A request or a reply that has arrived at a server of a different replica group.
+    /// A request or a reply that has arrived at a server of a different replica group. In Spring
+    /// 2026, it is a message from or to a controller.
     Message {
         /// The sender.
         from: &'a str,
@@ -69,12 +70,12 @@ pub(crate) struct PreviousPayloads {
 
 impl Sim {
     /// Returns whether [`Sim::record_payload`] has an effect. Payloads are recorded only in traced
-    /// runs on the virtual clock, and not in the Raft tests of Lab 2.
+    /// runs on the virtual clock, and not in the tests of Raft.
     pub fn records_payloads(&self) -> bool {
         let spec = &self.shared.spec;
         matches!(spec.trace, TraceMode::File(_) | TraceMode::Hash)
             && spec.clock == Clock::Virtual
-            && !spec.part.starts_with('2')
+            && protocol::course::lab_of_part(&spec.part).solution != "raft"
     }
 
     /// Adds a payload to the trace.

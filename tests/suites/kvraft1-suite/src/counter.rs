@@ -11,7 +11,7 @@ use std::{
 
 use cluster::ServerControls;
 use kvraft1::rsm::{Rsm, StateMachine};
-use kvsrv1_suite::{Reliability, Tester};
+use kvsrv1_suite::{Reliability, Tester, trace_call};
 use labgob::{DecodeError, Decoder};
 use labrpc::Latency;
 use protocol::FailureKind;
@@ -82,17 +82,40 @@ pub(crate) struct CounterServer {
     pub(crate) rsm: Rsm<Counter>,
     value: Arc<AtomicU64>,
     has_crashed: watch::Receiver<bool>,
+    me: ServerId,
 }
 
 impl CounterServer {
+    /// Returns the present value of this server's counter.
+    pub(crate) fn value(&self) -> u64 {
+        self.value.load(Relaxed)
+    }
+
     /// Returns the output of a command, or `None` if the server refuses it or crashes. In the
     /// course, a crash ends the server's process, so the call returns whatever `submit` does.
-    async fn submit_until_crash(mut self, command: Command) -> Option<Option<u64>> {
-        tokio::select! {
-            biased;
-            _ = self.has_crashed.wait_for(|&has_crashed| has_crashed) => None,
-            result = self.rsm.submit(command) => result.ok(),
-        }
+    pub(crate) async fn submit_until_crash(mut self, command: Command) -> Option<Option<u64>> {
+        // In a trace, each caller makes one call at a time.
+        static CALLERS: AtomicU64 = AtomicU64::new(0);
+        let caller = format!("caller {}", CALLERS.fetch_add(1, Relaxed));
+        let name = match command {
+            Command::Inc { .. } => "Inc",
+            Command::Null => "Null",
+            Command::Dec => "Dec",
+        };
+        let call = format!("submit({name}) on server-0-{}", self.me);
+        let submit = async {
+            tokio::select! {
+                biased;
+                _ = self.has_crashed.wait_for(|&has_crashed| has_crashed) => None,
+                result = self.rsm.submit(command) => result.ok(),
+            }
+        };
+        let describe = |result: &Option<Option<u64>>| match result {
+            None => "an error".to_owned(),
+            Some(None) => "no value".to_owned(),
+            Some(Some(value)) => value.to_string(),
+        };
+        trace_call(&caller, &call, submit, describe).await
     }
 }
 
@@ -112,7 +135,7 @@ impl Server for CounterServer {
             crash.send_replace(true);
             killed.kill();
         });
-        (CounterServer { rsm, value, has_crashed }, controls)
+        (CounterServer { rsm, value, has_crashed, me }, controls)
     }
 }
 
@@ -182,7 +205,7 @@ impl CounterCluster {
             let (mut pause, mut count, mut values) = (Duration::from_millis(10), 0, Vec::new());
             for _ in 0..30 {
                 let replicas = self.group.cluster.replicas();
-                values = replicas.iter().map(|server| server.value.load(Relaxed)).collect();
+                values = replicas.iter().map(CounterServer::value).collect();
                 count = values.iter().filter(|&&found| found == value).count();
                 if count >= servers {
                     return;

@@ -12,9 +12,9 @@ use crate::{
 };
 
 pub(crate) const CASES: &[Case] = cases! {
-    "rsm1" Extra slow "TestKilledLeaderSubmit4A" killed_leader_submit_4a "Test: a leader is killed during a submit (4A)";
-    "rsm1" Extra slow "TestPreemptedSubmit4A" preempted_submit_4a "Test: submit is preempted after Start() (4A)";
-    "kvraft1" Extra slow "TestDeposedLeaderPut4B" deposed_leader_put_4b "Test: a leader is deposed during a Put (4B)";
+    "rsm1" Extra "TestKilledLeaderSubmit4A" killed_leader_submit_4a "Test: a leader is killed during a submit (4A)";
+    "rsm1" Extra "TestPreemptedSubmit4A" preempted_submit_4a "Test: submit is preempted after Start() (4A)";
+    "kvraft1" Extra "TestDeposedLeaderPut4B" deposed_leader_put_4b "Test: a leader is deposed during a Put (4B)";
 };
 
 /// How long a call of `submit` may take to return once it has no reason to wait.
@@ -33,9 +33,12 @@ async fn killed_leader_submit_4a(sim: Sim) {
     counters.group.shutdown_server(leader);
     match timeout(RETURN_TIME_LIMIT, submit).await {
         Ok(is_ok) => sim.check(!is_ok, "submit succeeded on a leader without a majority"),
-        Err(_) => sim.fail(format!(
-            "submit is still waiting {RETURN_TIME_LIMIT:?} after server {leader} was killed"
-        )),
+        Err(_) => counters.tester.fail_with_cause(
+            format!(
+                "submit is still waiting {RETURN_TIME_LIMIT:?} after server {leader} was killed"
+            ),
+            "kill does not end the calls of submit that wait for their entries.",
+        ),
     }
     counters.tester.end_section();
 }

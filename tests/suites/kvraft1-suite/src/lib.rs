@@ -8,6 +8,7 @@
 #![warn(clippy::disallowed_methods)]
 
 mod counter;
+mod directed;
 mod extra;
 mod group;
 mod rsm_tests;
@@ -18,5 +19,5 @@ pub use group::{Group, Server};
 
 /// Returns the tests of Lab 4, in the course's order.
 pub fn cases() -> Vec<simulator::Case> {
-    [rsm_tests::CASES, service_tests::CASES, extra::CASES].concat()
+    [rsm_tests::CASES, service_tests::CASES, directed::CASES, extra::CASES].concat()
 }

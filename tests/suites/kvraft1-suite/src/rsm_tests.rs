@@ -78,9 +78,9 @@ async fn leader_partition_4a(sim: Sim) {
     let (majority, _) = counters.group.put_leader_in_minority(leader);
     let isolated = counters.group.cluster.replica(leader).expect("no server has crashed");
     let mut decrements = counters.tester.run_all((0..100).map(|i| {
-        let (sim, rsm) = (sim.clone(), isolated.rsm.clone());
+        let (sim, server) = (sim.clone(), isolated.clone());
         async move {
-            if let Ok(reply) = rsm.submit(Command::Dec).await {
+            if let Some(reply) = server.submit_until_crash(Command::Dec).await {
                 sim.fail(format!(
                     "Submit {i} in minority completed {reply:?}\n\
                      the leader is cut off from the majority, so its Submit must not succeed"

@@ -12,6 +12,8 @@ use labgob::fields::Contents;
 use labrpc::{End, Listener, Network};
 use simulator::Lock;
 
+use crate::events::trace_connection;
+
 /// A client's endpoints, one per server name, each created on first use. An endpoint leads to a
 /// name, so it keeps working when the server restarts. Clones refer to the same endpoints.
 #[derive(Clone)]
@@ -65,8 +67,20 @@ impl Endpoints {
         end
     }
 
+    /// Returns the network's names for the endpoints to these servers, with which a test can hold
+    /// or lose their messages.
+    pub fn endpoint_names(&self, servers: &[String]) -> Vec<String> {
+        let name = |server: &String| {
+            // The client may not have asked for this endpoint yet.
+            self.endpoint_to(server);
+            self.endpoint_name(server)
+        };
+        servers.iter().map(name).collect()
+    }
+
     /// Lets the client reach every server.
     pub fn connect_all(&self) {
+        trace_connection(&self.name, true);
         self.set_reachable(None);
     }
 
@@ -77,16 +91,15 @@ impl Endpoints {
 
     /// Cuts the client off from every server. Calls in progress fail.
     pub fn disconnect_all(&self) {
+        trace_connection(&self.name, false);
         self.connect_only(Vec::new());
     }
 
     /// Starts to watch whether the client calls any of these servers.
     pub fn watch_calls_to(&self, servers: &[String]) -> Arc<CallDetector> {
         let watch = Arc::new(CallDetector::default());
-        for server in servers {
-            // A listener needs an endpoint, and the client may not have asked for this one yet.
-            self.endpoint_to(server);
-            self.net.listen(self.endpoint_name(server), watch.clone());
+        for name in self.endpoint_names(servers) {
+            self.net.listen(name, watch.clone());
         }
         watch
     }

@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use crate::{Reliability::Reliable, SERVER_NAME, Tester, client::result_name};
 
 pub(crate) const CASES: &[Case] = cases! {
-    "kvsrv1" Extra slow "TestPreemptedPut" preempted_put "Test: a Put is preempted between two locks";
+    "kvsrv1" Extra "TestPreemptedPut" preempted_put "Test: a Put is preempted between two locks";
 };
 
 /// Of two Puts with the same version, exactly one must succeed. The handler of the first is paused

@@ -12,21 +12,26 @@
 #![warn(clippy::disallowed_methods)]
 
 mod client;
+mod directed;
 mod endpoints;
+mod events;
 mod extra;
 mod lock_tests;
+mod lost_messages;
 mod memory;
 mod server_tests;
 mod tester;
 mod workload;
 
 pub use client::Client;
+pub use directed::CALL_TIME_LIMIT;
 pub use endpoints::{CallDetector, Endpoints};
+pub use events::{trace_call, trace_configuration};
 pub use memory::CountingAllocator;
 pub use tester::{Reliability, SERVER_NAME, Tester};
 pub use workload::{PutCounts, numbered_keys, spawn_concurrent_writers};
 
 /// Returns the tests of Lab 2, in the course's order.
 pub fn cases() -> Vec<simulator::Case> {
-    [server_tests::CASES, lock_tests::CASES, extra::CASES].concat()
+    [server_tests::CASES, lock_tests::CASES, lost_messages::CASES, extra::CASES].concat()
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kvsrv1::{Clerk, Error, KvClerk, Lock, Version};
+use kvsrv1::{Clerk, Error, KvClerk, Version};
 use labrpc::Latency;
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
@@ -11,6 +11,7 @@ use crate::{
     Client,
     Reliability::{self, Reliable, Unreliable},
     Tester,
+    events::TracedLock,
 };
 
 pub(crate) const CASES: &[Case] = cases! {
@@ -31,7 +32,8 @@ const HOLDER_KEY: &str = "l0";
 async fn reliable_basic(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Jitter);
     let client = &mut tester.create_client();
-    let mut lock = Lock::new(&tester.random_letters(LOCK_NAME_LENGTH));
+    let mut lock =
+        TracedLock::new(&tester.random_letters(LOCK_NAME_LENGTH), client.endpoints.name());
     lock.acquire(client).await;
     lock.release(client).await;
     tester.end_section();
@@ -42,7 +44,9 @@ async fn reliable_basic(sim: Sim) {
 async fn reliable_nested(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Jitter);
     let client = &mut tester.create_client();
-    let [mut a, mut b] = [(); 2].map(|()| Lock::new(&tester.random_letters(LOCK_NAME_LENGTH)));
+    let [mut a, mut b] = [(); 2].map(|()| {
+        TracedLock::new(&tester.random_letters(LOCK_NAME_LENGTH), client.endpoints.name())
+    });
 
     a.acquire(client).await;
     b.acquire(client).await;
@@ -102,7 +106,7 @@ async fn acquire_and_release_until_deadline(
     deadline: Instant,
 ) {
     let client = &mut client;
-    let [mut a, mut b] = names.map(|name| Lock::new(&name));
+    let [mut a, mut b] = names.map(|name| TracedLock::new(&name, client.endpoints.name()));
     a.acquire(client).await;
     b.acquire(client).await;
     a.release(client).await;

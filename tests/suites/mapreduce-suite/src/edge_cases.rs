@@ -14,7 +14,11 @@ use super::{
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "tiny inputs" tiny_inputs "*** Starting tiny inputs test.";
+    "1" Extra "few words" few_words "*** Starting few words test.";
     "1" Extra "late map report" late_map_report "*** Starting late map report test.";
+    "mr" Extra "TestTinyInputs" tiny_inputs "";
+    "mr" Extra "TestFewWords" few_words "";
+    "mr" Extra "TestLateMapReport" late_map_report "";
 };
 
 /// The time limit for a job whose input is a few words. It allows for one task that times out after
@@ -26,19 +30,33 @@ const JOB_TIME_MAX: Duration = Duration::from_secs(30);
 async fn tiny_inputs(sim: Sim) {
     let rig = JobHarness::new(&sim, "tiny inputs").ignoring_worker_panics();
     let files = [("empty", ""), ("one-word", "word"), ("no-letters", "1 2 3\n")];
-    let files = files.map(|(name, text)| rig.write_input(name, text));
+    let job = "the three input files contain one word in all, so two map tasks emit no pairs and all but one \
+               of the reduce tasks get no keys";
+    check_word_counts(rig, &files, &["word 1"], job).await;
+}
+
+/// A key goes to the same reduce task, whichever other partitions of a map task are empty.
+async fn few_words(sim: Sim) {
+    let rig = JobHarness::new(&sim, "few words").ignoring_worker_panics();
+    let files = [("first", "a"), ("second", "c"), ("both", "a c")];
+    let job = "each map task leaves different partitions empty, but all must send a word to the same \
+               reduce task";
+    check_word_counts(rig, &files, &["a 2", "c 2"], job).await;
+}
+
+/// Counts the words in files with these names and texts. `job` says what is special about them.
+async fn check_word_counts(rig: JobHarness, files: &[(&str, &str)], expected: &[&str], job: &str) {
+    let files: Vec<_> = files.iter().map(|(name, text)| rig.write_input(name, text)).collect();
     let mut coordinator = rig.start_coordinator_for_files(&files, &[]);
     rig.wait_until("the coordinator listens", || rig.exists(SOCKET)).await;
     let _worker = rig.start_single_threaded_worker("wc");
     let status = coordinator.wait_for_exit_within(JOB_TIME_MAX).await;
-    let job = "the three input files contain one word in all, so two map tasks emit no pairs and all but one \
-               of the reduce tasks get no keys";
     let seconds = JOB_TIME_MAX.as_secs();
     rig.check(status.is_some(), &format!("--- the job did not end within {seconds} s; {job}"));
     let output = rig.merged_output_lines();
     rig.check(
-        output == ["word 1"],
-        &format!("--- the output is {output:?} instead of [\"word 1\"]; {job}"),
+        output == expected,
+        &format!("--- the output is {output:?} instead of {expected:?}; {job}"),
     );
     rig.report_passed();
 }

@@ -70,5 +70,7 @@ pub fn cases() -> Vec<Case> {
         fixtures::CASES,
         fixtures_messages::CASES,
     ];
-    parts.concat()
+    let cases = parts.concat();
+    let renamed = spring_2026::renamed_extra_tests(&cases);
+    [cases, renamed].concat()
 }

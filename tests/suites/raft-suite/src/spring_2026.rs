@@ -1,7 +1,7 @@
 //! Lab 3 of Spring 2026, which is the same Raft. Tests with the same steps as in 2022 are imported
 //! under their new names. The four that differ are defined here.
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, TestCase, TestKind, cases};
 
 use crate::{
     agreement_2b::{
@@ -65,6 +65,27 @@ pub(super) const CASES: &[Case] = cases! {
     "raft1" Official "TestSnapshotAllCrash3D" snapshot_all_crash_3d "Test (3D): crash and restart all servers";
     "raft1" Official "TestSnapshotInit3D" snapshot_init_3d "Test (3D): snapshot initialization after crash";
 };
+
+/// Returns the extra tests and bounded scenarios of 2022 as tests of this lab, in which parts 2A to
+/// 2D are called 3A to 3D. It omits the tests that have become official.
+pub(super) fn renamed_extra_tests(all: &[Case]) -> Vec<Case> {
+    let extra = all.iter().filter(|case| {
+        matches!(case.about.kind, TestKind::Extra | TestKind::Threaded | TestKind::World)
+    });
+    let renamed = extra.map(|case| {
+        let TestCase { part, name, title, kind, .. } = case.about;
+        // Only the course's own tests count towards the result in 2026.
+        let kind = if kind == TestKind::Threaded { TestKind::Extra } else { kind };
+        // A suite lists its tests once, and needs their names until it exits.
+        let rename = |text: &str| &*text.replace(part, &part.replace('2', "3")).leak();
+        let about =
+            TestCase { part: PART, name: rename(name), title: rename(title), kind, ..case.about };
+        Case { about, ..*case }
+    });
+    renamed
+        .filter(|case| CASES.iter().all(|official| official.about.name != case.about.name))
+        .collect()
+}
 
 /// Like `persist1_2c`, but servers crash where that test only disconnects them.
 async fn persist1_3c(sim: Sim) {

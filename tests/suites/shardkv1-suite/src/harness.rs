@@ -15,15 +15,16 @@ use kvraft1_suite::{Group, Server};
 use kvsrv1::KvClerk;
 use kvsrv1_suite::{
     Client, Endpoints, PutCounts, Reliability, Tester, numbered_keys, spawn_concurrent_writers,
+    trace_call, trace_configuration,
 };
-use labrpc::Latency;
+use labrpc::{Latency, Message};
 use protocol::FailureKind;
 use raft::{Persister, RaftEnd, ServerId};
 use shardkv1::{
     Clerk, MakeEnd, ShardCtrler, ShardServer,
     shardcfg::{FIRST_GID, Gid, SHARDS, ShardConfig},
 };
-use simulator::{Lock, Sim};
+use simulator::{Lock, Payload, Sim};
 use tokio::{
     sync::mpsc,
     time::{sleep, timeout},
@@ -102,6 +103,12 @@ impl Harness {
             groups: Arc::default(),
             next_gid: Arc::new(AtomicU64::new(FIRST_GID + 1)),
         };
+        let recorder = sim.clone();
+        harness.tester.net().read_by(move |Message { from, to, bytes, .. }| {
+            if from.contains("controller") || to.contains("controller") {
+                recorder.record_payload(Payload::Message { from, to }, bytes);
+            }
+        });
         let groups = Arc::downgrade(&harness.groups);
         sim.set_server_state_reporter(move || {
             let groups = groups.upgrade().and_then(|groups| Some(groups.try_lock()?.clone()));
@@ -127,7 +134,9 @@ impl Harness {
         let mut controller = harness.make_controller();
         harness.create_group(FIRST_GID).await;
         let first = ShardConfig::default().join(FIRST_GID, harness.group(FIRST_GID).names());
-        controller.inner.init_config(first.expect("the configuration was empty")).await;
+        let first = first.expect("the configuration was empty");
+        trace_configuration(first.num, &first.shards);
+        controller.inner.init_config(first).await;
         (harness, controller)
     }
 
@@ -227,7 +236,10 @@ impl Harness {
             for (key, expected) in entries.iter().cloned() {
                 let (mut client, sender) = (self.make_client(), sender.clone());
                 tokio::spawn(async move {
-                    let value = client.get(&key).await.map(|(value, _)| value).unwrap_or_default();
+                    let value = client
+                        .get(&key)
+                        .await
+                        .map_or_else(|error| error.to_string(), |(value, _)| value);
                     // The test ignores the Gets that finish after the group has restarted.
                     sender.send((key, expected, value)).ok();
                 });
@@ -297,14 +309,19 @@ impl Controller {
 
     pub(crate) async fn query(&mut self) -> ShardConfig {
         let _step = self.sim().begin_step(format_args!("{}: Query", self.endpoints.name()));
-        self.inner.query().await
+        let describe = |config: &ShardConfig| format!("configuration {}", config.num);
+        let config =
+            trace_call(self.endpoints.name(), "query()", self.inner.query(), describe).await;
+        trace_configuration(config.num, &config.shards);
+        config
     }
 
     /// Calls the solution's `init_controller`, the course's InitController.
     pub(crate) async fn init(&mut self) {
         let _step =
             self.sim().begin_step(format_args!("{}: InitController", self.endpoints.name()));
-        self.inner.init_controller().await;
+        let init = self.inner.init_controller();
+        trace_call(self.endpoints.name(), "init_controller()", init, |()| "done".into()).await;
     }
 
     /// Queries the configuration, and returns whether it contains group `gid`.
@@ -328,12 +345,12 @@ impl Controller {
         self.propose_configuration(new, &format!("group {gid} leaves")).await;
     }
 
-    async fn propose_configuration(&mut self, new: ShardConfig, change: &str) {
+    /// Proposes a configuration. `change` describes it for reports.
+    pub(crate) async fn propose_configuration(&mut self, new: ShardConfig, change: &str) {
         let (name, ShardConfig { num, shards, .. }) = (self.endpoints.name(), &new);
-        self.sim()
-            .narrate(format_args!("{name} proposes configuration {num}: {change}, {shards:?}"));
+        let call = format!("change_config_to({num}, {shards:?})");
         let _step = self.sim().begin_step(format_args!("{name}: ChangeConfigTo({num}), {change}"));
-        self.inner.change_config_to(new).await;
+        trace_call(name, &call, self.inner.change_config_to(new), |()| "done".into()).await;
     }
 
     /// Creates each group and lets it join. Returns false as soon as one does not become a member.

@@ -12,5 +12,5 @@ mod part_5b_5c;
 
 /// Returns the tests of Lab 5, in the course's order.
 pub fn cases() -> Vec<simulator::Case> {
-    [part_5a::CASES, part_5b_5c::CASES, extra::CASES].concat()
+    [part_5a::CASES, part_5b_5c::CASES, &extra::cases()].concat()
 }

@@ -234,7 +234,6 @@ async fn replace_controller(
         wait_until_controller_calls_stopped_group(&calls_to_group).await;
     }
     old_endpoints.disconnect_all();
-    sim.narrate(format_args!("{} is cut off", old_endpoints.name()));
     if fate == ReplacedControllerFate::Returns {
         sleep(SECOND).await;
     }
@@ -268,7 +267,6 @@ async fn replace_controller(
 
     if fate == ReplacedControllerFate::Returns {
         old_endpoints.connect_all();
-        sim.narrate(format_args!("{} is connected again", old_endpoints.name()));
         sleep(Duration::from_millis(100)).await;
     }
     if let Some(data) = data {

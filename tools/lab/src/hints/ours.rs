@@ -40,6 +40,15 @@ impl ExtraTestHint {
 /// workspace at `root` has no such test.
 pub(super) fn find(root: &Path, pattern: &str) -> Option<ExtraTestHint> {
     let asked = pattern.rsplit(['/', ':']).next()?;
+    find_in_sources(root, asked).filter(|_| !pattern.starts_with("raft1/")).or_else(|| {
+        // Raft's extra tests of 2026 are those of 2022, with 3A to 3D in place of 2A to 2D.
+        let (stem, letter) = asked.rsplit_once('3')?;
+        let hint = find_in_sources(root, &format!("{stem}2{letter}"))?;
+        Some(ExtraTestHint { part: "raft1".to_owned(), name: asked.to_owned(), ..hint })
+    })
+}
+
+fn find_in_sources(root: &Path, asked: &str) -> Option<ExtraTestHint> {
     let name = escape(asked);
     let case = format!(
         r#""([^"]+)",?\s+(?:Threaded|Extra|Scenario)[\w\s]*,?\s+(?:"({name})",?\s+(\w+)|"([^"]+)",?\s+({name}))\b"#

@@ -39,7 +39,7 @@ pub(super) fn show(
     let history = History::new(trace);
     let lines = history.lines(subject);
     if lines.is_empty() {
-        return Ok(report_usage_error(&unknown_subject_message(trace, subject)));
+        return Ok(report_usage_error(&unknown_subject_message(trace, &history, subject)));
     }
     write!(out, "{}", history.heading(subject))?;
     for line in &lines {
@@ -91,10 +91,14 @@ pub(super) fn show_history_of_first_bad_event(
 }
 
 /// Returns the error message for a key, shard or client that has no events in the trace.
-fn unknown_subject_message(trace: &Trace, subject: &HistorySubject) -> String {
+fn unknown_subject_message(
+    trace: &Trace,
+    history: &History<'_>,
+    subject: &HistorySubject,
+) -> String {
     let calls = || {
         trace.events.iter().filter_map(|event| match event.kind() {
-            EventKind::Calls { client, key, .. } => Some((client, key)),
+            EventKind::Calls { client, .. } => Some(client),
             _ => None,
         })
     };
@@ -112,20 +116,26 @@ fn unknown_subject_message(trace: &Trace, subject: &HistorySubject) -> String {
                 trace.header.part, trace.header.test
             )
         }
+        HistorySubject::Key(_) if history.keys().next().is_none() => {
+            "the calls in this trace have no keys".to_owned()
+        }
         HistorySubject::Key(key) => {
             format!(
                 "no client uses the key `{key}`; the keys in this trace are {}",
-                names(calls().map(|(_, key)| key).collect())
+                names(history.keys().collect())
             )
         }
         HistorySubject::Client(client) => {
             format!(
                 "no client is called `{client}`; the clients in this trace are {}",
-                names(calls().map(|(client, _)| client).collect())
+                names(calls().collect())
             )
         }
-        HistorySubject::Shard(shard) => format!(
-            "this trace has no events about shard {shard}: only traces of Lab 4B have shards, and they are numbered from 0 to 9"
-        ),
+        HistorySubject::Shard(shard) => match history.shard_count().checked_sub(1) {
+            Some(last) => format!(
+                "this trace has no events about shard {shard}: its shards are numbered from 0 to {last}"
+            ),
+            None => format!("this trace has no events about shard {shard}: it has no shards"),
+        },
     }
 }

@@ -14,7 +14,7 @@ function initialDisplayTime() {
   return messageIndex < 0 ? 0 : (plain[messages.send[messageIndex]] + plain[messages.deliver[messageIndex]]) / 2;
 }
 
-const EXAMPLE_REQUESTS = { 2: "start a", 3: "put x 1", "4A": "join 1", "4B": "put x 1" };
+const EXAMPLE_REQUESTS = { 2: "start a", raft1: "start a", 3: "put x 1", "4A": "join 1", "4B": "put x 1" };
 element("call").value = EXAMPLE_REQUESTS[initialRunSettings.part] ?? EXAMPLE_REQUESTS[initialRunSettings.part[0]] ?? "";
 
 // Gives the diagram the height that remains below the stage (the picture of the servers).

@@ -30,7 +30,7 @@ function serverActions(lane) {
     known.isCut ? ["connect it again", `${at}: reconnect`] : ["cut it off", `${at}: cut`],
     ["slow it down for a second", `${at}: slow for 1000 ms`],
     ["restart it at once", `${at}: restart`],
-    ...(initialRunSettings.part.startsWith("2") ? [["ask it to write a command", `client at ${formatNextMillisecond()}: calls start ${nextCommand()} on ${name}`]] : []),
+    ...(/^(2|raft1)/.test(initialRunSettings.part) ? [["ask it to write a command", `client at ${formatNextMillisecond()}: calls start ${nextCommand()} on ${name}`]] : []),
   ];
 }
 

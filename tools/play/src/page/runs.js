@@ -15,7 +15,7 @@ let shownRun = 0;
 const runSchedule = (lines) => (isSaved ? findRunInSavedPage(lines) : fetchRunFromServer(lines));
 
 // Tells the reader of a saved page how to try faults that it does not contain.
-const OTHER_FAULTS_ADVICE = `To try any other fault: make play${initialRunSettings.test.startsWith("TestPlay") ? `-${initialRunSettings.part}` : ` TEST=${initialRunSettings.test}`} SEED=${initialRunSettings.seed}`;
+const OTHER_FAULTS_ADVICE = `To try any other fault: make play${initialRunSettings.test.startsWith("TestPlay") ? `-${initialRunSettings.part}` : ` TEST=${initialRunSettings.part === "raft1" ? "raft1/" : ""}${initialRunSettings.test}`} SEED=${initialRunSettings.seed}`;
 
 async function fetchRunFromServer(lines) {
   const response = await fetch("run", { method: "POST", body: requestBodyOf(lines) });

@@ -4,6 +4,7 @@
 //! or a bug whose report was once misleading. The tests call `make` as a student would.
 
 mod ordinary;
+mod spring_2026;
 
 use std::{
     fs,

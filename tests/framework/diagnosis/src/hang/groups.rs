@@ -60,6 +60,9 @@ impl<'e> HangInvestigation<'e> {
         if let Some(at) = (0..waits.len()).find(|at| !is_assumed(*at) && is_assumed(at + 1)) {
             return self.diagnose_last_group(&cycle[at..=at + 1], Some(&waits[at]));
         }
+        if waits.iter().all(|wait| wait.kind == WaitKind::Assumed) {
+            return InvestigationResult(None);
+        }
         let names: Vec<String> = cycle.iter().map(|gid| format!("group {gid}")).collect();
         InvestigationResult(Some(format!(
             "deadlock: {} waits for {}. {}",

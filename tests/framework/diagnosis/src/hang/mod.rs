@@ -20,10 +20,10 @@ use super::{
 };
 
 /// A call that has been pending for this many microseconds counts as stuck.
-const STUCK_CALL_MICROS_MIN: u64 = 1_000_000;
+pub(crate) const STUCK_CALL_MICROS_MIN: u64 = 1_000_000;
 
 /// How many stuck calls are examined.
-const EXAMINED_CALLS_MAX: usize = 10;
+pub(crate) const EXAMINED_CALLS_MAX: usize = 10;
 
 /// The investigation of one stuck call.
 struct HangInvestigation<'e> {
@@ -217,7 +217,7 @@ impl<'e> HangInvestigation<'e> {
         }) {
             // After ErrWrongGroup, the course's own clerk asks the controller and starts over.
             if query.is_some() && attempts.iter().any(|one| one.reply_received_at().is_some()) {
-                return InvestigationResult(None);
+                return self.diagnose_skipping_group(owner);
             }
             return InvestigationResult(Some(format!(
                 "the clerk asks only {}, but the leader is {}. After a failure it must try the next server.",
@@ -228,7 +228,17 @@ impl<'e> HangInvestigation<'e> {
         if evidence.has_shards() {
             return self.follow_waiting_groups(owner);
         }
-        self.diagnose_stalled_raft("0").unwrap_or_else(|| self.diagnose_repeated_commits())
+        self.diagnose_stalled_raft(last.to).unwrap_or_else(|| self.diagnose_repeated_commits())
+    }
+
+    /// Returns a cause only if the group has skipped a configuration.
+    fn diagnose_skipping_group(&mut self, gid: u64) -> InvestigationResult {
+        let evidence = self.evidence;
+        InvestigationResult(evidence.diagnose_skipped_configuration(
+            gid,
+            evidence.end,
+            &mut self.findings,
+        ))
     }
 
     /// Adds a line about the replies to the clerk's recent attempts. It prefers the leader's reply.
@@ -387,7 +397,12 @@ impl<'e> HangInvestigation<'e> {
             };
         };
         self.findings.add_line(entry.at, evidence.describe_entry(entry, "it"));
-        let rule = "A handler must give up after a timeout or a change of term, so that the clerk can retry.";
+        let rule = match self.call.version {
+            Some(_) => "submit must fail when the term changes, so that the clerk can retry.",
+            None => {
+                "A handler must give up after a timeout or a change of term, so that the clerk can retry."
+            }
+        };
         let leader = self.latest_leader(attempt.to).filter(|leader| leader.term > entry.term);
         if let Some(leader) = leader {
             let text =
@@ -408,6 +423,14 @@ impl<'e> HangInvestigation<'e> {
             gid_of(attempt.to).filter(|gid| self.latest_unanswered_request(*gid).is_some())
         {
             return self.follow_waiting_groups(gid);
+        }
+        // A former leader may be cut off, and never learn that its entry is committed.
+        if leader.is_some()
+            && !evidence.messages_sent_since(self.recently.event).iter().any(|message| {
+                [message.from, message.to].contains(&attempt.to) && message.returned.is_some()
+            })
+        {
+            return InvestigationResult(None);
         }
         InvestigationResult(Some(format!(
             "entry {} is committed, but the handler on {server} never replies. The handler must \
@@ -465,7 +488,7 @@ impl<'e> HangInvestigation<'e> {
         }
         self.findings.add_line(leader.since, format!("{name} is the leader of term {term}"));
         self.add_final_state_evidence(format!("the log of {name} ends with entry {last_index} of term {last_term}, and it has committed up to {commit}"));
-        Some(InvestigationResult((last_term < term).then(|| format!(
+        Some(InvestigationResult((last_term < term && self.call.version.is_none()).then(|| format!(
             "the leader of {group} has uncommitted entries from an older term, and none from its own. Raft commits \
              older entries only together with a new one (§5.4.2), so the service must append an empty entry."
         ))))

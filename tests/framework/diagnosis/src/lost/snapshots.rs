@@ -11,7 +11,7 @@ use crate::{
 
 impl<'e> LostWrite<'e> {
     /// Returns whether the wrong value still has data from before the write.
-    fn has_older_data_in_result(&self) -> bool {
+    pub(super) fn has_older_data_in_result(&self) -> bool {
         let output = self.read.answer.as_ref().map_or("", |answer| &answer.output);
         self.anchors
             .first()
@@ -192,6 +192,21 @@ impl<'e> LostWrite<'e> {
             }
             findings
                 .add_line(restore.at, format!("{}, which contains the write", restore.describe()));
+            // A copy of the shard may instead have overwritten a state that was restored correctly.
+            let mut transfers = self.evidence.contents.transfers.iter();
+            if let Some(message) = transfers.rfind(|message| {
+                (entry.at..until).contains(&message.at)
+                    && group_prefix_of(message.to) == group_prefix_of(server)
+            }) {
+                findings.add_line(
+                    message.at,
+                    format!(
+                        "{} gets a message from {}, which may also have changed the shard",
+                        message.to, message.from
+                    ),
+                );
+                return None;
+            }
             return Some(if restore.is_restart {
                 format!(
                     "{name} restarted from a snapshot that contains the write, but its state lacks the write afterwards. The \

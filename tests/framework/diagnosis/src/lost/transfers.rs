@@ -439,13 +439,19 @@ impl<'e> LostWrite<'e> {
                 .or_else(|| self.diagnose_write_before_shard_arrival(observer.1, findings));
         }
         let stale = stale?;
-        if let Some(cause) = self.diagnose_loss_at_restore(entry, observer, findings) {
-            return Some(cause);
-        }
+        let restores = evidence.snapshot_restores(observer.0);
+        let restore = restores.iter().rfind(|restore| (entry.at..observer.1).contains(&restore.at));
         findings.add_line(
             stale.at,
             evidence.describe_entry(stale, &format!("a copy of shard {shard} without the write")),
         );
+        // Either the copy or the restore may have lost the write.
+        if let Some(restore) =
+            restore.filter(|restore| !(restore.is_restart && self.has_older_data_in_result()))
+        {
+            findings.add_line(restore.at, restore.describe());
+            return None;
+        }
         let logged = evidence.logged_configurations(entry.server);
         let foreign = logged.iter().filter(|(num, other)| {
             other.index < entry.index

@@ -743,3 +743,13 @@ fn a_new_owner_that_asks_for_a_shard_of_an_earlier_configuration_is_diagnosed() 
         "group 101 took configuration 3 while it still lacked shard 8",
     );
 }
+
+/// A test may abandon a call, which then stays pending for ever without sending anything.
+#[test]
+fn a_hang_is_attributed_to_a_call_that_is_still_active() {
+    let mut script = lab_3_run();
+    script.add_event(call_event(0, "client 9", "Get", ""));
+    let abandoned = script.send("client 9", "0", "");
+    let diagnosis = script.add_reply(abandoned, None).end_with_hang("0");
+    assert_eq!(diagnosis.summary, "client 0's get('0') has not returned");
+}

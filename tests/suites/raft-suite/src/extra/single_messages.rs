@@ -17,6 +17,7 @@ pub(super) const CASES: &[Case] = cases! {
     "2B" Extra "TestOldAcks2B" old_acks_2b "Test (2B): acknowledgements of an earlier term";
     "2B" Extra "TestLatePrefix2B" late_append_removes_no_entries_2b "Test (2B): an early request arrives after a later one";
     "2C" Extra "TestNewerTermInVoteReply2C" newer_term_in_vote_reply_2c "Test (2C): a candidate learns of a much newer term";
+    "2C" Extra "TestOldAcks2C" old_acks_2c "Test (2C): acknowledgements of an earlier term";
     "2C" Extra "TestLatePrefix2C" late_append_removes_no_entries_2c "Test (2C): an early request arrives after a later one";
 };
 
@@ -154,7 +155,14 @@ async fn old_acks_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Cuts off whichever of the `others` is the leader, up to six times, until `wanted` is elected.
+/// Goal: a leader ignores the replies to its requests of earlier terms (Figure 2, Leaders).
+/// Method: the test takes the steps of `TestOldAcks2B`, because this part first delays replies.
+/// Error: the leader uses a reply to AppendEntries without checking the term of its request.
+async fn old_acks_2c(sim: Sim) {
+    old_acks_2b(sim).await;
+}
+
+/// Cuts off whichever of the `others` is the leader, up to ten times, until `wanted` is elected.
 /// Returns a server that is then connected to `wanted`.
 async fn depose_others_until_elected(
     cfg: &Config,
@@ -162,14 +170,17 @@ async fn depose_others_until_elected(
     others: [usize; 3],
 ) -> Option<usize> {
     let mut connected = [&others[..], &[wanted]].concat();
-    for _ in 0..6 {
+    for _ in 0..10 {
         let (leader, _) = cfg.wait_for_leader_among(&connected).await;
         if leader == wanted {
             return Some(connected[0]);
         }
+        // The previous leader must first hear of this one. Otherwise its election timer may have
+        // run out long ago, and the two would take turns.
+        others.iter().for_each(|&i| cfg.connect(i));
+        cfg.sleep_ms(250).await;
         cfg.disconnect(leader);
         connected = others.into_iter().filter(|&i| i != leader).chain([wanted]).collect();
-        connected.iter().for_each(|&i| cfg.connect(i));
     }
     None
 }

@@ -1,15 +1,21 @@
 //! Extra tests of stable storage: a server saves before it replies, and keeps no state elsewhere.
 
-use simulator::{Case, Sim, cases};
+use std::sync::Arc;
+
+use simulator::{Case, Lock, Sim, cases};
 use tokio::time::Instant;
 
-use crate::config::{Config, ELECTION_TIMEOUT};
+use crate::{
+    config::{Config, ELECTION_TIMEOUT},
+    snapshot_stage::large_command,
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "2C" Extra "TestCommittedSurvives2C" committed_entry_survives_crash_2c "Test (2C): all servers crash as soon as an entry is committed";
     "2C" Extra "TestReplacedEntrySaved2C" replaced_entry_saved_2c "Test (2C): an entry that has replaced another one survives a crash";
     "2C" Extra "TestVoteInKnownTerm2C" vote_is_saved_without_term_change_2c "Test (2C): a vote in an already saved term survives a crash";
     "2C" Extra "TestTwoGroups2C" two_groups_2c "Test (2C): two independent groups in one process";
+    "2D" Extra "TestAtomicSnapshot2D" log_and_snapshot_are_saved_together_2d "Test (2D): the trimmed log and the snapshot are saved together";
 };
 
 /// Goal: a committed entry is in the storage of a majority (§5.1, §5.4).
@@ -173,4 +179,34 @@ async fn two_groups_2c(sim: Sim) {
     }
     other.end_quietly();
     one.end("");
+}
+
+/// Goal: a crash between two saves loses no entries (§7).
+/// Method: the test watches the leader's storage until the first snapshot. Without a snapshot in
+/// it, the saved log must never shrink.
+/// Error: `snapshot` saves the trimmed log first, and the snapshot in a second step.
+async fn log_and_snapshot_are_saved_together_2d(sim: Sim) {
+    const COMMAND_BYTES: usize = 200;
+    let cfg = Config::make(&sim, 3, true, true).begin_with_test_title();
+    cfg.one(cfg.random_command(), 3, true).await;
+    let (leader, term) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
+    let sizes = Arc::new(Lock::new(Vec::new()));
+    let (persister, recorded) = (cfg.shared.cluster.persister(leader), sizes.clone());
+    persister.expect("the leader is running").watch(move |storage| {
+        if storage.snapshot_size() == 0 {
+            recorded.lock().push(storage.raft_state_size());
+        }
+    });
+    for _ in 0..12 {
+        cfg.one(large_command(COMMAND_BYTES), 3, true).await;
+    }
+    let has_shrunk = sizes.lock().windows(2).any(|pair| pair[1] + COMMAND_BYTES < pair[0]);
+    sim.check(
+        !has_shrunk || cfg.running_raft(leader).get_state() != (term, true),
+        format!(
+            "server {leader} saved its trimmed log while its storage had no snapshot, so a crash at \
+             that moment would lose entries; save both with one call of save_state_and_snapshot (§7)"
+        ),
+    );
+    cfg.end("");
 }

@@ -14,6 +14,7 @@ pub(super) const CASES: &[Case] = cases! {
     "2A" Extra "TestDeposedHeartbeats2A" heartbeats_from_deposed_leader_2a "Test (2A): heartbeats from a deposed leader";
     "2A" Extra "TestVoterHearsLeader2A" candidate_accepts_leader_of_same_term_2a "Test (2A): a candidate accepts the leader of its term";
     "2A" Extra "TestVotePutsElectionOff2A" granting_vote_resets_election_timer_2a "Test (2A): granting a vote resets the election timer";
+    "2A" Extra "TestRefusedVotes2A" refused_vote_keeps_election_timer_2a "Test (2A): refusing a vote does not reset the election timer";
     "2B" Extra "TestRefusedEntries2B" mismatched_append_resets_election_timer_2b "Test (2B): a refused AppendEntries still resets the election timer";
     "2B" Extra "TestCatchesUpAlone2B" follower_catches_up_without_new_commands_2b "Test (2B): a follower catches up without any new command";
     "2B" Extra "TestBusyLeader2B" busy_leader_2b "Test (2B): a busy leader, and a follower whose answers are late";
@@ -170,6 +171,49 @@ async fn granting_vote_resets_election_timer_2a(sim: Sim) {
     cfg.heal();
     cfg.wait_for_leader_among(&[0, 1, 2]).await;
     cfg.end("");
+}
+
+/// Goal: only a vote that is granted resets the election timer (Figure 2, *Followers*).
+/// Method: twenty candidates of the first term ask one server for its vote, one every 150 ms. It
+/// refuses all but the first, and must start an election before the last one has asked.
+/// Error: every RequestVote resets the timer, so candidates that cannot win hold up the others.
+async fn refused_vote_keeps_election_timer_2a(sim: Sim) {
+    const CANDIDATES: usize = 20;
+    let cfg = Config::make(&sim, CANDIDATES + 1, true, false)
+        .begin_with_test_title()
+        .without_long_delays();
+    let (net, voter) = (cfg.net(), CANDIDATES);
+    (0..=voter).for_each(|i| cfg.disconnect(i));
+    let ends: Vec<String> = (0..CANDIDATES).map(|i| cfg.endpoint_name(i, voter)).collect();
+    for (i, end) in ends.iter().enumerate() {
+        net.keep_requests(end, 0);
+        cfg.set_one_way_link_enabled(i, voter, true);
+    }
+    // The restarts keep the voter from starting an election of its own.
+    while ends.iter().any(|end| net.kept(end) == 0) {
+        if sim.now() > crate::ELECTION_TIME_LIMIT {
+            cfg.skip_if_no_attempt_succeeded(0);
+        }
+        cfg.start_server(voter);
+        (0..CANDIDATES).for_each(|i| cfg.set_one_way_link_enabled(i, voter, true));
+        cfg.sleep_ms(50).await;
+    }
+    (1..CANDIDATES).for_each(|i| cfg.crash(i));
+    let own = cfg.endpoint_name(voter, 0);
+    net.keep_requests(&own, 0);
+    cfg.set_one_way_link_enabled(voter, 0, true);
+    for end in &ends {
+        net.deliver_kept_all_the_same(end, 1);
+        cfg.sleep_ms(150).await;
+        if net.kept(&own) > 0 {
+            return cfg.end("");
+        }
+    }
+    sim.fail(format!(
+        "server {voter} has started no election for three seconds without a leader, while other \
+         candidates of the term in which it had voted kept asking for its vote; a refused \
+         RequestVote must not reset the election timer (Figure 2, Followers)"
+    ));
 }
 
 /// Waits until `servers` elect a leader, and returns it if it leads `term`. Meanwhile `waiting` is

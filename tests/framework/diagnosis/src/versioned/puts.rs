@@ -1,0 +1,371 @@
+//! Follows a versioned Put through its attempts, its log entries and the snapshots.
+
+use trace::gid_of;
+
+use super::operations::{Contradiction, Outcome, first_contradiction};
+use crate::{
+    Diagnosis,
+    calls::{Attempt, Call},
+    contents::{contains_string, encoded_number},
+    evidence::{Evidence, Findings, shorten_and_quote},
+};
+
+/// The maximum number of bytes between a key and its value in an encoded table.
+const KEY_TO_VALUE_BYTES_MAX: usize = 16;
+
+impl Call<'_> {
+    /// Returns the attempts that reached a server, except for the one that ended the call.
+    fn earlier_attempts(&self) -> impl DoubleEndedIterator<Item = &Attempt<'_>> {
+        let last = self.last_reply().map(|attempt| attempt.at);
+        self.attempts.iter().filter(move |one| one.delivered.is_some() && Some(one.at) != last)
+    }
+
+    /// Returns a cause if the call returned although its last request got no reply.
+    fn diagnose_giving_up(&self) -> Option<String> {
+        let has_given_up = self.answer.is_some()
+            && self.last_reply().is_none()
+            && self.attempts.last()?.reply_received_at().is_none();
+        has_given_up.then(|| format!(
+            "the clerk returned {} although its last request got no reply. It must retry until a server answers.",
+            self.describe_outcome()
+        ))
+    }
+}
+
+impl Evidence<'_> {
+    /// Diagnoses the first Get or Put whose result contradicts the other calls on its key.
+    pub(super) fn diagnose_contradiction(&self) -> Option<Diagnosis> {
+        let (call, contradiction) = first_contradiction(&self.calls)?;
+        let mut findings = Findings::default();
+        let (summary, cause) = match contradiction {
+            Contradiction::RejectedPutApplied(put) => {
+                self.describe_attempts(put, &mut findings);
+                let (name, result) = (put.format_operation(), put.describe_outcome());
+                let cause = self.diagnose_wrong_check(call).filter(|_| put.attempts.len() == 1);
+                let cause = cause.or_else(|| self.diagnose_rejected_put(put));
+                (format!("{name} returned {result}, but a later result shows its effect"), cause)
+            }
+            Contradiction::WrongVersion(put) => {
+                self.describe_attempts(put, &mut findings);
+                let summary = format!(
+                    "a Get has the value of {}, but the wrong version",
+                    put.format_operation()
+                );
+                (summary, self.diagnose_wrong_version(put, call, &mut findings))
+            }
+            Contradiction::LostPut(put) => {
+                self.describe_attempts(put, &mut findings);
+                let summary = format!("a result contradicts {}", put.format_operation());
+                (summary, self.diagnose_lost_put(put, call, &mut findings))
+            }
+            Contradiction::NeverWritten => {
+                let cause = self.diagnose_unearned_result(call, &mut findings);
+                let summary =
+                    format!("no Put has given key '{}' the state that a result shows", call.key);
+                (summary, cause.or_else(|| self.diagnose_wrong_check(call)))
+            }
+        };
+        Self::describe_result(call, &mut findings);
+        Some(Diagnosis::new(summary, findings, cause).with_subject_from_call(call))
+    }
+
+    /// Diagnoses a result that the test has just rejected, although no other result contradicts it.
+    pub(super) fn diagnose_last_result(&self, failure: &str) -> Option<Diagnosis> {
+        let last = self.last_returned_call().filter(|call| call.version.is_some())?;
+        let is_abandoned =
+            |put: &&Call<'_>| put.key == last.key && put.diagnose_giving_up().is_some();
+        let is_named =
+            failure.contains(&last.describe_outcome()) || failure.contains("in minority");
+        let call = self.calls.iter().rfind(is_abandoned).or(is_named.then_some(last))?;
+        let mut findings = Findings::default();
+        self.describe_attempts(call, &mut findings);
+        let earlier = || {
+            self.calls
+                .iter()
+                .filter(|put| put.key == call.key && put.is_write() && put.at < call.at)
+        };
+        let is_missing = earlier().all(Call::is_rejected);
+        let rule = match (call.outcome()?, call.attempts.len()) {
+            (Outcome::Maybe, 1) => Some(
+                "the clerk returned ErrMaybe after a single attempt. That is allowed only if an \
+                 earlier attempt of the same Put may have been executed.",
+            ),
+            (Outcome::Maybe, _) if self.has_reply_of_success(call) == Some(true) => Some(
+                "the server accepted the retry, but the clerk returned ErrMaybe. Only ErrVersion \
+                 becomes ErrMaybe.",
+            ),
+            (Outcome::WrongVersion, _) if is_missing && call.version > Some(0) => Some(
+                "the key does not exist, so a Put with a version above 0 must return ErrNoKey.",
+            ),
+            (Outcome::WrongVersion, 2..) => Some(
+                "the clerk returned ErrVersion for a retry. It cannot know that the earlier attempt \
+                 had no effect, even after a reply from a former leader, so it must return ErrMaybe.",
+            ),
+            (Outcome::NoKey | Outcome::WrongVersion, 1)
+                if is_missing && call.next_version() == Some(1) =>
+            {
+                Some("a Put with version 0 must create a key that does not exist.")
+            }
+            _ => None,
+        };
+        let cause = self.diagnose_unearned_result(call, &mut findings).or(rule.map(str::to_owned));
+        let summary = format!("{} returned {}", call.format_operation(), call.describe_outcome());
+        Some(Diagnosis::new(summary, findings, cause).with_subject_from_call(call))
+    }
+
+    /// Adds a line with the result of a call and the reply that it was based on.
+    fn describe_result(call: &Call<'_>, findings: &mut Findings) {
+        let Some(at) = call.returned_at() else { return };
+        let source = call
+            .last_reply()
+            .map_or("without a reply".to_owned(), |attempt| format!("from {}", attempt.to));
+        findings.add_line(at, format!("{}, {source}", call.describe()));
+    }
+
+    /// Adds lines for a call, its first log entry, the attempt that may have been executed before
+    /// the last one, and its result.
+    fn describe_attempts(&self, call: &Call<'_>, findings: &mut Findings) {
+        findings.add_line(call.at, format!("{} calls {}", call.client, call.format_operation()));
+        if let Some(entry) = self.entries_of(call).first().filter(|_| call.is_write()) {
+            findings.add_line(entry.at, self.describe_entry(entry, "it"));
+        }
+        if let Some(attempt) = self.executed_attempt(call) {
+            let outcome = match attempt.reply_received_at() {
+                Some(_) => format!("which replies {}", shorten_and_quote(attempt.reply)),
+                None => "but no reply arrives".to_owned(),
+            };
+            let at = attempt.ended.unwrap_or(attempt.at);
+            findings.add_line(at, format!("an attempt has reached {}, {outcome}", attempt.to));
+        }
+        Self::describe_result(call, findings);
+    }
+
+    /// Returns an attempt before the last one that was committed, or else whose reply was lost.
+    fn executed_attempt<'c>(&self, call: &'c Call<'_>) -> Option<&'c Attempt<'c>> {
+        let entries = self.entries_of(call);
+        match entries.iter().find(|entry| entry.committed.is_some()) {
+            Some(entry) if call.last_reply().is_none_or(|last| entry.at < last.at) => {
+                call.earlier_attempts().rfind(|one| one.to == entry.server && one.at < entry.at)
+            }
+            Some(_) => None,
+            None => call.earlier_attempts().find(|one| one.reply_received_at().is_none()),
+        }
+    }
+
+    /// Returns whether a Put ended with the same reply as another one that succeeded at once.
+    fn has_reply_of_success(&self, put: &Call<'_>) -> Option<bool> {
+        let is_plain = |other: &&Call<'_>| {
+            other.outcome() == Some(Outcome::Written) && other.earlier_attempts().next().is_none()
+        };
+        let success = self.calls.iter().find(is_plain)?.last_reply()?.reply;
+        let letters = |reply: &str| reply.replace(|c: char| c.is_ascii_digit(), "");
+        let reply = put.last_reply()?.reply;
+        // A reply of digits alone may be an error code.
+        (reply == success || letters(reply) != letters(success))
+            .then_some(reply == success)
+            .filter(|_| !reply.is_empty())
+    }
+
+    fn diagnose_rejected_put(&self, put: &Call<'_>) -> Option<String> {
+        if let Some(cause) = put.diagnose_giving_up() {
+            return Some(cause);
+        }
+        let executed =
+            self.executed_attempt(put).filter(|_| put.outcome() == Some(Outcome::WrongVersion))?;
+        let detail = if gid_of(executed.to) != gid_of(put.answering_server()?) {
+            ", even if that attempt went to the shard's previous group"
+        } else if executed.reply_received_at().is_some() {
+            ", even if that attempt was refused by a server that had lost its leadership"
+        } else {
+            ""
+        };
+        Some(format!(
+            "an earlier attempt of the Put took effect, so its retry was rejected, and the clerk \
+             returned ErrVersion. It must return ErrMaybe if an earlier attempt may have been executed{detail}."
+        ))
+    }
+
+    /// Returns a cause if `call` is a Put that succeeded with a version that the key cannot have
+    /// had, and one server has answered all calls on the key without a restart.
+    fn diagnose_wrong_check(&self, call: &Call<'_>) -> Option<String> {
+        let (version, server) = (call.version?, call.answering_server()?);
+        let others =
+            || self.calls.iter().filter(|other| other.key == call.key && other.at < call.at);
+        let is_plain = call.outcome()? == Outcome::Written
+            && others().all(|other| other.answering_server().is_none_or(|one| one == server))
+            && self
+                .last_crash_event(server)
+                .is_none_or(|(at, _)| others().all(|other| other.returned_at() > Some(at)))
+            && self
+                .contents
+                .transfers
+                .iter()
+                .all(|message| !contains_string(&message.bytes, call.key));
+        let rule = if others().all(Call::is_rejected) {
+            "the key did not exist. Only version 0 creates a key; any other gets ErrNoKey"
+        } else {
+            "that was not the key's version. It must compare the versions for equality and write in \
+             one step, and increment the version"
+        };
+        is_plain
+            .then(|| format!("the server accepted a Put with version {version}, although {rule}."))
+    }
+
+    /// Returns a cause if a call returned a result that no committed entry has produced.
+    fn diagnose_unearned_result(&self, call: &Call<'_>, findings: &mut Findings) -> Option<String> {
+        if let Some(cause) = call.diagnose_giving_up() {
+            return Some(cause);
+        }
+        let attempt = call.last_reply()?;
+        let (server, delivered, replied) = (attempt.to, attempt.delivered?, attempt.replied?);
+        if call.outcome()? == Outcome::Written && self.has_reply_of_success(call) == Some(false) {
+            return Some(format!(
+                "the clerk returned OK after the reply {}, which differs from the reply to a successful Put.",
+                shorten_and_quote(attempt.reply)
+            ));
+        }
+        let log = self.contents.log(server).filter(|_| self.can_recognize_writes_in_entries())?;
+        let mut own = self.entries_of(call);
+        own.retain(|entry| entry.server == server && entry.at >= delivered);
+        if let Some(entry) = own.last().filter(|entry| log.replacing_entry(entry).is_some()) {
+            findings.add_line(entry.at, self.describe_entry(entry, &call.format_operation()));
+
+            return Some(format!(
+                "{server} answered the call, but another command was committed at its index {}. \
+                 submit must check that the applied entry is its own, and the clerk must retry otherwise.",
+                entry.index
+            ));
+        }
+        if delivered.micros < replied.micros
+            || self.has_round_trip(server, delivered.event..replied.event)
+            || log.entries.iter().any(|entry| (delivered..replied).contains(&entry.at))
+        {
+            return None;
+        }
+        let reply = shorten_and_quote(attempt.reply);
+        findings.add_line(
+            replied,
+            format!("{server} replies {reply} at once, without asking its peers"),
+        );
+        let is_refusal = self.calls.iter().any(|other| {
+            other
+                .earlier_attempts()
+                .any(|one| one.reply == attempt.reply && one.reply_received_at().is_some())
+        });
+        if is_refusal && !attempt.reply.is_empty() {
+            return Some(format!(
+                "the clerk returned after the reply {reply}, after which it otherwise retries. It must retry until the call is executed."
+            ));
+        }
+        Some(format!(
+            "the result of the {} did not come from the log. A server's local state may be out of \
+             date, so every Get and Put must go through submit, and a refused call must be retried.",
+            call.op
+        ))
+    }
+
+    fn diagnose_wrong_version(
+        &self,
+        put: &Call<'_>,
+        get: &Call<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let (server, expected, found) =
+            (get.answering_server()?, put.next_version()?, get.observed_version()?);
+        if put.is_rejected() {
+            return (put.attempts.len() == 1)
+                .then(|| "a Put that is rejected must not change the value.".to_owned());
+        }
+        let restores = self.snapshot_restores(server);
+        let restore = restores
+            .iter()
+            .rfind(|restore| put.at < restore.at && Some(restore.at) < get.returned_at());
+        findings
+            .lines
+            .extend(restore.map(|restore| crate::Line::at(restore.at, restore.describe())));
+        let rule = match (restore, self.describe_moves(put, get, findings)) {
+            (Some(_), true) => return None,
+            (None, false)
+                if put.answering_server() != Some(server)
+                    && !self.contents.snapshots.is_empty() =>
+            {
+                return None;
+            }
+            (Some(_), false) => {
+                "A snapshot must contain each key's version, and restoring it must keep that version"
+            }
+            (None, true) => "The versions must move with a shard, and the install must keep them",
+            (None, false) => {
+                "Each successful Put, and nothing else, increments the version by one, and Get returns it with the value"
+            }
+        };
+        Some(format!(
+            "{server} has the Put's value with version {found} instead of {expected}. {rule}."
+        ))
+    }
+
+    fn diagnose_lost_put(
+        &self,
+        put: &Call<'_>,
+        call: &Call<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let is_written = put.outcome() == Some(Outcome::Written);
+        let has_moved = self.describe_moves(put, call, findings);
+        call.diagnose_giving_up()
+            .or_else(|| is_written.then(|| self.diagnose_unearned_result(put, findings))?)
+            .or_else(|| self.diagnose_loss_in_move(put, call, findings))
+            .or_else(|| self.diagnose_unearned_result(call, findings))
+            .or_else(|| self.diagnose_loss_in_restore(put, call, findings).filter(|_| !has_moved))
+            .or_else(|| self.diagnose_wrong_check(call))
+    }
+
+    /// Checks whether the server that answered `call` lost `put` when it had to restore a snapshot.
+    fn diagnose_loss_in_restore(
+        &self,
+        put: &Call<'_>,
+        call: &Call<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let (server, until) = (call.answering_server()?, call.answer_sent_at()?);
+        let restores = self.snapshot_restores(server);
+        let restore = restores.iter().rfind(|restore| restore.at < until)?;
+        let (key, saved) = (call.key, self.version_in_table(&restore.snapshot.bytes, call.key));
+        let contents = saved.map_or(format!("in which no value of '{key}' is found"), |version| {
+            format!("which has the value of version {version}")
+        });
+        findings.add_line(restore.at, format!("{}, {contents}", restore.describe()));
+        if saved > call.observed_version() {
+            let rule = if restore.is_restart {
+                "the persister's snapshot when it starts"
+            } else {
+                "each snapshot that arrives on the apply channel"
+            };
+            return Some(format!(
+                "{server} had a snapshot with a newer state of the key than it has afterwards. It must replace its whole state with {rule}."
+            ));
+        }
+        let snapshots = &self.contents.snapshots;
+        let has_no_keys =
+            snapshots.iter().all(|snapshot| snapshot.bytes.len() <= key.len() + put.value.len());
+        (has_no_keys && call.outcome()? == Outcome::NoKey).then(|| {
+            "no snapshot is large enough for the key and its value. A snapshot must contain all keys, values and versions.".to_owned()
+        })
+    }
+
+    /// Returns the version whose value follows `key` in an encoded table, if the value shows it.
+    pub(super) fn version_in_table(&self, bytes: &[u8], key: &str) -> Option<u64> {
+        let encoded = [&encoded_number(key.len() as u64), key.as_bytes()].concat();
+        let rest = &bytes
+            [bytes.windows(encoded.len()).position(|window| window == encoded)? + encoded.len()..];
+        let puts = self
+            .calls
+            .iter()
+            .filter(|put| put.key == key && !put.value.is_empty() && !put.is_rejected());
+        let found = puts.filter(|put| {
+            let near = &rest[..rest.len().min(put.value.len() + KEY_TO_VALUE_BYTES_MAX)];
+            contains_string(near, &put.value)
+        });
+        found.filter_map(Call::next_version).min()
+    }
+}

@@ -1,0 +1,260 @@
+//! Extra tests with one chosen fault each, and the bounded scenarios for `lab explore`.
+
+use std::{cmp::Ordering, time::Duration};
+
+use kvsrv1::KvClerk;
+use kvsrv1_suite::{CALL_TIME_LIMIT, numbered_keys};
+use simulator::{AllowedFaults, Case, Sim, cases};
+use tokio::time::{sleep, timeout};
+
+use crate::{
+    Group, Server,
+    counter::{Command, CounterCluster, INCREMENT_COMMAND, SERVER_COUNT},
+    service::{ELECTION_TIMEOUT, KvCluster, TestParameters},
+};
+
+pub(crate) const CASES: &[Case] = cases! {
+    "rsm1" Extra "TestReplacedEntry4A" replaced_entry_4a "Test: another leader's entry takes the index of a submit (4A)";
+    "rsm1" Extra "TestRestoredCounter4C" restored_counter_4c "Test: servers restore their own and the leader's snapshot (4C)";
+    "rsm1" World "TestWorldSubmit4A" explored_submit_4a "Test: a short scenario for fault search: two submits (4A)";
+    "kvraft1" Extra "TestPutRules4B" put_rules_4b "Test: Puts with old, current and future versions (4B)";
+    "kvraft1" Extra "TestLostReplies4B" lost_replies_4b "Test: replies are lost, and the leader crashes (4B)";
+    "kvraft1" Extra "TestOldLeader4B" old_leader_4b "Test: clients ask a leader that has been replaced (4B)";
+    "kvraft1" Extra "TestRestoredKeys4C" restored_keys_4c "Test: servers restore their own and the leader's snapshot (4C)";
+    "kvraft1" World "TestWorldPuts4B" explored_puts_4b "Test: a short scenario for fault search: two clients write (4B)";
+    "kvraft1" World "TestWorldPuts4C" explored_puts_4c "Test: a short scenario for fault search: writes and snapshots (4C)";
+};
+
+/// Waits until `find` returns something, for at most [`CALL_TIME_LIMIT`].
+async fn poll<T>(mut find: impl FnMut() -> Option<T>) -> Option<T> {
+    let search = async {
+        loop {
+            match find() {
+                Some(found) => return found,
+                None => sleep(Duration::from_millis(10)).await,
+            }
+        }
+    };
+    timeout(CALL_TIME_LIMIT, search).await.ok()
+}
+
+/// Returns a server that believes that it is the leader.
+async fn wait_for_leader(sim: &Sim, group: &Group<impl Server>) -> usize {
+    poll(|| group.cluster.leader()).await.unwrap_or_else(|| sim.fail("no leader was elected"))
+}
+
+/// Waits until a server's counter has this value. The error is the value that it has instead.
+async fn wait_for_value(counters: &CounterCluster, server: usize, value: u64) -> Result<(), u64> {
+    let replica = counters.group.cluster.replica(server).expect("the server is running");
+    poll(|| (replica.value() == value).then_some(())).await.ok_or_else(|| replica.value())
+}
+
+/// A leader that is cut off accepts a command, and the next leader commits another one at the same
+/// index. In the first round, both are their server's first command, so counters give equal IDs.
+async fn replaced_entry_4a(sim: Sim) {
+    let counters = CounterCluster::start(&sim, None);
+    let CounterCluster { tester, group, .. } = &counters;
+    for _ in 0..3 {
+        sleep(2 * ELECTION_TIMEOUT).await;
+        let old = wait_for_leader(&sim, group).await;
+        let (majority, _) = group.put_leader_in_minority(old);
+        let server = |i| group.cluster.replica(i).expect("no server has crashed");
+        let submit = tester.spawn(server(old).submit_until_crash(Command::Dec));
+        let new = poll(|| majority.iter().copied().find(|&i| server(i).rsm.raft().get_state().1));
+        let new = [new.await.unwrap_or_else(|| sim.fail("the majority has elected no leader"))];
+        tester.expect_return("submit", counters.submit(INCREMENT_COMMAND, &new)).await;
+        // The old leader learns of the new term from the request that replaces its entry.
+        group.cluster.set_link_enabled(new[0], old, true);
+        sleep(ELECTION_TIMEOUT).await;
+        group.connect_all();
+        let result = tester.expect_return("submit on a former leader", submit).await;
+        sim.check(result.is_none(), "submit succeeded on a leader without a majority");
+
+        let value = tester.expect_return("submit", counters.increment()).await;
+        for i in majority.into_iter().chain([old]) {
+            let Err(found) = wait_for_value(&counters, i, value).await else { continue };
+            let symptom = format!("the counter of server {i} is {found} instead of {value}");
+            sim.check(found < value, &symptom);
+            tester.fail_with_cause(
+                symptom,
+                "this server has not applied all committed commands. Every server must apply \
+                 every command, and must not block if no call of submit waits for the result.",
+            );
+        }
+    }
+    tester.end_section();
+}
+
+/// One server catches up from the leader's snapshot, and then all restart from their own.
+async fn restored_counter_4c(sim: Sim) {
+    let counters = CounterCluster::start(&sim, Some(1000));
+    let CounterCluster { tester, group, .. } = &counters;
+    let increment = || tester.expect_return("submit", counters.increment());
+    let mut value = increment().await;
+    counters.wait_for_value_on_servers(value, SERVER_COUNT).await;
+    let behind = (counters.leader() + 1) % SERVER_COUNT;
+    group.cluster.disconnect(behind);
+    for _ in 0..60 {
+        value = increment().await;
+    }
+    counters.wait_for_value_on_servers(value, SERVER_COUNT - 1).await;
+    let check = async |server: usize, value: u64, event: &str, rule: &str| {
+        let Err(found) = wait_for_value(&counters, server, value).await else { return };
+        let symptom = format!(
+            "after it {event}, the counter of server {server} is {found} instead of {value}"
+        );
+        let persister = group.cluster.persister(server).expect("the server has been started");
+        sim.check(persister.snapshot_size() > 0, &symptom);
+        let index_rule = "A snapshot's index must be that of the last command in its state";
+        let cause = match found.cmp(&value) {
+            Ordering::Greater => format!(
+                "commands that the snapshot already contains were applied again. {index_rule}."
+            ),
+            _ if value - found == 1 => format!(
+                "one command is neither in the snapshot nor applied after it. {index_rule}."
+            ),
+            _ => format!(
+                "Raft has saved the snapshot, but the state machine lacks commands. {rule}, and \
+                 continue with the command after it."
+            ),
+        };
+        tester.fail_with_cause(symptom, cause);
+    };
+    group.cluster.connect(behind);
+    let rule = "Rsm must restore each snapshot that arrives on the apply channel";
+    check(behind, value, "got the leader's snapshot", rule).await;
+
+    group.shutdown();
+    group.start_all().await;
+    // A new leader commits the earlier entries only together with one of its own.
+    timeout(CALL_TIME_LIMIT, counters.submit(Command::Null, &group.server_ids())).await.ok();
+    for server in group.server_ids() {
+        let rule = "Rsm::make must restore the persister's snapshot";
+        check(server, value, "restarted from its snapshot", rule).await;
+    }
+    tester.end_section();
+}
+
+/// Every increment returns a new value, and all servers reach the last one.
+async fn explored_submit_4a(sim: Sim) {
+    let counters = CounterCluster::start(&sim, None);
+    let mut values = vec![counters.increment().await];
+    let submits = async {
+        values.extend(counters.tester.run_all([counters.increment(), counters.increment()]).await);
+    };
+    counters.tester.with_explored_faults(AllowedFaults::All, submits).await;
+    let last = counters.increment().await;
+    values[1..].sort_unstable();
+    values.push(last);
+    sim.check(values.is_sorted_by(|a, b| a < b), format!("the increments returned {values:?}"));
+    counters.wait_for_value_on_servers(last, SERVER_COUNT).await;
+    counters.tester.end_section();
+}
+
+/// A Put takes effect only with the present version of its key, or with version 0 for a new key.
+async fn put_rules_4b(sim: Sim) {
+    let service = KvCluster::start(&sim, TestParameters::new(1, 3));
+    service.create_client().check_put_rules().await;
+    service.tester.end_section();
+}
+
+/// A clerk keeps trying when replies are lost, and turns to another server when the leader crashes.
+async fn lost_replies_4b(sim: Sim) {
+    let service = KvCluster::start(&sim, TestParameters::new(1, 3));
+    let KvCluster { tester, group } = &service;
+    let mut client = service.create_client();
+    client.check_lost_replies(&group.names()).await;
+    let version = tester.expect_return("a Put", client.put_at_least_once("k", "first", 0)).await;
+    group.shutdown_server(wait_for_leader(&sim, group).await);
+    tester.expect_return("a Get", client.check_get("k", "first", version)).await;
+    tester.end_section();
+}
+
+/// A Put and a Get reach a leader that is cut off, while the majority writes the same key.
+async fn old_leader_4b(sim: Sim) {
+    let service = KvCluster::start(&sim, TestParameters::new(1, 3));
+    let KvCluster { tester, group } = &service;
+    let [mut writer, mut reader] = [(); 2].map(|()| service.create_client());
+    let version = tester.expect_return("a Put", writer.put_at_least_once("k", "first", 0)).await;
+    tester.expect_return("a Get", reader.check_get("k", "first", version)).await;
+    let (majority, _) = group.put_leader_in_minority(wait_for_leader(&sim, group).await);
+    let mut other = service.client_connected_to(&majority);
+    let newer =
+        tester.expect_return("a Put", other.put_at_least_once("k", "second", version)).await;
+    let heal = async {
+        sleep(Duration::from_millis(50)).await;
+        group.connect_all();
+    };
+    let put = tester.expect_return("a Put", writer.put("k", "outdated", version));
+    let get = tester.expect_return("a Get", reader.check_get("k", "second", newer));
+    let (result, ..) = tokio::join!(biased; put, get, heal);
+    sim.check(result.is_err(), "a Put with an outdated version returned OK");
+    tester.end_section();
+}
+
+/// Returns a value that fills a quarter of the log.
+fn long_value(key: &str, version: u64) -> String {
+    format!("{label:.<230}{label:.>20}", label = format!("{key} at {version}"))
+}
+
+/// A server that has caught up from the leader's snapshot becomes the leader, and answers Gets.
+/// Then all servers restart.
+async fn restored_keys_4c(sim: Sim) {
+    let service = KvCluster::start(&sim, TestParameters::new(1, 3).with_snapshots());
+    let KvCluster { tester, group } = &service;
+    let (mut client, keys) = (service.create_client(), numbered_keys(8));
+    let mut behind = 0;
+    for version in 0..2 {
+        if version == 1 {
+            behind = (wait_for_leader(&sim, group).await + 1) % 3;
+            group.cluster.disconnect(behind);
+        }
+        for key in &keys {
+            // The Gets below check the result, which may be `ErrMaybe`.
+            tester
+                .expect_return("a Put", client.put(key, &long_value(key, version), version))
+                .await
+                .ok();
+        }
+    }
+    // The third server misses an entry, so only `behind` can succeed the leader.
+    let leader = wait_for_leader(&sim, group).await;
+    let third = (0..3).find(|i| ![leader, behind].contains(i)).expect("there are three servers");
+    group.cluster.disconnect(third);
+    group.cluster.connect(behind);
+    tester.expect_return("a Put", client.put("last", "entry", 0)).await.ok();
+    group.shutdown_server(leader);
+    group.cluster.connect(third);
+    for has_restarted in [false, true] {
+        if has_restarted {
+            group.shutdown();
+            group.start_all().await;
+        }
+        for key in &keys {
+            let found = tester.expect_return("a Get", client.get(key)).await;
+            let message = format!("a Get of {key} does not return the latest value and version");
+            sim.check(found == Ok((long_value(key, 1), 2)), message);
+        }
+    }
+    tester.end_section();
+}
+
+async fn explored_puts_4b(sim: Sim) {
+    explore_puts(sim, TestParameters::new(1, 3), "k").await;
+}
+
+async fn explored_puts_4c(sim: Sim) {
+    // The key is so long that a few entries fill the log.
+    explore_puts(sim, TestParameters::new(1, 3).with_snapshots(), &"k".repeat(300)).await;
+}
+
+async fn explore_puts(sim: Sim, setup: TestParameters, key: &str) {
+    let service = KvCluster::start(&sim, setup);
+    let [mut one, mut other] = [(); 2].map(|()| service.create_client());
+    one.read_and_write(key).await;
+    let race = async { tokio::join!(biased; one.read_and_write(key), other.read_and_write(key)) };
+    service.tester.with_explored_faults(AllowedFaults::All, race).await;
+    one.read_and_write(key).await;
+    service.tester.check_linearizable();
+    service.tester.end_section();
+}

@@ -1,0 +1,111 @@
+//! Directed checks of a clerk and its service, which the extra tests of Labs 2, 4 and 5 share.
+
+use std::{fmt::Display, panic::Location, time::Duration};
+
+use kvsrv1::{Error, KvClerk};
+use protocol::{Failure, FailureKind};
+use simulator::AllowedFaults;
+use tokio::time::{sleep, timeout};
+
+use crate::{Client, Tester, client::result_name};
+
+/// How long a call may take in a directed test when nothing is in its way. It allows for several
+/// elections and for slow retries.
+pub const CALL_TIME_LIMIT: Duration = Duration::from_secs(10);
+
+/// How long a message is held before it is lost. That is enough to commit a request.
+pub(crate) const HOLD_DURATION: Duration = Duration::from_millis(200);
+
+impl Tester {
+    /// Awaits a call, and fails the test if that takes longer than [`CALL_TIME_LIMIT`].
+    #[track_caller]
+    pub fn expect_return<T>(
+        &self,
+        what: &str,
+        call: impl Future<Output = T>,
+    ) -> impl Future<Output = T> {
+        let caller = Location::caller();
+        async move {
+            timeout(CALL_TIME_LIMIT, call).await.unwrap_or_else(|_| {
+                let message = format!("{what} has not returned within {CALL_TIME_LIMIT:?}");
+                self.sim().fail_at(FailureKind::Check, message, caller)
+            })
+        }
+    }
+
+    /// Fails a directed test whose steps prove the cause, usually because the same check has passed
+    /// just before the only fault. The report shows `cause` instead of a diagnosis of the trace.
+    #[track_caller]
+    pub fn fail_with_cause(&self, symptom: impl Display, cause: impl Display) -> ! {
+        self.sim().fail(format!("{symptom}\n{}{cause}", Failure::CAUSE_PREFIX))
+    }
+
+    /// Awaits `steps` while `lab explore` may inject faults, and then waits for delayed messages.
+    pub async fn with_explored_faults(&self, allowed: AllowedFaults, steps: impl Future) {
+        self.sim().allow_faults(allowed);
+        self.expect_return("a call", steps).await;
+        sleep(self.sim().allow_faults(AllowedFaults::None)).await;
+    }
+}
+
+impl<C: KvClerk> Client<C> {
+    /// Checks each row of Lab 2's table of answers, without faults.
+    pub async fn check_put_rules(&mut self) {
+        let tester = self.tester.clone();
+        let (wrong, missing) = (Err(Error::Version), Err(Error::NoKey));
+        let rows = [(1, missing), (0, Ok(())), (0, wrong), (1, Ok(())), (1, wrong), (3, wrong)];
+        let mut stored = Err(Error::NoKey);
+        tester.expect_return("a Get", self.get("rules")).await.ok();
+        for (row, (version, expected)) in rows.into_iter().enumerate() {
+            let value = format!("row {row}");
+            let result = tester.expect_return("a Put", self.put("rules", &value, version)).await;
+            // A clerk that has had to look for the leader cannot be sure of its first attempts.
+            tester.sim().check(
+                result == expected || (result, expected) == (Err(Error::Maybe), wrong),
+                format_args!(
+                    "a Put with version {version} returned {} instead of {}",
+                    result_name(&result),
+                    result_name(&expected)
+                ),
+            );
+            if expected.is_ok() {
+                stored = Ok((value, version + 1));
+            }
+            let found = tester.expect_return("a Get", self.get("rules")).await;
+            let message = format!("a Get returned {found:?} instead of {stored:?}");
+            tester.sim().check(found == stored, message);
+        }
+    }
+
+    /// Loses the replies of `servers` to a Put and to a Get, first briefly and then for seconds.
+    pub async fn check_lost_replies(&mut self, servers: &[String]) {
+        let tester = self.tester.clone();
+        let ends = self.endpoints.endpoint_names(servers);
+        let lose = async |times: u32| {
+            for _ in 0..times {
+                ends.iter().for_each(|end| tester.net().hold_replies(end));
+                sleep(HOLD_DURATION).await;
+                ends.iter().for_each(|end| tester.net().lose_held(end));
+            }
+        };
+        tester.expect_return("a Get", self.get("lost")).await.ok();
+        for (version, times) in [(0, 1), (1, 20)] {
+            let value = format!("after {times} losses");
+            let put = tester.expect_return("a Put", self.put("lost", &value, version));
+            let ((), result) = tokio::join!(biased; lose(times), put);
+            let get = self.check_get("lost", &value, version + 1);
+            tokio::join!(biased; lose(times), tester.expect_return("a Get", get));
+            tester.sim().check(
+                matches!(result, Ok(()) | Err(Error::Maybe)),
+                format_args!("a Put took effect, but returned {}", result_name(&result)),
+            );
+        }
+    }
+
+    /// Reads a key and tries to write its next version, and records both calls.
+    pub async fn read_and_write(&mut self, key: &str) {
+        let version = self.get_and_record(key).await.map_or(0, |(_, version)| version);
+        // The check of the history judges the result.
+        self.put_json(key, (self.endpoints.number(), version), version).await.ok();
+    }
+}

@@ -1,0 +1,222 @@
+//! Extra tests that lose one chosen message of a clerk or a lock, and the bounded scenarios in
+//! which `lab explore` tries every fault.
+
+use std::{
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
+
+use kvsrv1::{Clerk, Error, KvClerk, Version};
+use labrpc::Latency;
+use simulator::{AllowedFaults, Case, Sim, cases};
+use tokio::{
+    sync::oneshot,
+    time::{sleep, timeout},
+};
+
+use crate::{
+    Client, Reliability::Reliable, SERVER_NAME, Tester, client::result_name,
+    directed::HOLD_DURATION, events::TracedLock,
+};
+
+pub(crate) const CASES: &[Case] = cases! {
+    "kvsrv1" Extra "TestPutRules" put_rules "Test: Puts with old, current and future versions";
+    "kvsrv1" Extra "TestLostMessages" lost_messages "Test: chosen requests and replies are lost";
+    "kvsrv1" World "TestWorldPuts" racing_puts "Test: a short scenario for fault search: two clients write";
+    "lock1" Extra "TestLockLostReply" lock_lost_reply "Test: the reply to a lock's Put is lost";
+    "lock1" Extra "TestLockLostRace" lock_lost_race "Test: another client takes the lock first";
+    "lock1" Extra "TestLockLateRelease" lock_late_release "Test: the lock is taken before release returns";
+    "lock1" World "TestWorldLock" racing_locks "Test: a short scenario for fault search: two clients lock";
+};
+
+/// How long a client must keep waiting for a lock that another client holds.
+const WAIT_DURATION: Duration = Duration::from_secs(1);
+
+/// A Put takes effect only with the present version of its key, or with version 0 for a new key.
+async fn put_rules(sim: Sim) {
+    let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
+    tester.create_client().check_put_rules().await;
+    tester.end_section();
+}
+
+/// A Put returns `ErrMaybe` exactly if a retry of that Put is rejected.
+async fn lost_messages(sim: Sim) {
+    let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
+    let mut clerk = FaultyClerk::new(&tester);
+    clerk.client.put_at_least_once("plain", "value", 0).await;
+    clerk.client.check_lost_replies(&[SERVER_NAME.into()]).await;
+    for (fault, expected) in [
+        (Some(Fault::RequestLost), Ok(())),
+        (Some(Fault::RequestLost), Err(Error::Maybe)),
+        (None, Err(Error::Version)),
+    ] {
+        clerk.fault = fault;
+        let result = tester.expect_return("a Put", clerk.put("k", "value", 0)).await;
+        let (result, expected) = (result_name(&result), result_name(&expected));
+        let lost = if fault.is_some() { "whose first request was lost" } else { "without faults" };
+        sim.check(
+            result == expected,
+            format!("a Put {lost} returned {result} instead of {expected}"),
+        );
+    }
+    tester.end_section();
+}
+
+/// What happens to the first attempt of a Put.
+#[derive(Clone, Copy)]
+enum Fault {
+    RequestLate,
+    RequestLost,
+    ReplyLost,
+}
+
+/// A client whose next Put can be given a fault.
+struct FaultyClerk {
+    client: Client<Clerk>,
+    fault: Option<Fault>,
+    /// Receives a message when the Put with the fault begins.
+    started: Option<oneshot::Sender<()>>,
+}
+
+impl FaultyClerk {
+    fn new(tester: &Tester) -> FaultyClerk {
+        FaultyClerk { client: tester.create_client(), fault: None, started: None }
+    }
+
+    /// Returns a new client, and its handle to the lock with this name.
+    fn with_lock(tester: &Tester, name: &str) -> (FaultyClerk, TracedLock) {
+        let clerk = FaultyClerk::new(tester);
+        let lock = TracedLock::new(name, clerk.client.endpoints.name());
+        (clerk, lock)
+    }
+
+    /// Gives the next Put a fault, and returns a future that completes when that Put begins.
+    fn inject(&mut self, fault: Fault) -> impl Future<Output = ()> + use<> {
+        let (sender, receiver) = oneshot::channel();
+        (self.fault, self.started) = (Some(fault), Some(sender));
+        // A wrong lock may never write.
+        async { drop(timeout(WAIT_DURATION, receiver).await) }
+    }
+}
+
+impl KvClerk for FaultyClerk {
+    async fn get(&mut self, key: &str) -> Result<(String, Version), Error> {
+        self.client.get(key).await
+    }
+
+    async fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
+        let Some(fault) = self.fault.take() else {
+            return self.client.put(key, value, version).await;
+        };
+        let net = self.client.tester.net().clone();
+        let end = self.client.endpoints.endpoint_names(&[SERVER_NAME.into()]).remove(0);
+        match fault {
+            Fault::RequestLate | Fault::RequestLost => net.hold_requests(&end),
+            Fault::ReplyLost => net.hold_replies(&end),
+        }
+        if let Some(started) = self.started.take() {
+            started.send(()).ok();
+        }
+        let end_fault = async {
+            sleep(HOLD_DURATION).await;
+            match fault {
+                Fault::RequestLate => net.release(&end),
+                Fault::RequestLost | Fault::ReplyLost => net.lose_held(&end),
+            }
+        };
+        tokio::join!(biased; end_fault, self.client.put(key, value, version)).1
+    }
+}
+
+/// A client gets and frees a lock although a message of each of its Puts is lost. A different lock
+/// is held all the time.
+async fn lock_lost_reply(sim: Sim) {
+    let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
+    let (mut bystander, mut other_lock) = FaultyClerk::with_lock(&tester, "other");
+    tester.expect_return("acquire", other_lock.acquire(&mut bystander)).await;
+    let (request, reply) = (Some(Fault::RequestLost), Some(Fault::ReplyLost));
+    for fault in [reply, reply, request, None] {
+        let (mut clerk, mut lock) = FaultyClerk::with_lock(&tester, "lock");
+        clerk.fault = fault;
+        tester.expect_return("acquire", lock.acquire(&mut clerk)).await;
+        clerk.fault = fault;
+        tester.expect_return("release", lock.release(&mut clerk)).await;
+    }
+    tester.end_section();
+}
+
+/// Two clients see that the lock is free. The slower one's Put returns `ErrVersion` if it is late,
+/// and `ErrMaybe` if it is lost. Each lock is used twice, because at first its key is missing.
+async fn lock_lost_race(sim: Sim) {
+    let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
+    for (name, fault) in [("late", Fault::RequestLate), ("lost", Fault::RequestLost)].repeat(2) {
+        let [mut slow, fast] = [(); 2].map(|()| FaultyClerk::with_lock(&tester, name));
+        let (started, is_held) = (slow.0.inject(fault), AtomicBool::new(false));
+        let overtake = async {
+            started.await;
+            hold_lock(&tester, fast, &is_held, WAIT_DURATION).await;
+        };
+        tokio::join!(biased; hold_lock(&tester, slow, &is_held, Duration::ZERO), overtake);
+    }
+    tester.end_section();
+}
+
+/// Acquires a lock, checks that no other client holds it, and releases it after `duration`.
+async fn hold_lock(
+    tester: &Tester,
+    (mut clerk, mut lock): (FaultyClerk, TracedLock),
+    is_held: &AtomicBool,
+    duration: Duration,
+) {
+    tester.expect_return("acquire", lock.acquire(&mut clerk)).await;
+    tester.sim().check(!is_held.swap(true, Ordering::Relaxed), "two clients hold the lock");
+    sleep(duration).await;
+    is_held.store(false, Ordering::Relaxed);
+    tester.expect_return("release", lock.release(&mut clerk)).await;
+}
+
+/// The reply to a release is lost, and a second client takes the lock before the first one retries.
+/// A third client must then wait.
+async fn lock_late_release(sim: Sim) {
+    let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
+    let [mut first, mut second, mut third] =
+        [(); 3].map(|()| FaultyClerk::with_lock(&tester, "lock"));
+    tester.expect_return("acquire", first.1.acquire(&mut first.0)).await;
+    let started = first.0.inject(Fault::ReplyLost);
+    let take_over = async {
+        started.await;
+        sleep(HOLD_DURATION / 4).await;
+        tester.expect_return("acquire", second.1.acquire(&mut second.0)).await;
+        sleep(WAIT_DURATION).await;
+        let mut acquire = Box::pin(third.1.acquire(&mut third.0));
+        sim.check(timeout(WAIT_DURATION, &mut acquire).await.is_err(), "two clients hold the lock");
+        let release = tester.expect_return("release", second.1.release(&mut second.0));
+        tokio::join!(biased; release, tester.expect_return("acquire", acquire));
+        tester.expect_return("release", third.1.release(&mut third.0)).await;
+    };
+    tokio::join!(biased; tester.expect_return("release", first.1.release(&mut first.0)), take_over);
+    tester.end_section();
+}
+
+/// The history is linearizable while two clients read and write one key.
+async fn racing_puts(sim: Sim) {
+    let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
+    let [mut one, mut other] = [(); 2].map(|()| tester.create_client());
+    let race = async { tokio::join!(biased; one.read_and_write("k"), other.read_and_write("k")) };
+    tester.with_explored_faults(AllowedFaults::Network, race).await;
+    one.read_and_write("k").await;
+    tester.check_linearizable();
+    tester.end_section();
+}
+
+/// Two clients that ask for one lock hold it one after the other.
+async fn racing_locks(sim: Sim) {
+    let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
+    let is_held = AtomicBool::new(false);
+    let hold =
+        || hold_lock(&tester, FaultyClerk::with_lock(&tester, "lock"), &is_held, 2 * HOLD_DURATION);
+    let race = async { tokio::join!(biased; hold(), hold()) };
+    tester.with_explored_faults(AllowedFaults::Network, race).await;
+    hold().await;
+    tester.end_section();
+}

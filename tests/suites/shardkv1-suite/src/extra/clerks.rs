@@ -1,0 +1,89 @@
+//! Directed tests of a clerk whose messages are lost or late while its shard moves.
+
+use kvsrv1::{Error, KvClerk};
+use simulator::{Case, Sim, cases};
+use tokio::time::sleep;
+
+use super::fixture::{Fixture, key_in_shard, value_of};
+use crate::harness::{Harness, RELIABLE_SETTINGS, SECOND};
+
+pub(super) const CASES: &[Case] = cases! {
+    "shardkv1" Extra "TestLostReplies5A" lost_replies_5a "Test (5A): wrong versions and lost replies in one group";
+    "shardkv1" Extra "TestOvertakenClerk5A" overtaken_clerk_5a "Test (5A): a shard moves during a call";
+};
+
+/// A single group and its clerk follow the rules of Lab 2, also when replies are lost.
+async fn lost_replies_5a(sim: Sim) {
+    let (harness, _) = Harness::start(&sim, RELIABLE_SETTINGS).await;
+    let mut client = harness.make_client();
+    client.check_put_rules().await;
+    client.check_lost_replies(&harness.group(1).names()).await;
+    harness.tester.end_section();
+}
+
+/// What happens to a client's attempt at the group that loses the shard.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Fate {
+    ArrivesAfterMove,
+    ReplyIsLost,
+    GroupShutsDown,
+}
+
+/// A Get and a Put begin at the old group, and must end at the new one.
+async fn overtaken_clerk_5a(sim: Sim) {
+    let mut fixture = Fixture::start(&sim, None).await;
+    let (tester, harness) = (fixture.tester.clone(), fixture.harness.clone());
+    let (net, written, read) = (tester.net(), fixture.moving[0], fixture.moving[1]);
+    let [mut writer, mut reader] = [(); 2].map(|()| harness.make_client());
+    for (old, fate) in [
+        (1, Fate::ArrivesAfterMove),
+        (2, Fate::ReplyIsLost),
+        (1, Fate::ReplyIsLost),
+        (2, Fate::GroupShutsDown),
+    ] {
+        let mut ends = Vec::new();
+        for client in [&mut writer, &mut reader] {
+            fixture.read(client, read).await.unwrap_or_else(|problem| sim.fail(problem));
+            ends.extend(client.endpoints.endpoint_names(&harness.group(old).names()));
+        }
+        match fate {
+            Fate::ArrivesAfterMove => ends.iter().for_each(|end| net.hold_requests(end)),
+            // A clerk that does not remember the leader must still get past the followers.
+            _ => {
+                let leader = harness.group(old).cluster.leader().unwrap_or(0);
+                ends.iter().skip(leader).step_by(3).for_each(|end| net.hold_replies(end));
+            }
+        }
+        let (version, keys) = (fixture.versions[written], [written, read].map(key_in_shard));
+        let value = value_of(written, version + 1);
+        let move_shards = async {
+            sleep(SECOND / 4).await;
+            let change = fixture.begin_change(None).await;
+            fixture.finish(change).await;
+            if fate == Fate::GroupShutsDown {
+                harness.group(old).shutdown();
+            }
+            match fate {
+                Fate::ArrivesAfterMove => ends.iter().for_each(|end| net.release(end)),
+                _ => ends.iter().for_each(|end| net.lose_held(end)),
+            }
+        };
+        let put = tester.expect_return("a Put", writer.put(&keys[0], &value, version));
+        let get = tester.expect_return("a Get", reader.get(&keys[1]));
+        let (put, get, ()) = tokio::join!(biased; put, get, move_shards);
+        sim.check(get.is_ok(), "a Get has not found a key whose shard moved during the call");
+        fixture.versions[written] += 1;
+        if put != Err(Error::Maybe) {
+            fixture.check_keys().await;
+        }
+        match put {
+            // The lab allows `ErrMaybe` for a Put that has had no effect.
+            Err(Error::Maybe) => {
+                tester.expect_return("a Put", writer.put(&keys[0], &value, version)).await.ok();
+            }
+            Err(error) => sim.fail(format!("a Put took effect, but returned {error}")),
+            Ok(()) => {}
+        }
+    }
+    tester.end_section();
+}

@@ -1,0 +1,198 @@
+//! Directed tests of controllers that lose a reply, are replaced, or compete.
+
+use kvsrv1_suite::CALL_TIME_LIMIT;
+use simulator::{Case, Sim, cases};
+use tokio::time::{sleep, timeout};
+
+use super::{
+    fixture::{Change, Fixture},
+    interceptor::{Fault, Step},
+};
+use crate::harness::SECOND;
+
+pub(super) const CASES: &[Case] = cases! {
+    "shardkv1" Extra "TestLostControllerReplies5A" lost_controller_replies_5a "Test (5A): the reply to each step of a change is lost";
+    "shardkv1" Extra "TestInterruptedChange5B" interrupted_change_5b "Test (5B): a controller stops before each step of a change";
+    "shardkv1" Extra "TestSupersededController5C" superseded_controller_5c "Test (5C): a controller continues after later changes";
+    "shardkv1" Extra "TestCompetingProposals5C" competing_proposals_5c "Test (5C): two proposals have the same number";
+    "shardkv1" Extra "TestOutdatedProposal5C" outdated_proposal_5c "Test (5C): a proposal whose configuration number is already used";
+};
+
+/// A change is completed although one of its steps takes effect and has to be sent again.
+async fn lost_controller_replies_5a(sim: Sim) {
+    let mut fixture = Fixture::start(&sim, None).await;
+    for step in [Step::Announce, Step::Freeze, Step::Install, Step::Continue, Step::Publish] {
+        let Change { config, call, .. } =
+            fixture.begin_change(Some((step, Fault::LoseReply))).await;
+        let event = format!("the reply to {} was lost", step.description());
+        let cause = match step {
+            Step::Announce | Step::Publish => {
+                "the controller does not cope with a Put that took effect but returned ErrMaybe. \
+                 It must read the key to find out whether its configuration was stored."
+            }
+            Step::Freeze => {
+                "the move fails if a freeze has to be repeated. The controller must retry it, and \
+                 the group must return the shard's data again for the same configuration number."
+            }
+            _ => {
+                "the move fails if this step has to be repeated. The controller must retry it, and \
+                 a step that the group has already carried out must count as a success."
+            }
+        };
+        if timeout(CALL_TIME_LIMIT, call).await.is_err() {
+            let symptom = format!("after {event}, change_config_to has not returned");
+            fixture.tester.fail_with_cause(symptom, cause);
+        }
+        if fixture.observer.query().await != config {
+            let symptom =
+                format!("after {event}, change_config_to returned without completing the change");
+            fixture.tester.fail_with_cause(symptom, cause);
+        }
+        fixture.check_keys_after(&event, cause).await;
+    }
+    fixture.tester.end_section();
+}
+
+/// Pauses a change before `step`, and checks that a new controller completes it.
+async fn replace_controller_before(fixture: &mut Fixture, step: Step) -> Change {
+    let change = fixture.pause_change_before(step).await;
+    let was_published = fixture.observer.query().await == change.config;
+    let (_, successor) = fixture.controller().await;
+    let event =
+        format!("a controller stopped before {} and a new one was initialized", step.description());
+    let cause = if was_published {
+        "the configuration was published before its shards had moved. Query may return a \
+         configuration only after all its shards are installed."
+    } else if !change.interceptor.has_reached(Step::Announce) {
+        "the first controller called a group without having stored the next configuration, so its \
+         successor cannot know of the change."
+    } else if !successor.has_reached(Step::Freeze) {
+        "the next configuration was stored, but init_controller called no group. It must move the \
+         shards of an unfinished change before it returns."
+    } else if step == Step::Freeze {
+        "init_controller called a group, but did not complete the change. It must move all shards \
+         and then publish the configuration."
+    } else if step == Step::Install {
+        "a move cannot be repeated once its shard is frozen. The old group must keep the shard \
+         until it is installed, and return it to every freeze with the same configuration number."
+    } else {
+        "a move cannot be repeated once its shard is installed. Repeated steps must count as \
+         successes, and a second install, which is empty after the delete, must change nothing."
+    };
+    if fixture.observer.query().await != change.config {
+        let symptom = format!("after {event}, configuration {} is not current", change.config.num);
+        fixture.tester.fail_with_cause(symptom, cause);
+    }
+    fixture.check_keys_after(&event, cause).await;
+    change
+}
+
+/// A new controller completes a change, at whichever step the first controller has stopped.
+async fn interrupted_change_5b(sim: Sim) {
+    let mut fixture = Fixture::start(&sim, None).await;
+    fixture.initializes_controllers = true;
+    for step in [Step::Freeze, Step::Install, Step::Continue, Step::Publish] {
+        replace_controller_before(&mut fixture, step).await;
+    }
+    fixture.tester.end_section();
+}
+
+/// A controller continues a join after others have completed it and the group has left again. In
+/// the last round, that group has been shut down.
+async fn superseded_controller_5c(sim: Sim) {
+    let mut fixture = Fixture::start(&sim, None).await;
+    fixture.initializes_controllers = true;
+    for step in [Step::Freeze, Step::Publish, Step::Install] {
+        let old = replace_controller_before(&mut fixture, step).await;
+        fixture.change_and_write().await;
+        if step == Step::Install {
+            fixture.harness.group(2).shutdown();
+        }
+        let expected = fixture.observer.query().await;
+        old.interceptor.resume();
+        fixture.tester.expect_return("change_config_to of a replaced controller", old.call).await;
+        let is_same = fixture.observer.query().await == expected;
+        sim.check(is_same, "a replaced controller has changed the current configuration");
+        fixture.check_keys().await;
+    }
+    fixture.tester.end_section();
+}
+
+/// One controller has stored its change, and has not moved a shard yet. A rival proposes instead
+/// that group 3 joins. It begins later, or its Put is overtaken, or its Put is lost and retried.
+async fn competing_proposals_5c(sim: Sim) {
+    let mut fixture = Fixture::start(&sim, None).await;
+    fixture.initializes_controllers = true;
+    fixture.harness.create_group(3).await;
+    for fault in [None, Some(Fault::Pause), Some(Fault::PauseAndLose)] {
+        let (controller, config) =
+            (fixture.controller().await, fixture.toggled_configuration(3).await);
+        let (first, rival) = if let Some(fault) = fault {
+            let rival = fixture.propose(controller, config, Some((Step::Announce, fault)));
+            rival.interceptor.wait_for_pause().await;
+            (fixture.pause_change_before(Step::Freeze).await, rival)
+        } else {
+            (
+                fixture.pause_change_before(Step::Freeze).await,
+                fixture.propose(controller, config, None),
+            )
+        };
+        rival.interceptor.resume();
+        sleep(2 * SECOND).await;
+        if fixture.observer.query().await.num > first.config.num {
+            sim.skip("the test needs a controller that drops a proposal that has lost");
+        }
+        if rival.interceptor.requests().iter().any(|sent| sent.server.starts_with("server-3-")) {
+            let cause = match fault {
+                _ if !first.interceptor.has_reached(Step::Announce) => {
+                    "a controller moves shards without having stored the next configuration."
+                }
+                None => {
+                    "a controller carries out its proposal although another one with the same \
+                     number was already stored. It must read the next configuration first, and \
+                     never replace an unfinished one."
+                }
+                Some(Fault::Pause) => {
+                    "a controller carries out its proposal although another one was stored just \
+                     before its own Put. ErrVersion means that it has lost, and must stop."
+                }
+                Some(_) => {
+                    "a controller carries out its proposal after its Put returned ErrMaybe, \
+                     although another proposal was stored. It must read the key and compare the \
+                     whole configuration, not only the number."
+                }
+            };
+            let symptom = format!(
+                "two controllers move shards for different configurations with the number {}",
+                first.config.num
+            );
+            fixture.tester.fail_with_cause(symptom, cause);
+        }
+        fixture.finish(first).await;
+        fixture.tester.expect_return("change_config_to of the losing controller", rival.call).await;
+        fixture.check_keys().await;
+    }
+    fixture.tester.end_section();
+}
+
+/// A proposal must have no effect if another change with its number has been completed since its
+/// controller queried the configuration.
+async fn outdated_proposal_5c(sim: Sim) {
+    let mut fixture = Fixture::start(&sim, None).await;
+    fixture.harness.create_group(3).await;
+    let (loser, outdated) = (fixture.controller().await, fixture.toggled_configuration(3).await);
+    fixture.change_and_write().await;
+    let expected = fixture.observer.query().await;
+    let Change { call, .. } = fixture.propose(loser, outdated, None);
+    fixture.tester.expect_return("change_config_to", call).await;
+    let event = format!("a second configuration {} was proposed", expected.num);
+    let cause = "a controller carries out a proposal whose number is already used. It must ignore a \
+                 proposal unless its number follows that of the current configuration.";
+    if fixture.observer.query().await != expected {
+        fixture
+            .tester
+            .fail_with_cause(format!("after {event}, Query returns another configuration"), cause);
+    }
+    fixture.check_keys_after(&event, cause).await;
+    fixture.tester.end_section();
+}

@@ -1,0 +1,185 @@
+//! Directed tests of a group that gets the steps of a move late, twice, or around a restart.
+
+use std::time::Duration;
+
+use kvsrv1::KvClerk;
+use kvsrv1_suite::SERVER_NAME;
+use simulator::{Case, Sim, cases};
+use tokio::time::{sleep, timeout};
+
+use super::{
+    fixture::{Fixture, key_in_shard, value_of},
+    interceptor::{SentRequest, Step},
+};
+use crate::harness::{Harness, SECOND};
+
+pub(super) const CASES: &[Case] = cases! {
+    "shardkv1" Extra "TestFrozenShard5A" frozen_shard_5a "Test (5A): clerks wait while their shard moves";
+    "shardkv1" Extra "TestLateControllerRequests5C" late_controller_requests_5c "Test (5C): requests of old changes arrive late";
+};
+
+const SNAPSHOT_CAUSE: &str = "the restart has changed the state of a group. Its snapshot must contain \
+    the keys with their versions, and each shard's state and configuration number, and all of that \
+    must be restored.";
+
+/// When a Put reaches the group that gives its shard away.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum PutTiming {
+    AfterFreeze,
+    BeforeFreezeIsApplied,
+    AfterRestart,
+}
+
+impl PutTiming {
+    /// Returns what the test did, and what it means if only this timing loses a Put.
+    fn event_and_cause(self) -> (&'static str, &'static str) {
+        match self {
+            PutTiming::AfterFreeze => (
+                "a Put was acknowledged between the freeze and the install of its shard",
+                "the Put is not in the copy that the controller installs. From the freeze until \
+                 the install, every group must reject Puts for the shard.",
+            ),
+            PutTiming::BeforeFreezeIsApplied => (
+                "a Put that arrived while the freeze was being committed was acknowledged",
+                "the old group rejects Puts after a freeze, but not a Put that is in progress. The \
+                 freeze must go through the log, and the group must check whether it serves the \
+                 shard when it applies a Put, not only in the RPC handler.",
+            ),
+            PutTiming::AfterRestart => (
+                "the old group restarted between the freeze and the install, and acknowledged a Put",
+                "the restart has undone the freeze. A freeze must go through the log, and \
+                 snapshots must record which shards are frozen.",
+            ),
+        }
+    }
+}
+
+/// A Put must not be lost when its shard is frozen and the move stalls.
+async fn frozen_shard_5a(sim: Sim) {
+    let mut fixture = Fixture::start(&sim, Some(1000)).await;
+    let (tester, harness) = (fixture.tester.clone(), fixture.harness.clone());
+    for timing in
+        [PutTiming::AfterFreeze, PutTiming::BeforeFreezeIsApplied, PutTiming::AfterRestart]
+    {
+        if timing == PutTiming::AfterRestart {
+            fixture.restart_from_snapshots().await;
+            fixture.check_keys_after("both groups restarted from snapshots", SNAPSHOT_CAUSE).await;
+        }
+        let (shard, mut client) = (fixture.moving[0], harness.make_client());
+        fixture.read(&mut client, shard).await.unwrap_or_else(|problem| sim.fail(problem));
+        let mut links = Vec::new();
+        let change = if timing == PutTiming::BeforeFreezeIsApplied {
+            // Group 2 leaves in this round. It commits nothing while its replies are held.
+            let group = harness.group(2);
+            let pairs = (0..3).flat_map(|i| (0..3).map(move |j| (i, j)));
+            links.extend(pairs.filter_map(|(i, j)| group.cluster.endpoint_name(i, j)));
+            links.iter().for_each(|link| tester.net().hold_replies(link));
+            let change = fixture.begin_change(None).await;
+            sleep(Duration::from_millis(120)).await;
+            change
+        } else {
+            fixture.pause_change_before(Step::Install).await
+        };
+        if timing == PutTiming::AfterRestart {
+            fixture.restart_from_snapshots().await;
+        }
+        let (key, version) = (key_in_shard(shard), fixture.versions[shard]);
+        let value = value_of(shard, version + 1);
+        let finish = async {
+            sleep(Duration::from_millis(120)).await;
+            links.iter().for_each(|link| tester.net().release(link));
+            sleep(SECOND / 2).await;
+            fixture.finish(change).await;
+        };
+        let put = tester.expect_return("a Put", client.put(&key, &value, version));
+        let (result, ()) = tokio::join!(biased; put, finish);
+        let found = tester.expect_return("a Get", client.get(&key)).await;
+        let is_unchanged = found == Ok((value_of(shard, version), version));
+        if is_unchanged && result.is_ok() {
+            let (event, cause) = timing.event_and_cause();
+            tester.fail_with_cause(
+                format!("{event}, but {key} in shard {shard} still has its old value"),
+                cause,
+            );
+        }
+        fixture.versions[shard] += u64::from(!is_unchanged);
+        fixture.check_keys().await;
+    }
+    tester.end_section();
+}
+
+/// Returns what a request does, in the words of the lab.
+fn kind_of(request: &SentRequest, all: &[SentRequest]) -> &'static str {
+    let is_freeze = |other: &SentRequest| other.has_values_in_reply && other.bytes == request.bytes;
+    match request.step {
+        _ if request.server == SERVER_NAME => "Put",
+        Step::Install => "install",
+        _ if all.iter().any(is_freeze) => "freeze",
+        _ if all.iter().any(|other| other.has_values_in_reply) => "delete",
+        _ => "step",
+    }
+}
+
+/// Sends the requests of one kind again, in order, each to the present leader of its group.
+async fn send_again(harness: &Harness, requests: &[SentRequest], kind: &str) {
+    let endpoints = harness.tester.create_client_endpoints("late controller");
+    let mut chosen: Vec<_> = requests.iter().filter(|one| kind_of(one, requests) == kind).collect();
+    chosen.dedup_by_key(|request| request.bytes.clone());
+    for SentRequest { server, method, bytes, .. } in chosen {
+        let groups = [1, 2].map(|gid| harness.group(gid));
+        let group = groups.iter().find(|group| group.names().contains(server));
+        let leader = group.and_then(|group| Some(group.cluster.name(group.cluster.leader()?)));
+        let end = endpoints.endpoint_to(leader.as_ref().unwrap_or(server));
+        timeout(SECOND, end.forward(method, bytes.clone())).await.ok();
+    }
+}
+
+/// Every request of a controller must be harmless when it arrives again much later, as it does if a
+/// second controller works on the same change and is slow.
+///
+/// The requests of a join are repeated after that join, after the leave, and after another join.
+/// Then the same happens with restarts from snapshots.
+async fn late_controller_requests_5c(sim: Sim) {
+    let mut fixture = Fixture::start(&sim, Some(1000)).await;
+    let mut requests = Vec::new();
+    for (round, has_restarted) in [(0, false), (1, false), (2, false), (2, true), (3, true)] {
+        if (round, has_restarted) == (2, true) {
+            // The snapshot must cover the repeated requests, or the restart would apply them again.
+            fixture.write(fixture.moving.clone()).await;
+        } else {
+            let interceptor = fixture.change_and_write().await;
+            if round == 0 {
+                requests = interceptor.requests();
+            }
+        }
+        if has_restarted {
+            fixture.restart_from_snapshots().await;
+            fixture.check_keys_after("both groups restarted from snapshots", SNAPSHOT_CAUSE).await;
+        }
+        let expected = fixture.observer.query().await;
+        for kind in ["delete", "freeze", "install", "step", "Put"] {
+            send_again(&fixture.harness, &requests, kind).await;
+            let change = if round == 0 { "the latest change" } else { "an earlier change" };
+            let cause = match round {
+                _ if has_restarted => format!(
+                    "a group ignores an old {kind}, but not after a restart. Its snapshot must \
+                     contain each shard's configuration number, and that must be restored."
+                ),
+                0 => format!(
+                    "a repeated {kind} takes effect again. It must change nothing if the group \
+                     has already carried it out with the same configuration number."
+                ),
+                _ => format!(
+                    "an outdated {kind} takes effect. A group must remember the highest \
+                     configuration number of each shard's steps, and ignore steps with lower ones."
+                ),
+            };
+            fixture
+                .check_keys_after(&format!("each {kind} of {change} arrived again"), &cause)
+                .await;
+        }
+        let is_same = fixture.observer.query().await == expected;
+        sim.check(is_same, "old requests have changed the current configuration");
+    }
+    fixture.tester.end_section();
+}
