@@ -5,14 +5,15 @@
 column = $(shell sed -n 's/^ *$(1): //p' tools/course/src/lib.rs | tr -cs 'A-Za-z0-9' ' ')
 LAB_PARTS := $(call column,parts)
 NUMBERS := $(filter 2 3 4,$(call column,number))
-SERVER_PARTS := $(filter 2% 3% 4%,$(LAB_PARTS))
+SERVER_PARTS := $(filter 2% 3% 4% raft1,$(LAB_PARTS))
+SIMULATED_PARTS := $(filter-out 1 mr labrpc labgob sim,$(LAB_PARTS))
 
 TARGETS := help $(sort $(foreach verb,test soak watch,$(addprefix $(verb)-,$(LAB_PARTS) $(NUMBERS))) \
-	$(addprefix explore-,$(SERVER_PARTS) $(NUMBERS)) $(addprefix play-,$(SERVER_PARTS))) \
+	$(addprefix explore-,$(SIMULATED_PARTS) $(NUMBERS)) $(addprefix play-,$(SERVER_PARTS))) \
 	all $(foreach name,$(call column,course_targets),$(name) $(name)-build) \
-	doctor figure2 wc cluster hand-in reuse \
+	doctor figure2 wc cluster hand-in progress reuse \
 	hint logs view why shrink debug debug-build play scenario \
-	handout grade grade-all statistics zoo \
+	handout update grade grade-all statistics zoo \
 	test test-all test-3-extra test-4-extra test-cluster test-disk test-fixtures \
 	check-workspace check-grade check-zoo check-disks check-explore check-handout check-compat \
 	verify fix lint-others docs torture bench bench-build bench-cluster bench-peers bench-engines

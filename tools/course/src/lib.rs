@@ -1,13 +1,17 @@
 //! The table of the course's labs: their parts, crates, programs, pages and prerequisites.
 //!
 //! The Makefile, the build driver, the test runner, handouts and grading all read this table. To
-//! add a lab, write its solution and its suite, and add a row to [`LABS`]. A row whose folders are
-//! missing does no harm, because a handout contains only some of the labs.
+//! add a lab, write its solution and its suite, and add rows to [`LABS`] and [`STEPS`]. A row whose
+//! folders are missing does no harm, because a handout contains only some of the labs.
 //!
 //! The Makefile reads the fields `number`, `parts`, `course_targets` and `solution` as text, so
 //! keep each of them on one line.
 
-use std::path::Path;
+mod steps;
+
+use std::path::{Path, PathBuf};
+
+pub use steps::{STEPS, Step, name_selects_test, steps_selected_by};
 
 /// One year's version of the course.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,6 +34,11 @@ impl Edition {
             Edition::Spring2022 => "2022",
             Edition::Spring2026 => "2026",
         }
+    }
+
+    /// Returns the edition of this year.
+    pub fn of_year(year: &str) -> Option<Edition> {
+        Edition::ALL.into_iter().find(|edition| edition.year() == year)
     }
 
     /// Returns the edition's labs, in the course's order.
@@ -59,6 +68,9 @@ pub struct Lab {
     pub solution: &'static str,
     /// The folder of the solution's crate, relative to the workspace root.
     pub solution_folder: &'static str,
+    /// The files and folders in `solution_folder` that the course provides. Blank handouts and
+    /// grading take them from the reference.
+    pub provided: &'static [&'static str],
     /// The name of the Go package that is printed in the official test output.
     pub go_package: &'static str,
     /// The parts whose official output prints a package other than `go_package`, as pairs of part
@@ -95,6 +107,7 @@ const LAB_DEFAULTS: Lab = Lab {
     course_targets: &[],
     solution: "",
     solution_folder: "",
+    provided: &[],
     go_package: "",
     part_packages: &[],
     suite: "",
@@ -128,6 +141,7 @@ const MAPREDUCE: Lab = Lab {
     parts: &["1"],
     solution: "mapreduce",
     solution_folder: "mapreduce",
+    provided: &["examples/corpus.rs", "src/given"],
     go_package: "6.824/mr",
     suite: "mapreduce-suite",
     suite_folder: "tests/suites/mapreduce-suite",
@@ -227,6 +241,7 @@ pub const LABS: [Lab; 10] = [
         course_targets: &["kvsrv1", "lock1"],
         solution: "kvsrv1",
         solution_folder: "spring-2026/kvsrv1",
+        provided: &["src/api.rs"],
         go_package: "6.5840/kvsrv1",
         part_packages: &[("lock1", "6.5840/kvsrv1/lock")],
         suite: "kvsrv1-suite",
@@ -271,6 +286,7 @@ pub const LABS: [Lab; 10] = [
         course_targets: &["shardkv"],
         solution: "shardkv1",
         solution_folder: "spring-2026/shardkv1",
+        provided: &["src/shardcfg.rs"],
         go_package: "6.5840/shardkv1",
         suite: "shardkv1-suite",
         suite_folder: "tests/suites/shardkv1-suite",
@@ -294,9 +310,10 @@ impl Lab {
         part.eq_ignore_ascii_case(name) || (has_number && name == self.number.to_string())
     }
 
-    /// Returns whether `name` selects any part of this lab.
+    /// Returns whether `name` selects any part of this lab, or some of a part's tests.
     pub fn has_part_selected_by(&self, name: &str) -> bool {
         self.parts.iter().any(|part| self.name_selects_part(name, part))
+            || steps_selected_by(name).any(|step| step.lab() == self)
     }
 
     /// Returns the labs that this one builds on, directly or indirectly, in the course's order.
@@ -304,14 +321,34 @@ impl Lab {
         LABS.iter().filter(|lab| self.depends_on(lab))
     }
 
+    /// Returns the lab's steps, in the course's order.
+    pub fn steps(&self) -> impl Iterator<Item = &'static Step> {
+        STEPS.iter().filter(move |step| step.lab() == self)
+    }
+
+    /// Returns what follows the word "Lab" in the lab's own edition, such as `3` or `4A`.
+    pub fn label(&self) -> String {
+        if self.edition == Edition::default() { self.name.into() } else { self.number.to_string() }
+    }
+
+    /// Returns the paths in [`Lab::provided`], relative to the workspace root.
+    pub fn provided_paths(&self) -> impl Iterator<Item = PathBuf> {
+        self.provided.iter().map(|path| Path::new(self.solution_folder).join(path))
+    }
+
+    /// Returns the feature that links this lab into [`MY_TESTS_SUITE`] in a course workspace.
+    pub fn my_tests_feature(&self) -> String {
+        format!("with-{}", self.solution)
+    }
+
     fn depends_on(&self, other: &Lab) -> bool {
         let mut direct = self.builds_on.iter().filter_map(|name| lab_named(name));
         direct.any(|lab| lab == other || lab.depends_on(other))
     }
 
-    /// Returns whether `lab play`, `lab explore` and `lab scenario` can show this lab's servers.
+    /// Returns whether `lab play` and `lab scenario` can show this lab's servers.
     pub fn is_playable(&self) -> bool {
-        self.simulated && self.edition == Edition::Spring2022
+        self.simulated && (self.edition == Edition::Spring2022 || self.solution == RAFT.solution)
     }
 }
 
@@ -412,6 +449,8 @@ mod tests {
         for (index, lab) in LABS.iter().enumerate() {
             assert_eq!(lab_named(lab.name), Some(lab), "the name is used twice");
             assert!(lab.parts.iter().all(|part| lab_of_part(part) == lab), "{lab:?}");
+            let has_step = |part| lab.steps().any(|step| step.parts.contains(part));
+            assert!(lab.parts.iter().all(has_step), "{lab:?}");
             assert!([0, lab.parts.len()].contains(&lab.course_targets.len()), "{lab:?}");
             for name in lab.builds_on.iter().chain(lab.reference_uses) {
                 assert!(LABS[..index].iter().any(|earlier| earlier.name == *name), "{lab:?}");

@@ -12,6 +12,8 @@ use serde::Deserialize;
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct StudentFileRules {
+    /// The paths that the course provides. The tests rely on them, so submitted versions are ignored.
+    #[serde(skip, default = "provided_paths")]
     given: Vec<PathBuf>,
     earlier_guided: BTreeMap<String, Vec<Vec<PathBuf>>>,
     pub(super) limits: Limits,
@@ -24,6 +26,10 @@ pub(super) struct Limits {
     pub(super) files: usize,
     pub(super) file_kb: u64,
     pub(super) total_kb: u64,
+}
+
+fn provided_paths() -> Vec<PathBuf> {
+    Lab::ALL.iter().flat_map(|lab| lab.course_table_entry().provided_paths()).collect()
 }
 
 /// Returns the folder that students of this lab write in.

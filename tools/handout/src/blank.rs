@@ -16,32 +16,34 @@ pub(crate) fn folder(lab: Lab) -> String {
     format!("{BLANK_SOLUTIONS_FOLDER}/{}", lab.solution_crate_name())
 }
 
-/// Returns the reference's files and folders that are provided whatever the student's design.
-fn provided_paths(lab: Lab) -> &'static [&'static str] {
-    match lab.first_lab_with_same_solution() {
-        Lab::MAPREDUCE => &["examples/corpus.rs", "src/given"],
-        Lab::SHARDKV => &["src/place.rs"],
-        _ => &[],
-    }
-}
-
-/// Replaces the lab's solution with the empty implementation, and removes the tests that depend on
-/// the reference's internals.
-pub(crate) fn replace_with_blank_solution(
+/// Replaces the solution of each of the student's labs with the empty implementation, and removes the
+/// tests that depend on the reference's internals.
+pub(crate) fn replace_with_blank_solutions(
     files: &mut Files,
     workspace: &Path,
     scope: &HandoutScope,
 ) -> Result<(), Error> {
-    let lab = scope.lab();
-    replace_solution(files, lab, &workspace.join(folder(lab)), provided_paths(lab))?;
-    let (part, path) =
-        (scope.parts()[0], workspace.join(BLANK_SOLUTIONS_FOLDER).join(HOW_TO_TEST_HINT_FILE));
+    let path = workspace.join(BLANK_SOLUTIONS_FOLDER).join(HOW_TO_TEST_HINT_FILE);
     let test = fs::read_to_string(&path).map_err(|error| Error::Io(path, error))?;
-    let test = test.replace("make_test_PART", &format!("make_test_{}", part.to_lowercase()));
-    files.insert(Path::new(lab.folder()).join("tests/lab.rs"), test.replace("PART", part).into());
-    // Keep Lab 4B's white-box tests, because they use only the internals of the shard controller,
-    // and the handout contains our solution of that.
-    if lab == Lab::SHARDKV { Ok(()) } else { white_box::remove(files, lab) }
+    for lab in scope.students_labs() {
+        let row = lab.course_table_entry();
+        let mut kept = row.provided.to_vec();
+        // Students start with our version of this file, but may change it.
+        kept.extend((lab == Lab::SHARDKV).then_some("src/place.rs"));
+        replace_solution(files, lab, &workspace.join(folder(lab)), &kept)?;
+        let step = row.steps().next().map_or("", |step| step.name);
+        let test = test.replace("make_test_PART", &format!("make_test_{}", step.to_lowercase()));
+        files.insert(
+            Path::new(lab.folder()).join("tests/lab.rs"),
+            test.replace("PART", step).into(),
+        );
+        // Lab 4B's white-box tests use only the internals of the shard controller, so they stay if
+        // the handout contains our solution of that.
+        if lab != Lab::SHARDKV || scope.is_course() {
+            white_box::remove(files, lab)?;
+        }
+    }
+    Ok(())
 }
 
 /// Replaces a lab's solution with the contents of `from`. The lab's README and the paths in `kept`

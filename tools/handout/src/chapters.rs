@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::{Files, HandoutScope, Lab};
 
 const CHAPTERS_FOLDER: &str = "docs/src";
-const IMAGES_FOLDER: &str = "docs/src/img";
+pub(crate) const IMAGES_FOLDER: &str = "docs/src/img";
 
 /// A chapter's file name without `.md`, its title, and its description.
 type Chapter = (&'static str, &'static str, &'static str);
@@ -42,7 +42,7 @@ fn general_chapters(scope: &HandoutScope) -> impl Iterator<Item = Chapter> {
     let lab = scope.lab().first_lab_with_same_solution().course_table_entry();
     COMMON_CHAPTERS
         .into_iter()
-        .chain(lab.is_playable().then_some(PLAY_CHAPTER))
+        .chain(scope.contains(Lab::RAFT).then_some(PLAY_CHAPTER))
         .chain(lab.simulated.then_some(SEARCH_CHAPTER))
 }
 
@@ -52,12 +52,8 @@ pub(crate) fn files(scope: &HandoutScope) -> Vec<PathBuf> {
     // The crates of Spring 2026 have no READMEs, so include the task pages of the earlier labs
     // instead.
     let earlier = lab.prerequisites().map(Lab::task_page);
-    let own = lab
-        .course_table_entry()
-        .pages
-        .iter()
-        .chain(lab.first_lab_with_same_solution().course_table_entry().pages)
-        .map(ToString::to_string);
+    let own = scope.students_labs().flat_map(|lab| [lab, lab.first_lab_with_same_solution()]);
+    let own = own.flat_map(|lab| lab.course_table_entry().pages).map(ToString::to_string);
     let general = general_chapters(scope).map(|(name, ..)| format!("{CHAPTERS_FOLDER}/{name}.md"));
     let schedules = EXAMPLE_SCHEDULE_FILES.iter().filter(|(lab, _)| scope.contains(*lab));
     let pages = own.chain(earlier).chain(general).map(PathBuf::from);
@@ -68,13 +64,12 @@ pub(crate) fn files(scope: &HandoutScope) -> Vec<PathBuf> {
 pub(crate) fn reading_list(scope: &HandoutScope) -> String {
     let mut list = String::new();
     let original = scope.lab().first_lab_with_same_solution();
-    if original.has_guided_style() {
+    if original.has_guided_style() && !scope.is_course() {
         // In Spring 2022 each part has a chapter.
         let chapters = original.parts().iter().zip(original.course_table_entry().pages);
         let is_wanted = |part: &&str| original != scope.lab() || scope.parts().contains(part);
-        let edition = if original == scope.lab() { "" } else { " of Spring 2022" };
         for (part, page) in chapters.filter(|(part, _)| is_wanted(part)) {
-            list += &format!("* [Lab {part}{edition}]({page}): the idea, pitfalls and tests\n");
+            list += &format!("* [Lab {part}]({page}): the idea, pitfalls and tests\n");
         }
     }
     for (name, title, description) in general_chapters(scope) {

@@ -5,39 +5,63 @@ use std::{
     path::PathBuf,
 };
 
-use clap::Args;
+use clap::{
+    Args, ValueEnum,
+    builder::{PossibleValue, PossibleValuesParser},
+};
+use protocol::course::Edition;
 use runner::{
     exit::{PASSED, USAGE_ERROR},
     output::print_note,
 };
 
-use crate::{Error, HandoutScope, HandoutStyle, KvraftKind, Lab, PublicGradingRules};
+use crate::{Error, HandoutScope, HandoutStyle, KvraftKind, Lab, PublicGradingRules, update};
 
 /// The options of `lab handout`.
 #[derive(Args)]
 pub struct Options {
-    /// The lab to be written
-    #[arg(long, value_enum, ignore_case = true, value_name = "LAB")]
-    pub lab: Lab,
+    /// The lab to be written, or the year of a whole course
+    #[arg(long, value_parser = years_and_labs(), ignore_case = true, required_unless_present = "update")]
+    lab: Option<String>,
+    /// Bring the handout in DIR up to date, and keep the work that was done in it
+    #[arg(long, conflicts_with_all = ["lab", "part", "style", "kvraft"])]
+    update: bool,
     /// The part to start with, such as 2B. Earlier parts are provided [default: the first]
     #[arg(long, value_name = "PART")]
     part: Option<String>,
-    /// How much of the design is provided [default: guided for Spring 2022, blank for Spring 2026]
+    /// How much of the design is provided [default: guided for one lab of 2022, otherwise blank]
     #[arg(long, value_enum, ignore_case = true, value_name = "STYLE")]
     style: Option<HandoutStyle>,
     /// Which solution of Lab 3 a blank handout of Lab 4A or 4B contains
     #[arg(long, value_enum, ignore_case = true, value_name = "KIND", default_value = "layers")]
     kvraft: KvraftKind,
-    /// The folder to write the handout to. It must be empty or not exist yet
+    /// The folder of the handout. Without --update, it must be empty or not exist yet
     #[arg(value_name = "DIR")]
     dir: PathBuf,
 }
 
+fn years_and_labs() -> PossibleValuesParser {
+    let years = Edition::ALL.map(Edition::year).into_iter();
+    let years =
+        years.map(|year| PossibleValue::new(year).help(format!("All labs of Spring {year}")));
+    PossibleValuesParser::new(years.chain(Lab::ALL.iter().filter_map(Lab::to_possible_value)))
+}
+
 impl Options {
-    /// Returns the lab, parts and style that the options select, or an error if no such handout
-    /// exists.
-    fn scope(&self) -> Result<HandoutScope, Error> {
-        let (lab, part) = (self.lab, self.part.as_deref());
+    /// Returns the lab, parts and style that the options select.
+    ///
+    /// # Errors
+    /// Fails if no such handout exists.
+    pub fn scope(&self) -> Result<HandoutScope, Error> {
+        let Some(name) = &self.lab else { return update::scope_of_handout(&self.dir) };
+        if let Some(edition) = Edition::of_year(name) {
+            let is_blank = self.part.is_none()
+                && self.style != Some(HandoutStyle::Guided)
+                && self.kvraft == KvraftKind::default();
+            return is_blank.then(|| HandoutScope::course(edition)).ok_or(Error::CourseIsBlank);
+        }
+        let (lab, part) =
+            (Lab::named(name).expect("clap has checked the name"), self.part.as_deref());
         let no_such_part = || Error::NoSuchPart(lab, part.unwrap_or_default().to_owned());
         let is_part = |name: &str| part.is_none_or(|part| part.eq_ignore_ascii_case(name));
         if !lab.parts().iter().copied().any(is_part) {
@@ -66,7 +90,8 @@ impl Options {
 /// # Errors
 /// Fails if standard output cannot be written.
 pub fn hand_out(options: &Options, rules: Option<&PublicGradingRules>) -> io::Result<u8> {
-    match options.scope().and_then(|scope| crate::hand_out(&scope, rules, &options.dir)) {
+    let write = if options.update { update::update } else { crate::hand_out };
+    match options.scope().and_then(|scope| write(&scope, rules, &options.dir)) {
         Ok(message) => io::stdout().write_all(message.as_bytes()).map(|()| PASSED),
         Err(error) => {
             print_note(&format!("error: {error}"));
@@ -77,8 +102,10 @@ pub fn hand_out(options: &Options, rules: Option<&PublicGradingRules>) -> io::Re
 
 /// Help text shown below the options.
 pub const HELP: &str = "\
-The handout contains the lab, its tests, and our solutions of the labs that it builds on. All other
-labs are left out. In a guided handout, each function that you write has a todo! that says what it
+The handout of a whole course has every lab of that year blank, and no solution.
+
+The handout of one lab contains that lab, its tests, and our solutions of the labs that it builds
+on. In a guided handout, each function that you write has a todo! that says what it
 must do. A blank handout has only the lab's interface. HANDOUT.md explains how to start.
 
 The files are taken from the workspace that lab was built from.

@@ -19,6 +19,14 @@ pub enum Error {
     /// The workspace that was found is itself a handout.
     #[error("{} is itself a handout; make handouts in the full repository", .0.display())]
     IsHandout(PathBuf),
+    /// The folder to be updated is not a handout.
+    #[error("{} is not a handout, because it has no HANDOUT.md that names its lab", .0.display())]
+    NotAHandout(PathBuf),
+    /// An option for one lab was given for a whole course.
+    #[error(
+        "every lab of a whole course is blank, so a part, a kvraft or the guided style cannot be chosen"
+    )]
+    CourseIsBlank,
     /// The lab has no such part.
     #[error("{lab} has no part {1}: its parts are {parts}", lab = .0, parts = .0.parts().join(", "))]
     NoSuchPart(Lab, String),

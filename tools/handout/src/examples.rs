@@ -2,9 +2,12 @@
 
 use std::path::Path;
 
-use crate::{Files, Lab};
+use protocol::course;
+use toml_edit::{Array, InlineTable, table, value};
 
-const EXAMPLE_TESTS_FOLDER: &str = "tests/suites/my-tests/src";
+use crate::{Error, Files, HandoutScope, Lab, manifest};
+
+pub(crate) const EXAMPLE_TESTS_FOLDER: &str = "tests/suites/my-tests/src";
 
 /// The example modules, each with the lab that it tests.
 const EXAMPLES: [(&str, Lab); 6] = [
@@ -39,6 +42,49 @@ pub fn remove_examples(
     };
     let text = String::from_utf8_lossy(library);
     // Each example has one line that declares it, and one that adds its tests.
-    let lines = text.lines().filter(|line| !removed.iter().any(|name| line.contains(name)));
-    *library = lines.flat_map(|line| [line, "\n"]).collect::<String>().into_bytes();
+    let mut lines: Vec<&str> = Vec::new();
+    for line in text.lines() {
+        if removed.iter().any(|name| line.contains(name)) {
+            lines.pop_if(|above| above.trim_start().starts_with("#[cfg("));
+        } else {
+            lines.push(line);
+        }
+    }
+    *library = lines.into_iter().flat_map(|line| [line, "\n"]).collect::<String>().into_bytes();
+}
+
+/// Puts each lab of a whole course behind a default feature of `my-tests`, so that the build driver
+/// can leave out a lab that does not compile.
+pub(crate) fn make_labs_optional(files: &mut Files, scope: &HandoutScope) -> Result<(), Error> {
+    let (folder, rows) =
+        (Path::new(EXAMPLE_TESTS_FOLDER), || scope.students_labs().map(Lab::course_table_entry));
+    manifest::edit(files, &folder.with_file_name("Cargo.toml"), |manifest| {
+        manifest["features"] = table();
+        manifest["features"]["default"] =
+            value(rows().map(course::Lab::my_tests_feature).collect::<Array>());
+        for lab in rows() {
+            let mut enabled = Array::new();
+            for (name, path) in [(lab.solution, lab.solution_folder), (lab.suite, lab.suite_folder)]
+            {
+                let mut dependency = InlineTable::from_iter([("path", format!("../../../{path}"))]);
+                dependency.insert("optional", true.into());
+                manifest["dependencies"][name] = value(dependency);
+                enabled.push(format!("dep:{name}"));
+            }
+            manifest["features"][&lab.my_tests_feature()] = value(enabled);
+        }
+        manifest["dependencies"].as_table_mut().into_iter().for_each(toml_edit::Table::fmt);
+    })?;
+    let library = files.entry(folder.join("lib.rs")).or_default();
+    let mut gated = String::new();
+    for line in String::from_utf8_lossy(library).split_inclusive('\n') {
+        if let Some((_, lab)) = EXAMPLES.iter().find(|(name, _)| line.contains(name)) {
+            let indentation = &line[..line.len() - line.trim_start().len()];
+            let feature = lab.course_table_entry().my_tests_feature();
+            gated += &format!("{indentation}#[cfg(feature = {feature:?})]\n");
+        }
+        gated += line;
+    }
+    *library = gated.into();
+    Ok(())
 }

@@ -47,14 +47,35 @@ pub(crate) const TEST_PSEUDO_FEATURE: &str = "test";
 /// Returns the text without the code that needs one of `features`, and the modules whose
 /// declarations were removed.
 fn without_features(text: &str, features: &[&str]) -> syn::Result<(String, Vec<Module>)> {
-    let is_mentioned = |feature: &&str| text.contains(&format!("feature = {feature:?}"));
-    if !features.contains(&TEST_PSEUDO_FEATURE) && !features.iter().any(is_mentioned) {
+    let text =
+        if features.contains(&TEST_PSEUDO_FEATURE) { before_final_tests(text) } else { text };
+    let is_mentioned = |feature: &&str| match *feature {
+        TEST_PSEUDO_FEATURE => {
+            text.lines().any(|line| line.contains("cfg") && line.contains("test"))
+        }
+        _ => text.contains(&format!("feature = {feature:?}")),
+    };
+    if !features.iter().any(is_mentioned) {
         return Ok((text.to_owned(), Vec::new()));
     }
     let file = syn::parse_file(text)?;
     let mut remover = FeatureRemover { features, edits: Edits::new(text), modules: Vec::new() };
     remover.visit_file(&file);
     Ok((collapse_empty_blocks(&remover.edits.apply()), remover.modules))
+}
+
+/// Returns the text without a module `tests` at its end. Most files then need no parsing, which is
+/// slow.
+fn before_final_tests(text: &str) -> &str {
+    match text.split_once("\n#[cfg(test)]\nmod tests {\n") {
+        Some((code, tests))
+            if code.ends_with('\n')
+                && tests.split_once("\n}\n").is_some_and(|(_, rest)| rest.is_empty()) =>
+        {
+            code
+        }
+        _ => text,
+    }
 }
 
 /// Collapses blocks that have become empty, as rustfmt does.

@@ -2,7 +2,8 @@
 //! reference solutions, so there is no second copy of the code that could become outdated.
 //!
 //! A handout contains the lab, its tests, and our solutions of the labs that it builds on. All
-//! other labs are omitted, along with their tests.
+//! other labs are omitted, along with their tests. The handout of a whole course has every lab of one
+//! edition blank instead.
 //!
 //! In a *guided* handout, a function that students write has a mark above its documentation:
 //! `// lab: 2A`. Its signature and documentation are kept, and its body becomes a `todo!` with the
@@ -23,6 +24,8 @@
 //! | `chapters`, `examples` | select the chapters to read, and the example tests |
 //! | `rules`, `archive` | add the course's rules, and let a student grade as the course will |
 //! | `manifest`, `pages`, `links` | adapt Cargo's files and the documentation |
+//! | `framework_tests`, `renumber` | remove the framework's own tests, and make Raft Lab 3 in 2026 |
+//! | [`update`] | brings a started handout up to date |
 
 mod archive;
 mod blank;
@@ -33,6 +36,7 @@ mod edits;
 mod error;
 mod examples;
 mod features;
+mod framework_tests;
 mod lab;
 mod links;
 mod manifest;
@@ -41,8 +45,10 @@ mod modules;
 mod pages;
 mod plain_kvraft;
 mod real_servers;
+mod renumber;
 mod rules;
 mod scope;
+pub mod update;
 pub mod white_box;
 mod workspace;
 
@@ -91,6 +97,10 @@ impl Handout {
         let mut handout = Self::read_without_solution(workspace, scope, |_| true)?;
         handout.adapt_workspace_files(scope)?;
         handout.remove_dead_references(workspace, scope)?;
+        if scope.lab().edition() == Edition::Spring2026 {
+            renumber::renumber_files(&mut handout.files, scope);
+        }
+        handout.add_first_pages(scope);
         let has_stub = |part: &&str| handout.stubs.iter().any(|(_, stub)| stub.part == **part);
         let missing: Vec<String> = scope
             .parts()
@@ -131,9 +141,12 @@ impl Handout {
                 &[features::TEST_PSEUDO_FEATURE],
             )?;
         }
+        if scope.is_course() {
+            framework_tests::remove(&mut files, scope)?;
+        }
         let mut handout = Handout { files, stubs: Vec::new(), removed: Vec::new() };
         if scope.style() == HandoutStyle::Blank {
-            blank::replace_with_blank_solution(&mut handout.files, workspace, scope)?;
+            blank::replace_with_blank_solutions(&mut handout.files, workspace, scope)?;
         } else {
             handout.stub_out_student_code(scope)?;
         }
@@ -174,8 +187,11 @@ impl Handout {
             let path = dir.join(path);
             write_file(&path, bytes).map_err(|error| Error::Io(path, error))?;
         }
+        manifest::settle_lock_file(dir);
+        let (mut files, lock) = (self.files.clone(), dir.join("Cargo.lock"));
+        files.insert("Cargo.lock".into(), fs::read(&lock).map_err(|error| Error::Io(lock, error))?);
         let path = dir.join(ORIGINAL_FILES_ARCHIVE);
-        let written = archive::pack(&self.files).and_then(|packed| write_file(&path, &packed));
+        let written = archive::pack(&files).and_then(|packed| write_file(&path, &packed));
         written.map_err(|error| Error::Io(path, error))
     }
 
@@ -202,8 +218,7 @@ impl Handout {
         Ok(())
     }
 
-    /// Adapts the manifests, the lock file and the example tests, and generates `README.md` and
-    /// `HANDOUT.md`.
+    /// Adapts the manifests, the lock file and the example tests.
     fn adapt_workspace_files(&mut self, scope: &HandoutScope) -> Result<(), Error> {
         let Some(root) = self.file_text(Path::new("Cargo.toml"))? else { return Ok(()) };
         let omitted = manifest::omitted_crates(&root, scope)
@@ -221,14 +236,29 @@ impl Handout {
         }
         let has_own_design = |lab| {
             scope.style() == HandoutStyle::Blank
-                && lab == scope.lab().first_lab_with_same_solution()
+                && scope.students_labs().any(|own| own.first_lab_with_same_solution() == lab)
                 || scope.kvraft_kind() == KvraftKind::Course && lab == Lab::KVRAFT
         };
         remove_examples(&mut self.files, |lab| scope.contains(lab), has_own_design);
-        self.files.insert("README.md".into(), pages::readme(scope).into());
-        let page = pages::render_task_page(scope, &self.stubs().collect::<Vec<_>>());
-        self.files.insert(TASK_PAGE.into(), page.into());
-        Ok(())
+        if scope.is_course() {
+            examples::make_labs_optional(&mut self.files, scope)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Generates `README.md` and `HANDOUT.md`.
+    fn add_first_pages(&mut self, scope: &HandoutScope) {
+        let (readme, task) = if scope.is_course() {
+            (pages::course_readme(scope), pages::course_task_page(scope))
+        } else {
+            (
+                pages::readme(scope),
+                pages::render_task_page(scope, &self.stubs().collect::<Vec<_>>()),
+            )
+        };
+        self.files.insert("README.md".into(), readme.into());
+        self.files.insert(TASK_PAGE.into(), task.into());
     }
 
     /// Edits a TOML file, if the handout contains it.
@@ -258,7 +288,11 @@ impl Handout {
         for path in self.files.keys().filter(is_page).cloned().collect::<Vec<_>>() {
             let Some(text) = self.file_text(&path)? else { continue };
             let text = pages::adapt_page_to_scope(&text, scope);
-            let is_present = |named: &Path| self.files.keys().any(|path| path.starts_with(named));
+            // The README is generated later.
+            let is_present = |named: &Path| {
+                named == Path::new("README.md")
+                    || self.files.keys().any(|path| path.starts_with(named))
+            };
             // Ignore `target`, because a handout must not depend on whether the reference was
             // built.
             let is_omitted = |named: &Path| {
@@ -288,7 +322,9 @@ impl Handout {
     fn test_names(&self) -> HashSet<String> {
         let texts = self.files.iter().filter(|(path, _)| path.starts_with("tests/suites"));
         let texts = texts.map(|(_, bytes)| String::from_utf8_lossy(bytes));
-        texts.flat_map(|text| links::mentioned_tests_and_make_targets(&text)).collect()
+        let names = texts.flat_map(|text| links::mentioned_tests_and_make_targets(&text));
+        // Raft's suite derives the names of its extra tests of Spring 2026 when it runs.
+        names.flat_map(|name| [renumber::renumber_text(&name), name]).collect()
     }
 
     /// Returns the text of one of the handout's files, or `None` if the handout has no such file.
@@ -351,14 +387,23 @@ pub fn hand_out(
     handout.write(dir)?;
     xtask::reuse::record_origin_of_handout(dir, &reference)
         .map_err(|error| Error::Io(dir.to_path_buf(), error))?;
-    let (parts, first) = (scope.parts().join(", "), scope.parts()[0]);
+    let make = format!("make -C {}", shell::quote_path(dir));
+    if scope.is_course() {
+        return Ok(format!(
+            "{}: your task is to design and write all labs of Spring {}\nread {}, then run: {make} progress\n",
+            dir.display(),
+            scope.lab().edition().year(),
+            dir.join("README.md").display()
+        ));
+    }
+    let steps: Vec<_> = scope.steps().iter().map(|step| step.name).collect();
+    let (parts, first) = (steps.join(", "), steps[0]);
     let task = match scope.style() {
         HandoutStyle::Guided => {
             format!("your task is to write {} functions of part {parts}", handout.stubs.len())
         }
         HandoutStyle::Blank => format!("your task is to design and write part {parts}"),
     };
-    let make = format!("make -C {}", shell::quote_path(dir));
     let page = dir.join(TASK_PAGE);
     Ok(format!(
         "{}: {task}\nread {}, then run: {make} test-{first}\n",

@@ -17,7 +17,7 @@ static WORD: LazyLock<Regex> = LazyLock::new(|| regex(r"\bTest[A-Z]\w+|\bmake [a
 static CODE: LazyLock<Regex> = LazyLock::new(|| regex("`[^`]*`"));
 static LINK: LazyLock<Regex> = LazyLock::new(|| regex(r"\]\(([^)\s]+)\)"));
 
-fn regex(text: &str) -> Regex {
+pub(crate) fn regex(text: &str) -> Regex {
     Regex::new(text).expect("a valid expression")
 }
 

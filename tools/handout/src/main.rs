@@ -15,7 +15,7 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Create a workspace in which one lab is left for you to write
+    /// Create a workspace in which all labs, or one, are left for you to write
     #[command(after_help = HELP)]
     Handout(Options),
 }

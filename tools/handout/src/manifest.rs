@@ -1,6 +1,6 @@
 //! Removes the omitted crates from Cargo's manifests and lock file.
 
-use std::path::Path;
+use std::{path::Path, process::Stdio};
 
 use protocol::course::Edition;
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, TableLike, TomlError, Value, value};
@@ -61,9 +61,12 @@ pub(crate) fn adapt_workspace(
         let present = scope.folders();
         members.retain(|folder| folder.as_str().is_some_and(|folder| present.contains(&folder)));
     }
-    // Limit `cargo test` to the current lab, because all the rest takes minutes.
-    workspace["default-members"] = value(Array::from_iter([scope.lab().folder()]));
-    workspace["metadata"] = value(InlineTable::from_iter([("lab", scope.lab().name())]));
+    // Limit `cargo test` to the student's labs, because all the rest takes minutes.
+    workspace["default-members"] = value(scope.students_labs().map(Lab::folder).collect::<Array>());
+    let lab = scope.lab();
+    let purpose =
+        if scope.is_course() { ("course", lab.edition().year()) } else { ("lab", lab.name()) };
+    workspace["metadata"] = value(InlineTable::from_iter([purpose]));
 }
 
 /// Returns the table `lints` for the labs' crates, which is more lenient than the workspace's. The
@@ -99,7 +102,7 @@ pub fn lab_of_handout(manifest: &[u8]) -> Option<Lab> {
 pub fn edition_of_course_workspace(manifest: &[u8]) -> Option<Edition> {
     let manifest: DocumentMut = str::from_utf8(manifest).ok()?.parse().ok()?;
     let year = manifest.get("workspace")?.get("metadata")?.get("course")?.as_str()?;
-    Edition::ALL.into_iter().find(|edition| edition.year() == year)
+    Edition::of_year(year)
 }
 
 /// Removes the dependencies on omitted crates from a crate's manifest.
@@ -111,7 +114,7 @@ pub(crate) fn remove_dependencies(manifest: &mut DocumentMut, omitted: &[String]
     }
 }
 
-/// Adapts `Cargo.lock`. Third-party crates that are no longer needed are left for Cargo to remove.
+/// Adapts `Cargo.lock`. Third-party crates that are no longer needed are left to [`settle_lock_file`].
 pub(crate) fn adapt_lock_file(lock: &mut DocumentMut, omitted: &[String]) {
     let Some(packages) = lock["package"].as_array_of_tables_mut() else { return };
     let is_omitted = |name: Option<&str>| omitted.iter().any(|other| Some(&**other) == name);
@@ -124,6 +127,14 @@ pub(crate) fn adapt_lock_file(lock: &mut DocumentMut, omitted: &[String]) {
             dependencies.retain(|name| !is_omitted(name.as_str()));
         }
     }
+}
+
+/// Lets cargo adapt the lock file in `folder` to the manifests, so that a build leaves it unchanged.
+/// If cargo cannot do that without a network, the first build does it.
+pub(crate) fn settle_lock_file(folder: &Path) {
+    let mut cargo = xtask::cargo::command();
+    cargo.args(["update", "--workspace", "--offline"]).current_dir(folder);
+    cargo.stdin(Stdio::null()).output().ok();
 }
 
 fn remove_keys(table: &mut Item, keys: &[String]) {

@@ -2,7 +2,11 @@
 
 use std::path::Path;
 
-use crate::{HandoutScope, HandoutStyle, KvraftKind, Lab, Stub, blank, chapters};
+use protocol::course::Edition;
+
+use crate::{
+    HandoutScope, HandoutStyle, KvraftKind, Lab, Stub, blank, chapters, renumber::renumber_text,
+};
 
 /// Returns the `make` targets of the omitted labs, other than those that end in a part's name.
 pub(crate) fn omitted_course_targets(scope: &HandoutScope) -> impl Iterator<Item = &'static str> {
@@ -13,7 +17,7 @@ pub(crate) fn omitted_course_targets(scope: &HandoutScope) -> impl Iterator<Item
 pub(crate) fn readme(scope: &HandoutScope) -> String {
     let (lab, page) = (scope.lab(), scope.lab().task_page());
     let (title, parts, first) =
-        (lab.course_table_entry().title, scope.parts().join(", "), scope.parts()[0]);
+        (lab.course_table_entry().title, scope.parts().join(", "), scope.steps()[0].name);
     let task = match scope.style() {
         HandoutStyle::Blank => {
             "The lab's interface is provided. You design and write the rest.".into()
@@ -22,14 +26,14 @@ pub(crate) fn readme(scope: &HandoutScope) -> String {
             "You write part {parts}. Its types and functions are provided, without their bodies."
         ),
     };
+    let folder = lab.folder();
     let earlier = match lab.prerequisites().next() {
         Some(_) => " The labs that it builds on are already solved.",
         None => "",
     };
     format!(
-        "# {lab}: {title}\n\n{task}{earlier}\n\n\
-         You need Linux or macOS (on Windows, use WSL), [Rust](https://rustup.rs) 1.93 or later, \
-         a C compiler, GNU make and 6 GB of disk space. `make doctor` tells you what is missing.\n\n\
+        "# {lab}: {title}\n\n{task}{earlier} Your files are in `{folder}/src`.\n\n\
+         {REQUIREMENTS}\n\n\
          ```\nmake test-{first:<8} # fails until you have written this part\n\
          make help          # lists all commands\n```\n\n\
          | page | contents |\n| --- | --- |\n\
@@ -60,8 +64,12 @@ pub(crate) fn adapt_page_to_scope(text: &str, scope: &HandoutScope) -> String {
         let replacement = (!scope.contains(lab)).then_some("");
         text = replace_section(&text, &format!("lab {}", lab.name()), replacement);
     }
-    if is_blank {
-        let lab = scope.lab();
+    if !scope.contains(Lab::RAFT) && scope.lab().course_table_entry().simulated {
+        // The steps of debugging use Raft as their example, and would otherwise be removed.
+        text = text.replace("TEST=TestFigure82C", "TEST=TestName");
+        text = text.replace("-2C TEST=TestName", &format!("-{} TEST=TestName", scope.parts()[0]));
+    }
+    for lab in scope.students_labs().filter(|_| is_blank) {
         text = text.replace(&format!("{}/", blank::folder(lab)), &format!("{}/", lab.folder()));
     }
     while text.contains("\n\n\n") {
@@ -72,7 +80,7 @@ pub(crate) fn adapt_page_to_scope(text: &str, scope: &HandoutScope) -> String {
 
 /// Returns `HANDOUT.md`, with the commands and all functions that are left to be written.
 pub(crate) fn render_task_page(scope: &HandoutScope, stubs: &[(&Path, &Stub)]) -> String {
-    let (lab, first) = (scope.lab(), scope.parts()[0]);
+    let (lab, first) = (scope.lab(), scope.steps()[0].name);
     let mut steps = if scope.style() == HandoutStyle::Blank {
         BLANK_HANDOUT_INSTRUCTIONS
     } else {
@@ -91,13 +99,22 @@ pub(crate) fn render_task_page(scope: &HandoutScope, stubs: &[(&Path, &Stub)]) -
     };
     command("doctor", "checks that this machine has everything you need");
     command("test-labgob", "tests the provided serialization library; this passes already");
-    for part in scope.parts() {
-        command(&format!("test-{part}"), "fails until you have written this part");
+    for step in scope.steps() {
+        command(&format!("test-{}", step.name), "fails until you have written this part");
     }
     command(&format!("watch-{first}"), "runs the tests whenever you save, the failed ones first");
     command("hint TEST=NAME", "explains what a test checks and why it usually fails");
+    command("progress", "shows which parts pass, and what to do next");
     command("hand-in", "creates the archive to submit, and shows its points");
-    page += &format!("```\n{GENERAL_ADVICE}{}", chapters::reading_list(scope));
+    page += "```\n";
+    if lab.prerequisites().next().is_some() {
+        let variable = |lab: Lab| format!(" {}=folder", lab.solution_crate_name().to_uppercase());
+        let variables: String = lab.prerequisites().map(variable).collect();
+        page += &format!(
+            "\nTo test on your own earlier labs instead of ours, run `make test-{first}{variables}`.\n"
+        );
+    }
+    page += &general_advice(scope);
     let mut page = page
         .replace("TASK_PAGE", &lab.task_page())
         .replace("FOLDER", lab.folder())
@@ -112,6 +129,47 @@ pub(crate) fn render_task_page(scope: &HandoutScope, stubs: &[(&Path, &Stub)]) -
     }
     page
 }
+
+/// Returns the README of a whole course, which lists the student's files.
+pub(crate) fn course_readme(scope: &HandoutScope) -> String {
+    let (mut rows, mut provided) = (String::new(), Vec::new());
+    for lab in scope.students_labs() {
+        let (row, page, folder) = (lab.course_table_entry(), lab.task_page(), lab.folder());
+        let steps = row.steps().map(|step| format!("[{}]({})", step.name, step.page));
+        let (label, title, steps) = (row.label(), row.title, steps.collect::<Vec<_>>().join(", "));
+        rows += &format!(
+            "| [Lab {label}: {title}]({page}) | `{folder}/src` | {steps} | [questions]({folder}/STRUCTURE.md) |\n"
+        );
+        let in_src = row.provided.iter().filter(|path| path.starts_with("src"));
+        provided.extend(in_src.map(|path| format!("`{folder}/{path}`")));
+    }
+    include_str!("course-readme.txt")
+        .replace("YEAR", scope.lab().edition().year())
+        .replace("REQUIREMENTS", REQUIREMENTS)
+        .replace("ROWS\n", &rows)
+        .replace("PROVIDED", &provided.join(", "))
+}
+
+/// Returns `HANDOUT.md` of a whole course.
+pub(crate) fn course_task_page(scope: &HandoutScope) -> String {
+    let page = include_str!("course-task.txt")
+        .replace("YEAR", scope.lab().edition().year())
+        .replace("FIRST", &format!("{:5}", scope.steps()[0].name));
+    in_own_edition(page, scope) + &general_advice(scope)
+}
+
+/// Returns the end of every task page.
+fn general_advice(scope: &HandoutScope) -> String {
+    in_own_edition(GENERAL_ADVICE.to_owned() + &chapters::reading_list(scope), scope)
+}
+
+fn in_own_edition(text: String, scope: &HandoutScope) -> String {
+    if scope.lab().edition() == Edition::default() { text } else { renumber_text(&text) }
+}
+
+const REQUIREMENTS: &str = "You need Linux or macOS (on Windows, use WSL), \
+    [Rust](https://rustup.rs) 1.93 or later, a C compiler, GNU make and 6 GB of disk space. \
+    `make doctor` tells you what is missing.";
 
 /// The instructions on the task page of a guided handout, in which the student fills in function
 /// bodies.
@@ -138,9 +196,9 @@ another service could reuse. You may copy code from it, or from your own solutio
 ";
 
 const GENERAL_ADVICE: &str = "
-Do not share a target folder (`CARGO_TARGET_DIR`) with another copy of this workspace, because cargo
-confuses crates of the same name. If you have done another lab on this machine,
-`make reuse FROM=../its-folder` copies its compiled crates, which shortens the first build.
+To get newer tests, commit your work. If you cloned this workspace from your course, run `git pull`.
+Otherwise pull the repository that it was made from, and run `make -C that-folder update OUT=\"$PWD\"`
+here. Your code stays as it is.
 
 The line `unused` in your lab's `Cargo.toml`, under `[lints.rust]`, turns off warnings about code that
 nothing calls yet. Delete it when you are done.

@@ -7,7 +7,7 @@ use crate::{Files, pages};
 /// The policy file's path in a handout.
 pub const POLICY_FILE: &str = "policy.toml";
 /// The page that describes the policy.
-const HAND_IN_PAGE: &str = "docs/src/hand-in.md";
+pub(crate) const HAND_IN_PAGE: &str = "docs/src/hand-in.md";
 
 /// The part of a policy that students may see.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 //! determines which function bodies are removed and which crates are omitted.
 
 use clap::ValueEnum;
-use protocol::course::Edition;
+use protocol::course::{Edition, Step};
 
 use crate::Lab;
 
@@ -60,10 +60,12 @@ const SUPPORT_CRATES: &[(&str, &[&str])] = &[
     ("tools/xtask", &[]),
 ];
 
-/// The contents of one handout: a lab, and the labs that it builds on.
+/// The contents of one handout: a lab and the labs that it builds on, or a whole course.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HandoutScope {
     lab: Lab,
+    /// Whether the student also writes all earlier labs of the edition.
+    is_course: bool,
     /// The index of the first part that the student must write.
     first_part: usize,
     style: HandoutStyle,
@@ -85,13 +87,42 @@ impl HandoutScope {
 
     /// Returns the scope of a blank handout of all of `lab`.
     pub fn blank(lab: Lab) -> HandoutScope {
-        HandoutScope { lab, first_part: 0, style: HandoutStyle::Blank, kvraft: KvraftKind::Layers }
+        HandoutScope {
+            lab,
+            is_course: false,
+            first_part: 0,
+            style: HandoutStyle::Blank,
+            kvraft: KvraftKind::Layers,
+        }
+    }
+
+    /// Returns the scope of a whole course, in which every lab of `edition` is blank.
+    pub fn course(edition: Edition) -> HandoutScope {
+        let last = Lab::of_edition(edition).last().expect("every edition has labs");
+        HandoutScope { is_course: true, ..HandoutScope::blank(last) }
+    }
+
+    /// Returns whether the handout is for a whole course.
+    pub fn is_course(&self) -> bool {
+        self.is_course
+    }
+
+    /// Returns the labs that the student must write, in the course's order.
+    pub fn students_labs(&self) -> impl Iterator<Item = Lab> {
+        Lab::of_edition(self.lab.edition()).filter(|lab| self.is_course || *lab == self.lab)
+    }
+
+    /// Returns the steps that the student must pass, in the course's order.
+    pub fn steps(&self) -> Vec<&'static Step> {
+        let steps = self.students_labs().flat_map(|lab| lab.course_table_entry().steps());
+        steps.skip(self.first_part).collect()
     }
 
     /// Returns this scope with a plain key/value service as Lab 3. Returns `None` unless the lab
     /// builds on Lab 3 and the handout is blank, because a guided one needs the reference's Lab 3.
     pub fn with_plain_kvraft(self) -> Option<HandoutScope> {
-        let is_possible = self.builds_on(Lab::KVRAFT) && self.style == HandoutStyle::Blank;
+        let is_possible =
+            self.builds_on(Lab::KVRAFT) && self.style == HandoutStyle::Blank && !self.is_course;
         is_possible.then_some(HandoutScope { kvraft: KvraftKind::Course, ..self })
     }
 
@@ -113,12 +144,12 @@ impl HandoutScope {
         self.style
     }
 
-    /// Returns the lab that the student must write.
+    /// Returns the lab that the student must write, or the last lab of a whole course.
     pub fn lab(&self) -> Lab {
         self.lab
     }
 
-    /// Returns the parts that the student must write.
+    /// Returns the parts of [`Self::lab`] that the student must write.
     pub fn parts(&self) -> &'static [&'static str] {
         &self.lab.parts()[self.first_part..]
     }
@@ -130,7 +161,7 @@ impl HandoutScope {
 
     /// Returns whether the handout contains the solution and the tests of `lab`.
     pub fn contains(&self, lab: Lab) -> bool {
-        lab.folder() == self.lab.folder() || self.builds_on(lab)
+        self.students_labs().any(|own| own.folder() == lab.folder()) || self.builds_on(lab)
     }
 
     /// Returns the labs whose tests are omitted.
@@ -141,8 +172,9 @@ impl HandoutScope {
     /// Returns the folders of the crates in the handout.
     pub fn folders(&self) -> Vec<&'static str> {
         let labs = || Lab::ALL.into_iter().filter(|lab| self.contains(*lab));
-        // The earlier labs are our reference solutions, so also include the crates that they use.
-        let used = self.lab.prerequisites().flat_map(Lab::labs_used_by_reference);
+        // If the earlier labs are our reference solutions, also include the crates that they use.
+        let solved = self.lab.prerequisites().filter(|_| !self.is_course);
+        let used = solved.flat_map(Lab::labs_used_by_reference);
         let solutions = labs().chain(used).map(Lab::folder);
         let suites = labs().map(|lab| lab.course_table_entry().suite_folder);
         let support = SUPPORT_CRATES.iter().filter(|(_, needed_by)| {

@@ -122,7 +122,7 @@ pub(crate) fn read_folder(folder: &Path) -> io::Result<Files> {
 }
 
 /// Reads a file, or a folder recursively. Does nothing if the path does not exist.
-fn read_all(workspace: &Path, path: PathBuf, files: &mut Files) -> io::Result<()> {
+pub(crate) fn read_all(workspace: &Path, path: PathBuf, files: &mut Files) -> io::Result<()> {
     let full_path = workspace.join(&path);
     if full_path.is_dir() {
         for inner in list_source_entries(&full_path)? {

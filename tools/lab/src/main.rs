@@ -13,6 +13,7 @@
 //! | `warnings` | collects the warnings and skipped checks of runs that passed |
 //! | `report` | defines the types that carry results |
 //! | `writers` | picks `official`, `soak` (with `table`), `summary`, `figure2` or `jsonl` |
+//! | `saved_results` | saves the results for `make progress` |
 //! | `failure` | formats a failure |
 //!
 //! In addition, `hints` explains a test, `debug` opens one in a debugger, and `doctor` examines the
@@ -44,6 +45,7 @@ mod plan;
 mod progress;
 mod replay;
 mod report;
+mod saved_results;
 mod scenario;
 mod session;
 mod smallest;

@@ -23,6 +23,7 @@ use super::{
     extra_tests::{self, ExtraTestResults},
     plan::{Job, Plan, Queue},
     report::{Reporter, Totals, WorkerEvent},
+    saved_results::ResultSaver,
     session::JobContext,
     smallest,
     writers::new_reporter,
@@ -197,6 +198,7 @@ async fn collect_results(
 ) -> io::Result<ExtraTestResults> {
     let mut beyond = ExtraTestResults::default();
     let mut extra_deadline = None;
+    let saver = ResultSaver::new(plan);
     while !totals.are_all_runs_over()
         || (matches!(totals.exit_code(), PASSED | FAILED) && !totals.is_unwritten)
     {
@@ -225,6 +227,9 @@ async fn collect_results(
                 }
                 Some(WorkerEvent::Finished(job, outcome)) if plan.is_requested(&job) => {
                     totals.record_run(&job, &outcome);
+                    if let Some(saver) = &saver {
+                        saver.save(plan, &job, &outcome);
+                    }
                     reporter.on_run_finished(&job, *outcome, totals)?;
                 }
                 Some(WorkerEvent::Finished(job, outcome)) => beyond.add(&job, *outcome),

@@ -1,14 +1,19 @@
 //! Builds the suites' programs with Cargo.
 
 use std::{
-    env, io,
+    env,
+    fs::File,
+    io,
     path::{Path, PathBuf},
     process::Stdio,
 };
 
 use protocol::course::lab_of_crate;
-use tokio::process::Command;
-use xtask::cargo::{JSON_MESSAGES_FLAG, Metadata, last_executable};
+use tokio::{process::Command, task::spawn_blocking};
+use xtask::{
+    cargo::{JSON_MESSAGES_FLAG, Metadata, last_executable},
+    freshness,
+};
 
 /// Returns the programs that these suites need: the suites themselves, and the programs they start.
 pub fn programs_needed_by_suites<'a>(suites: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
@@ -36,6 +41,7 @@ pub fn cargo_build_arguments<'a>(programs: &[&'a str]) -> Vec<&'a str> {
 /// # Errors
 /// If cargo cannot be started.
 pub async fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>> {
+    let _lock = reveal_hidden_changes(root).await;
     build_and_return_folder(cargo_command(root, &cargo_build_arguments(programs))).await
 }
 
@@ -87,6 +93,7 @@ pub async fn build_for_debugger(
 ) -> io::Result<Option<PathBuf>> {
     let mut command = cargo_command(root, &cargo_build_arguments(programs));
     command.env("CARGO_BUILD_BUILD_DIR", shared).env("CARGO_TARGET_DIR", target);
+    let _lock = reveal_hidden_changes(root).await;
     command.env("CARGO_PROFILE_DEV_DEBUG", "full").env("CARGO_PROFILE_DEV_OPT_LEVEL", "0");
     build_and_return_folder(command).await
 }
@@ -103,6 +110,7 @@ pub async fn build_quietly(
     root: &Path,
     programs: &[&str],
 ) -> io::Result<Result<PathBuf, CompileErrors>> {
+    let _lock = reveal_hidden_changes(root).await;
     let mut command = cargo_command(root, &cargo_build_arguments(programs));
     let output = command.arg(JSON_MESSAGES_FLAG).output().await?;
     let errors = || CompileErrors(String::from_utf8_lossy(&output.stderr).into_owned());
@@ -121,6 +129,15 @@ pub async fn build_quietly(
 /// Fails if cargo cannot be started, or rejects a manifest.
 pub fn query_cargo_directories(root: &Path) -> io::Result<Metadata> {
     Metadata::query_in_folder(root)
+}
+
+/// Makes cargo notice files that were put in place with an old modification time. Returns a lock to
+/// hold during the build.
+async fn reveal_hidden_changes(root: &Path) -> Option<File> {
+    let root = root.to_owned();
+    // If a manifest is broken, the build itself reports that.
+    let reveal = move || freshness::reveal_or_warn(&Metadata::query_in_folder(&root).ok()?);
+    spawn_blocking(reveal).await.ok()?
 }
 
 /// Returns a quiet cargo command that runs in `root` and is killed when dropped.

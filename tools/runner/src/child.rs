@@ -20,6 +20,7 @@ use crate::{
     activity::ProcessGroupActivity,
     family::{self, ProcessGroup},
     machine::{oom_kill_count, peak_child_memory},
+    real_paths::with_real_paths,
     source::{Output, StreamReader},
     verdict::{ProcessExit, ReceivedMessages, final_run_record, start_failure_record},
 };
@@ -80,10 +81,8 @@ pub async fn run(
         exit = ProcessExit::OutOfMemory(peak_child_memory());
     }
     let RunProcess { inbox, output, .. } = process;
-    FinishedRun {
-        record: final_run_record(spec, inbox, &exit, &output.stderr.peek(), started.elapsed()),
-        output,
-    }
+    let record = final_run_record(spec, inbox, &exit, &output.stderr.peek(), started.elapsed());
+    FinishedRun { record: with_real_paths(record), output }
 }
 
 /// The child process of a run, with its socket, its pipes and everything received from it so far.

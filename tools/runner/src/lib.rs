@@ -10,6 +10,7 @@
 //! | `order` | builds the specification of a run |
 //! | `child`, `source`, `family`, `activity` | supervise a process, read its output, and clean up |
 //! | `verdict` | decides whether a run passed |
+//! | `real_paths` | names the real files of a crate that was built in a copy of the workspace |
 //! | `machine` | recognizes a lack of resources, and suggests a fix |
 //! | `workspace`, `seed` | find the workspace, and choose a first seed |
 //! | `by_name` | lets Cargo, nextest and editors run an official test |
@@ -35,6 +36,7 @@ pub mod family;
 pub mod machine;
 pub mod order;
 pub mod output;
+mod real_paths;
 pub mod replace;
 pub mod seed;
 pub mod select;

@@ -191,8 +191,7 @@ fn indices_where(all: &[TestCase], condition: impl Fn(&TestCase) -> bool) -> Vec
 
 /// Returns whether the test belongs to the part, lab or edition called `name`.
 fn belongs_to(case: &TestCase, name: &str) -> bool {
-    let lab = course::lab_of_part(case.part);
-    lab.name_selects_part(name, case.part) || lab.edition.year() == name
+    course::name_selects_test(name, case.part, case.name) || edition_of(case.part).year() == name
 }
 
 /// Returns the indices of the tests of the part, lab or edition that `pattern` names.

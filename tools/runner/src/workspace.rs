@@ -5,7 +5,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-pub use xtask::files::{is_hidden_or_editor_file, list_source_entries};
+pub use xtask::{
+    files::{is_hidden_or_editor_file, list_source_entries},
+    progress,
+    workspace::WorkspaceKind,
+};
 
 /// Returns the root of the workspace that contains the current folder.
 pub fn find_root() -> Option<PathBuf> {

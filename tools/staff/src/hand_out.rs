@@ -19,10 +19,11 @@ pub(crate) struct Options {
 
 /// Makes the handout that was asked for, and returns the exit code.
 pub(crate) fn create_handout(options: &Options) -> io::Result<u8> {
-    let lab = options.handout.lab;
-    let rules =
-        options.policy.as_deref().map(|file| grading::rules_for_students(file, lab)).transpose();
-    match rules {
+    let rules = options.policy.as_deref().map(|file| {
+        let labs: Vec<_> = options.handout.scope()?.students_labs().collect();
+        grading::rules_for_labs(file, &labs)
+    });
+    match rules.transpose() {
         Ok(rules) => command::hand_out(&options.handout, rules.as_ref()),
         Err(problem) => {
             print_note(&format!("error: {problem:#}"));

@@ -76,7 +76,7 @@ pub(super) async fn explore(
     // Explore only when whole parts are watched. A user who watches single tests is interested only
     // in those tests.
     let has_scenarios = |name: &&String| {
-        course::LABS.iter().any(|lab| lab.is_playable() && lab.has_part_selected_by(name))
+        course::LABS.iter().any(|lab| lab.simulated && lab.has_part_selected_by(name))
     };
     let parts: Vec<&String> = args.patterns.iter().filter(has_scenarios).collect();
     if parts.is_empty() || args.run.is_some() {

@@ -10,7 +10,10 @@ use std::{
 
 use xtask::{
     cargo::{self, Metadata},
-    copy::{Replacement, WorkspaceCopy},
+    copy::{
+        REAL_FOLDERS_VARIABLE, Replacement, WorkspaceCopy, describe_real_folders,
+        parse_real_folders,
+    },
     files::{WORKSPACE_RECORD_FILE, create_target_folder},
     freshness::{self, hash_of},
     reuse,
@@ -100,6 +103,8 @@ impl BuildConfiguration {
         } else if !replacements.is_empty() {
             build =
                 build.prepare_build_of_copy(&workspace_copy_name(&replacements), &replacements)?;
+            let folders = describe_real_folders(&replacements);
+            build.environment.push((REAL_FOLDERS_VARIABLE, folders.into()));
         }
         Ok(build)
     }
@@ -199,7 +204,7 @@ impl BuildConfiguration {
     /// Returns the command `cargo SUBCOMMAND` for this workspace, after making sure that cargo will
     /// notice all changes to the sources.
     pub(crate) fn cargo_command(&self, subcommand: &str) -> Command {
-        drop(reveal_hidden_changes(&self.metadata));
+        drop(freshness::reveal_or_warn(&self.metadata));
         self.plain_cargo_command(subcommand)
     }
 
@@ -227,19 +232,31 @@ impl BuildConfiguration {
         }
     }
 
+    /// Prints where the files are that the compiler has named by their paths in the copy.
+    fn explain_paths_of_copy(&self) {
+        for (_, folders) in
+            self.environment.iter().filter(|(name, _)| *name == REAL_FOLDERS_VARIABLE)
+        {
+            for (in_copy, real) in parse_real_folders(&folders.to_string_lossy()) {
+                print_to_stderr(format_args!("note: above, {in_copy} stands for {real}"));
+            }
+        }
+    }
+
     /// Builds these programs with more flags for cargo.
     pub(crate) fn build_programs_with_flags(
         &self,
         names: &[&str],
         flags: &[&str],
     ) -> Result<BuiltPrograms> {
-        let _lock = reveal_hidden_changes(&self.metadata);
+        let _lock = freshness::reveal_or_warn(&self.metadata);
         let mut cargo = self.plain_cargo_command("build");
         // With `--workspace`, third-party crates get the same features whichever programs are
         // built, so each of them is compiled only once.
         cargo.args(["--workspace", cargo::JSON_MESSAGES_FLAG]).args(flags);
         cargo.args(self.features.iter().map(|features| format_option("features", features)));
-        let messages = cargo.args(names.iter().flat_map(|name| ["--bin", name])).build_output()?;
+        cargo.args(names.iter().flat_map(|name| ["--bin", name]));
+        let messages = cargo.build_output().inspect_err(|_| self.explain_paths_of_copy())?;
         let folder = cargo::last_executable(&messages)
             .and_then(|program| Some(program.parent()?.to_owned()));
         let folder = folder.ok_or_else(|| {
@@ -247,17 +264,6 @@ impl BuildConfiguration {
         })?;
         Ok(BuiltPrograms { folder, environment: self.environment.clone() })
     }
-}
-
-/// Calls [`freshness::reveal_hidden_changes`]. A failure is only a warning, so that a workspace
-/// with read-only sources can still be built.
-pub(crate) fn reveal_hidden_changes(workspace: &Metadata) -> Option<fs::File> {
-    freshness::reveal_hidden_changes(workspace).unwrap_or_else(|error| {
-        print_to_stderr(format_args!(
-            "warning: cargo may run outdated code until you run `cargo clean`: {error}"
-        ));
-        None
-    })
 }
 
 /// Returns the names of the crates in this workspace that a make variable such as `RAFT=folder` can
@@ -268,6 +274,11 @@ fn replaceable_crate_names() -> impl Iterator<Item = &'static str> {
         .map(|lab| lab.solution)
 }
 
+/// Returns the variables that replace these labs, as in `KVSRV1=folder RAFT=folder`.
+pub(crate) fn replacement_examples<'a>(labs: impl Iterator<Item = &'a course::Lab>) -> String {
+    labs.map(|lab| format!("{}=folder", lab.solution.to_uppercase())).collect::<Vec<_>>().join(" ")
+}
+
 /// Fails if the user has set a variable such as `RAFT=folder`, which replaces a crate.
 pub(crate) fn refuse_replacements(request: &MakeInvocation) -> Result {
     match replaceable_crate_names()
@@ -275,7 +286,8 @@ pub(crate) fn refuse_replacements(request: &MakeInvocation) -> Result {
         .find(|variable| request.get(variable).is_some())
     {
         Some(variable) => Err(Failure::usage_error(format!(
-            "{variable}=folder cannot be used with `make {}`; it works with test-PART and soak-PART",
+            "{variable}=folder cannot be used with `make {}`; to use your own earlier labs with \
+             every command, work in a handout of the whole course (LAB=2022 or LAB=2026)",
             request.target
         ))),
         None => Ok(()),

@@ -52,6 +52,22 @@ pub struct Replacement {
     pub folder: PathBuf,
 }
 
+/// The environment variable in which the driver passes [`describe_real_folders`] to `lab`.
+pub const REAL_FOLDERS_VARIABLE: &str = "LAB_REAL_FOLDERS";
+
+/// Returns a line for each replacement, with its source folder in the copy and its real one.
+pub fn describe_real_folders(replacements: &[Replacement]) -> String {
+    let line = |Replacement { name, folder }: &Replacement| {
+        format!("{}/src/={}/\n", reference_solution_folder(name), folder.join("src").display())
+    };
+    replacements.iter().map(line).collect()
+}
+
+/// Returns the pairs of folders in a text from [`describe_real_folders`].
+pub fn parse_real_folders(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    text.lines().filter_map(|line| line.split_once('='))
+}
+
 /// The plan for a copy of the workspace.
 #[derive(Debug)]
 pub struct WorkspaceCopy {

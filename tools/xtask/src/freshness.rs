@@ -60,6 +60,16 @@ pub fn reveal_hidden_changes(workspace: &Metadata) -> io::Result<Option<File>> {
     Ok(Some(lock))
 }
 
+/// Calls [`reveal_hidden_changes`]. A failure is only a warning, so that a workspace with read-only
+/// sources can still be built.
+pub fn reveal_or_warn(workspace: &Metadata) -> Option<File> {
+    reveal_hidden_changes(workspace).unwrap_or_else(|error| {
+        let warning = "warning: cargo may run outdated code until you run `cargo clean`";
+        writeln!(io::stderr(), "{warning}: {error}").ok();
+        None
+    })
+}
+
 /// Returns the sources whose changes cargo could miss, without touching them.
 pub(crate) fn files_with_hidden_changes(workspace: &Metadata) -> Vec<PathBuf> {
     let sources = scan_sources(workspace).into_iter();

@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use course::{Edition, Lab};
 
-use crate::files;
+use crate::{files, workspace::WorkspaceKind};
 
 /// Returns the labs that the workspace in the current folder contains. They are preceded by
 /// `course::FOUNDATION`, which stands for the tests of `labgob`, `labrpc` and the simulator. A
@@ -24,6 +24,26 @@ pub fn part_names(labs: impl Iterator<Item = &'static Lab>) -> Vec<String> {
         let is_last = !labs[index + 1..].iter().any(|later| later.has_part_selected_by(&number));
         if lab.has_part_selected_by(&number) && is_last && !names.contains(&number) {
             names.push(number);
+        }
+    }
+    names
+}
+
+/// Adapts a list from [`part_names`] for the user of the current workspace. In a handout, the other
+/// edition's names are left out, and the names of steps and labs, such as `3A` and `3`, are added.
+pub fn names_in_own_edition(parts: Vec<String>) -> Vec<String> {
+    let kind = WorkspaceKind::current();
+    if kind == WorkspaceKind::Reference {
+        return parts;
+    }
+    let mut names = Vec::new();
+    for lab in [&course::FOUNDATION].into_iter().chain(kind.edition().labs()) {
+        let own: Vec<_> = parts.iter().filter(|name| lab.has_part_selected_by(name)).collect();
+        if !own.is_empty() {
+            names.retain(|name| !own.contains(&name));
+            names.extend(own.into_iter().cloned());
+            let steps = lab.steps().map(|step| step.name.to_owned()).chain([lab.label()]);
+            names.extend(steps.filter(|name| kind.pattern_for(name).is_some()));
         }
     }
     names

@@ -10,5 +10,7 @@ pub mod freshness;
 mod json;
 pub mod labs;
 pub mod old_layouts;
+pub mod progress;
 pub mod reuse;
 pub mod targets;
+pub mod workspace;

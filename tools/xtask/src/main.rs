@@ -11,10 +11,10 @@ mod request;
 
 use std::process::ExitCode;
 
-use xtask::{labs, targets};
+use xtask::{labs, targets, workspace::WorkspaceKind};
 
 use process::{Failure, Result};
-use recipes::{lab, project, real_servers, reuse, teaching, word_count};
+use recipes::{lab, progress, project, real_servers, reuse, teaching, word_count};
 use request::MakeInvocation;
 
 fn main() -> ExitCode {
@@ -26,6 +26,8 @@ fn main() -> ExitCode {
 
 fn run(request: &MakeInvocation) -> Result {
     let (target, part) = find_target(&request.target)?;
+    let pattern = WorkspaceKind::current().pattern_for(part);
+    let part = pattern.as_deref().unwrap_or(part);
     match target.name {
         "test-PART" => lab::test(request, part),
         "soak-PART" => lab::run_tests_many_times(request, part),
@@ -49,6 +51,8 @@ fn run(request: &MakeInvocation) -> Result {
         "scenario" => lab::run_scenario(request),
         "wc" => word_count::run(request),
         "reuse" => reuse::run(request),
+        "progress" => progress::run(),
+        "update" => teaching::update_handout(request),
         "hand-in" => teaching::hand_in(request),
         "handout" => teaching::create_handout(request),
         "grade" => teaching::grade(request),
@@ -90,6 +94,11 @@ fn find_target(name: &str) -> Result<(&'static targets::Target, &str)> {
     if let Some(target) =
         targets::all().find(|target| target.name == name && !name.ends_with("PART"))
     {
+        if !target.is_present() && name == "update" {
+            return Err(Failure::usage_error(
+                "run `make update OUT=this-folder` in an up-to-date clone of the full repository",
+            ));
+        }
         if !target.is_present() {
             return Err(Failure::usage_error(format!(
                 "`make {name}` is not part of this handout; see `make help`"
@@ -112,21 +121,26 @@ fn find_target(name: &str) -> Result<(&'static targets::Target, &str)> {
         };
         return Err(Failure::usage_error(format!("there is no target {name}; {advice}")));
     };
-    let needs_scenarios = ["explore", "play"].contains(&verb);
-    if needs_scenarios {
-        lab::require_spring_2022_lab(verb, course::lab_of_part(part))?;
-    }
-    let mut parts = labs::part_names(
-        labs::in_current_workspace().filter(|lab| !needs_scenarios || lab.is_playable()),
-    );
+    let part = course::part_of_make_target(part).unwrap_or(part);
+    let is_supported = |lab: &&course::Lab| match verb {
+        "explore" => lab.simulated,
+        "play" => lab.is_playable(),
+        _ => true,
+    };
+    let mut parts = labs::part_names(labs::in_current_workspace().filter(is_supported));
     if verb == "play" {
         parts.retain(|part| course::lab_of_part(part).is_playable());
     }
-    if parts.iter().any(|known| known == part) {
+    let is_known = match WorkspaceKind::current().pattern_for(part) {
+        Some(pattern) => course::steps_selected_by(&pattern).all(|step| is_supported(&step.lab())),
+        None => parts.iter().any(|known| known == part),
+    };
+    if is_known {
         return Ok((target, part));
     }
+    let parts = labs::names_in_own_edition(parts);
     let choices = match &parts[..] {
-        [] => "this target needs one of Labs 2 to 4 of 2022".to_owned(),
+        [] => "no lab in this workspace supports that".to_owned(),
         _ => format!("the parts are {}", parts.join(" ")),
     };
     Err(Failure::usage_error(format!("there is no part {part} to {verb}: {choices}")))

@@ -2,6 +2,10 @@
 
 use std::{path::Path, sync::LazyLock};
 
+use course::Edition;
+
+use crate::workspace::WorkspaceKind;
+
 /// A target of `make`.
 #[derive(Debug)]
 pub struct Target {
@@ -55,6 +59,16 @@ pub fn groups() -> [(&'static str, &'static [Target]); 5] {
     ]
 }
 
+/// Returns the [`groups`] that concern the user of a workspace. The other targets work there too.
+pub fn groups_for(kind: WorkspaceKind) -> Vec<(&'static str, &'static [Target])> {
+    let [student, of_2026, debugging, ..] = groups();
+    match (kind, kind.edition()) {
+        (WorkspaceKind::Reference, _) => groups().into(),
+        (_, Edition::Spring2022) => vec![student, debugging],
+        (_, Edition::Spring2026) => vec![student, of_2026, debugging],
+    }
+}
+
 /// The targets that the course's own Makefile has, such as `raft1`.
 static COURSE_TARGETS: LazyLock<Vec<Target>> = LazyLock::new(|| {
     let mut targets = vec![
@@ -84,7 +98,7 @@ static COURSE_TARGETS: LazyLock<Vec<Target>> = LazyLock::new(|| {
 
 /// The variables of the targets that have the same names as the course's own make targets.
 const COURSE_VARIABLES: VariableDescriptions = &[
-    ("RUN=\"-run 3A\"", "only the tests whose names match this regular expression"),
+    ("RUN=\"-run Basic\"", "only the tests whose names match this regular expression"),
     ("VERB=", "omit the lines `=== RUN` and `--- PASS`"),
     ("SEED=12345", "replay this seed"),
     ("RUNS=100", "runs per test, with consecutive seeds"),
@@ -121,13 +135,14 @@ const TEST_TARGET_VARIABLES: VariableDescriptions = &[
     ("RAFT=folder", "test this crate instead of raft/; every other lab has such a variable too"),
     (
         "RAFT=NAME",
-        "use tests/solutions/NAME-raft; RAFT=stand-in gives Lab 3 or 4A an in-memory log",
+        "use tests/solutions/NAME-raft; RAFT=stand-in gives an unsharded service an in-memory log",
     ),
 ];
 
 /// The targets that `make help` lists under "Do a lab".
 #[rustfmt::skip]
 const STUDENT_TARGETS: &[Target] = &[
+    Target::new("progress", "Show which parts pass, and what to read and run next"),
     Target::new("test-PART", "Run the official tests of a part, then the quick extra tests")
         .with_variables(TEST_TARGET_VARIABLES),
     Target::new("watch-PART", "Build and test whenever you save a file, starting with the last failure")
@@ -140,6 +155,7 @@ const STUDENT_TARGETS: &[Target] = &[
     Target::new("soak-PART", "Run the tests of a part with 1,000 seeds each (MapReduce: 20 times)")
         .with_variables(TEST_TARGET_VARIABLES),
     Target::new("play-PART", "Watch your servers in the browser, crash them and drop messages")
+        .with_required_path("raft")
         .with_variables(&[
             ("SEED=4711", "the seed of the run"),
             ("SCHEDULE=file", "start from this schedule of faults"),
@@ -148,7 +164,7 @@ const STUDENT_TARGETS: &[Target] = &[
     Target::new("figure2", "List the rules of the paper's Figure 2 that your Raft obeyed, violated or never exercised")
         .with_required_path("raft")
         .with_variables(&[
-            ("PART=2A", "one part of Lab 2 (default: all)"),
+            ("PART=2A", "one part of Raft (default: all)"),
             ("...", "the variables of test-PART"),
         ]),
     Target::new("help", "List the targets, or explain one of them")
@@ -165,7 +181,7 @@ const STUDENT_TARGETS: &[Target] = &[
         ]),
     Target::new("hand-in", "Create the archive to hand in, and show the points that it will get")
         .with_variables(&[
-            ("LAB=2", "the lab (default: the highest lab in this workspace)"),
+            ("LAB=2", "the lab (default: the handout's lab, or the one that you tested last)"),
             ("POLICY=file.toml", "the course's points and rules"),
             ("OUT=folder", "where to write the archive"),
             ("JOBS=1", "how many test runs execute in parallel"),
@@ -218,6 +234,7 @@ const DEBUGGING_TARGETS: &[Target] = &[
             ("JOBS=1", "how many test runs execute in parallel"),
         ]),
     Target::new("play", "Replay the run of a test in the browser")
+        .with_required_path("raft")
         .with_variables(&[
             ("TEST=TestBackup2B", "the test (required)"),
             ("SEED=4711", "the seed of the run"),
@@ -241,15 +258,22 @@ const DEBUGGING_TARGETS: &[Target] = &[
 /// The targets that `make help` lists under "Teach".
 #[rustfmt::skip]
 const TEACHING_TARGETS: &[Target] = &[
-    Target::new("handout", "Create a workspace in which students write one lab")
+    Target::new("handout", "Create a workspace in which students write all labs, or one")
         .with_required_path(STAFF_TOOLS_FOLDER)
         .with_variables(&[
-            ("LAB=2", "1, 2, 3, 4a or 4b; for 2026: mr, kvsrv1, raft1, kvraft1 or shardkv1 (required)"),
+            ("LAB=2026", "a whole course: 2022 or 2026 (LAB is required)"),
+            ("LAB=2", "one lab: 1, 2, 3, 4a or 4b; for 2026: mr, kvsrv1, raft1, kvraft1 or shardkv1"),
             ("OUT=folder", "a new or empty folder (required)"),
             ("STYLE=blank", "guided (our functions without bodies) or blank (only the interface)"),
             ("PART=2B", "include the solution of the parts before this one (guided only)"),
             ("POLICY=file.toml", "the course's points and rules"),
             ("KVRAFT=course", "for a blank Lab 4: include a plain Lab 3 solution with no code that Lab 4 can reuse"),
+        ]),
+    Target::new("update", "Bring a handout up to date, and keep the work that was done in it")
+        .with_required_path(STAFF_TOOLS_FOLDER)
+        .with_variables(&[
+            ("OUT=folder", "the handout (required)"),
+            ("POLICY=file.toml", "new points and rules (default: keep the handout's)"),
         ]),
     Target::new("grade", "Grade a submission, or this workspace")
         .with_required_path(STAFF_TOOLS_FOLDER)
@@ -285,7 +309,7 @@ const TEACHING_TARGETS: &[Target] = &[
 /// The targets that `make help` lists under "Work on this project".
 #[rustfmt::skip]
 const MAINTAINER_TARGETS: &[Target] = &[
-    Target::new("test", "Run the unit tests, then the official and quick extra tests of both editions")
+    Target::new("test", "Run the labs' cargo tests, then the official and quick extra tests of both editions")
         .with_variables(TEST_TARGET_VARIABLES),
     Target::new("test-all", "Run `make check-workspace` and the slow checks of grading, mutants, real servers and disks")
         .with_variables(TEST_TARGET_VARIABLES),

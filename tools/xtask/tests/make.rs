@@ -52,6 +52,7 @@ impl Workspace {
         let workspace = Self { root, _folder: folder };
         workspace.write("Cargo.toml", WORKSPACE_MANIFEST);
         workspace.write("src/main.rs", FAKE_LAB_SOURCE);
+        workspace.write("src/bin/lab-search.rs", "fn main() {}");
         workspace.write("src/bin/raft-suite.rs", "fn main() {}");
         workspace.write("tests/suites/raft-suite/README.md", "");
         workspace.add_raft_crate("raft", "reference");
@@ -115,13 +116,12 @@ fn the_makefile_forwards_variables_and_exit_codes() {
         line,
         r#": test|--seed=7|--check-determinism|--a|b c|--|2B/Test.*$|2B/it"s"#,
     );
-    workspace.write("src/bin/lab-search.rs", "fn main() {}");
     workspace.assert_exit_code_and_output(0, "make soak-2", ": test|--runs=1000|--strict|--|2\n");
     workspace.assert_exit_code_and_output(2, "make test-2A ARGS=--fail", "Error 4");
     workspace.assert_exit_code_and_output(
         2,
         "make play-2",
-        "there is no part 2 to play: the parts are 2A 2B 2C 2D\n",
+        "there is no part 2 to play: the parts are 2A 2B 2C 2D raft1\n",
     );
     workspace.assert_exit_code_and_output(2, "make test-3A", "there is no part 3A to test");
     workspace.assert_exit_code_and_output(2, "make grade", "not part of this handout");
@@ -158,13 +158,7 @@ fn make_targets_of_spring_2026_work_as_the_course_documents_them() {
             "expected flags of `go test`",
         );
     }
-    for line in ["make play-raft1", "make explore-raft1", "make play TEST=raft1/TestCount3B"] {
-        workspace.assert_exit_code_and_output(
-            2,
-            line,
-            "is not available for the labs of Spring 2026",
-        );
-    }
+    workspace.assert_exit_code_and_output(0, "make explore-raft1", ": explore|--|raft1\n");
     // The folder of Lab 4B of 2022 has the same name as the target.
     workspace.write("shardkv/README.md", "");
     workspace.assert_exit_code_and_output(
@@ -245,7 +239,6 @@ fn extra_tests_build_with_a_kvraft_of_another_design() {
 #[test]
 fn only_the_suite_of_the_named_test_is_built() {
     let workspace = Workspace::new();
-    workspace.write("src/bin/lab-search.rs", "fn main() {}");
     workspace.write("tests/suites/raft-suite/src/lib.rs", r#""TestPlain" "TestMisleading4A""#);
     for suite in ["shardctrler-suite", "kvraft1-suite"] {
         workspace.write(&format!("tests/suites/{suite}/src/lib.rs"), r#""TestOther""#);

@@ -120,7 +120,10 @@ fn first_make_target() -> String {
     let mut targets =
         page.lines().filter_map(|line| line.strip_prefix("make ")?.split_whitespace().next());
     let of_lab = |target: &&str| {
-        let is_part = |part| course::LABS.iter().any(|lab| lab.has_part_selected_by(part));
+        let is_part = |part| {
+            course::STEPS.iter().any(|step| step.name == part)
+                || course::LABS.iter().any(|lab| lab.has_part_selected_by(part))
+        };
         target.strip_prefix("test-").is_some_and(is_part)
             || course::part_of_make_target(target).is_some()
     };

@@ -13,6 +13,7 @@ mod text;
 
 use std::{
     io::{self, Write},
+    slice,
     sync::LazyLock,
 };
 
@@ -21,7 +22,8 @@ use runner::{
     exit::{NOTHING_MATCHED, PASSED, USAGE_ERROR},
     output::print_note,
     select::{self, SelectionError, select},
-    suites, workspace,
+    suites,
+    workspace::{self, WorkspaceKind},
 };
 
 use super::cli::{self, HintLevel};
@@ -147,7 +149,7 @@ impl Hint {
 
 /// Prints the requested hints. A closed pipe is not an error.
 pub(super) fn show(args: &cli::HintArgs) -> io::Result<u8> {
-    let found = match select(&all_official_tests(), &args.patterns, false) {
+    let found = match select_in_own_edition(&args.patterns) {
         Ok(found) => found,
         Err(unmatched) => {
             let Some(goal) = extra_test_hint(&args.patterns) else {
@@ -163,6 +165,21 @@ pub(super) fn show(args: &cli::HintArgs) -> io::Result<u8> {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error),
         _ => Ok(PASSED),
     }
+}
+
+/// Selects official tests. In a workspace of Spring 2026, a pattern such as `3A` or `Speed` means the
+/// tests of that edition.
+fn select_in_own_edition(patterns: &[String]) -> Result<Vec<TestCase>, SelectionError> {
+    let kind =
+        workspace::find_root().map_or(WorkspaceKind::Reference, |root| WorkspaceKind::of(&root));
+    let all = all_official_tests();
+    let own = |pattern: &String| {
+        let in_edition = format!("{}/{pattern}", kind.edition().year());
+        let is_own = kind == WorkspaceKind::Course(kind.edition())
+            && select(&all, slice::from_ref(&in_edition), false).is_ok();
+        kind.pattern_for(pattern).unwrap_or(if is_own { in_edition } else { pattern.clone() })
+    };
+    select(&all, &patterns.iter().map(own).collect::<Vec<_>>(), false)
 }
 
 /// Returns the hint of an extra test, if `patterns` is a single pattern that names one.

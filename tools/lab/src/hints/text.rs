@@ -46,7 +46,7 @@ pub(super) fn suggest_next_command(
 /// an empty string if that part cannot be explored.
 fn explore_command(found: &[TestCase]) -> String {
     match found {
-        [TestCase { part, .. }, ..] if course::lab_of_part(part).is_playable() => {
+        [TestCase { part, .. }, ..] if course::lab_of_part(part).simulated => {
             format!("next: make explore-{part}, which tries every combination of a few faults\n")
         }
         _ => String::new(),

@@ -3,11 +3,12 @@
 use std::{env, ffi::OsString, fs, path::Path, process::Command};
 
 use course::{Edition, Lab, MY_TESTS_SUITE};
-use xtask::labs;
+use xtask::{labs, workspace::WorkspaceKind};
 
 use super::{playable_suite_and_extra_programs, suite_programs};
 use crate::{
-    build::BuildConfiguration,
+    build::{BuildConfiguration, BuiltPrograms, replacement_examples},
+    help::with_own_examples,
     process::{CommandRunExt, Failure, Result, print_to_stderr},
     request::MakeInvocation,
 };
@@ -70,12 +71,11 @@ pub(super) fn needs_my_tests_suite(request: &MakeInvocation) -> bool {
 }
 
 /// Builds what the tests of a part need, and returns `lab test` with all its options.
-fn build_and_prepare_test_command(
-    request: &MakeInvocation,
-    part: &str,
-    more: &[&'static str],
-) -> Result<Command> {
+fn build_and_prepare_test_command(request: &MakeInvocation, part: &str) -> Result<Command> {
     check_replacements(request, part)?;
+    // `lab test` uses this program to shrink a failed run.
+    let more: &[&str] =
+        if labs_selected_by(part).any(|lab| lab.simulated) { &["lab-search"] } else { &[] };
     let lacks_disks = |lab: &Lab| lab.simulated && lab.server_programs.is_empty();
     if request.is_on("DISK") && labs_selected_by(part).any(lacks_disks) {
         return Err(Failure::usage_error(
@@ -83,6 +83,7 @@ fn build_and_prepare_test_command(
         ));
     }
     let options = test_options(request)?;
+    note_provided_solutions(request, part);
     let mut command = if request.is_on("ISOLATE") {
         isolated_test_command(request, part, more)?
     } else {
@@ -99,10 +100,56 @@ fn build_and_prepare_test_command(
                 _ => names.push(MY_TESTS_SUITE),
             }
         }
-        BuildConfiguration::new(request)?.build_programs(&names)?.lab_command("test")
+        build_without_broken_labs(request, part, &names)?.lab_command("test")
     };
     command.args(options);
     Ok(command)
+}
+
+/// Builds the programs for the tests of `part`. In a course workspace, the user's own tests link
+/// every lab. If they do not compile, they are built again with only the labs that `part` needs.
+fn build_without_broken_labs(
+    request: &MakeInvocation,
+    part: &str,
+    names: &[&str],
+) -> Result<BuiltPrograms> {
+    let build = BuildConfiguration::new(request)?;
+    let is_course = matches!(WorkspaceKind::current(), WorkspaceKind::Course(_));
+    if !is_course || !names.contains(&MY_TESTS_SUITE) {
+        return build.build_programs(names);
+    }
+    let others: Vec<_> = names.iter().copied().filter(|name| *name != MY_TESTS_SUITE).collect();
+    build.build_programs(&others)?;
+    build.build_programs(&[MY_TESTS_SUITE]).or_else(|_| {
+        print_to_stderr(
+            "note: building my-tests again, without the labs that this part does not need",
+        );
+        let needed = labs_selected_by(part).flat_map(|lab| lab.prerequisites().chain([lab]));
+        let features: Vec<_> = needed
+            .filter(|lab| **lab != course::FOUNDATION)
+            .map(|lab| format!("{MY_TESTS_SUITE}/{}", lab.my_tests_feature()))
+            .collect();
+        let flags = ["--quiet", "--no-default-features", "--features", &features.join(",")];
+        build.build_programs_with_flags(&[MY_TESTS_SUITE], &flags)
+    })
+}
+
+/// Prints one line if the user's solution of `part` will run on our solutions of earlier labs.
+fn note_provided_solutions(request: &MakeInvocation, part: &str) {
+    let own = WorkspaceKind::current().learners_labs();
+    let is_users = |lab: &&Lab| {
+        own.iter().any(|own| own.solution == lab.solution)
+            || request.get(&lab.solution.to_uppercase()).is_some()
+    };
+    let Some(tested) = labs_selected_by(part).filter(is_users).last() else { return };
+    let ours: Vec<_> = tested.prerequisites().filter(|lab| !is_users(lab)).collect();
+    if !ours.is_empty() {
+        print_to_stderr(format_args!(
+            "note: your code runs on the provided {}; to test it on your own, give test-PART {}",
+            ours.iter().map(|lab| lab.solution).collect::<Vec<_>>().join(", "),
+            replacement_examples(ours.into_iter())
+        ));
+    }
 }
 
 /// Returns a lab that `part` does not need, and that may use the internals of a crate that is
@@ -178,12 +225,12 @@ pub(crate) fn test_all_of_2026(request: &MakeInvocation) -> Result {
     if patterns.is_empty() {
         patterns = labs::part_names(labs_selected_by(year));
     }
-    build_and_prepare_test_command(request, year, &[])?.args(patterns).replace_process()
+    build_and_prepare_test_command(request, year)?.args(patterns).replace_process()
 }
 
 /// Implements targets such as `make raft1-build`.
 pub(crate) fn build_tests(request: &MakeInvocation, part: &str) -> Result {
-    build_and_prepare_test_command(request, part, &[]).map(drop)
+    build_and_prepare_test_command(request, part).map(drop)
 }
 
 /// Runs the tests of `part` that match `TEST`, or else those that match `pattern`.
@@ -192,7 +239,7 @@ pub(crate) fn run_tests_with_default_pattern(
     part: &str,
     pattern: &str,
 ) -> Result {
-    build_and_prepare_test_command(request, part, &[])?
+    build_and_prepare_test_command(request, part)?
         .args(test_patterns(request, Some(part), Some(pattern)))
         .replace_process()
 }
@@ -207,24 +254,26 @@ pub(crate) fn run_tests_many_times(request: &MakeInvocation, part: &str) -> Resu
     if !request.has_arg("--strict") {
         request.args.insert(0, "--strict".into());
     }
-    let search: &[&str] =
-        if labs_selected_by(part).any(|lab| lab.simulated) { &["lab-search"] } else { &[] };
-    build_and_prepare_test_command(&request, part, search)?
+    build_and_prepare_test_command(&request, part)?
         .args(test_patterns(&request, Some(part), Some(part)))
         .replace_process()
 }
 
 /// Implements `make figure2`, which reports on the rules in Figure 2 of the Raft paper.
 pub(crate) fn report_figure2_rules(request: &MakeInvocation) -> Result {
-    let mut request = request.with_default("PART", "2");
+    let kind = WorkspaceKind::current();
+    let raft = if kind == WorkspaceKind::Course(Edition::Spring2026) { "3" } else { "2" };
+    let mut request = request.with_default("PART", raft);
     request.args.splice(..0, ["--figure2".into(), "--extra".into()]);
     let part = request.variable_text("PART");
-    build_and_prepare_test_command(&request, &part.to_uppercase(), &[])?.arg(part).replace_process()
+    let part = kind.pattern_for(&part).unwrap_or(part);
+    build_and_prepare_test_command(&request, &part.to_uppercase())?.arg(part).replace_process()
 }
 
 /// Implements `make watch-PART`.
 pub(crate) fn watch(request: &MakeInvocation, part: &str) -> Result {
     let run = request.with_go_test_flags_translated()?.variables_as_options(&["RUN"]);
+    note_provided_solutions(request, part);
     // `lab watch` rebuilds the workspace itself, so it would silently ignore a replaced crate.
     let mut lab = BuildConfiguration::without_replacements(request)?
         .build_programs(&["lab-watch", "lab-search", "lab"])?
@@ -238,6 +287,7 @@ pub(crate) fn watch(request: &MakeInvocation, part: &str) -> Result {
 
 /// Implements `make explore-PART`.
 pub(crate) fn explore(request: &MakeInvocation, part: &str) -> Result {
+    note_provided_solutions(request, part);
     let mut lab = BuildConfiguration::new(request)?
         .build_programs(&suite_and_extra_programs(part, &["lab-search", "lab"]))?
         .lab_command("explore");
@@ -246,31 +296,28 @@ pub(crate) fn explore(request: &MakeInvocation, part: &str) -> Result {
     lab.args(["--", part]).replace_process()
 }
 
-/// Fails unless `lab` belongs to Spring 2022, the only edition for which `make VERB` is available.
-pub(crate) fn require_spring_2022_lab(verb: &str, lab: &Lab) -> Result {
-    if lab.edition == Edition::Spring2022 {
-        return Ok(());
-    }
-    Err(Failure::usage_error(format!(
-        "`make {verb}` is not available for the labs of Spring {}; to study a failed run, use \
-         `make shrink`, `make view` or `make logs`",
-        lab.edition.year()
-    )))
-}
-
 /// Implements `make play-PART`.
 pub(crate) fn play_part(request: &MakeInvocation, part: &str) -> Result {
-    play(&request.with_settings(&[&format!("TEST={part}")]))
+    let test = match course::steps_selected_by(part).next() {
+        Some(step) => format!("TEST={}/TestPlay{}", step.parts[0], step.name),
+        None => format!("TEST={part}"),
+    };
+    play(&request.with_settings(&[&test]))
 }
 
 /// Implements `make play`.
 pub(crate) fn play(request: &MakeInvocation) -> Result {
     let test = request
-        .require("TEST", "make play TEST=TestName SEED=4711 [SCHEDULE=file], or make play-2A")?;
+        .require("TEST", "make play TEST=TestName SEED=4711 [SCHEDULE=file], or make play-PART")?;
     if let Some(first) =
         labs::needed_for_pattern(Path::new("."), &request.variable_text("TEST")).first()
+        && first.edition != Edition::default()
+        && !first.is_playable()
     {
-        require_spring_2022_lab("play", first)?;
+        return Err(Failure::usage_error(
+            "of the labs of Spring 2026, `make play` shows only Raft; to study a failed run, use \
+             `make shrink`, `make view` or `make logs`",
+        ));
     }
     let mut lab = BuildConfiguration::new(request)?
         .build_programs(&suites_for_test_and_extra_programs(request, &["lab", "lab-play"]))?
@@ -297,7 +344,7 @@ pub(crate) fn check_machine(request: &MakeInvocation) -> Result {
 
 /// Implements `make hint`.
 pub(crate) fn show_hint(request: &MakeInvocation) -> Result {
-    request.require("TEST", "make hint TEST=TestBackup2B [LEVEL=2]")?;
+    request.require("TEST", &with_own_examples("make hint TEST=TestBackup2B [LEVEL=2]"))?;
     let mut lab = BuildConfiguration::new(request)?.build_programs(&["lab"])?.lab_command("hint");
     lab.args(request.variables_as_options(&["LEVEL"]))
         .arg("--")
@@ -393,8 +440,16 @@ pub(crate) fn build_for_debugger(request: &MakeInvocation) -> Result {
 
 /// Implements `make scenario`.
 pub(crate) fn run_scenario(request: &MakeInvocation) -> Result {
-    let mut lab = BuildConfiguration::new(request)?
-        .build_programs(&playable_suite_and_extra_programs(&["lab"]))?
+    let build = BuildConfiguration::new(request)?;
+    let mut lab = build
+        .build_programs(&playable_suite_and_extra_programs(&["lab"]))
+        .or_else(|failure| {
+            if !matches!(WorkspaceKind::current(), WorkspaceKind::Course(_)) {
+                return Err(failure);
+            }
+            print_to_stderr("note: building only the scenarios of Raft");
+            build.build_programs(&suite_and_extra_programs("2", &["lab"]))
+        })?
         .lab_command("scenario");
     lab.args(request.variables_as_options(&["SEED", "OUT"]))
         .arg("--")

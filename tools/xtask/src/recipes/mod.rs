@@ -1,6 +1,7 @@
 //! The implementations of the `make` targets.
 
 pub(crate) mod lab;
+pub(crate) mod progress;
 pub(crate) mod project;
 pub(crate) mod real_servers;
 pub(crate) mod reuse;

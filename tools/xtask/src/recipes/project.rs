@@ -11,6 +11,7 @@ use xtask::{
     cargo::Metadata,
     labs,
     targets::{self, REAL_SERVER_TESTS_FOLDER, STAFF_TOOLS_FOLDER},
+    workspace::WorkspaceKind,
 };
 
 use super::{
@@ -100,7 +101,11 @@ fn all_labs_command(build: &BuildConfiguration, request: &MakeInvocation) -> Res
     let mut lab = build.build_programs(&names)?.lab_command("test");
     let mut patterns = test_patterns(request, None, None);
     if patterns.is_empty() {
-        patterns.extend(Edition::ALL.map(|edition| edition.year().to_owned()));
+        let editions = match WorkspaceKind::current() {
+            WorkspaceKind::Course(edition) => vec![edition],
+            _ => Edition::ALL.into(),
+        };
+        patterns.extend(editions.into_iter().map(|edition| edition.year().to_owned()));
     }
     lab.args(options).args(patterns);
     Ok(lab)
@@ -255,8 +260,7 @@ pub(crate) fn build_documentation(request: &MakeInvocation) -> Result {
     fs::create_dir_all("docs/book/play").map_err(|error| {
         Failure::new(MACHINE_FAULT_EXIT_CODE, format!("cannot create docs/book/play: {error}"))
     })?;
-    for part in
-        labs::in_current_workspace().filter(|lab| lab.is_playable()).flat_map(|lab| lab.parts)
+    for part in Edition::default().labs().filter(|lab| lab.is_playable()).flat_map(|lab| lab.parts)
     {
         let mut play = programs.lab_command("play");
         // The page of part 2A, which readers see first, lets them combine two faults.

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use xtask::{cargo::Metadata, reuse};
+use xtask::{cargo::Metadata, freshness, reuse};
 
 use crate::{
-    build::{refuse_replacements, reveal_hidden_changes},
+    build::refuse_replacements,
     process::{BUILD_FAILED_EXIT_CODE, Failure, MACHINE_FAULT_EXIT_CODE, Result, print},
     request::MakeInvocation,
 };
@@ -37,7 +37,7 @@ pub(crate) fn run(request: &MakeInvocation) -> Result {
         )
     })?;
     // Record the sources now, in case they are replaced before the first build.
-    drop(reveal_hidden_changes(&ours));
+    drop(freshness::reveal_or_warn(&ours));
     print("Copied the compiled crates that can be reused. The first test compiles the others.");
     Ok(())
 }

@@ -1,13 +1,14 @@
 //! The targets for handing out, handing in and grading.
 
-use std::{path::Path, process::Command};
+use std::{ffi::OsStr, path::Path, process::Command};
 
-use course::MY_TESTS_SUITE;
+use course::{Edition, Lab, MY_TESTS_SUITE};
+use xtask::{labs, progress, workspace::WorkspaceKind};
 
-use super::all_suite_and_extra_programs;
+use super::{all_suite_and_extra_programs, suite_programs};
 use crate::{
     build::{BuildConfiguration, BuiltPrograms},
-    process::{CommandRunExt, Result, print_to_stderr},
+    process::{CommandRunExt, Failure, Result, print_to_stderr},
     request::MakeInvocation,
 };
 
@@ -15,6 +16,17 @@ use crate::{
 /// get.
 pub(crate) fn hand_in(request: &MakeInvocation) -> Result {
     request.check_paths(&["POLICY"])?;
+    let (mut request, mut needed) = (request.clone(), Vec::new());
+    if let WorkspaceKind::Course(edition) = WorkspaceKind::current() {
+        let chosen = labs_to_hand_in(&request, edition)?;
+        let names: Vec<_> = chosen.iter().map(|lab| lab.name).collect();
+        request = request.with_settings(&[&format!("LAB={}", names.join(","))]);
+        // Build no other lab, because it may not compile.
+        needed.push(&course::FOUNDATION);
+        needed.extend(chosen.into_iter().flat_map(|lab| lab.prerequisites().chain([lab])));
+    } else {
+        needed.extend(labs::in_current_workspace());
+    }
     // With `--only-archive`, the suites need not be built, unless there is a policy file whose test
     // names must be checked against them.
     let has_policy = request.get("POLICY").is_some()
@@ -23,20 +35,60 @@ pub(crate) fn hand_in(request: &MakeInvocation) -> Result {
     let names = if request.has_arg("--only-archive") && !has_policy {
         vec!["lab-hand-in"]
     } else {
-        all_suite_and_extra_programs(&["lab-hand-in", "lab-search"])
+        [suite_programs(needed.into_iter()), vec!["lab-hand-in", "lab-search"]].concat()
     };
-    let mut command = BuildConfiguration::without_replacements(request)?
+    let mut command = BuildConfiguration::without_replacements(&request)?
         .build_programs(&names)?
         .command("lab-hand-in");
     command.arg("hand-in").args(request.variables_as_options(&["LAB", "POLICY", "OUT", "JOBS"]));
     command.args(&request.args).replace_process()
 }
 
-/// Implements `make handout`: creates a workspace in which students write one lab.
+/// Returns the labs of a course workspace that `LAB` names, or else the lab that was tested last.
+fn labs_to_hand_in(request: &MakeInvocation, edition: Edition) -> Result<Vec<&'static Lab>> {
+    let all: Vec<_> = edition.labs().collect();
+    let choices = all.iter().map(|lab| lab.label()).collect::<Vec<_>>().join(", ");
+    let refusal =
+        |problem: String| Failure::usage_error(format!("{problem}; the labs are {choices}"));
+    if request.get("LAB").is_none() {
+        let lab = progress::lab_tested_last(Path::new("."), &all).ok_or_else(|| {
+            refusal("no lab has been tested here, so name one, as in `make hand-in LAB=1`".into())
+        })?;
+        print_to_stderr(format_args!(
+            "Handing in Lab {} ({}), which you tested last. LAB= selects another lab.",
+            lab.label(),
+            lab.title
+        ));
+        return Ok(vec![lab]);
+    }
+    let selects = |name: &str, lab: &Lab| {
+        lab.has_part_selected_by(name)
+            || lab.has_part_selected_by(&format!("{}-{name}", edition.year()))
+    };
+    let text = request.variable_text("LAB");
+    let names = || text.split(',').map(str::trim);
+    match names().find(|name| !all.iter().any(|lab| selects(name, lab))) {
+        Some(unknown) => Err(refusal(format!("there is no lab `{unknown}`"))),
+        None => Ok(all.into_iter().filter(|lab| names().any(|name| selects(name, lab))).collect()),
+    }
+}
+
+/// Implements `make handout`: creates a workspace in which students write all labs, or one.
 pub(crate) fn create_handout(request: &MakeInvocation) -> Result {
-    let example = "make handout LAB=1|2|3|4a|4b|mr|kvsrv1|raft1|kvraft1|shardkv1 OUT=folder [STYLE=guided|blank] [PART=2B] [POLICY=file.toml]";
+    let example = "make handout LAB=2022|2026|1|2|3|4a|4b|mr|kvsrv1|raft1|kvraft1|shardkv1 OUT=folder [STYLE=guided|blank] [PART=2B] [POLICY=file.toml]";
     request.require("LAB", example)?;
-    let out = request.require("OUT", example)?;
+    run_handout_generator(request, request.require("OUT", example)?, &[])
+}
+
+/// Implements `make update`: brings a handout up to date.
+pub(crate) fn update_handout(request: &MakeInvocation) -> Result {
+    let out = request.require("OUT", "make update OUT=folder, with the folder of your handout")?;
+    request.check_paths(&["OUT"])?;
+    run_handout_generator(request, out, &["--update"])
+}
+
+/// Runs `lab handout` on the folder `out`.
+fn run_handout_generator(request: &MakeInvocation, out: &OsStr, flags: &[&str]) -> Result {
     request.check_paths(&["POLICY"])?;
     let mut options = request.variables_as_options(&["LAB", "PART", "STYLE", "POLICY"]);
     // For this target, `KVRAFT=course` selects which Lab 3 the handout includes. It does not name a
@@ -54,7 +106,7 @@ pub(crate) fn create_handout(request: &MakeInvocation) -> Result {
     } else {
         build.build_programs(&["lab-handout"])?.command("lab-handout")
     };
-    command.arg("handout").args(options).arg("--").arg(out).replace_process()
+    command.arg("handout").args(flags).args(options).arg("--").arg(out).replace_process()
 }
 
 /// Builds `lab-staff`, `lab`, `lab-search` and the suites. With `POLICY`, also builds the suite

@@ -1,0 +1,42 @@
+//! Removes the framework's own tests and benchmarks from the handout of a whole course.
+//!
+//! The handout of one lab keeps them. Its crates then stay equal to the reference's, so each new
+//! handout can reuse what the reference has compiled.
+
+use std::path::Path;
+
+use crate::{
+    Error, Files, HandoutScope,
+    features::{TEST_PSEUDO_FEATURE, remove_feature_gated_code},
+    manifest,
+};
+
+/// The file with which `cargo test` and editors run a suite's official tests.
+const OFFICIAL_TESTS_FILE: &str = "tests/official.rs";
+
+/// Removes the tests and benchmarks of all crates except the labs.
+pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Error> {
+    let is_framework = |folder: &&str| scope.students_labs().all(|lab| lab.folder() != *folder);
+    for folder in scope.folders().into_iter().filter(is_framework).map(Path::new) {
+        let [tests, benches, examples, manifest] =
+            ["tests", "benches", "examples", "Cargo.toml"].map(|name| folder.join(name));
+        if !files.contains_key(&manifest) {
+            continue;
+        }
+        files.retain(|path, _| {
+            !path.starts_with(&tests) && !path.starts_with(&benches)
+                || path.ends_with(OFFICIAL_TESTS_FILE)
+        });
+        remove_feature_gated_code(files, &folder.join("src"), &[TEST_PSEUDO_FEATURE])?;
+        let needs_dev_dependencies =
+            files.keys().any(|path| path.starts_with(&tests) || path.starts_with(&examples));
+        manifest::edit(files, &manifest, |manifest| {
+            manifest.remove("test");
+            manifest.remove("bench");
+            if !needs_dev_dependencies {
+                manifest.remove("dev-dependencies");
+            }
+        })?;
+    }
+    Ok(())
+}
