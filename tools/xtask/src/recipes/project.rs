@@ -9,7 +9,6 @@ use std::{
 use course::{Edition, MY_TESTS_SUITE};
 use xtask::{
     cargo::Metadata,
-    labs,
     targets::{self, REAL_SERVER_TESTS_FOLDER, STAFF_TOOLS_FOLDER},
     workspace::WorkspaceKind,
 };
