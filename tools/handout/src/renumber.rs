@@ -9,8 +9,8 @@ use crate::{Files, HandoutScope, Lab, examples::EXAMPLE_TESTS_FOLDER, links::reg
 /// Matches a phrase such as `Lab 2` or `Labs 3 and 4B`.
 static LABS: LazyLock<Regex> =
     LazyLock::new(|| regex(r"\bLabs? [1-5][A-D]?(?:(?:,| and| or| to) [1-5][A-D]?)*\b"));
-/// Matches a part of Raft, alone or at the end of a name, with the quotes or extension after it.
-static PART: LazyLock<Regex> = LazyLock::new(|| regex(r#""2[A-D]"|2[A-D]\b(?:\.[a-z]+)?"#));
+/// Matches a part of Raft, as a string literal, as the name of a file, or at the end of a word.
+static PART: LazyLock<Regex> = LazyLock::new(|| regex(r#""2[A-D]"|/2[A-D]\.[a-z]|2[A-D]\b"#));
 /// Matches Raft's number in a target of `make`, or in a link to a section.
 static TARGET: LazyLock<Regex> = LazyLock::new(|| regex(r"(test|soak|watch|explore|#lab)-2\b"));
 /// Matches the file name of one of Raft's chapters.
@@ -55,15 +55,18 @@ fn renumber_comments(source: &str) -> String {
     source.split_inclusive('\n').map(renumber).collect()
 }
 
-/// Renumbers a line, unless it names the edition that it is about.
+/// Renumbers a line, unless it names Spring 2022. A line that names Spring 2026 already has that
+/// edition's numbers of labs.
 fn renumber_line(line: &str) -> String {
-    if line.contains(" 2022") || line.contains(" 2026") || !line.contains(['2', '3', '4']) {
+    if line.contains(" 2022") || !line.contains(['2', '3', '4']) {
         return line.to_owned();
     }
     let line = LABS.replace_all(line, |found: &Captures<'_>| {
         let labs = &found[0];
-        // The services' parts have no counterparts in Spring 2026.
-        if ["3A", "3B", "4A", "4B"].iter().any(|part| labs.contains(part)) {
+        if line.contains(" 2026") {
+            labs.to_owned()
+        } else if ["3A", "3B", "4A", "4B"].iter().any(|part| labs.contains(part)) {
+            // The services' parts have no counterparts in Spring 2026.
             format!("{labs} of 2022")
         } else {
             labs.replace('4', "5").replace('3', "4").replace('2', "3")
@@ -86,7 +89,7 @@ mod tests {
         for (written, expected) in [
             ("[Lab 2B](lab-2b.md), Figure 2, 2C.", "[Lab 3B](lab-3b.md), Figure 2, 3C."),
             ("make test-2 TEST=TestPersist22C", "make test-3 TEST=TestPersist23C"),
-            ("play-2C SCHEDULE=2C.schedule", "play-3C SCHEDULE=2C.schedule"),
+            ("play-2C SCHEDULE=a/2C.schedule", "play-3C SCHEDULE=a/2C.schedule"),
             (r#""2B" Extra "TestMine2B""#, r#""raft1" Extra "TestMine3B""#),
             ("Labs 3 and 4, but Lab 4B", "Labs 4 and 5, but Lab 4B of 2022"),
             ("Lab 2 of 2026", "Lab 2 of 2026"),

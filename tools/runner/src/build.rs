@@ -174,7 +174,24 @@ async fn build_and_return_executable(mut command: Command) -> io::Result<Option<
 
 #[cfg(test)]
 mod tests {
+    use std::{fs, time::UNIX_EPOCH};
+
     use super::*;
+
+    #[tokio::test]
+    async fn a_file_with_an_old_modification_time_is_compiled() {
+        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        let (root, main) = (folder.path(), folder.path().join("src/main.rs"));
+        let manifest = "[package]\nname = \"backdated\"\nedition = \"2024\"\n[workspace]\n";
+        fs::write(root.join("Cargo.toml"), manifest).expect("it can be written");
+        fs::create_dir(root.join("src")).expect("it can be made");
+        for (source, compiles) in [("fn main() {}", true), ("fn main() {", false)] {
+            fs::write(&main, source).expect("it can be written");
+            File::open(&main).and_then(|file| file.set_modified(UNIX_EPOCH)).expect("it is ours");
+            let built = build_quietly(root, &["backdated"]).await.expect("cargo can be started");
+            assert_eq!(built.is_ok(), compiles, "{built:?}");
+        }
+    }
 
     #[test]
     fn only_the_needed_programs_are_built() {

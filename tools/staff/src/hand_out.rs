@@ -20,8 +20,12 @@ pub(crate) struct Options {
 /// Makes the handout that was asked for, and returns the exit code.
 pub(crate) fn create_handout(options: &Options) -> io::Result<u8> {
     let rules = options.policy.as_deref().map(|file| {
-        let labs: Vec<_> = options.handout.scope()?.students_labs().collect();
-        grading::rules_for_labs(file, &labs)
+        let scope = options.handout.scope()?;
+        if scope.is_course() {
+            grading::rules_for_course(file, scope.lab().edition())
+        } else {
+            grading::rules_for_students(file, scope.lab())
+        }
     });
     match rules.transpose() {
         Ok(rules) => command::hand_out(&options.handout, rules.as_ref()),

@@ -586,3 +586,37 @@ fn the_makefile_lists_every_target_and_variable() {
         assert!(is_special || listed_variables.contains(&&*name), "the Makefile lacks {name}");
     }
 }
+
+#[test]
+fn a_course_of_2026_uses_its_own_names_and_hands_in_one_lab() {
+    let workspace = Workspace::new();
+    workspace.write(
+        "Cargo.toml",
+        &format!("{WORKSPACE_MANIFEST}\n[workspace.metadata]\ncourse = \"2026\"\n"),
+    );
+    workspace.write("src/bin/lab-hand-in.rs", FAKE_LAB_SOURCE);
+    workspace.write("src/bin/lab-play.rs", "fn main() {}");
+    for (code, line, expected) in [
+        (0, "make test-3A", ": test|--|2026-3A\n"),
+        (0, "make test-2A", ": test|--|2A\n"),
+        (0, "make play-3B", ": play|--|raft1/TestPlay3B\n"),
+        (2, "make play-4A", "the parts are raft1 3A 3B 3C 3D"),
+        (0, "make hand-in LAB=3 ARGS=--only-archive", "hand-in|--lab=raft1|"),
+        (2, "make hand-in LAB=6", "the labs are 1, 2, 3, 4, 5"),
+        (2, "make hand-in", "no lab has been tested"),
+    ] {
+        workspace.assert_exit_code_and_output(code, line, expected);
+    }
+}
+
+#[test]
+fn a_note_names_the_earlier_labs_that_are_not_the_learners() {
+    let workspace = Workspace::new();
+    workspace
+        .write("Cargo.toml", &format!("{WORKSPACE_MANIFEST}\n[workspace.metadata]\nlab = \"3\"\n"));
+    workspace.write("tests/suites/kvraft-suite/README.md", "");
+    workspace.write("src/bin/kvraft-suite.rs", "fn main() {}");
+    workspace.add_raft_crate("mine", "mine");
+    let has_note = |line| workspace.run_shell_command(0, line).contains("the provided raft");
+    assert_eq!(["make test-3A", "make test-3A RAFT=mine"].map(has_note), [true, false]);
+}

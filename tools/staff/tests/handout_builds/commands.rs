@@ -119,9 +119,6 @@ fn check_search(workspace: &Workspace, scope: &HandoutScope, failed: &[&str]) {
         &shrunk,
         &["--- FAIL: Test", "(no faults except", "schedule: target/lab/", "replay: make test-"],
     );
-    if !scope.lab().course_table_entry().is_playable() {
-        return;
-    }
     let explored = run_make(workspace, 2, &[&format!("explore-{part}"), "FAULTS=1"]);
     assert_contains_all(
         &explored,
@@ -173,7 +170,7 @@ fn assert_hinted_files_exist(workspace: &Workspace, hints: &str) {
 }
 
 /// Checks that `make watch-…` builds, reports the failed test, and then waits until Ctrl-C.
-fn check_watch(workspace: &Workspace, part: &str, test: &str) {
+pub(super) fn check_watch(workspace: &Workspace, part: &str, test: &str) {
     let path = workspace.folder.join("target/watched");
     fs::create_dir_all(path.parent().expect("it is in a folder")).expect("it can be made");
     let output = File::create(&path).expect("it can be written");

@@ -14,11 +14,13 @@
 //! | `omitted` | keeps cargo's choice of features the same in all handouts |
 //! | `results` | checks which tests fail, and with which messages |
 //! | `commands` | checks the other commands |
+//! | `journey` | does a whole course in one workspace, and grades each hand-in |
 //! | `play` | checks that `make play-2A` follows the student's edits |
 //! | `planted_bugs` | checks that the report of a failed test leads to its cause |
 //! | `released` | builds solutions that were written in the handouts of earlier releases |
 
 mod commands;
+mod journey;
 mod omitted;
 mod planted_bugs;
 mod play;
@@ -36,9 +38,28 @@ use nix::sys::{
     resource::{UsageWho, getrusage},
     time::TimeValLike,
 };
+use protocol::course::Edition;
 use staff::handout::{Handout, HandoutScope, Lab};
 
 use workspace::Workspace;
+
+/// One handout of each kind, in which all commands are tried and all targets are type-checked. In the
+/// others, only the lab's tests are built and run.
+const FULLY_CHECKED: [&str; 4] = ["1", "blank-2", "4A", "blank-4B"];
+
+/// The handouts whose blank labs the journeys test. They are only type-checked, to show that they
+/// contain the crates that they need.
+const ONLY_TYPE_CHECKED: [&str; 9] = [
+    "blank-1",
+    "blank-3",
+    "blank-4A",
+    "course-4B",
+    "blank-mr",
+    "blank-kvsrv1",
+    "blank-raft1",
+    "blank-kvraft1",
+    "blank-shardkv1",
+];
 
 #[test]
 fn handouts_build_and_their_unwritten_parts_fail() {
@@ -52,6 +73,12 @@ fn handouts_build_and_their_unwritten_parts_fail() {
         let check = AssertUnwindSafe(|| check_handout(&workspace, &name, &scope, &mut tested));
         if panic::catch_unwind(check).is_err() {
             failed.push(name);
+        }
+    }
+    for edition in Edition::ALL.into_iter().filter(|edition| is_check_selected(edition.year())) {
+        let check = AssertUnwindSafe(|| journey::do_whole_course(&workspace, edition));
+        if panic::catch_unwind(check).is_err() {
+            failed.push(edition.year().to_owned());
         }
     }
     if is_check_selected("released") {
@@ -75,11 +102,18 @@ fn check_handout(
     let start = Stopwatch::start();
     let handout = Handout::new(&workspace.reference, scope).expect("a handout");
     workspace.synchronize_files(handout.files(), scope);
+    if ONLY_TYPE_CHECKED.contains(&name) {
+        workspace.run_cargo(&["check", "--workspace", "--bin", scope.lab().suite_crate_name()]);
+        return println!("{name}: type-checked after {}", start.format_elapsed_times());
+    }
     let third_party = workspace.compile(scope);
     let built = start.format_elapsed_times();
     let failed_run = results::run_tests_and_check_results(workspace, scope, tested);
     let tested = start.format_elapsed_times();
-    commands::check_commands_on_failed_test(workspace, scope, &failed_run);
+    if FULLY_CHECKED.contains(&name) {
+        workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
+        commands::check_commands_on_failed_test(workspace, scope, &failed_run);
+    }
     println!(
         "{name}: built after {built} ({third_party} third-party crates), \
          tested after {tested}, commands checked after {}",
@@ -149,7 +183,7 @@ fn handouts_in_build_order() -> Vec<(String, HandoutScope)> {
 }
 
 /// Returns whether the check `name` should run. All checks run unless the variable PARTS selects
-/// some, as in `PARTS='2A blank-3 released'`.
+/// some, as in `PARTS='2A blank-3 2026 released'`.
 fn is_check_selected(name: &str) -> bool {
     let parts = env::var("PARTS").unwrap_or_default();
     parts.trim().is_empty()

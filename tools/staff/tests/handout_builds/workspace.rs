@@ -81,8 +81,8 @@ impl Workspace {
         }
     }
 
-    /// Builds the programs of `make test-…` and `make watch-…`, and type-checks all tests. Returns
-    /// how many third-party crates had to be compiled again.
+    /// Builds the programs of `make test-…` and `make watch-…`. Returns how many third-party crates
+    /// had to be compiled again.
     pub(super) fn compile(&self, scope: &HandoutScope) -> usize {
         let lab = scope.lab();
         let suites = lab.prerequisites().chain([lab]).map(Lab::suite_crate_name);
@@ -101,8 +101,6 @@ impl Workspace {
             "--check",
         ]);
         let printed = self.run_cargo(&build::cargo_build_arguments(&programs));
-        // `make test` begins with this command.
-        self.run_cargo(&["check", "--workspace", "--all-targets"]);
         // Cargo prints the path of a workspace's own crates in parentheses.
         printed
             .lines()

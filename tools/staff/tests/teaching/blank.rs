@@ -1,8 +1,14 @@
 //! Checks that blank handouts reveal nothing of our design.
 
-use std::{collections::HashMap, fs, path::Path, rc::Rc};
+use std::{
+    collections::{BTreeSet, HashMap},
+    fs,
+    path::Path,
+    rc::Rc,
+};
 
 use proc_macro2::{TokenStream, TokenTree};
+use protocol::course::Edition;
 use regex_lite::Regex;
 use runner::workspace::list_source_entries;
 use staff::handout::{HandoutScope, Lab, find_workspace_root};
@@ -119,17 +125,14 @@ fn a_blank_handout_contains_no_code_from_our_solutions() {
     let mut tokens = TokenInterner::default();
     // All `Display` implementations begin alike, and so do all functions that lock a mutex.
     let common = ["Formatter", "PoisonError"].map(|name| tokens.intern(name));
-    for lab in Lab::ALL {
-        let scope = HandoutScope::blank(lab);
-        let mut solved = scope.folders();
-        solved.retain(|folder| *folder != lab.folder());
+    let courses = Edition::ALL.map(HandoutScope::course);
+    for scope in Lab::ALL.map(HandoutScope::blank).into_iter().chain(courses) {
+        let (lab, mut solved) = (scope.lab(), scope.folders());
+        solved.retain(|folder| *folder != lab.folder() && !scope.is_course());
         let mut ours = Vec::new();
-        for other in
-            Lab::ALL.into_iter().filter(|other| other.first_lab_with_same_solution() == *other)
-        {
-            if !solved.contains(&other.folder()) {
-                read_sources(&root, &Path::new(other.folder()).join("src"), &mut ours);
-            }
+        let folders = BTreeSet::from(Lab::ALL.map(Lab::folder));
+        for folder in folders.into_iter().filter(|folder| !solved.contains(folder)) {
+            read_sources(&root, &Path::new(folder).join("src"), &mut ours);
         }
         // The real servers are not part of any lab.
         ours.retain(|(path, _)| !path.contains("/real_server"));

@@ -16,6 +16,7 @@ use staff::handout::{
     resolve_link_target,
 };
 use toml_edit::{DocumentMut, Item, TableLike};
+use xtask::workspace::WorkspaceKind;
 
 /// Lines up to this length, such as `}` and `return;`, reveal nothing about a solution.
 const TRIVIAL_LINE_LENGTH_MAX: usize = 20;
@@ -55,7 +56,7 @@ fn generate_all_handouts() -> Vec<GeneratedHandout> {
         Ok(handout) => (scope.parts()[0], scope, handout),
         Err(error) => panic!("{scope:?}: {error}"),
     };
-    scopes.map(generate).collect()
+    scopes.chain(Edition::ALL.map(HandoutScope::course)).map(generate).collect()
 }
 
 /// Returns the handout with this scope.
@@ -179,6 +180,9 @@ fn every_marked_function_is_stubbed_out_or_removed() {
 fn a_handout_includes_solutions_of_earlier_labs() {
     let workspace = find_workspace_root().expect("the tests run in the workspace");
     for (part, scope, handout) in all_handouts() {
+        if scope.is_course() {
+            continue;
+        }
         let lower = scope.lab().prerequisites().map(Lab::folder);
         for folder in lower.chain(["labgob", "labrpc"]) {
             let files = handout
@@ -279,10 +283,15 @@ const TOOL_CRATES: &[&str] = &[
 
 /// Returns the folders of the solutions that each handout may contain. This list is independent of
 /// the table of labs, so that a mistake in the table cannot publish a solution.
-fn allowed_solution_folders(lab: Lab) -> &'static [&'static str] {
+fn allowed_solution_folders(scope: &HandoutScope) -> &'static [&'static str] {
     const KVSRV1_FOLDER: &str = "spring-2026/kvsrv1";
     const KVRAFT1_FOLDER: &str = "spring-2026/kvraft1";
-    match lab.name() {
+    match scope.lab().name() {
+        // `blank.rs` checks that the labs of a whole course are blank.
+        "4B" if scope.is_course() => &["mapreduce", "raft", "kvraft", "shardctrler", "shardkv"],
+        "shardkv1" if scope.is_course() => {
+            &["mapreduce", KVSRV1_FOLDER, "raft", KVRAFT1_FOLDER, "spring-2026/shardkv1"]
+        }
         "1" | "mr" => &["mapreduce"],
         "2" | "raft1" => &["raft"],
         "3" => &["raft", "kvraft"],
@@ -300,7 +309,7 @@ fn allowed_solution_folders(lab: Lab) -> &'static [&'static str] {
 #[test]
 fn only_known_files_are_handed_out() {
     for (part, scope, handout) in all_handouts() {
-        let solutions = allowed_solution_folders(scope.lab());
+        let solutions = allowed_solution_folders(scope);
         let labs = || Lab::ALL.into_iter().filter(|lab| solutions.contains(&lab.folder()));
         let suites = labs().map(|lab| lab.course_table_entry().suite_folder);
         let crates: Vec<&str> =
@@ -425,7 +434,10 @@ fn pages_mention_no_omitted_files_or_parts() {
                 let is_file = places.iter().any(|place| workspace.join(place).exists());
                 assert!(!is_file || places.iter().any(|place| is_there(place)), "{part}: {name}");
             }
-            let omitted = scope.omitted_test_target_suffixes();
+            let mut omitted = scope.omitted_test_target_suffixes();
+            // In a handout of Spring 2026, a name such as `3A` has that edition's meaning.
+            let kind = WorkspaceKind::OneLab(scope.lab().course_table_entry());
+            omitted.retain(|name| kind.pattern_for(name).is_none());
             // In Spring 2026, a test's name does not end in its part.
             let is_2022 = scope.lab().edition() == Edition::Spring2022;
             for found in target.captures_iter(text) {
@@ -498,4 +510,31 @@ fn make_and_cargo_work_in_a_handout() {
             && !help.contains("  cluster"),
         "{help}"
     );
+}
+
+/// A course's workspace has the page of every step, and a build does not change its lock file.
+#[test]
+fn a_course_is_ready_to_be_published() {
+    for scope in Edition::ALL.map(HandoutScope::course) {
+        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        handout_of(scope).write(folder.path()).expect("it is empty");
+        for step in scope.steps() {
+            assert!(folder.path().join(step.page).is_file(), "{step:?}");
+        }
+        let mut cargo = Command::new(env!("CARGO"));
+        cargo.args(["tree", "--workspace", "--locked", "--offline"]).current_dir(folder.path());
+        let output = cargo.output().expect("cargo can be started");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    }
+}
+
+#[test]
+fn raft_is_lab_3_in_the_course_of_2026() {
+    let old_name = Regex::new(r"Lab 2: Raft|[^/]2[A-D]\b").expect("a valid expression");
+    for (path, text) in file_texts(handout_of(HandoutScope::course(Edition::Spring2026))) {
+        if is_markdown_file(path) || path.starts_with("raft") {
+            let found = text.lines().find(|line| old_name.is_match(line) && !line.contains("2022"));
+            assert_eq!(found, None, "{}", path.display());
+        }
+    }
 }

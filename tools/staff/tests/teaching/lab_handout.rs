@@ -16,6 +16,9 @@ fn invalid_options_are_refused_before_anything_is_written() {
         ("--lab=kvsrv1 --part=lock1", "covers the whole lab, so it cannot start at part lock1"),
         ("--lab=2 --part=3A", "Lab 2 has no part 3A: its parts are 2A, 2B, 2C, 2D"),
         ("--lab=1 --part=2A", "Lab 1 has no part 2A: its parts are 1"),
+        ("--lab=2026 --style=guided", "every lab of a whole course is blank"),
+        ("--update", "is not a handout"),
+        ("--update --lab=2", "cannot be used with"),
         ("--lab=5", "invalid value '5'"),
         ("--part=2A", "--lab"),
     ] {

@@ -8,3 +8,4 @@ mod handout;
 mod lab_grade;
 mod lab_handout;
 mod odd_places;
+mod update_handout;

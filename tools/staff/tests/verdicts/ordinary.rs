@@ -98,7 +98,10 @@ fn reports_name_everyday_mistakes() {
     for (mistake, expected) in [
         ("own-subscriber", "the tests install their own subscriber"),
         ("skipped-field", "`skip_serializing_if`"),
-        ("blocking-task ARGS=--timeout=1", "spawn_blocking was called at raft/src/lib.rs:"),
+        (
+            "blocking-task ARGS=--timeout=1",
+            &format!("spawn_blocking was called at {}/src/lib.rs:", raft.raft),
+        ),
     ] {
         let output = raft.assert_make_fails(&format!("{election} MISTAKE={mistake}"));
         assert_contains_all(&output, &[expected]);
@@ -106,7 +109,10 @@ fn reports_name_everyday_mistakes() {
     }
     let output = raft
         .assert_make_fails("test-2C TEST=TestFigure8Unreliable2C SEED=1 RUNS=3 MISTAKE=deadline");
-    assert_contains_all(&output, &["the call at raft/src/replication.rs:", "`context.deadline`"]);
+    assert_contains_all(
+        &output,
+        &[&format!("the call at {}/src/replication.rs:", raft.raft), "`context.deadline`"],
+    );
 
     let output =
         raft.assert_make_fails("test-2A TEST=TestReElection2A SEED=3 MISTAKE=one-election");

@@ -1,0 +1,176 @@
+//! Does a whole course in one workspace under git, by pasting in the classic solutions.
+//!
+//! While a lab is tested and handed in, no later lab compiles. Each lab uses an item that only the
+//! learner's version of the labs before it has, so grading cannot pass on our solutions.
+
+use std::{fs, path::Path, process::Command};
+
+use protocol::course::Edition;
+use staff::handout::{Handout, HandoutScope, Lab, ORIGINAL_FILES_ARCHIVE};
+use test_support::{assert_contains_all, output_to_string};
+
+use crate::{
+    Stopwatch,
+    commands::{check_watch, run_make},
+    play::{copy_solution_into_handout, read},
+    results,
+    workspace::Workspace,
+};
+
+/// The line that keeps a lab from compiling until its turn has come.
+const BROKEN_LINE: &str = "compile_error!(\"half written\");\n";
+
+pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
+    let (start, scope) = (Stopwatch::start(), HandoutScope::course(edition));
+    let handout = Handout::new(&workspace.reference, &scope).expect("a handout");
+    workspace.synchronize_files(handout.files(), &scope);
+    workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
+    run_shell(workspace, "git init --quiet");
+    record_as_earlier_release(workspace);
+    for lab in scope.students_labs() {
+        edit_library(workspace, lab, |text| text + BROKEN_LINE);
+    }
+    for lab in scope.students_labs() {
+        check_blank_lab(workspace, lab);
+        paste_solution(workspace, lab);
+        if lab.folder() == Lab::RAFT.folder() {
+            update(workspace);
+        }
+        run_shell(
+            workspace,
+            "git add --all && git -c user.name=Ada -c user.email=ada@example.org -c commit.gpgsign=false commit -qm Lab",
+        );
+        pass_tests(workspace, lab);
+        let tested = start.format_elapsed_times();
+        hand_in_and_grade(workspace, lab);
+        assert_eq!(run_shell(workspace, "git status --short"), "", "{lab}");
+        println!("{lab}: tested after {tested}, graded after {}", start.format_elapsed_times());
+    }
+    edit_library(workspace, Lab::RAFT, |text| text + BROKEN_LINE);
+    let progress = run_make(workspace, 0, &["progress"]);
+    let on_raft = scope.steps().into_iter().skip_while(|step| step.lab().solution != "raft");
+    assert_eq!(progress.matches("since the code changed").count(), on_raft.count(), "{progress}");
+}
+
+/// Makes the workspace look as if it came from a release that had another page on debugging.
+fn record_as_earlier_release(workspace: &Workspace) {
+    run_shell(workspace, "echo outdated > docs/src/debugging.md");
+    let sources = "git ls-files --others --exclude-standard | grep -v ^omitted/";
+    run_shell(
+        workspace,
+        &format!("{sources} > .git/sources && tar -czf {ORIGINAL_FILES_ARCHIVE} -T .git/sources"),
+    );
+}
+
+fn update(workspace: &Workspace) {
+    // Keep the version and the placeholders with which `Workspace` avoids rebuilds.
+    let kept = ["Cargo.toml", "Cargo.lock"].map(|name| workspace.folder.join(name));
+    let kept = kept.map(|path| (read(&path), path));
+    let printed = make_in_reference(workspace, &["update", &setting("OUT", &workspace.folder)]);
+    assert_contains_all(&printed, &["kept your work in raft"]);
+    assert!(read(&workspace.folder.join("docs/src/debugging.md")).starts_with("# "));
+    for (text, path) in kept {
+        fs::write(path, text).expect("it can be written");
+    }
+}
+
+/// Checks that the lab's tests fail for the right reason, and that `make progress` notices.
+fn check_blank_lab(workspace: &Workspace, lab: Lab) {
+    edit_library(workspace, lab, |text| text.replace(BROKEN_LINE, ""));
+    let scope = HandoutScope::blank(lab);
+    workspace.compile(&scope);
+    let mut tested = lab.prerequisites().map(Lab::name).chain(["labrpc"]).collect();
+    let failed = results::run_tests_and_check_results(workspace, &scope, &mut tested);
+    assert_contains_all(&run_make(workspace, 0, &["progress"]), &["FAILED", "SEED="]);
+    if lab.course_table_entry().simulated {
+        let test = format!("TEST={}", failed["test"].as_str().expect("a run has a test"));
+        check_watch(workspace, scope.steps()[0].name, &test);
+        assert_contains_all(&run_make(workspace, 0, &["hint", &test]), &[lab.parts()[0]]);
+    }
+}
+
+fn paste_solution(workspace: &Workspace, lab: Lab) {
+    let solution = format!("tests/solutions/classic-{}/src", lab.solution_crate_name());
+    copy_solution_into_handout(
+        &workspace.reference.join(solution),
+        &workspace.folder.join(lab.folder()).join("src"),
+    );
+    let earlier = lab.prerequisites().map(|lab| format!(" + {}::MINE", lab.solution_crate_name()));
+    let item = format!(
+        "\n/// Our solution lacks this.\npub const MINE: u8 = 1{};\n",
+        earlier.collect::<String>()
+    );
+    edit_library(workspace, lab, |text| text + &item);
+}
+
+/// Runs the commands that `make progress` suggests, until it says that the lab passes.
+fn pass_tests(workspace: &Workspace, lab: Lab) {
+    let row = lab.course_table_entry();
+    // MapReduce's tests wait for a minute, so they run only once, in grading.
+    if !row.simulated {
+        return;
+    }
+    for step in row.steps() {
+        let target = format!("test-{}", step.name);
+        assert_contains_all(&run_make(workspace, 0, &["progress"]), &[step.page, &target]);
+        run_make(workspace, 0, &[&target, "SEED=1"]);
+    }
+    assert_contains_all(&run_make(workspace, 0, &["progress"]), &["make hand-in"]);
+    if lab.folder() == Lab::RAFT.folder() {
+        let number = row.number;
+        run_make(workspace, 0, &[&format!("soak-{number}A"), "SEED=1", "RUNS=2"]);
+        run_make(workspace, 0, &[&format!("explore-{number}A"), "SEED=1", "FAULTS=0"]);
+        run_make(
+            workspace,
+            0,
+            &[&format!("test-{number}B"), "SEED=1", &format!("TEST=TestMine{number}B")],
+        );
+    }
+}
+
+fn hand_in_and_grade(workspace: &Workspace, lab: Lab) {
+    run_make(workspace, 0, &["hand-in", "ARGS=--only-archive"]);
+    let folder = workspace.folder.join("hand-in");
+    let policy = folder.join("policy.toml");
+    fs::write(&policy, "[defaults]\nruns = 1\n").expect("it can be written");
+    // Share the build of `make check-grade`.
+    let cache = Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("CACHE");
+    make_in_reference(
+        workspace,
+        &[
+            "grade",
+            &setting("SUBMISSION", &folder.join(format!("lab-{}.zip", lab.name()))),
+            &setting("OUT", &folder.join(lab.name())),
+            &setting("POLICY", &policy),
+            &format!("ARGS=--fail-under=100 --cache={}", protocol::shell::quote_path(&cache)),
+        ],
+    );
+}
+
+fn edit_library(workspace: &Workspace, lab: Lab, edit: impl FnOnce(String) -> String) {
+    let path = workspace.folder.join(lab.folder()).join("src/lib.rs");
+    fs::write(&path, edit(read(&path))).expect("it can be written");
+}
+
+fn setting(name: &str, path: &Path) -> String {
+    format!("{name}={}", path.display())
+}
+
+#[track_caller]
+fn make_in_reference(workspace: &Workspace, words: &[&str]) -> String {
+    run(Command::new("make").args(words).current_dir(&workspace.reference).env_remove("MAKEFLAGS"))
+}
+
+#[track_caller]
+fn run_shell(workspace: &Workspace, line: &str) -> String {
+    run(workspace.command("sh").args(["-c", line]))
+}
+
+/// Runs a command that must succeed, and returns its standard output.
+#[track_caller]
+fn run(command: &mut Command) -> String {
+    let output = command.output().expect("the program can be started");
+    let printed = output_to_string(&output.stdout);
+    assert!(output.status.success(), "{command:?}\n{printed}{}", output_to_string(&output.stderr));
+    printed
+}

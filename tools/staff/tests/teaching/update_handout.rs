@@ -1,0 +1,93 @@
+//! `lab handout --update` replaces what the course provides, and keeps the student's work.
+
+use std::{fs, path::Path, process::Command};
+
+use staff::handout::{HandoutScope, Lab, ORIGINAL_FILES_ARCHIVE};
+use tempfile::TempDir;
+use test_support::{assert_contains_all, run_lab_expecting_code, run_lab_expecting_refusal};
+
+use super::handout::handout_of;
+
+/// Runs a script that must succeed, and returns its output.
+#[track_caller]
+fn shell(folder: &Path, script: &str) -> String {
+    let output = Command::new("sh").args(["-exc", script]).current_dir(folder).output();
+    let output = output.expect("there is a shell");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
+/// Returns a blank handout from an imaginary release, which `script` derives from today's.
+fn earlier_handout(lab: Lab, script: &str) -> TempDir {
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    handout_of(HandoutScope::blank(lab)).write(folder.path()).expect("it is empty");
+    let pack = format!("tar -czf {ORIGINAL_FILES_ARCHIVE} $(git ls-files --others)");
+    shell(folder.path(), &format!("rm {ORIGINAL_FILES_ARCHIVE}\n{script}\ngit init -q\n{pack}"));
+    folder
+}
+
+fn arguments(folder: &Path) -> [&str; 3] {
+    ["handout", "--update", folder.to_str().expect("the path is UTF-8")]
+}
+
+#[test]
+fn the_work_survives_an_update_that_stops_and_is_repeated() {
+    let folder = earlier_handout(
+        Lab::KVRAFT,
+        "for file in raft/src/lib.rs kvraft/src/lib.rs labrpc/src/lib.rs labrpc/src/gone.rs; do
+            echo '// old' >> $file
+        done
+        echo '# old' | tee -a Cargo.toml kvraft/Cargo.toml policy.toml Makefile
+        rm -r tools/watch",
+    );
+    let folder = folder.path();
+    let own_files = "kvraft/src/lib.rs kvraft/src/mine.rs kvraft/tests/mine.rs tests/notes.txt \
+                     tests/suites/my-tests/src/lab_2.rs labgob/src/lib.rs";
+    shell(
+        folder,
+        &format!(
+            r#"echo '// mine' | tee -a {own_files} labrpc/src/lib.rs
+        printf '[workspace.dependencies.slab]\nversion = "0.4"\n' >> Cargo.toml
+        printf '[dependencies.slab]\nworkspace = true\n' >> kvraft/Cargo.toml
+        awk '{{ printf "%s\r\n", $0 }}' raft/src/lib.rs > crlf; mv crlf raft/src/lib.rs"#
+        ),
+    );
+    let work = || shell(folder, &format!("cat {own_files} policy.toml"));
+    let before = work();
+
+    // A file in the place of a folder stops the update when most files have been replaced.
+    fs::write(folder.join("tools/watch"), "").expect("it can be written");
+    assert_contains_all(&run_lab_expecting_refusal(2, &arguments(folder)), &["tools/watch"]);
+    fs::remove_file(folder.join("tools/watch")).expect("it can be removed");
+    assert_contains_all(&run_lab_expecting_code(0, &arguments(folder)), &["work in kvraft"]);
+
+    assert_eq!(work(), before);
+    assert_eq!(shell(folder, "grep -rlE '^(//|#) old' raft labrpc Makefile || true"), "");
+    assert_eq!(shell(folder, "find before-update -type f"), "before-update/labrpc/src/lib.rs\n");
+    shell(folder, "grep mine before-update/labrpc/src/lib.rs");
+    shell(folder, "cargo tree --locked --offline --depth 1 | grep slab");
+    assert_contains_all(&run_lab_expecting_code(0, &arguments(folder)), &["already up to date"]);
+}
+
+#[test]
+fn a_handout_without_an_archive_keeps_its_raft_and_its_tests() {
+    let folder = earlier_handout(Lab::RAFT, "mv tests/suites/my-tests tests/own-suite");
+    let folder = folder.path();
+    shell(
+        folder,
+        "rm -r tools support
+        grep -v '^metadata' Cargo.toml > manifest; mv manifest Cargo.toml
+        echo '# Lab 2: to be written' > HANDOUT.md
+        echo 'mod persister;' > raft/src/lib.rs
+        echo '// old' > raft/src/persister.rs
+        echo '// mine' >> tests/own-suite/src/lab_2.rs",
+    );
+    run_lab_expecting_code(0, &arguments(folder));
+    assert_eq!(shell(folder, "cat raft/src/lib.rs"), "mod persister;\n");
+    shell(
+        folder,
+        "grep raft_storage raft/src/persister.rs
+        grep old before-update/raft/src/persister.rs
+        grep '// mine' tests/suites/my-tests/src/lab_2.rs",
+    );
+}
