@@ -16,8 +16,8 @@ static TARGET: LazyLock<Regex> = LazyLock::new(|| regex(r"(test|soak|watch|explo
 /// Matches the file name of one of Raft's chapters.
 static CHAPTER: LazyLock<Regex> = LazyLock::new(|| regex(r"\blab-2([a-d]\.md)"));
 
-/// Renumbers the pages and the example tests. If the student writes Raft, also renumbers its crate and
-/// the comments of its tests.
+/// Renumbers the pages and the example tests. If the student writes Raft, also renumbers its crate, and
+/// in a whole course the comments of its tests.
 pub(crate) fn renumber_files(files: &mut Files, scope: &HandoutScope) {
     let raft = Lab::RAFT.course_table_entry();
     let writes_raft = scope.students_labs().any(|lab| lab.folder() == raft.solution_folder);
@@ -33,7 +33,7 @@ pub(crate) fn renumber_files(files: &mut Files, scope: &HandoutScope) {
         {
             Some(renumber_text(&text))
         } else {
-            is_in(raft.suite_folder).then(|| renumber_comments(&text))
+            (scope.is_course() && is_in(raft.suite_folder)).then(|| renumber_comments(&text))
         };
         files.insert(rename_chapters(&name).into(), changed.map_or(bytes, String::into_bytes));
     }

@@ -1,4 +1,4 @@
-//! Lab 2: the harness, the 25 official tests (one file per part), extra tests, and scenarios.
+//! Lab 2 of 2022: the harness, the 25 official tests (one file per part), extra tests, and scenarios.
 //! Lab 3 of Spring 2026 is the same lab, and its 28 tests are in `spring_2026.rs`.
 //!
 //! To write your own test, use these types. The page *A test of your own* has an example.

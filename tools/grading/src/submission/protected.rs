@@ -98,7 +98,11 @@ impl Submission {
         // A handout differs from the workspace that it was made from, and those differences are not
         // edits. It does not matter which part the handout starts at, because that affects only the
         // student's files.
-        for scope in self.main_lab().into_iter().flat_map(HandoutScope::all_kinds) {
+        let scopes = |lab: Lab| match self.course_labs {
+            Some(_) => vec![HandoutScope::course(lab.edition())],
+            None => HandoutScope::all_kinds(lab).collect(),
+        };
+        for scope in self.main_lab().into_iter().flat_map(scopes) {
             if !paths.is_empty() {
                 let handout = handout_files_or_empty(Handout::new(workspace, &scope));
                 paths.retain(|path| handout.get(*path).is_none_or(|ours| is_edited(path, ours)));

@@ -133,8 +133,6 @@ fn hand_in_and_grade(workspace: &Workspace, lab: Lab) {
     let folder = workspace.folder.join("hand-in");
     let policy = folder.join("policy.toml");
     fs::write(&policy, "[defaults]\nruns = 1\n").expect("it can be written");
-    // Share the build of `make check-grade`.
-    let cache = Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("CACHE");
     make_in_reference(
         workspace,
         &[
@@ -142,7 +140,7 @@ fn hand_in_and_grade(workspace: &Workspace, lab: Lab) {
             &setting("SUBMISSION", &folder.join(format!("lab-{}.zip", lab.name()))),
             &setting("OUT", &folder.join(lab.name())),
             &setting("POLICY", &policy),
-            &format!("ARGS=--fail-under=100 --cache={}", protocol::shell::quote_path(&cache)),
+            "ARGS=--fail-under=100",
         ],
     );
 }
