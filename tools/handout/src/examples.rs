@@ -40,6 +40,16 @@ pub fn remove_examples(
     let Some(library) = files.get_mut(&Path::new(EXAMPLE_TESTS_FOLDER).join("lib.rs")) else {
         return;
     };
+    *library = without_modules(library, &removed);
+}
+
+/// Returns the names of the example modules.
+pub(crate) fn module_names() -> impl Iterator<Item = &'static str> {
+    EXAMPLES.into_iter().map(|(name, _)| name)
+}
+
+/// Returns the `lib.rs` of `my-tests` without the lines that mention these modules.
+pub(crate) fn without_modules(library: &[u8], removed: &[&str]) -> Vec<u8> {
     let text = String::from_utf8_lossy(library);
     // Each example has one line that declares it, and one that adds its tests.
     let mut lines: Vec<&str> = Vec::new();
@@ -50,7 +60,7 @@ pub fn remove_examples(
             lines.push(line);
         }
     }
-    *library = lines.into_iter().flat_map(|line| [line, "\n"]).collect::<String>().into_bytes();
+    lines.into_iter().flat_map(|line| [line, "\n"]).collect::<String>().into_bytes()
 }
 
 /// Puts each lab of a whole course behind a default feature of `my-tests`, so that the build driver

@@ -18,7 +18,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use protocol::shell;
+use protocol::{course, shell};
+use xtask::cargo::Metadata;
 
 use crate::{
     Error, Handout, HandoutScope, ORIGINAL_FILES_ARCHIVE, PublicGradingRules, archive,
@@ -65,6 +66,7 @@ pub fn update(
             .map_or_else(|| remove(&path), |bytes| replace(&path, bytes))
             .map_err(at(&path))?;
     }
+    remove_built_suites(dir).map_err(at(dir))?;
     manifest::settle_lock_file(dir);
     let path = dir.join(ORIGINAL_FILES_ARCHIVE);
     archive::pack(&handout.files).and_then(|packed| replace(&path, &packed)).map_err(at(&path))?;
@@ -120,6 +122,14 @@ fn remove(path: &Path) -> io::Result<()> {
         path.ancestors().skip(1).try_for_each(fs::remove_dir).ok();
     }
     Ok(())
+}
+
+/// Removes the suites' programs, because `lab` runs every suite that it finds, even an outdated one.
+fn remove_built_suites(dir: &Path) -> io::Result<()> {
+    let Ok(workspace) = Metadata::query_other_workspace(dir) else { return Ok(()) };
+    let mut suites =
+        course::foundation_and_labs().map(|lab| lab.suite).chain([course::MY_TESTS_SUITE]);
+    suites.try_for_each(|suite| remove(&workspace.target_dir.join("debug").join(suite)))
 }
 
 /// Describes the changes with one line for each top-level file or folder.

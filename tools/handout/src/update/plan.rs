@@ -12,7 +12,8 @@ use super::{
     started::{FRAMEWORK_FOLDERS, StartedHandout, is_same},
 };
 use crate::{
-    Error, Files, HandoutScope, Lab, POLICY_FILE, remove_examples, rules::HAND_IN_PAGE, white_box,
+    Error, Files, HandoutScope, Lab, POLICY_FILE, examples, remove_examples, rules::HAND_IN_PAGE,
+    white_box,
 };
 
 /// The crate for the student's own tests, and its place in the first release.
@@ -78,6 +79,7 @@ impl Plan {
             plan.decide(path, started, new)?;
         }
         plan.copy_old_tests(started);
+        plan.unlink_withdrawn_examples(started, new);
         plan.replace_old_storage(started);
         plan.changes.retain(|path, bytes| !is_same(bytes.as_ref(), started.local.get(path)));
         plan.backups.retain(|path| plan.changes.contains_key(path));
@@ -139,6 +141,22 @@ impl Plan {
                 self.changes.insert(to.join(name), Some(bytes.clone()));
                 self.kept.insert(Path::new(MY_TESTS_FOLDER));
             }
+        }
+    }
+
+    /// Takes the examples that today's handout lacks out of the student's list of tests, because they
+    /// would not compile. For instance, older handouts of Raft had an example for MapReduce.
+    fn unlink_withdrawn_examples(&mut self, started: &StartedHandout, new: &Files) {
+        let file = |name: &str| Path::new(MY_TESTS_FOLDER).join(format!("src/{name}.rs"));
+        let is_withdrawn = |name: &&str| {
+            (started.original.is_empty() || started.original.contains_key(&file(name)))
+                && !new.contains_key(&file(name))
+        };
+        let (list, withdrawn): (_, Vec<_>) =
+            (file("lib"), examples::module_names().filter(is_withdrawn).collect());
+        let text = self.changes.get(&list).map_or(started.local.get(&list), Option::as_ref);
+        if let Some(text) = text.filter(|_| !withdrawn.is_empty()) {
+            self.set(&list, Some(examples::without_modules(text, &withdrawn)), started);
         }
     }
 

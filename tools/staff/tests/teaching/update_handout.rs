@@ -79,11 +79,13 @@ fn a_handout_without_an_archive_keeps_its_raft_and_its_tests() {
         grep -v '^metadata' Cargo.toml > manifest; mv manifest Cargo.toml
         echo '# Lab 2: to be written' > HANDOUT.md
         echo 'mod persister;' > raft/src/lib.rs
+        echo 'mod lab_1;' >> tests/own-suite/src/lib.rs
         echo '// old' > raft/src/persister.rs
         echo '// mine' >> tests/own-suite/src/lab_2.rs",
     );
     run_lab_expecting_code(0, &arguments(folder));
     assert_eq!(shell(folder, "cat raft/src/lib.rs"), "mod persister;\n");
+    shell(folder, "! grep lab_1 tests/suites/my-tests/src/lib.rs");
     shell(
         folder,
         "grep raft_storage raft/src/persister.rs
