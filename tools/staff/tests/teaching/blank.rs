@@ -102,9 +102,11 @@ fn read_sources(root: &Path, folder: &Path, all: &mut Vec<(String, String)>) {
 }
 
 /// The paths of code that a blank handout may share with our solutions.
-const PROVIDED_PATHS: [&str; 7] = [
+const PROVIDED_PATHS: [&str; 8] = [
     // The crates that replace a lab in isolated runs repeat its interface.
     "tests/isolation/stand-ins/",
+    // So does the in-memory log that replaces Raft.
+    "tests/solutions/stand-in-raft/src/lib.rs",
     // The example tests, which the documentation shows too.
     "tests/suites/my-tests/",
     "mapreduce/src/given/",
