@@ -2,7 +2,7 @@
 
 use std::{io, time::Instant};
 
-use protocol::{TestCase, TestKind};
+use protocol::{TestCase, TestKind, course};
 use runner::{
     exit::{FAILED, NOTHING_MATCHED, PASSED},
     output::print_note,
@@ -53,11 +53,10 @@ pub(crate) async fn explore(args: &cli::ExploreArgs) -> io::Result<u8> {
 /// the end of a name, as in `raft1/3A`.
 fn matching_scenarios(patterns: &[String]) -> Vec<TestCase> {
     let matches = |case: &TestCase, pattern: &String| {
-        let is_lab = pattern.len() == 1 && case.part.starts_with(pattern);
         let is_step = pattern
             .split_once('/')
             .is_some_and(|(part, ending)| case.part == part && case.name.ends_with(ending));
-        is_lab || is_step || case.part.eq_ignore_ascii_case(pattern) || case.name == *pattern
+        is_step || course::name_selects_test(pattern, case.part, case.name) || case.name == *pattern
     };
     let is_selected = |case: &TestCase| {
         case.kind == TestKind::World && patterns.iter().any(|pattern| matches(case, pattern))

@@ -3,8 +3,13 @@
 //! While a lab is tested and handed in, no later lab compiles. Each lab uses an item that only the
 //! learner's version of the labs before it has, so grading cannot pass on our solutions.
 
-use std::{fs, path::Path, process::Command};
+use std::{
+    fs::{self, File},
+    path::Path,
+    process::Command,
+};
 
+use flate2::{Compression, write::GzEncoder};
 use protocol::course::Edition;
 use staff::handout::{Handout, HandoutScope, Lab, ORIGINAL_FILES_ARCHIVE};
 use test_support::{assert_contains_all, output_to_string};
@@ -26,7 +31,7 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
     workspace.synchronize_files(handout.files(), &scope);
     workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
     run_shell(workspace, "git init --quiet");
-    record_as_earlier_release(workspace);
+    record_as_earlier_release(workspace, &handout);
     for lab in scope.students_labs() {
         edit_library(workspace, lab, |text| text + BROKEN_LINE);
     }
@@ -53,25 +58,29 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
 }
 
 /// Makes the workspace look as if it came from a release that had another page on debugging.
-fn record_as_earlier_release(workspace: &Workspace) {
-    run_shell(workspace, "echo outdated > docs/src/debugging.md");
-    let sources = "git ls-files --others --exclude-standard | grep -v ^omitted/";
-    run_shell(
-        workspace,
-        &format!("{sources} > .git/sources && tar -czf {ORIGINAL_FILES_ARCHIVE} -T .git/sources"),
-    );
+fn record_as_earlier_release(workspace: &Workspace, handout: &Handout) {
+    let (page, text) = (Path::new("docs/src/debugging.md"), b"outdated".as_slice());
+    fs::write(workspace.folder.join(page), text).expect("it can be written");
+    let file =
+        File::create(workspace.folder.join(ORIGINAL_FILES_ARCHIVE)).expect("it can be written");
+    let mut archive = tar::Builder::new(GzEncoder::new(file, Compression::none()));
+    for (path, bytes) in handout.files().filter(|(path, _)| *path != page).chain([(page, text)]) {
+        let mut header = tar::Header::new_gnu();
+        header.set_size(bytes.len() as u64);
+        header.set_mode(0o644);
+        archive.append_data(&mut header, path, bytes).expect("it can be written");
+    }
+    archive.into_inner().and_then(GzEncoder::finish).expect("it can be written");
 }
 
 fn update(workspace: &Workspace) {
-    // Keep the version and the placeholders with which `Workspace` avoids rebuilds.
-    let kept = ["Cargo.toml", "Cargo.lock"].map(|name| workspace.folder.join(name));
-    let kept = kept.map(|path| (read(&path), path));
+    // The placeholders of `Workspace` need packages that the handout's own lock file lacks.
+    let lock = workspace.folder.join("Cargo.lock");
+    let locked = read(&lock);
     let printed = make_in_reference(workspace, &["update", &setting("OUT", &workspace.folder)]);
+    fs::write(lock, locked).expect("it can be written");
     assert_contains_all(&printed, &["kept your work in raft"]);
     assert!(read(&workspace.folder.join("docs/src/debugging.md")).starts_with("# "));
-    for (text, path) in kept {
-        fs::write(path, text).expect("it can be written");
-    }
 }
 
 /// Checks that the lab's tests fail for the right reason, and that `make progress` notices.
