@@ -6,11 +6,15 @@
 //!
 //! Only those clients wait for the work, between their operations. Messages, timers and timed
 //! operations are never delayed, so the cost can neither cause an election nor fail a speed test.
+//!
+//! The course's clients are slow but never idle, so they take part in every event, however short.
+//! Where that matters, a test suspends the waits with [`Sim::keep_clients_busy_during`].
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use labrpc::Network;
 use protocol::Clock;
+use tokio::{sync::Notify, time::timeout};
 
 use crate::Sim;
 
@@ -21,6 +25,8 @@ const NANOS_PER_BYTE: u64 = 300;
 const BACKLOG_MIN: Duration = Duration::from_millis(20);
 /// The limit on unfinished work, so that clients continue even if heartbeats alone use all the time.
 const BACKLOG_MAX: Duration = Duration::from_secs(1);
+/// The limit on a suspension of the waits, so that a step that hangs does not use up the CPU time.
+const SUSPENSION_MAX: Duration = Duration::from_secs(1);
 
 /// Tracks how long the servers of a run would be busy if they shared one CPU.
 #[derive(Default)]
@@ -31,6 +37,10 @@ pub(crate) struct WorkMeter {
     charged_bytes: u64,
     /// The time at which the work will be finished, or the time of the last update if that is later.
     busy_until: Duration,
+    /// The times at which the suspensions of the unfinished steps expire.
+    suspension_deadlines: Vec<Duration>,
+    /// Wakes the waiting clients when a suspension begins.
+    suspension_began: Arc<Notify>,
 }
 
 impl WorkMeter {
@@ -59,9 +69,32 @@ impl Sim {
     /// client that runs for a fixed time calls this after each operation. On the real clock it
     /// returns at once, because work takes time there anyway.
     pub async fn wait_for_servers_work(&self) {
-        let backlog = self.shared.work.lock().update_backlog(self.now());
-        if backlog >= BACKLOG_MIN && self.clock() == Clock::Virtual {
-            tokio::time::sleep(backlog).await;
+        let (backlog, suspension_began) = {
+            let (mut work, now) = (self.shared.work.lock(), self.now());
+            let backlog = work.update_backlog(now);
+            let is_suspended = work.suspension_deadlines.iter().any(|&deadline| now < deadline);
+            if backlog < BACKLOG_MIN || is_suspended || self.clock() != Clock::Virtual {
+                return;
+            }
+            (backlog, work.suspension_began.clone())
+        };
+        timeout(backlog, suspension_began.notified()).await.ok();
+    }
+
+    /// Runs a step that the clients must not miss, such as the move of their shard. Until the step
+    /// ends, but for at most a second, no client waits in [`Sim::wait_for_servers_work`]. The work
+    /// is still counted, so the clients wait for it afterwards.
+    pub async fn keep_clients_busy_during(&self, step: impl Future<Output = ()>) {
+        let deadline = self.now() + SUSPENSION_MAX;
+        {
+            let mut work = self.shared.work.lock();
+            work.suspension_deadlines.push(deadline);
+            work.suspension_began.notify_waiters();
+        }
+        step.await;
+        let deadlines = &mut self.shared.work.lock().suspension_deadlines;
+        if let Some(position) = deadlines.iter().position(|&other| other == deadline) {
+            deadlines.swap_remove(position);
         }
     }
 }
@@ -72,8 +105,8 @@ mod tests {
 
     /// Returns how many operations a client completes in five seconds, if each waits 10 ms for the
     /// network and causes work that costs `work_millis`.
-    async fn completed_operations(work_millis: u64) -> u32 {
-        let (sim, mut count) = (Sim::new_without_watchdog(1), 0);
+    async fn completed_operations(sim: &Sim, work_millis: u64) -> u32 {
+        let mut count = 0;
         while sim.now() < Duration::from_secs(5) {
             tokio::time::sleep(Duration::from_millis(10)).await;
             sim.count_saved_bytes((work_millis * 1_000_000 / NANOS_PER_BYTE) as usize);
@@ -86,7 +119,24 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn slow_code_completes_fewer_operations_but_never_starves_its_clients() {
         for (work_millis, expected) in [(0, 500), (9, 500), (100, 50), (60_000, 5)] {
-            assert_eq!(completed_operations(work_millis).await, expected, "{work_millis} ms each");
+            let count = completed_operations(&Sim::new_without_watchdog(1), work_millis).await;
+            assert_eq!(count, expected, "{work_millis} ms each");
+        }
+    }
+
+    /// The step begins while the client waits after its first operation. The client then completes
+    /// an operation every 10 ms during the suspension, and about one per second afterwards.
+    #[tokio::test(start_paused = true)]
+    async fn clients_stay_busy_during_a_step_but_for_at_most_a_second() {
+        for (step_millis, expected) in [(205, 1 + 20 + 5), (60_000, 1 + 99 + 4)] {
+            let sim = Sim::new_without_watchdog(1);
+            let run_step = async {
+                tokio::time::sleep(Duration::from_millis(500)).await;
+                let step = tokio::time::sleep(Duration::from_millis(step_millis));
+                sim.keep_clients_busy_during(step).await;
+            };
+            let (count, ()) = tokio::join!(completed_operations(&sim, 60_000), run_step);
+            assert_eq!(count, expected, "a step of {step_millis} ms");
         }
     }
 }

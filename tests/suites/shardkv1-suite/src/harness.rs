@@ -1,7 +1,7 @@
 //! The harness: the server that stores configurations, the groups, and the steps that tests share.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     panic::Location,
     sync::{
         Arc,
@@ -22,7 +22,7 @@ use protocol::FailureKind;
 use raft::{Persister, RaftEnd, ServerId};
 use shardkv1::{
     Clerk, MakeEnd, ShardCtrler, ShardServer,
-    shardcfg::{FIRST_GID, Gid, SHARDS, ShardConfig},
+    shardcfg::{FIRST_GID, Gid, SHARDS, ShardConfig, key_to_shard},
 };
 use simulator::{Lock, Payload, Sim};
 use tokio::{
@@ -92,6 +92,8 @@ pub(crate) struct Harness {
     maxraftstate: Option<usize>,
     groups: Arc<Lock<BTreeMap<Gid, Arc<Group<GroupServer>>>>>,
     next_gid: Arc<AtomicU64>,
+    /// The shards to which racing clients write.
+    racing_shards: Arc<Lock<BTreeSet<usize>>>,
 }
 
 impl Harness {
@@ -102,6 +104,7 @@ impl Harness {
             maxraftstate: setup.maxraftstate,
             groups: Arc::default(),
             next_gid: Arc::new(AtomicU64::new(FIRST_GID + 1)),
+            racing_shards: Arc::default(),
         };
         let recorder = sim.clone();
         harness.tester.net().read_by(move |Message { from, to, bytes, .. }| {
@@ -199,7 +202,9 @@ impl Harness {
         duration: Duration,
     ) -> impl Future<Output = PutCounts> + use<> {
         let clients = (0..clients).map(|_| self.make_client()).collect();
-        spawn_concurrent_writers(&self.tester, clients, &numbered_keys(keys), duration)
+        let keys = numbered_keys(keys);
+        self.racing_shards.lock().extend(keys.iter().map(|key| key_to_shard(key)));
+        spawn_concurrent_writers(&self.tester, clients, &keys, duration)
     }
 
     /// Writes values of 20 characters to [`KEY_COUNT`] keys, and reads them back.
@@ -331,18 +336,33 @@ impl Controller {
 
     /// Proposes that an existing group joins.
     pub(crate) async fn join(&mut self, gid: Gid) {
-        let Some(new) = self.query().await.join(gid, self.harness.group(gid).names()) else {
+        let old = self.query().await;
+        let Some(new) = old.join(gid, self.harness.group(gid).names()) else {
             self.sim().fail(format!("join: group {gid} is already present"));
         };
-        self.propose_configuration(new, &format!("group {gid} joins")).await;
+        self.propose_successor_of(&old, new, &format!("group {gid} joins")).await;
     }
 
     /// Proposes that a group leaves. Its servers keep running.
     pub(crate) async fn leave(&mut self, gid: Gid) {
-        let Some(new) = self.query().await.leave(gid) else {
+        let old = self.query().await;
+        let Some(new) = old.leave(gid) else {
             self.sim().fail(format!("leave: group {gid} is already not present"));
         };
-        self.propose_configuration(new, &format!("group {gid} leaves")).await;
+        self.propose_successor_of(&old, new, &format!("group {gid} leaves")).await;
+    }
+
+    /// Proposes the configuration that follows `old`, and keeps the racing clients busy if one of
+    /// their shards moves. A client that paused during a whole leave would never be told that its
+    /// shard has moved, and would next call a group that is gone.
+    async fn propose_successor_of(&mut self, old: &ShardConfig, new: ShardConfig, change: &str) {
+        let is_moved = |&shard: &usize| old.shards[shard] != new.shards[shard];
+        if self.harness.racing_shards.lock().iter().any(is_moved) {
+            let sim = self.sim().clone();
+            sim.keep_clients_busy_during(self.propose_configuration(new, change)).await;
+        } else {
+            self.propose_configuration(new, change).await;
+        }
     }
 
     /// Proposes a configuration. `change` describes it for reports.
