@@ -33,7 +33,7 @@ impl CallRecorder {
         trace_kv_call(&self.name, op, key, value);
         record_long_value_in_full(sim, key, value);
         let call = self.log.as_ref().map_or(0, |(log, _)| log.next_timestamp());
-        let output = answer.await;
+        let output = sim.throttle_costly_call(answer).await;
         trace_kv_return(&self.name, op, key, &output);
         record_long_value_in_full(sim, key, &output);
         self.pace.count_returned_call(sim);

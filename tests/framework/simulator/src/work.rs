@@ -4,13 +4,14 @@
 //! whole log on every change completes few operations in that time. If work were free, it would
 //! complete as many as the fastest solution, at a CPU cost that grows with their square.
 //!
-//! Only those clients wait for the work, between their operations. Messages, timers and timed
-//! operations are never delayed, so the cost can neither cause an election nor fail a speed test.
+//! Those clients wait for the work between their operations. Within an operation, a clerk waits
+//! only after minutes of work ([`Sim::throttle_costly_call`]). The servers' messages and timers are
+//! never delayed, so the cost can neither cause an election nor fail a speed test.
 //!
 //! The course's clients are slow but never idle, so they take part in every event, however short.
 //! Where that matters, a test suspends the waits with [`Sim::keep_clients_busy_during`].
 
-use std::{sync::Arc, time::Duration};
+use std::{future::poll_fn, pin::pin, sync::Arc, task::ready, time::Duration};
 
 use labrpc::Network;
 use protocol::Clock;
@@ -27,14 +28,17 @@ const BACKLOG_MIN: Duration = Duration::from_millis(20);
 const BACKLOG_MAX: Duration = Duration::from_secs(1);
 /// The limit on a suspension of the waits, so that a step that hangs does not use up the CPU time.
 const SUSPENSION_MAX: Duration = Duration::from_secs(1);
+/// By how much the work during one call may exceed the call's duration before its clerk is
+/// throttled. This is the course's time limit for a whole test.
+const CALL_BACKLOG_MAX: Duration = Duration::from_secs(120);
 
 /// Tracks how long the servers of a run would be busy if they shared one CPU.
 #[derive(Default)]
 pub(crate) struct WorkMeter {
     networks: Vec<Network>,
     saved_bytes: u64,
-    /// The number of saved and sent bytes that `busy_until` includes.
-    charged_bytes: u64,
+    /// The part of the total cost that `busy_until` includes.
+    charged_cost: Duration,
     /// The time at which the work will be finished, or the time of the last update if that is later.
     busy_until: Duration,
     /// The times at which the suspensions of the unfinished steps expire.
@@ -49,11 +53,16 @@ impl WorkMeter {
         self.networks.push(network);
     }
 
+    /// Returns the cost of all work since the run began.
+    fn total_cost(&self) -> Duration {
+        let bytes = self.saved_bytes + self.networks.iter().map(Network::total_bytes).sum::<u64>();
+        Duration::from_nanos(bytes * NANOS_PER_BYTE)
+    }
+
     /// Charges the work since the last call, and returns how much work is unfinished at `now`.
     fn update_backlog(&mut self, now: Duration) -> Duration {
-        let bytes = self.saved_bytes + self.networks.iter().map(Network::total_bytes).sum::<u64>();
-        let cost = Duration::from_nanos((bytes - self.charged_bytes) * NANOS_PER_BYTE);
-        self.charged_bytes = bytes;
+        let cost = self.total_cost() - self.charged_cost;
+        self.charged_cost += cost;
         self.busy_until = (self.busy_until + cost).clamp(now, now + BACKLOG_MAX);
         self.busy_until - now
     }
@@ -79,6 +88,30 @@ impl Sim {
             (backlog, work.suspension_began.clone())
         };
         timeout(backlog, suspension_began.notified()).await.ok();
+    }
+
+    /// Runs one call of a clerk. While the work during the call exceeds its duration by more than
+    /// two minutes, the clerk waits for the servers' work whenever it is woken.
+    ///
+    /// A clerk that is refused for ever may add a log entry with every retry. In the course, the
+    /// retries slow down as the log grows, and the test times out. Without the waits, the run would
+    /// reach its CPU time limit first, and would be reported as too slow instead of as a hang.
+    pub async fn throttle_costly_call<T>(&self, call: impl Future<Output = T>) -> T {
+        let total_cost = || self.shared.work.lock().total_cost();
+        let (start, cost_before) = (self.now(), total_cost());
+        let (mut call, mut pause) = (pin!(call), None);
+        poll_fn(|context| {
+            let cost_max = self.now().saturating_sub(start) + CALL_BACKLOG_MAX;
+            if pause.is_none() && total_cost() - cost_before > cost_max {
+                pause = Some(Box::pin(self.wait_for_servers_work()));
+            }
+            if let Some(pause) = &mut pause {
+                ready!(pause.as_mut().poll(context));
+            }
+            pause = None;
+            call.as_mut().poll(context)
+        })
+        .await
     }
 
     /// Runs a step that the clients must not miss, such as the move of their shard. Until the step
@@ -121,6 +154,25 @@ mod tests {
         for (work_millis, expected) in [(0, 500), (9, 500), (100, 50), (60_000, 5)] {
             let count = completed_operations(&Sim::new_without_watchdog(1), work_millis).await;
             assert_eq!(count, expected, "{work_millis} ms each");
+        }
+    }
+
+    /// A call makes 100 attempts of 10 ms. If each costs two seconds, the 61st exceeds the limit, and
+    /// each of the other 39 then waits for a second.
+    #[tokio::test(start_paused = true)]
+    async fn a_call_is_throttled_only_after_minutes_of_work() {
+        for (work_seconds, expected_seconds) in [(1, 1), (2, 1 + 39)] {
+            let sim = Sim::new_without_watchdog(1);
+            // Work that was done before the call does not count.
+            sim.count_saved_bytes(1 << 30);
+            let retry = async {
+                for _ in 0..100 {
+                    tokio::time::sleep(Duration::from_millis(10)).await;
+                    sim.count_saved_bytes((work_seconds * 1_000_000_000 / NANOS_PER_BYTE) as usize);
+                }
+            };
+            sim.throttle_costly_call(retry).await;
+            assert_eq!(sim.now().as_secs(), expected_seconds, "{work_seconds} s per attempt");
         }
     }
 

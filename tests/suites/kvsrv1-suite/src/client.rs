@@ -27,14 +27,15 @@ pub struct Client<C> {
 impl<C: KvClerk> KvClerk for Client<C> {
     async fn get(&mut self, key: &str) -> Result<(String, Version), Error> {
         let traced = self.trace_call(|| model_input_for_get(key));
-        let result = self.clerk.get(key).await;
+        let result = self.tester.sim().throttle_costly_call(self.clerk.get(key)).await;
         self.count_and_trace_returned_call(traced, || model_output_for_get(&result));
         result
     }
 
     async fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
         let traced = self.trace_call(|| model_input_for_put(key, value, version));
-        let result = self.clerk.put(key, value, version).await;
+        let result =
+            self.tester.sim().throttle_costly_call(self.clerk.put(key, value, version)).await;
         self.count_and_trace_returned_call(traced, || model_output_for_put(result));
         result
     }
