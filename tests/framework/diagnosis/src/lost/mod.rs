@@ -53,6 +53,16 @@ impl<'e> Evidence<'e> {
                 self.prepare_lost_write_search(write, read)?.find_cause_of_loss(&mut findings)
             })
             .or_else(|| self.diagnose_empty_retried_read(read, &mut findings));
+        if let (None, Some(server)) = (&cause, read.answering_server()) {
+            let restores = self.snapshot_restores(server);
+            let restore =
+                restores.iter().rfind(|restore| (write.at..read.at).contains(&restore.at));
+            if let Some(restore) = restore
+                .filter(|restore| findings.lines.iter().all(|line| line.event != restore.at.event))
+            {
+                findings.add_line(restore.at, restore.describe());
+            }
+        }
         self.describe_read(read, "without the write", &mut findings);
         let summary = format!(
             "{} was acknowledged, but a later {} lacks it",

@@ -6,7 +6,7 @@ use super::LostWrite;
 use crate::{
     Moment,
     contents::{Entry, GroupLog, InterGroupMessage, group_prefix_of},
-    evidence::{Findings, group_name},
+    evidence::{Findings, group_name, snapshot_name},
     shards::ShardMove,
 };
 
@@ -185,6 +185,9 @@ impl<'e> LostWrite<'e> {
                  shard before it hands over a copy."
             ));
         }
+        if self.may_be_lost_before_move(entry, findings) {
+            return None;
+        }
         if let Some(cause) = self.diagnose_abandoned_move(entry, findings) {
             return Some(cause);
         }
@@ -192,6 +195,27 @@ impl<'e> LostWrite<'e> {
             self.configuration_removing_shard(entry).map_or(entry.at, |(_, left)| left.at),
             findings,
         )
+    }
+
+    /// Returns whether the group that had the write in `entry` may have lost it while it still owned
+    /// the shard. The next owner is then not to blame for going on without it.
+    fn may_be_lost_before_move(&self, entry: &Entry<'_>, findings: &mut Findings) -> bool {
+        if let Some(snapshot) = self.first_snapshot_lacking_write(entry, self.reader.1) {
+            findings.add_line(
+                snapshot.at,
+                format!(
+                    "{} has saved a {} without the write",
+                    snapshot.server,
+                    snapshot_name(snapshot)
+                ),
+            );
+            return true;
+        }
+        // A new leader may fetch a shard again, and an empty copy cannot be recognized.
+        entry.at != self.entry.at
+            && self
+                .configuration_removing_shard(entry)
+                .is_some_and(|(_, left)| left.term > entry.term)
     }
 
     /// Checks whether the read was answered by a group that got no copy of the shard after `since`.

@@ -16,6 +16,7 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestRoughElectionsStrict4B" leader_changes_during_transfers "Test: leaders change in the middle of shard transfers, linearizable";
     "4B" Extra "TestStaleLeaderStrict4B" stale_leader "Test: a disconnected leader returns no stale value (4B)";
     "4B" Extra "TestLateTransferStrict4B" late_transfer "Test: requests of an earlier shard transfer arrive late";
+    "4B" Extra "TestRepeatedTransferStrict4B" transfer_is_repeated_after_restart "Test: a group restarts from a snapshot in which a shard has not arrived";
 };
 
 /// Many messages are duplicated, and many are so late that they are obsolete when they arrive.
@@ -89,6 +90,42 @@ async fn late_transfer(sim: Sim) {
     ends.deliver_delayed_requests(usize::MAX);
     sleep(ms(200)).await;
     values.verify_all_keys(&mut client).await;
+    cfg.end();
+}
+
+/// Goal: a transfer takes effect only once, even if a restarted group asks for it again.
+/// Method: a group takes a snapshot while it waits for a shard. It gets the shard and a write, and
+/// restarts. Until its new leader commits an entry, the group seems to lack the shard again.
+/// Error: a shard is installed without checking that it is still expected.
+async fn transfer_is_repeated_after_restart(sim: Sim) {
+    const RAFT_STATE_BYTES_MAX: usize = 2000;
+    let cfg = Config::make_without_real_clock_latency(&sim, false, Some(RAFT_STATE_BYTES_MAX))
+        .begin_with_test_title();
+    let (mut client, own_keys) = (cfg.make_client(), ["1", "2"]);
+    cfg.join(&[0, 1]).await;
+    for (key, group) in [("0", 0), (own_keys[0], 0), (own_keys[1], 1)] {
+        cfg.move_shard(shardkv::key2shard(key), group).await;
+    }
+    let mut values = ExpectedValues::put_random_values(&cfg, &mut client, 1, 10).await;
+    sleep(ms(2000)).await;
+    for (source, destination) in [(0, 1), (1, 0)].repeat(3) {
+        cfg.shutdown_group(source);
+        cfg.move_shard(shardkv::key2shard("0"), destination).await;
+        sleep(ms(500)).await;
+        // The Put fills the log. A group that serves nothing while it waits answers it later.
+        let filler = cfg.random_string(RAFT_STATE_BYTES_MAX);
+        let restart_source = async {
+            sleep(ms(300)).await;
+            cfg.start_group(source);
+        };
+        tokio::join!(biased; client.put(own_keys[destination], &filler), restart_source);
+        values.verify_and_append(&cfg, &mut client, 10).await;
+        sleep(ms(500)).await;
+        cfg.shutdown_group(destination);
+        cfg.start_group(destination);
+        sleep(ms(1500)).await;
+        values.verify_all_keys(&mut client).await;
+    }
     cfg.end();
 }
 
