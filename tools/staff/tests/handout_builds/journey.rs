@@ -54,7 +54,7 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
     edit_library(workspace, Lab::RAFT, |text| text + BROKEN_LINE);
     let progress = run_make(workspace, 0, &["progress"]);
     let on_raft = scope.steps().into_iter().skip_while(|step| step.lab().solution != "raft");
-    assert_eq!(progress.matches("since the code changed").count(), on_raft.count(), "{progress}");
+    assert_eq!(progress.matches("passed, but not run").count(), on_raft.count(), "{progress}");
 }
 
 /// Makes the workspace look as if it came from a release that had another page on debugging.
