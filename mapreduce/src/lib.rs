@@ -31,8 +31,8 @@
 //!
 //! # What you can skip
 //!
-//! The folder `real_jobs` has the sockets, the command line, checkpoints and text encodings. To read
-//! the other files, you only need to know what these types of it stand for:
+//! The folder `real_jobs` has the sockets, the options, checkpoints and text encodings. To read
+//! the other files, you only need to know what these of its types stand for:
 //!
 //! | type | meaning |
 //! | --- | --- |

@@ -19,7 +19,7 @@ type Pairs = Vec<(String, String)>;
 /// gives the task to another worker.
 pub fn work(app: &dyn Application) -> Result<()> {
     let mut finished = None;
-    // As the course allows, a worker that cannot reach the coordinator assumes that the job is done.
+    // A worker that cannot reach the coordinator may assume that the job is done.
     while let Ok(reply) = rpc::call(SOCKET, &Request { finished: finished.take() }) {
         match reply {
             Reply::Map { number, file, reduces } => {

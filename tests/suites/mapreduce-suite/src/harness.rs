@@ -456,8 +456,8 @@ fn programs_directory() -> PathBuf {
     own.parent().expect("a program is in a folder").to_owned()
 }
 
-/// Puts the books in `root`. They are generated, unless `CORPUS` names a folder. Returns their paths
-/// relative to a subdirectory of `root`, and whether their results are known.
+/// Puts the books in `root`. They are generated, unless `CORPUS` names a folder. Returns their
+/// paths relative to a subdirectory of `root`, and whether their results are known.
 fn prepare_input_books(root: &Path) -> (Vec<String>, bool) {
     let workspace = Path::new(env!("CARGO_MANIFEST_DIR"))
         .ancestors()

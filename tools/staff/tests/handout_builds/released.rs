@@ -109,8 +109,8 @@ pub(super) fn check_earlier_releases(workspace: &Workspace) {
     check_labs_of_2026(workspace);
 }
 
-/// Type-checks today's suites of Spring 2026 with the released blank solutions, which shows that the
-/// suites require nothing new. That edition has no guided handouts.
+/// Type-checks today's suites of Spring 2026 with the released blank solutions, which shows that
+/// the suites require nothing new. That edition has no guided handouts.
 fn check_labs_of_2026(workspace: &Workspace) {
     let labs: Vec<Lab> = Lab::of_edition(Edition::Spring2026).collect();
     let submission =

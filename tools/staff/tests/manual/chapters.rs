@@ -64,8 +64,8 @@ fn lab_pages_quote_the_test_interface() {
     }
 }
 
-/// The page of each lab that is new in Spring 2026 lists the methods of its blank solution, with the
-/// same number of arguments.
+/// The page of each lab that is new in Spring 2026 lists the methods of its blank solution, with
+/// the same number of arguments.
 #[test]
 fn pages_of_2026_list_the_methods_of_the_blank_solutions() {
     let is_new = |lab: &Lab| !lab.first_lab_with_same_solution().has_guided_style();
@@ -82,7 +82,7 @@ fn pages_of_2026_list_the_methods_of_the_blank_solutions() {
     }
 }
 
-/// Converts texts such as `submit(&self, command` to names and numbers of arguments, without `self`.
+/// Converts texts such as `submit(&self, command` to names and argument counts, without `self`.
 fn arities(calls: &BTreeSet<String>) -> BTreeSet<(&str, usize)> {
     let is_argument = |text: &&str| !text.trim().is_empty() && !text.ends_with("self");
     let calls = calls.iter().filter_map(|call| call.split_once('('));
