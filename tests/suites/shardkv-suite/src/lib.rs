@@ -31,12 +31,12 @@ mod extra;
 mod fixtures;
 mod group;
 pub mod interface;
-#[cfg(not(feature = "inside"))]
-mod language_unknown;
 mod play;
 mod random_ops;
 mod script;
 mod shard_observer;
+#[cfg(not(feature = "inside"))]
+mod unknown_protocol;
 mod unreliable;
 mod views;
 
@@ -54,7 +54,7 @@ use std::time::Duration;
 use simulator::Case;
 
 #[cfg(not(feature = "inside"))]
-use language_unknown as language;
+use unknown_protocol as controller_protocol;
 
 /// The tests of Lab 4B, in the course's order.
 pub fn cases() -> Vec<Case> {
