@@ -20,7 +20,7 @@
 //!   waits until it arrives on the apply channel, and returns its output. Waiting callers are kept
 //!   in a table (`waiting.rs`). Five kinds of event can remove a caller from the table, and each of
 //!   them answers it, so every caller is answered exactly once. This layer also takes the snapshots
-//!   (`replica.rs`). The steps that depend on the kind of storage are in `backend.rs`.
+//!   (`replica.rs`).
 //! * **[`session`] provides exactly-once execution.** It wraps any state machine, detects duplicate
 //!   requests, and answers them without executing them again.
 //! * **[`clerk`] is the client.** It remembers the leader, and retries a request with the same
@@ -64,14 +64,15 @@
 //! # Real servers
 //!
 //! The feature `programs` adds the module `real_server`, which contains what `kvserver` needs in
-//! order to run as a real process. The lab's tests do not build it.
+//! order to run as a real process. The lab's tests build neither this feature nor `read-index`, so
+//! you can skip all code under `#[cfg(feature = …)]`.
 
 #![warn(clippy::disallowed_methods)]
 
-mod backend;
 pub mod clerk;
 pub mod kv;
 pub mod machine;
+mod raft_fallbacks;
 #[cfg(feature = "read-index")]
 mod read_index;
 #[cfg(feature = "programs")]
@@ -88,8 +89,6 @@ mod waiting;
 pub use clerk::Clerk;
 pub use kv::{Kv, KvClerk, KvServer};
 pub use machine::StateMachine;
-#[cfg(feature = "read-index")]
-use read_index::handle_request;
 /// The earlier name of [`real_server`].
 #[cfg(feature = "programs")]
 pub use real_server as program;
@@ -97,5 +96,3 @@ pub use real_server as program;
 use real_server::values;
 pub use rsm::{NotLeader, Rsm};
 pub use server::Server;
-#[cfg(not(feature = "read-index"))]
-use service::handle_request;

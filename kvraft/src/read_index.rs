@@ -1,27 +1,7 @@
 //! Reads that a leader answers from its own state, without a log entry (section 6.4 of Ongaro's
 //! dissertation). The labs do not use this, because their tests expect reads in the log.
 
-use crate::{
-    machine::StateMachine,
-    rsm::Rsm,
-    service::{self, Reply},
-    session::{ExactlyOnce, Request},
-};
-
-/// Answers a read from this server's own state if that is safe. Every other request goes through
-/// the log.
-pub(crate) async fn handle_request<S: StateMachine>(
-    rsm: &Rsm<ExactlyOnce<S>>,
-    request: Request<S::Command>,
-) -> Reply<S::Output> {
-    if S::is_read(&request.command) {
-        let command = request.command.clone();
-        if let Some(output) = rsm.read(|machine| machine.read(command)).await {
-            return Reply::Done(output);
-        }
-    }
-    service::handle_request(rsm, request).await
-}
+use crate::{machine::StateMachine, rsm::Rsm, session::ExactlyOnce};
 
 impl<S: StateMachine> Rsm<S> {
     /// Answers a read from the local state machine, without a log entry. Before it calls `read`, it
@@ -30,7 +10,7 @@ impl<S: StateMachine> Rsm<S> {
     /// then pass the read to [`Rsm::submit`].
     pub async fn read<T>(&self, read: impl FnOnce(&mut S) -> T) -> Option<T> {
         let index = self.shared.raft.read_index().await?;
-        let mut applied = self.shared.backend.applied_index().subscribe();
+        let mut applied = self.shared.applied_index.subscribe();
         applied.wait_for(|applied| *applied >= index).await.ok()?;
         Some(read(&mut self.shared.lock_replica().machine))
     }

@@ -3,7 +3,7 @@
 use labgob::Decoder;
 use raft::Persister;
 
-use crate::{backend::report_size, machine::StateMachine};
+use crate::machine::StateMachine;
 
 /// A state machine together with its storage.
 pub(crate) struct Replica<S> {
@@ -35,7 +35,7 @@ impl<S: StateMachine> Replica<S> {
         if !snapshot.is_empty() {
             replica.install_snapshot(&snapshot);
         }
-        report_size(&replica.persister, &replica.machine);
+        replica.report_size();
         replica
     }
 
@@ -47,7 +47,7 @@ impl<S: StateMachine> Replica<S> {
         let output = self.machine.apply(command);
         // Report the new size before the client gets its reply, because its next write may need the
         // space that this command has freed.
-        report_size(&self.persister, &self.machine);
+        self.report_size();
         output
     }
 
@@ -59,7 +59,7 @@ impl<S: StateMachine> Replica<S> {
         restored.unwrap_or_else(|error| panic!("this service cannot read its snapshot: {error}"));
         self.applied_bytes = 0;
         self.snapshot_bytes = snapshot.len();
-        report_size(&self.persister, &self.machine);
+        self.report_size();
     }
 
     /// Records that an entry of this size was applied, and returns a snapshot to save if one is
@@ -93,5 +93,13 @@ impl<S: StateMachine> Replica<S> {
     /// entry.
     fn snapshot_is_due(&self, bytes_max: usize) -> bool {
         self.applied_bytes >= bytes_max / 4 && self.persister.raft_state_size() >= bytes_max / 4 * 3
+    }
+
+    /// Reports the state machine's size to a storage with a size limit. The lab's storage has none.
+    pub(crate) fn report_size(&self) {
+        #[cfg(feature = "programs")]
+        if self.persister.bytes_max().is_some() {
+            self.persister.count(self.machine.bytes());
+        }
     }
 }

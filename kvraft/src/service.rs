@@ -40,16 +40,23 @@ pub(crate) fn create_rpc_service<S: StateMachine>(rsm: &Rsm<ExactlyOnce<S>>) -> 
     let rsm = Arc::new(rsm.clone());
     Service::new(SERVICE_NAME, move |_context, request: Request<S::Command>| {
         let rsm = rsm.clone();
-        async move { Ok(crate::handle_request(&rsm, request).await) }
+        async move { Ok(handle_request(&rsm, request).await) }
     })
 }
 
 /// Executes a clerk's request. Returns when [`Rsm::submit`] does, so it stops waiting when the
 /// server is no longer the leader.
-pub(crate) async fn handle_request<S: StateMachine>(
+async fn handle_request<S: StateMachine>(
     rsm: &Rsm<ExactlyOnce<S>>,
     request: Request<S::Command>,
 ) -> Reply<S::Output> {
+    #[cfg(feature = "read-index")]
+    if S::is_read(&request.command) {
+        let command = request.command.clone();
+        if let Some(output) = rsm.read(|machine| machine.read(command)).await {
+            return Reply::Done(output);
+        }
+    }
     let output = rsm.submit(request).await.ok().flatten();
     reply_from_output(output)
 }

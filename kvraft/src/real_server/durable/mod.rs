@@ -23,7 +23,6 @@ use tokio::{sync::oneshot, task::JoinHandle};
 
 use self::replies::ReplySweeper;
 use crate::{
-    backend::{AppendToLogFn, ApplyLoop, Backend, report_size},
     machine::StateMachine,
     replica::Replica,
     rsm::{NotLeader, Shared},
@@ -40,18 +39,14 @@ const SNAPSHOT_THRESHOLD_RANGE: Range<f64> = 0.5..0.75;
 pub(crate) struct DurableBackend {
     persister: Persister,
     pending_calls: Mutex<PendingCalls>,
-    #[cfg(feature = "read-index")]
-    applied_index: tokio::sync::watch::Sender<Index>,
 }
 
 impl DurableBackend {
-    pub(crate) fn new(persister: Persister) -> DurableBackend {
-        DurableBackend {
-            persister,
-            pending_calls: Mutex::default(),
-            #[cfg(feature = "read-index")]
-            applied_index: tokio::sync::watch::Sender::default(),
-        }
+    /// Returns the backend for `persister`, or `None` if that storage is in memory.
+    pub(crate) fn if_on_disk(persister: Persister) -> Option<DurableBackend> {
+        persister
+            .is_on_disk()
+            .then(|| DurableBackend { persister, pending_calls: Mutex::default() })
     }
 
     fn lock_pending_calls(&self) -> MutexGuard<'_, PendingCalls> {
@@ -59,7 +54,7 @@ impl DurableBackend {
     }
 
     /// Applies messages until the channel is closed, and saves snapshots in the background.
-    async fn apply_and_snapshot<S: StateMachine>(
+    pub(crate) async fn apply_forever<S: StateMachine>(
         &self,
         server: &Arc<Shared<S>>,
         receiver: ApplyReceiver,
@@ -88,7 +83,7 @@ impl DurableBackend {
                 let Some(message) = receiver.try_take() else { break };
                 if let ApplyMsg::Command { index, command, .. } = &message {
                     applied = *index;
-                    block_if_large(command.len(), || self.apply(server, message));
+                    block_if_large(command.len(), || server.apply_message(message));
                     self.lock_pending_calls().remove_applied_calls(applied);
                     if sweeper.count_entry() {
                         sweeper.sweep(&mut server.lock_replica().machine, persister.bytes_max());
@@ -101,20 +96,18 @@ impl DurableBackend {
                 }
             }
         }
+        server.lock_waiting_callers().fail_all_callers();
     }
-}
 
-impl<S: StateMachine> Backend<S> for DurableBackend {
-    /// If the command is a retry whose first attempt has not been applied yet, waits for that
-    /// attempt's entry and appends nothing.
-    fn start(
+    /// Appends a command to the log, and returns the channel for its result. A retry whose first
+    /// attempt has not been applied yet waits for that attempt's entry, and appends nothing.
+    pub(crate) fn start<S: StateMachine>(
         &self,
         server: &Shared<S>,
         command: S::Command,
-        append: AppendToLogFn<S>,
     ) -> Result<AnswerReceiver<S::Output>, NotLeader> {
         let Some((client, serial)) = S::call(&command) else {
-            return append(server, command).map(|(_, answer)| answer);
+            return server.start(command).map(|(_, answer)| answer);
         };
         let first_attempt = self.lock_pending_calls().index_and_term_of(client, serial);
         if let Some(answer) = first_attempt
@@ -122,22 +115,9 @@ impl<S: StateMachine> Backend<S> for DurableBackend {
         {
             return Ok(answer);
         }
-        let (entry, answer) = append(server, command)?;
+        let (entry, answer) = server.start(command)?;
         self.lock_pending_calls().insert(client, serial, entry);
         Ok(answer)
-    }
-
-    fn apply_all<'a>(
-        &'a self,
-        server: &'a Arc<Shared<S>>,
-        receiver: ApplyReceiver,
-    ) -> ApplyLoop<'a> {
-        Box::pin(self.apply_and_snapshot(server, receiver))
-    }
-
-    #[cfg(feature = "read-index")]
-    fn applied_index(&self) -> &tokio::sync::watch::Sender<Index> {
-        &self.applied_index
     }
 }
 
@@ -205,7 +185,7 @@ impl<S: StateMachine> Shared<S> {
     fn install_snapshot_from_leader(&self, message: ApplyMsg) {
         let copy = self.lock_replica().machine().copy();
         let (Some(copy), ApplyMsg::Snapshot { index, snapshot, .. }) = (copy, &message) else {
-            return self.backend.apply(self, message);
+            return self.apply_message(message);
         };
         let mut replica = Replica::from_stored_snapshot(copy, Persister::new(), None);
         replica.install_snapshot(snapshot);
@@ -214,7 +194,7 @@ impl<S: StateMachine> Shared<S> {
         drop(old_state);
         self.lock_waiting_callers().fail_callers_up_to(*index);
         #[cfg(feature = "read-index")]
-        self.backend.applied_index().send_replace(*index);
+        self.applied_index.send_replace(*index);
     }
 }
 
@@ -242,7 +222,7 @@ impl<S: StateMachine> Replica<S> {
     fn replace_state_machine(&mut self, other: Replica<S>) -> S {
         self.applied_bytes = 0;
         let old_state = std::mem::replace(&mut self.machine, other.machine);
-        report_size(&self.persister, &self.machine);
+        self.report_size();
         old_state
     }
 }

@@ -1,7 +1,6 @@
 //! Tests of background snapshots, retried calls and local reads. Each uses a group of one server.
 
 use std::{
-    any::Any,
     pin::pin,
     sync::{Once, mpsc},
     task::Poll,
@@ -210,12 +209,12 @@ async fn a_read_waits_until_its_index_is_applied() {
     for count in 1..=2 {
         assert_eq!(server.submit("x".into()).await, Ok(count));
     }
-    server.shared.backend.applied_index().send_replace(1);
+    server.shared.applied_index.send_replace(1);
     let mut read = pin!(server.read(|counter| counter.count));
     timeout(Duration::from_secs(1), &mut read)
         .await
         .expect_err("the read must wait, because entry 2 is committed but not applied yet");
-    server.shared.backend.applied_index().send_replace(2);
+    server.shared.applied_index.send_replace(2);
     assert_eq!(read.await, Some(2));
     server.kill();
 }
@@ -230,7 +229,7 @@ async fn a_caller_gets_an_error_if_a_snapshot_covers_its_entry() {
     assert_eq!(waiter.now_or_never(), Some(Ok(Err(NotLeader))));
     #[cfg(feature = "read-index")]
     assert_eq!(
-        *server.shared.backend.applied_index().borrow(),
+        *server.shared.applied_index.borrow(),
         7,
         "the snapshot's index must be published, or reads would wait for it forever"
     );
@@ -313,11 +312,8 @@ async fn a_retry_waits_for_the_log_entry_of_the_first_attempt() {
     let (persister, server) = server_with_pending_append(&folder).await;
     assert_eq!(server.submit(append_request()).await, Ok(Some(String::new())));
     assert_eq!(persister.raft_state().records.len(), 1);
-    let backend: &dyn Any = &*server.shared.backend;
-    let calls = backend
-        .downcast_ref::<DurableBackend>()
-        .expect("the storage is on disk")
-        .lock_pending_calls();
+    let calls =
+        server.shared.durable.as_ref().expect("the storage is on disk").lock_pending_calls();
     assert!(
         calls.latest.is_empty() && calls.appended.is_empty(),
         "an answered call is still listed as pending"
@@ -428,10 +424,7 @@ impl StateMachine for AppliedIndexRecorder {
 async fn the_applied_index_is_published_after_the_entry_is_applied() {
     let witness = AppliedIndexRecorder::default();
     let server = start_leader(&Persister::new(), witness.clone()).await;
-    witness
-        .applied
-        .set(server.shared.backend.applied_index().subscribe())
-        .expect("it is set only once");
+    witness.applied.set(server.shared.applied_index.subscribe()).expect("it is set only once");
     for _ in 0..2 {
         server.submit(()).await.expect("the server is the leader");
     }
