@@ -10,6 +10,10 @@ folder=$1
 commit=$2
 libraries='labgob labrpc raft kvraft shardctrler shardkv mapreduce linearizability'
 git rev-parse --quiet --verify "$commit^{commit}" >/dev/null || { echo "BASE=$commit: this repository has no such commit" >&2; exit 2; }
+# The first releases lack the labs of 2026.
+if git cat-file -e "$commit:spring-2026/shardkv1/Cargo.toml" 2>/dev/null; then
+    libraries="$libraries kvsrv1 kvraft1 shardkv1"
+fi
 
 # The tool reads rustdoc's output, so a newer Rust may need a newer version of it. It is built
 # without optimisation, which would take far longer than running it.

@@ -9,4 +9,4 @@
 //! | `tests/manifests.rs` | solutions written from a blank handout |
 //! | `tests/commands.rs`, `data/commands.txt` | scripts that call `make`, `lab` and `cargo package` |
 //!
-//! `shardkv/tests/programs/released_data.rs` opens the data directories of earlier releases.
+//! `torture/tests/programs/released_data.rs` opens the data directories of earlier releases.

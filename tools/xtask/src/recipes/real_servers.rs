@@ -11,7 +11,7 @@ use crate::{
 /// The cargo features that enable the real servers and their tests. They are off when the labs'
 /// tests are built.
 pub(super) const REAL_SERVER_CARGO_FEATURES: &str =
-    "torture/real,kvraft/read-index,shardkv/programs-tests";
+    "torture/end-to-end,kvraft/read-index,shardkv/programs";
 /// The cargo flag that enables the features with which the real servers are built for fault
 /// injection and benchmarks.
 const TORTURE_FEATURES_FLAG: &str = "--features=torture/real,kvraft/read-index";

@@ -30,8 +30,7 @@ fn unpack_archive(
     release: &str,
     name: &str,
 ) -> (tempfile::TempDir, impl Fn(&str) -> [String; 3] + use<>) {
-    let released =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/real-servers/compatibility/data");
+    let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("../compatibility/data");
     let archive =
         File::open(released.join(format!("{release}{name}.tar.gz"))).expect("it is in the project");
     let folder = tempfile::tempdir().expect("a folder");
@@ -204,8 +203,7 @@ fn data_of_a_newer_version_is_refused() {
 /// the certificates named in it are missing.
 #[test]
 fn the_server_accepts_the_configuration_file_of_an_earlier_release() {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../tests/real-servers/compatibility/data/kvserver.toml");
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../compatibility/data/kvserver.toml");
     let mut server = command_for_program("kvserver");
     let output = server
         .arg("--config")

@@ -36,9 +36,7 @@ fn assert_matches_recording(name: &str, number: u32, parts: &[(&str, String)]) {
     let parts: Vec<String> =
         parts.iter().map(|(title, layout)| format!("# {title}\n{layout}")).collect();
     let (now, file) = (parts.join("\n"), format!("{name}-{number}.txt"));
-    let recorded = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../tests/real-servers/compatibility/data")
-        .join(&file);
+    let recorded = Path::new(env!("CARGO_MANIFEST_DIR")).join("../compatibility/data").join(&file);
     if fs::read_to_string(&recorded).is_ok_and(|before| before == now) {
         return;
     }

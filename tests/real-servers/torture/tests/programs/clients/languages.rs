@@ -76,7 +76,7 @@ fn try_run_command(command: &mut Command) -> bool {
         .status()
         .is_ok_and(|status| status.success());
     if !succeeds {
-        print_uncaptured(&format!("skipped, because this command failed: {command:?}"));
+        test_support::skip(format!("this command failed: {command:?}"));
     }
     succeeds
 }
@@ -90,7 +90,7 @@ pub(super) fn print_uncaptured(line: &str) {
 /// the folder, or `None` if the command fails.
 fn install_once(name: &str, command: &[&str]) -> Option<PathBuf> {
     let target =
-        Path::new(env!("CARGO_BIN_EXE_kvctl")).ancestors().nth(2).expect("a folder for builds");
+        Path::new(env!("CARGO_BIN_EXE_torture")).ancestors().nth(2).expect("a folder for builds");
     let folder = target.join("redis-clients").join(name);
     let (marker, command_line) = (folder.join("installed"), command.join(" "));
     if fs::read_to_string(&marker).is_ok_and(|installed| installed == command_line) {

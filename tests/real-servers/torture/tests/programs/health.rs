@@ -107,7 +107,7 @@ fn metrics_tell_how_full_a_store_is() {
 
     let mut tool = Command::new("promtool");
     let Ok(mut tool) = tool.args(["check", "metrics"]).stdin(Stdio::piped()).spawn() else {
-        return eprintln!("skipped: promtool; install the package prometheus");
+        return test_support::skip("there is no promtool; install the package prometheus");
     };
     tool.stdin.take().expect("the stream is piped").write_all(page.as_bytes()).expect("it reads");
     assert!(tool.wait().is_ok_and(|status| status.success()));
@@ -129,7 +129,7 @@ fn certificates_support_ipv6_addresses_and_have_subject_names() {
         assert!(has(name) && !has("self signed"), "{file}: {}", certificate.escape_ascii());
     }
     let Ok(free) = std::net::TcpListener::bind("[::1]:0") else {
-        return eprintln!("skipped: this machine has no IPv6");
+        return test_support::skip("this machine has no IPv6");
     };
     let address = free.local_addr().expect("the socket is bound").to_string();
     drop(free);
@@ -149,7 +149,7 @@ fn certificates_support_ipv6_addresses_and_have_subject_names() {
 fn the_example_systemd_unit_starts_a_server() {
     let host = random_loopback_host();
     let [folder, _] = create_two_authorities(&host);
-    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/examples/cluster");
+    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/examples/cluster");
     let unit = fs::read_to_string(examples.join("kvserver.service")).expect("an example");
     let line =
         unit.lines().find_map(|line| line.strip_prefix("ExecStart=/usr/local/bin/kvserver "));

@@ -12,7 +12,7 @@ fn run_redis_tool(name: &str, arguments: &[&str]) -> Option<Output> {
     match Command::new(name).args(arguments).output() {
         Ok(output) => Some(output),
         Err(error) => {
-            eprintln!("skipped: {name}: {error}; install the package redis-tools");
+            test_support::skip(format!("{name}: {error}; install the package redis-tools"));
             None
         }
     }

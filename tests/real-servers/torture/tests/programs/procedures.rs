@@ -125,6 +125,14 @@ impl Cluster {
         });
     }
 
+    /// Waits until no shard moves, even if a server is down.
+    fn wait_for_transfers(&self) {
+        wait_until("no shard moves", || {
+            !String::from_utf8_lossy(&self.with_target(&["status"], kvctl).stdout)
+                .contains("shard ")
+        });
+    }
+
     /// Stops all servers, copies their directories, and starts them again.
     fn back_up(&mut self) -> TempDir {
         let backup = tempfile::tempdir().expect("a folder");
@@ -274,9 +282,15 @@ fn a_backup_at_other_addresses_never_changes_the_original() {
             let client =
                 redis::Client::open(format!("redis://{}", copy.groups[1].redis_address(0)));
             let mut client = client.and_then(|client| client.get_connection()).expect("it listens");
-            copy.assert_fails(&["--timeout", "1", "put", &key, "changed"], "no answer");
-            client.del::<_, ()>(&key).expect_err("the copy has the original's addresses");
-            copy.wait_for_advice(&format!("restored copy, run `kvctl readdress {gid} "));
+            let advice = format!("restored copy, run `kvctl readdress {gid} ");
+            copy.assert_fails(&["put", &key, "changed"], &advice);
+            // The server knows the key's group only once it has applied its log.
+            wait_until("the copy explains its refusal", || {
+                let error =
+                    client.del::<_, ()>(&key).expect_err("the addresses are the original's");
+                error.to_string().contains(&advice)
+            });
+            copy.wait_for_advice(&advice);
             let command = ["readdress", &gid.to_string(), &copy.groups[gid].addresses()];
             original.assert_fails(&command, "uses another controller");
             copy.run(&command);
@@ -299,9 +313,7 @@ fn a_shard_that_was_lost_after_its_move_can_be_started_empty() {
     cluster.groups[2].servers[2].kill();
     cluster.run(&["move", "0", "2"]);
     cluster.write_and_read();
-    wait_until("group 1 has deleted the shard", || {
-        !String::from_utf8_lossy(&cluster.with_target(&["status"], kvctl).stdout).contains("shard ")
-    });
+    cluster.wait_for_transfers();
     cluster.assert_fails(&["abandon-shard", "0"], "not known to be lost");
     cluster.lose_majority(2);
     cluster.wait_for_advice("kvctl abandon-shard 0");
@@ -312,6 +324,22 @@ fn a_shard_that_was_lost_after_its_move_can_be_started_empty() {
     cluster.run(&["abandon-shard", "0"]);
     assert_eq!(cluster.run(&["get", &key]), "");
     cluster.with_target(&[], wait_until_healthy);
+}
+
+/// Group 1 hands a shard over while its server 2 is down, and later continues from that server's log.
+#[test]
+fn a_group_that_has_forgotten_a_move_deletes_its_copy_of_the_shard() {
+    let mut cluster = Cluster::new(Lab::Four);
+    cluster.groups[1].servers[2].kill();
+    cluster.run(&["move", "0", "2"]);
+    cluster.write_and_read();
+    cluster.wait_for_transfers();
+    cluster.lose_majority(1);
+    // Once it serves this shard, group 1 has also applied the earlier move again.
+    cluster.run(&["move", "9", "1"]);
+    cluster.check();
+    cluster.run(&["move", "0", "1"]);
+    cluster.check();
 }
 
 /// The servers are restarted one at a time, as in an upgrade within one protocol.

@@ -64,7 +64,7 @@ fn send_and_read_replies(address: &str, conversation: &str) -> Vec<String> {
 fn the_server_gives_the_same_replies_as_redis() {
     let host = random_loopback_host();
     let Some(_redis) = RedisProcess::start(&host) else {
-        eprintln!("skipped: there is no redis-server");
+        test_support::skip("there is no redis-server");
         return;
     };
     let group = Group::start("kvserver", &host, 7000, &[]);
