@@ -73,6 +73,11 @@ pub trait Store: Send + Sync + 'static {
     /// Returns the current term if this server is the leader of the group that owns `slot`.
     fn keeps(&self, slot: u16) -> Option<Term>;
 
+    /// Returns the reason why commands for a shard must be refused, if there is one.
+    fn refusal(&self, _shard: usize) -> impl Future<Output = Option<String>> + Send {
+        async { None }
+    }
+
     /// Returns all groups, with their slots and servers.
     fn parts(&self) -> impl Future<Output = Vec<SlotOwner>> + Send;
 }
@@ -135,6 +140,10 @@ impl<S: Store> redis_front_end::Store for StoreAdapter<S> {
 
     fn leader_term(&self, slot: u16) -> Option<Term> {
         self.store.keeps(slot)
+    }
+
+    async fn refusal(&self, shard: usize) -> Option<String> {
+        self.store.refusal(shard).await
     }
 
     async fn groups(&self) -> Vec<Group> {

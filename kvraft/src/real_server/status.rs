@@ -23,7 +23,7 @@ const FREE_BYTES_MIN: usize = 4 << 10;
 pub(super) const UNRESPONSIVE_ROLE: &str = "silent";
 
 /// The status of one server.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ServerStatus {
     /// The server's name in the cluster.
     pub name: String,

@@ -8,7 +8,7 @@ use labrpc::End;
 use shardctrler::{Gid, NO_GROUP};
 use shardkv::{
     ShardKvServer,
-    real_server::{Registration, Router, ShardStore, Transfers},
+    real_server::{Registration, Router, ShardStore, Transfers, delete_leftover_shards},
 };
 
 /// Runs one server of a group, which serves the shards that the controller assigns to it. Add a new
@@ -54,7 +54,9 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
     let services =
         server.services().with(Transfers::of(server.clone()).service()).with(router.service());
     let services = process.with_status(services, server.raft())?;
-    process.open_redis(server.raft(), ShardStore::new(server.clone(), directory, controller))?;
+    tokio::spawn(delete_leftover_shards(server.clone(), directory.clone()));
+    let store = ShardStore::new(server.clone(), directory, controller).with_router(router);
+    process.open_redis(server.raft(), store)?;
     tokio::select! {
         ended = process.serve(services, server.raft()) => ended,
         Err(refusal) = registration.register_server(&server, accepts_loss) => Err(refusal),

@@ -3,9 +3,11 @@
 //!
 //! This file maps Redis slots to shards, and addresses to endpoints. `chunks` moves large shards,
 //! `registration` registers a group with the controller, `routing` keeps calls inside this cluster,
-//! and `transfers` lets an operator inspect and complete shard transfers.
+//! `transfers` lets an operator inspect and complete shard transfers, and `leftovers` deletes
+//! the copies of shards that no group will fetch.
 
 mod chunks;
+mod leftovers;
 mod registration;
 mod routing;
 mod transfers;
@@ -28,6 +30,7 @@ use shardctrler::{Config, N_SHARDS};
 pub use chunks::{
     Chunk, ChunkedTransport, ShardPieceEnd, ShardPieceService, ShardPieceServiceClient, next_piece,
 };
+pub use leftovers::delete_leftover_shards;
 pub use registration::Registration;
 pub use routing::Router;
 pub use transfers::{Transfer, TransferEnd, TransferService, TransferServiceClient, Transfers};
@@ -145,13 +148,20 @@ pub struct ShardStore {
     directory: Directory,
     controller: Vec<End>,
     members: Members,
+    router: Option<Router>,
 }
 
 impl ShardStore {
     /// Creates the store. It asks `controller` which group owns a key, and reaches that group
     /// through `directory`.
     pub fn new(server: ShardKvServer, directory: Directory, controller: Vec<End>) -> Self {
-        ShardStore { server, directory, controller, members: Members::default() }
+        ShardStore { server, directory, controller, members: Members::default(), router: None }
+    }
+
+    /// Makes the store refuse the keys of a group that `router` finds in another cluster.
+    #[must_use]
+    pub fn with_router(self, router: Router) -> Self {
+        ShardStore { router: Some(router), ..self }
     }
 
     /// Returns the latest configuration that this server has applied.
@@ -207,6 +217,13 @@ impl Store for ShardStore {
             })
         };
         (is_leader && is_ours()).then_some(term)
+    }
+
+    async fn refusal(&self, shard: usize) -> Option<String> {
+        let (gid, addresses) = self.server.rsm().inspect(|group| {
+            Some((group.config().shards[shard], group.config().servers_of(shard)?.to_vec()))
+        })?;
+        self.router.as_ref()?.refusal(gid, &addresses).await
     }
 
     /// Returns all groups, with their slots and servers.

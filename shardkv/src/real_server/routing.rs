@@ -111,6 +111,36 @@ impl Router {
         self.confirm(address).await == Some(false)
     }
 
+    /// Returns a message for the clients of group `gid` if its `addresses` lead only into another
+    /// cluster. Sends no request once a server of the group has confirmed that it belongs here.
+    pub async fn refusal(&self, gid: Gid, addresses: &[String]) -> Option<String> {
+        let current = || addresses.iter().map(|address| self.current_address(address));
+        if current().any(|address| self.lock().confirmed.contains(&address)) {
+            return None;
+        }
+        self.refresh_until(|state| !state.views.is_empty()).await;
+        let (asked, mut calls) = (current().collect::<Vec<_>>(), JoinSet::new());
+        for address in asked.clone() {
+            let router = self.clone();
+            calls.spawn(async move { router.confirm(&address).await });
+        }
+        let mut is_foreign = false;
+        while let Some(call) = calls.join_next().await {
+            match call {
+                Ok(Some(true)) => return None,
+                Ok(Some(false)) => is_foreign = true,
+                Ok(None) | Err(_) => {}
+            }
+        }
+        // `confirm` has asked the controller again, and may have learned of new addresses.
+        (is_foreign && current().eq(asked)).then(|| {
+            format!(
+                "the addresses of group {gid} lead to another cluster, so nothing was done. If \
+                 this cluster is a restored copy, run `kvctl readdress {gid} HOST:PORT,…`"
+            )
+        })
+    }
+
     fn lock(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }

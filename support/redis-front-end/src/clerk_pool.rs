@@ -73,7 +73,8 @@ impl<C: Send + 'static> ClerkPool<C> {
     /// order.
     ///
     /// # Errors
-    /// Returns the error reply for the client if the service does not answer by `deadline`.
+    /// Returns the error reply for the client if the store refuses the shard, or the service does
+    /// not answer by `deadline`.
     pub(crate) async fn execute<S: Store<Clerk = C>>(
         self: &Arc<Self>,
         store: &S,
@@ -81,6 +82,11 @@ impl<C: Send + 'static> ClerkPool<C> {
         batch: Batch,
         deadline: Instant,
     ) -> Result<Vec<Frame>, Frame> {
+        match timeout_at(deadline, store.refusal(shard)).await {
+            Ok(None) => {}
+            Ok(Some(reason)) => return Err(Frame::Error(format!("CLUSTERDOWN {reason}"))),
+            Err(_) => return Err(Frame::Error(NOT_EXECUTED_ERROR.into())),
+        }
         if !self.has_no_uncertain_writes() {
             let mut unsettled = self.unsettled.subscribe();
             let settled = unsettled.wait_for(|shards| !shards.contains_key(&shard));

@@ -65,6 +65,11 @@ pub trait Store: Send + Sync + 'static {
     /// Returns the current term if this server is the leader of the group that owns `slot`.
     fn leader_term(&self, slot: u16) -> Option<Term>;
 
+    /// Returns the reason why commands for a shard must be refused, if there is one.
+    fn refusal(&self, _shard: usize) -> impl Future<Output = Option<String>> + Send {
+        async { None }
+    }
+
     /// Returns all groups, with their slots and servers.
     fn groups(&self) -> impl Future<Output = Vec<Group>> + Send;
 

@@ -9,10 +9,13 @@ use std::{
 use clap::Subcommand;
 use kvraft::{
     KvClerk, kv,
-    real_server::{Usage, text},
+    real_server::{Usage, slot, text},
 };
 use serde_json::json;
-use shardkv::real_server::AnyClerk;
+use shardkv::{
+    key2shard,
+    real_server::{AnyClerk, stored_key},
+};
 
 use crate::ConnectionArgs;
 
@@ -32,13 +35,14 @@ pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow
         Command::Get { key } => kv::Command::Get { key: text(key) },
         Command::Put { key, value } => kv::Command::Put { key: text(key), value: text(value) },
         Command::Append { key, value } => {
-            return create_clerk(connection)?
+            return create_clerk(connection, &text(key))
+                .await?
                 .append(text(key), text(value))
                 .await
                 .map_err(anyhow::Error::msg);
         }
     };
-    let answer = create_clerk(connection)?.submit(request).await;
+    let answer = create_clerk(connection, request.key()).await?.submit(request).await;
     // A put has no output.
     let Command::Get { key } = command else { return Ok(()) };
     let value = text::to_bytes(&answer);
@@ -55,15 +59,20 @@ pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow
     Ok(())
 }
 
-/// Creates a clerk of Lab 4 if `--controller` was given, and otherwise a clerk of Lab 3.
-fn create_clerk(connection: &ConnectionArgs) -> anyhow::Result<AnyClerk> {
+/// Creates a clerk of Lab 4 if `--controller` was given, and otherwise a clerk of Lab 3. Fails if
+/// the addresses of the group that owns `key` lead to another cluster.
+async fn create_clerk(connection: &ConnectionArgs, key: &str) -> anyhow::Result<AnyClerk> {
     let party = connection.client_identity()?;
     if !connection.controller.is_empty() {
-        let make_end = connection.router()?.directory().make_end();
-        return Ok(AnyClerk::Lab4(Box::new(shardkv::Clerk::new(
-            &connection.controller_endpoints()?,
-            make_end,
-        ))));
+        let (router, controller) = (connection.router()?, connection.controller_endpoints()?);
+        let config = shardctrler::Clerk::new(&controller).newest().await;
+        let shard = key2shard(&stored_key(key, slot(key)));
+        let addresses = config.servers_of(shard).unwrap_or_default();
+        if let Some(reason) = router.refusal(config.shards[shard], addresses).await {
+            anyhow::bail!(reason);
+        }
+        let clerk = shardkv::Clerk::new(&controller, router.directory().make_end());
+        return Ok(AnyClerk::Lab4(Box::new(clerk)));
     }
     anyhow::ensure!(
         !connection.servers.is_empty(),

@@ -1,0 +1,109 @@
+//! Deletes the copies of shards that no group will ever fetch.
+//!
+//! A group that continues from an old log with `--accept-loss` may have forgotten that it handed a
+//! shard over. The destination has finished that transfer, so it never asks for the deletion again.
+
+use std::time::Duration;
+
+use kvraft::{clerk::Group, real_server::status};
+use labrpc::End;
+use shardctrler::Config;
+use tarpc::context;
+
+use super::{Directory, TransferEnd, TransferServiceClient};
+use crate::{Command, Departure, HandOver, ShardKv, ShardKvServer};
+
+/// How long a shard waits to be fetched before its owner is asked whether it has the shard already.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// While `server` leads its group, deletes each departing shard that its current owner has already
+/// received. Never returns.
+pub async fn delete_leftover_shards(server: ShardKvServer, directory: Directory) {
+    loop {
+        let earlier = server.rsm().inspect(ready_departures);
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        let (now, config) =
+            server.rsm().inspect(|group| (ready_departures(group), group.config().clone()));
+        for id in now {
+            if earlier.contains(&id)
+                && server.shared.is_leader()
+                && has_reached_owner(id, &config, &directory).await
+                && server.rsm().submit(Command::Delete(id)).await.is_ok()
+            {
+                tracing::info!("deleted a copy of shard {}, which has already moved", id.shard);
+            }
+        }
+    }
+}
+
+/// Returns the outgoing transfers whose data the group holds.
+fn ready_departures(group: &ShardKv) -> Vec<HandOver> {
+    let ready = group.departures().iter().filter(|(_, shard)| matches!(shard, Departure::Ready(_)));
+    ready.map(|(id, _)| *id).collect()
+}
+
+/// Returns whether the shard of transfer `id` has reached its owner in `config`, by this transfer
+/// or a later one. The transfers of a shard happen in order, so no earlier copy is needed then.
+async fn has_reached_owner(id: HandOver, config: &Config, directory: &Directory) -> bool {
+    let Some(addresses) = config.servers_of(id.shard) else { return false };
+    let ends: Vec<End> = addresses.iter().map(|address| directory.end(address)).collect();
+    // Another group may have taken over these addresses, and it does not await the shard either.
+    let prefix = format!("group-{}-", config.shards[id.shard]);
+    let members = status::ask(&ends).await.into_iter().zip(&ends).filter_map(|(status, end)| {
+        status?.name.starts_with(&prefix).then(|| TransferServiceClient::from(end.client()))
+    });
+    let mut owner = Group::new(members.collect());
+    for num in id.num..=config.num {
+        let awaits = |server: TransferServiceClient<TransferEnd>| async move {
+            Ok(server.awaits(context::current(), HandOver { num, ..id }).await?.ok())
+        };
+        if owner.ask_all(awaits).await != Some(false) {
+            return false;
+        }
+    }
+    true
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use kvraft::real_server::status::{ServerStatus, StatusServiceRequest, StatusServiceResponse};
+    use labrpc::{Server, Service};
+
+    use super::*;
+    use crate::{
+        SHARD, Shard,
+        real_server::transfers::tests::{OTHER, OWN, leader, reconfigure},
+    };
+
+    /// The shard leaves its source in configuration 1, and passes through another group.
+    #[tokio::test(start_paused = true)]
+    async fn a_copy_is_needed_until_the_owner_itself_confirms_the_arrival() {
+        let owner = leader().await;
+        for (num, gid) in [(1, OTHER), (2, OWN), (3, OWN)] {
+            reconfigure(&owner, num, gid).await.expect("the server is the leader");
+        }
+        let config = owner.server().rsm().inspect(|group| group.config().clone());
+        let is_confirmed_by = async |gid| {
+            let status =
+                Service::new("StatusService", move |_, _: StatusServiceRequest| async move {
+                    let name = format!("group-{gid}-0");
+                    Ok(StatusServiceResponse::Status(ServerStatus {
+                        name,
+                        ..ServerStatus::default()
+                    }))
+                });
+            let end = End::local(Arc::new(Server::new().with(owner.service()).with(status)));
+            let directory = Directory::with(Arc::new(move |_| end.clone()));
+            has_reached_owner(HandOver { shard: 0, num: 1 }, &config, &directory).await
+        };
+        assert!(!is_confirmed_by(OWN).await, "the shard is still on its way");
+        let contents = SHARD.encode(&Shard::default()).expect("a shard").into();
+        let install = Command::Install { id: HandOver { shard: 0, num: 2 }, contents };
+        owner.server().rsm().submit(install).await.expect("the server is the leader");
+        assert!(is_confirmed_by(OWN).await);
+        assert!(!is_confirmed_by(OTHER).await, "another group answers at the owner's address");
+        owner.server().kill();
+    }
+}
