@@ -1,11 +1,12 @@
 //! Code shared by the suites of Labs 3 and 4: the clients' history and its linearizability check
-//! ([`Log`]), client events in the trace ([`Caller`]), a check that a clerk contacts a server at
-//! all ([`Pace`]), and the statistics of a titled section of a test ([`Baseline`]).
+//! ([`OperationLog`]), client events in the trace ([`CallRecorder`]), a check that a clerk contacts
+//! a server at all ([`CallsPerInstantCounter`]), and the statistics of a titled section of a test
+//! ([`SectionStartCounters`]).
 //!
 //! This crate is separate from `cluster` because Lab 2 does not need the linearizability checker. A
 //! Cargo feature would not help, because `make` builds with the features of the whole workspace.
 //!
-//! This crate must not depend on any solution or test. Start reading at [`Log`].
+//! This crate must not depend on any solution or test. Start reading at [`OperationLog`].
 
 #![warn(clippy::disallowed_methods)]
 

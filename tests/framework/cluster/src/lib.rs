@@ -1,8 +1,8 @@
 //! A group of servers on one network, for Labs 2 to 4. It manages the client ends, the persisters
 //! and the order of the steps in a crash.
 //!
-//! A [`Cluster`] accesses its servers only through [`Controls`], which can kill a server and query
-//! its state. Each lab's suite creates the controls for its server and installs both.
+//! A [`Cluster`] accesses its servers only through [`ServerControls`], which can kill a server and
+//! query its state. Each lab's suite creates the controls for its server and installs both.
 //!
 //! This crate must not depend on any service built on Raft, or on what a test checks. Start reading
 //! at [`Cluster::crash`]. `links` handles the links between servers, `power_failure` crashes a

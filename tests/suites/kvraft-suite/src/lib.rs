@@ -8,8 +8,8 @@
 //! * [`Client`] is a clerk whose calls the tests can record: `get`, `put`, `append` and `check`.
 //! * [`GenericTest`] is the body of most official tests. Clients work while the configured faults
 //!   happen.
-//! * [`element`] builds the text that clients append, and [`check_appends`] checks that all of it
-//!   is present.
+//! * [`text_to_append`] builds the text that clients append, and [`check_appends`] checks that all
+//!   of it is present.
 //!
 //! This crate must not depend on how Raft or the service is built. Everything that it needs from a
 //! solution is in [`interface`]. Start reading at `generic.rs`, the body of most tests.

@@ -7,7 +7,8 @@
 //!   checks (`check_one_leader`, `one`, `wait`, `n_committed`), waits (`poll_until_some`,
 //!   `wait_for_leader_among`), and injects and ends faults (`random_faults`, `heal`).
 //! * [`Submitters`] are background clients that report which commands they saw committed.
-//! * [`Value`] is a command, and [`Logs`] records the commands that the servers have delivered.
+//! * [`Value`] is a command, and [`DeliveredCommands`] records the commands that the servers have
+//!   delivered.
 //!
 //! This crate must not depend on how a solution is built. It uses only the labs' interface,
 //! [`interface::Server`], and none of the services on top of Raft. Start reading at

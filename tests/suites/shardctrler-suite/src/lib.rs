@@ -4,8 +4,8 @@
 //!
 //! * [`Config`] is the harness. It starts, crashes and partitions the controller's servers.
 //! * [`Client`] is a clerk. [`group`] and [`numbered`] build the arguments of its joins.
-//! * [`check`] and the related functions check a configuration as the course's tests do.
-//!   [`Config::check_config_history`] compares the configurations of all servers.
+//! * [`check_groups_and_balance`] and the related functions check a configuration as the course's
+//!   tests do. [`Config::check_config_history`] compares the configurations of all servers.
 //!
 //! This crate must not depend on how a configuration is computed, only on the properties that it
 //! must have. Everything that it needs from a solution is in [`interface`]. Start reading at

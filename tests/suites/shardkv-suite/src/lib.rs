@@ -4,9 +4,9 @@
 //!
 //! * [`Config`] is the harness, with a controller and groups that join, leave, crash and settle.
 //!   The course's tests have three groups, and [`Config::with_groups`] takes any other number.
-//! * [`Script`] replaces the controller with a list of configurations.
-//! * [`Client`] is a clerk, and [`Values`] holds the expected values of a test's keys.
-//!   [`Appending`] and [`RandomOpClients`] run background clients while shards move.
+//! * [`ScriptedController`] replaces the controller with a list of configurations.
+//! * [`Client`] is a clerk, and [`ExpectedValues`] holds the expected values of a test's keys.
+//!   [`AppenderSettings`] and [`RandomOpClients`] run background clients while shards move.
 //!
 //! This crate must not depend on how shards are transferred. It moves them through the controller
 //! and observes from outside. Everything that it needs from a solution is in [`interface`], and the
