@@ -143,7 +143,7 @@ impl<E: Clone> Group<E> {
 }
 
 /// The timeout timer that all of a clerk's attempts share. Resetting a timer is almost free,
-/// whereas creating one per attempt would take a tenth of the clerk's CPU time.
+/// whereas creating one per attempt would make a put about 7 % slower.
 #[derive(Debug, Default)]
 struct AttemptTimer(Option<Pin<Box<Sleep>>>);
 

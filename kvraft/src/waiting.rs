@@ -39,23 +39,21 @@ pub(crate) type AnswerReceiver<T> = oneshot::Receiver<CommandResult<T>>;
 
 /// The commands that were submitted to this server and have not been answered yet. From front to
 /// back, their indices strictly increase and their terms never decrease.
-pub(crate) struct WaitingCallers<C, T> {
-    pub(crate) waiters: VecDeque<WaitingCaller<C, T>>,
+pub(crate) struct WaitingCallers<T> {
+    pub(crate) waiters: VecDeque<WaitingCaller<T>>,
 }
 
 /// A caller that is waiting for the result of its command, with the log entry that holds the
 /// command.
-pub(crate) struct WaitingCaller<C, T> {
+pub(crate) struct WaitingCaller<T> {
     pub(crate) index: Index,
     pub(crate) term: Term,
     /// The entry that was passed to Raft. No two entries are equal, even across servers.
     entry: Bytes,
-    /// The decoded command, kept until it is applied.
-    command: Option<C>,
     pub(crate) answer_to: oneshot::Sender<CommandResult<T>>,
 }
 
-impl<C, T> WaitingCaller<C, T> {
+impl<T> WaitingCaller<T> {
     /// Sends the result of the command to the waiting caller.
     fn answer(self, answer: CommandResult<T>) {
         // The send fails if the caller has stopped waiting, which is harmless.
@@ -63,7 +61,7 @@ impl<C, T> WaitingCaller<C, T> {
     }
 }
 
-impl<C, T> WaitingCallers<C, T> {
+impl<T> WaitingCallers<T> {
     pub(crate) fn new() -> Self {
         WaitingCallers { waiters: VecDeque::new() }
     }
@@ -76,21 +74,13 @@ impl<C, T> WaitingCallers<C, T> {
         &mut self,
         (index, term): (Index, Term),
         entry: Bytes,
-        command: Option<C>,
     ) -> AnswerReceiver<T> {
         while let Some(superseded) = self.waiters.pop_back_if(|waiter| waiter.index >= index) {
             superseded.answer(Err(NotLeader));
         }
         let (answer_to, answer) = oneshot::channel();
-        self.waiters.push_back(WaitingCaller { index, term, entry, command, answer_to });
+        self.waiters.push_back(WaitingCaller { index, term, entry, answer_to });
         answer
-    }
-
-    /// Returns the command of the entry at `index` if it was submitted to this server, so that the
-    /// entry need not be decoded. Returns `None` for any other entry.
-    pub(crate) fn take_cached_command(&mut self, index: Index, entry: &Bytes) -> Option<C> {
-        let waiter = self.waiters.front_mut().filter(|waiter| waiter.index == index)?;
-        if waiter.entry == entry { waiter.command.take() } else { None }
     }
 
     // lab: 3A
@@ -120,7 +110,7 @@ impl<C, T> WaitingCallers<C, T> {
     /// this server is no longer the leader. Those commands may or may not still be committed, and
     /// this server might not find out soon.
     pub(crate) fn fail_callers_of_lost_leadership(&mut self, term: Term, is_leader: bool) {
-        let is_over = |waiter: &mut WaitingCaller<C, T>| {
+        let is_over = |waiter: &mut WaitingCaller<T>| {
             waiter.term < term || (waiter.term == term && !is_leader)
         };
         // Terms never decrease along the table, so the affected waiters are at the front.
@@ -151,11 +141,9 @@ mod tests {
 
     /// Returns a table in which callers wait for the indices 4, 5 and 7, and the channel of each
     /// caller.
-    fn table_with_three_callers() -> (WaitingCallers<u8, &'static str>, [Receiver; 3]) {
+    fn table_with_three_callers() -> (WaitingCallers<&'static str>, [Receiver; 3]) {
         let mut waiting = WaitingCallers::new();
-        let mut wait = |index, term, id| {
-            waiting.register_caller((index, term), fake_log_entry(id), Some(index as u8))
-        };
+        let mut wait = |index, term, id| waiting.register_caller((index, term), fake_log_entry(id));
         let receivers = [wait(4, 2, "40"), wait(5, 2, "50"), wait(7, 3, "70")];
         (waiting, receivers)
     }
@@ -177,14 +165,6 @@ mod tests {
         let (mut waiting, mut receivers) = table_with_three_callers();
         waiting.answer_caller_at(4, &fake_log_entry("41"), "not four");
         assert_eq!(received_answers(&mut receivers), [Some(Err(NotLeader)), None, None]);
-    }
-
-    #[test]
-    fn only_the_submitted_entry_has_a_cached_command() {
-        let (mut waiting, _receivers) = table_with_three_callers();
-        assert_eq!(waiting.take_cached_command(4, &fake_log_entry("41")), None);
-        assert_eq!(waiting.take_cached_command(5, &fake_log_entry("40")), None);
-        assert_eq!(waiting.take_cached_command(4, &fake_log_entry("40")), Some(4));
     }
 
     #[test]
@@ -231,7 +211,7 @@ mod tests {
     #[test]
     fn reusing_an_index_gives_an_error_to_callers_at_that_index_or_later() {
         let (mut waiting, mut receivers) = table_with_three_callers();
-        let mut replaced = waiting.register_caller((5, 4), fake_log_entry("51"), None);
+        let mut replaced = waiting.register_caller((5, 4), fake_log_entry("51"));
         assert_eq!(
             received_answers(&mut receivers),
             [None, Some(Err(NotLeader)), Some(Err(NotLeader))]

@@ -63,21 +63,10 @@ pub(crate) fn send(
 }
 
 /// Carries one call to its server, and the reply back.
-///
-/// Keep this future small. Allocations above a kilobyte are slower, and a thousand such calls no
-/// longer fit into the CPU cache. Each stage is a separate function so that their variables share
-/// memory, and timers are boxed because many calls need none.
-#[expect(clippy::manual_async_fn, reason = "an async fn would store its arguments twice")]
-fn deliver(
-    shared: Arc<Shared>,
-    mut call: Call,
-    latency: Duration,
-) -> impl Future<Output = EncodedReply> + Send {
-    async move {
-        let to = deliver_request(&shared, &mut call, latency).await?;
-        let reply = run_handler(&shared, &mut call, &to).await?;
-        deliver_reply(&shared, &mut call, &to.modes, reply).await
-    }
+async fn deliver(shared: Arc<Shared>, mut call: Call, latency: Duration) -> EncodedReply {
+    let to = deliver_request(&shared, &mut call, latency).await?;
+    let reply = run_handler(&shared, &mut call, &to).await?;
+    deliver_reply(&shared, &mut call, &to.modes, reply).await
 }
 
 /// Carries a request to its server. Returns `None` if it does not arrive while its caller waits.
@@ -244,7 +233,7 @@ async fn wait_until_end_or_server_is_dead(shared: &Shared, end: usize, to: &Rout
         let changed = shared.changed.notified();
         if is_end_or_server_dead(shared, end, to) {
             let checks = start.elapsed().as_nanos() / LIVENESS_INTERVAL.as_nanos();
-            Box::pin(sleep_until(start + LIVENESS_INTERVAL * (checks as u32 + 1))).await;
+            sleep_until(start + LIVENESS_INTERVAL * (checks as u32 + 1)).await;
             // If the end and the server are available again by the time of the check, the call
             // continues as if nothing had happened.
             if is_end_or_server_dead(shared, end, to) {
@@ -304,13 +293,13 @@ async fn wait_for_link_latency(time: Duration) {
     if time.as_millis() == 0 {
         yield_repeatedly(time.subsec_micros()).await;
     } else {
-        Box::pin(sleep(time)).await;
+        sleep(time).await;
     }
 }
 
 /// Sleeps for `delay`. If that is zero, still yields to other tasks once.
 async fn sleep_or_yield(delay: Duration) {
-    if delay.is_zero() { yield_repeatedly(1).await } else { Box::pin(sleep(delay)).await }
+    if delay.is_zero() { yield_repeatedly(1).await } else { sleep(delay).await }
 }
 
 /// Yields to all other ready tasks, `rounds` times.

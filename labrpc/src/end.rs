@@ -1,6 +1,6 @@
 //! Client ends: the endpoints through which calls enter the network.
 
-use std::{borrow::Borrow, cell::RefCell, fmt, marker::PhantomData, sync::Arc};
+use std::{borrow::Borrow, fmt, marker::PhantomData, sync::Arc};
 
 use labgob::fields::Contents;
 use serde::{Serialize, de::DeserializeOwned};
@@ -214,19 +214,6 @@ where
 }
 
 /// Returns the service part of `Service.method`, which ends at the last dot.
-///
-/// Consecutive calls mostly go to the same service, so they share one allocation. A separate copy
-/// in each end would cost cache misses on every call if there are many ends.
 fn service_name_of(request_name: &str) -> Arc<str> {
-    thread_local! {
-        static LATEST: RefCell<Arc<str>> = RefCell::default();
-    }
-    let length = request_name.bytes().rposition(|byte| byte == b'.').unwrap_or(request_name.len());
-    let service = &request_name[..length];
-    LATEST.with_borrow_mut(|latest| {
-        if **latest != *service {
-            *latest = service.into();
-        }
-        latest.clone()
-    })
+    request_name.rsplit_once('.').map_or(request_name, |(service, _)| service).into()
 }

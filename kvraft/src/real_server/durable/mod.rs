@@ -152,7 +152,7 @@ impl PendingCalls {
     }
 }
 
-impl<C, T> WaitingCallers<C, T> {
+impl<T> WaitingCallers<T> {
     /// Redirects the result of an entry to a retry of the same request, because the client has
     /// given up on its first attempt. Returns the channel on which the retry receives the result,
     /// or `None` if no caller is waiting for that entry.

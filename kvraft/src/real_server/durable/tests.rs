@@ -223,7 +223,7 @@ async fn a_read_waits_until_its_index_is_applied() {
 #[tokio::test(start_paused = true)]
 async fn a_caller_gets_an_error_if_a_snapshot_covers_its_entry() {
     let server = start_counter_leader(&Persister::new()).await;
-    let waiter = server.shared.lock_waiting_callers().register_caller((5, 1), "entry".into(), None);
+    let waiter = server.shared.lock_waiting_callers().register_caller((5, 1), "entry".into());
     let snapshot = labgob::encode(&9_u64).expect("a number can be encoded").into();
     server.shared.install_snapshot_from_leader(ApplyMsg::Snapshot { index: 7, term: 1, snapshot });
     assert_eq!(waiter.now_or_never(), Some(Ok(Err(NotLeader))));
@@ -243,7 +243,7 @@ async fn a_killed_server_answers_all_callers() {
     let folder = tempfile::tempdir().expect("a folder");
     let server =
         start_counter_leader(&Persister::open(folder.path(), "me").expect("a new folder")).await;
-    let waiter = server.shared.lock_waiting_callers().register_caller((5, 1), "entry".into(), None);
+    let waiter = server.shared.lock_waiting_callers().register_caller((5, 1), "entry".into());
     server.kill();
     let answer = timeout(Duration::from_secs(20), waiter).await.expect("the answer arrives");
     assert_eq!(answer, Ok(Err(NotLeader)));
@@ -439,8 +439,8 @@ async fn the_applied_index_is_published_after_the_entry_is_applied() {
 
 #[test]
 fn a_retry_receives_the_result_of_the_first_attempt() {
-    let (mut waiting, entry) = (WaitingCallers::<(), _>::new(), Bytes::from("entry"));
-    let mut first = waiting.register_caller((5, 2), entry.clone(), None);
+    let (mut waiting, entry) = (WaitingCallers::new(), Bytes::from("entry"));
+    let mut first = waiting.register_caller((5, 2), entry.clone());
     assert!(
         waiting.redirect_result_to_retry((5, 3)).is_none()
             && waiting.redirect_result_to_retry((6, 2)).is_none()
