@@ -56,8 +56,9 @@ pub(crate) fn send(
         let latency = state.link_latency(&call.name, MessageDirection::Request);
         (call, latency)
     };
-    if let (Some(listener), Some(contents)) = (&call.listener, contents) {
-        listener.asks(call.id, contents);
+    if let Some(listener) = &call.listener {
+        listener.sends(call.id);
+        contents.into_iter().for_each(|contents| listener.asks(call.id, contents));
     }
     PendingCall::new(deliver(shared.clone(), call, latency))
 }

@@ -2,6 +2,7 @@
 
 use std::{borrow::Borrow, fmt, marker::PhantomData, sync::Arc};
 
+use futures::FutureExt;
 use labgob::fields::Contents;
 use serde::{Serialize, de::DeserializeOwned};
 use tarpc::{
@@ -60,14 +61,17 @@ impl End {
     /// call fails.
     ///
     /// # Panics
-    /// Panics if this end does not belong to a [`Network`](crate::Network).
+    /// Panics if this end belongs to neither a [`Network`](crate::Network) nor a [`Carrier`].
     pub fn forward(
         &self,
         method: &str,
         request: Vec<u8>,
     ) -> impl Future<Output = Option<Vec<u8>>> + Send + use<> {
+        if let Transport::Carrier(carrier, number) = &self.0 {
+            return carrier.call(*number, method, request).map(Result::ok).left_future();
+        }
         let Transport::Network(shared, end) = &self.0 else {
-            panic!("labrpc: only a network forwards calls")
+            panic!("labrpc: only a network or a carrier forwards calls")
         };
         delivery::send(
             shared,
@@ -76,7 +80,7 @@ impl End {
             tarpc::context::current(),
             (method, None),
             request,
-        )
+        ).right_future()
     }
 
     /// Returns a typed client end for one tarpc service.

@@ -13,7 +13,9 @@ use crate::{
 /// Observes the messages of one end. Each call is identified by a number. A listener must not use
 /// the network.
 pub trait Listener: Send + Sync {
-    /// A callback that the network calls when a request is sent.
+    /// A callback that the network calls when any request is sent, even an already encoded one.
+    fn sends(&self, _call: u64) {}
+    /// A callback that the network calls when a request is sent, unless it was already encoded.
     fn asks(&self, call: u64, request: &dyn Contents);
     /// A callback that the network calls when a request arrives and its handler starts. With
     /// `Faults`, this can happen twice.

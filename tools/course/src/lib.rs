@@ -246,6 +246,7 @@ pub const LABS: [Lab; 10] = [
         part_packages: &[("lock1", "6.5840/kvsrv1/lock")],
         suite: "kvsrv1-suite",
         suite_folder: "tests/suites/kvsrv1-suite",
+        server_programs: &["kvsrv1-host"],
         pages: &["docs/src/2026-lab-2.md"],
         ..LAB_DEFAULTS
     },
@@ -272,6 +273,7 @@ pub const LABS: [Lab; 10] = [
         part_packages: &[("rsm1", "6.5840/kvraft1/rsm")],
         suite: "kvraft1-suite",
         suite_folder: "tests/suites/kvraft1-suite",
+        server_programs: &["kvraft1-host"],
         pages: &["docs/src/2026-lab-4.md"],
         builds_on: &["kvsrv1", "raft1"],
         reference_uses: &["3"],
@@ -290,6 +292,7 @@ pub const LABS: [Lab; 10] = [
         go_package: "6.5840/shardkv1",
         suite: "shardkv1-suite",
         suite_folder: "tests/suites/shardkv1-suite",
+        server_programs: &["kvsrv1-host", "shardkv1-host"],
         pages: &["docs/src/2026-lab-5.md"],
         builds_on: &["kvsrv1", "raft1", "kvraft1"],
         reference_uses: &["3"],

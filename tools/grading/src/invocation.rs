@@ -10,7 +10,6 @@ use std::{
 
 use anyhow::{Context, Result, anyhow, bail};
 use handout::Lab;
-use protocol::course::Edition;
 use runner::{
     exit::{FAILED, HARNESS_FAULT, PASSED},
     machine::MachineResource,
@@ -137,13 +136,6 @@ impl<'a> Invocation<'a> {
         // Take the labs from the command line, or else the policy, or else the submission.
         let chosen = policy.labs.as_ref().filter(|_| options.lab.is_empty()).unwrap_or(likely);
         let labs: Vec<Lab> = Lab::ALL.into_iter().filter(|lab| chosen.contains(lab)).collect();
-        let later = labs.iter().find(|lab| lab.edition() != Edition::default());
-        if let Some(lab) = later.filter(|_| options.isolate == IsolationSetting::Always) {
-            bail!(
-                "--isolate=always is not available for {lab}: only the labs of Spring 2022 can run \
-                 each server in its own process"
-            );
-        }
         let out = options.out.clone().unwrap_or_default();
         prepare_output_folder(&out).map_err(|why| anyhow!("--out {}: {why}", out.display()))?;
         Ok(Self { options, policy, labs, workspace, out, upload, student_files })
@@ -241,7 +233,7 @@ impl<'a> Invocation<'a> {
     ) -> io::Result<Grader> {
         let (options, theirs) = (self.options, &submission.files);
         let files = overlay(pristine, &submission.built_labs(&labs), theirs, &self.student_files)?;
-        let can_isolate = labs.iter().any(|lab| lab.edition() == Edition::default());
+        let can_isolate = labs.iter().any(|lab| lab.supports_isolation());
         let cache =
             options.cache.clone().unwrap_or_else(|| self.workspace.join(DEFAULT_BUILD_CACHE));
         let mut grader = Grader::new(

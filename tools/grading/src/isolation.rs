@@ -120,7 +120,7 @@ fn test_workspace_files(workspace: &Path, pristine: &Files) -> io::Result<Files>
     let mut files = pristine.clone();
     for lab in Lab::ALL.into_iter().filter(|lab| can_be_isolated(*lab)) {
         let mut there = Files::new();
-        let stand_in = Path::new(REPLACEMENT_CRATES_FOLDER).join(lab.folder());
+        let stand_in = Path::new(REPLACEMENT_CRATES_FOLDER).join(lab.solution_crate_name());
         // A handout contains the replacement crates only for its own labs.
         if !workspace.join(&stand_in).is_dir() {
             continue;

@@ -55,7 +55,7 @@ pub struct Options {
     /// The folder for reusable build artifacts [default: target/grade in the workspace]
     #[arg(long, value_name = "DIR")]
     pub(super) cache: Option<PathBuf>,
-    /// Which runs give each server and clerk its own process (Linux; Labs 2 to 4 of Spring 2022)
+    /// Which runs give each server its own process (Linux; the labs after Lab 1)
     #[arg(
         long,
         value_enum,

@@ -112,8 +112,7 @@ impl Lab {
 
     /// Returns whether grading can run each of the lab's servers in a process of its own.
     pub fn supports_isolation(self) -> bool {
-        self.edition() == Edition::Spring2022
-            && !self.course_table_entry().server_programs.is_empty()
+        !self.course_table_entry().server_programs.is_empty()
     }
 
     /// Returns the page that describes the task, relative to the workspace root.

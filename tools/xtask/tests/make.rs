@@ -191,7 +191,6 @@ fn the_other_targets_and_flags_of_the_course_are_translated() {
     ] {
         workspace.assert_exit_code_and_output(0, line, &format!(": test|{arguments}\n"));
     }
-    workspace.assert_exit_code_and_output(2, "make all ISOLATE=1", "ISOLATE=1 works only with");
     workspace.assert_exit_code_and_output(2, "make lab3a", "use `make hand-in`");
 }
 

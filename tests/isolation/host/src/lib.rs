@@ -18,13 +18,18 @@
 //! Before the student's code starts, the process gives up all rights except reading and writing its
 //! open files and allocating memory (`seal`).
 //!
-//! This crate must not depend on any lab except Raft. Each other lab has its own program, which
-//! defines how its server and its clerk are created. Start reading at [`run`].
+//! This crate must not depend on any lab. Each lab has its own program, which defines how its
+//! server and its clerk are created. Start reading at [`run`].
 
+mod clients;
 mod events;
+mod hosted;
 pub mod machine;
 mod outside;
 mod seal;
 mod serve;
 
-pub use serve::{Clerk, Constructors, Server, StartArgs, run};
+pub use clients::{Client, Clients};
+pub use hosted::{Clerk, Constructors, HostedRaft, Operations, Server, StartArgs};
+pub use outside::make_end;
+pub use serve::run;

@@ -159,11 +159,12 @@ pub(crate) fn initial_endpoints(names: Vec<Option<String>>) -> Vec<End> {
     numbers.map(|number| End::carried(Arc::new(PipeCarrier), number)).collect()
 }
 
-/// Creates an endpoint for the server with this name.
-pub(crate) fn make_end(server: &str) -> End {
+/// Creates an endpoint for the server with this name. It belongs to the client with the number
+/// `client`, which is 0 in a process with a single clerk or server.
+pub fn make_end(client: u64, server: &str) -> End {
     let mut state = lock_state();
     state.ends.push(Some(server.to_owned()));
-    state.actions.push(Action::MakeEnd(server.to_owned()));
+    state.actions.push(Action::MakeEnd { client, server: server.to_owned() });
     End::carried(Arc::new(PipeCarrier), state.ends.len() as u64 - 1)
 }
 

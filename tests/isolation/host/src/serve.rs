@@ -1,71 +1,33 @@
 //! Runs a server or a clerk in its process, and handles the messages from the test process.
 
 use std::{
+    collections::BTreeMap,
     future::poll_fn,
     panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind},
     process::ExitCode,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Mutex, PoisonError},
 };
 
-use bytes::Bytes;
-use cluster::views;
-use labrpc::End;
+use futures::FutureExt;
 use messages::{
-    Action, ApplyMessage, Event, NextWakeup, ProcessSetup, Role, Status, TurnRequest,
+    Action, ApplyMessage, Event, NextWakeup, ProcessSetup, Role, TurnRequest,
     fork::{ForkedProcessResources, serve_forks},
 };
 use protocol::THREADS_FORBIDDEN_MESSAGE;
-use raft::{ApplyMsg, ApplyReceiver, Persister, Raft, RaftEnd, ServerId};
+use raft_storage::{
+    apply::{ApplyMsg, ApplyReceiver},
+    persister::Persister,
+};
 use tarpc::context;
-use tokio::{sync::watch, task::JoinHandle};
+use tokio::{
+    sync::watch,
+    task::{JoinHandle, coop},
+};
 
-use crate::{events::EventForwarder, outside, seal};
+use crate::{Constructors, Server, StartArgs, events::EventForwarder, outside, seal};
 
-/// The arguments for creating a server or a clerk.
-pub struct StartArgs {
-    /// Encoded lab-specific arguments.
-    pub lab: Bytes,
-    /// The endpoints of the servers in the same group. Empty for a clerk.
-    pub peers: Vec<RaftEnd>,
-    /// The ID of this server.
-    pub me: ServerId,
-    /// The server's storage.
-    pub persister: Persister,
-    /// The initial endpoints that are not in `peers`.
-    pub ends: Vec<End>,
-}
-
-impl StartArgs {
-    /// Creates an endpoint for the server with this name.
-    pub fn make_end(server: &str) -> End {
-        outside::make_end(server)
-    }
-}
-
-/// A server of any lab.
-pub struct Server {
-    /// The Raft instance. In Lab 2 it is the whole server, and in later labs the service runs on
-    /// top of it.
-    pub raft: Raft,
-    /// The RPC services that it offers.
-    pub services: labrpc::Server,
-    /// The receiver of its apply channel, if the service that reads it is outside this process.
-    pub applied: Option<ApplyReceiver>,
-}
-
-/// A clerk of any lab.
-pub trait Clerk: Send + 'static {
-    /// Executes an encoded operation, and returns its encoded result.
-    fn execute_operation(&mut self, operation: Bytes) -> impl Future<Output = Bytes> + Send;
-}
-
-/// The functions that create a lab's server and its clerk.
-pub struct Constructors<C> {
-    /// Starts a server, as the labs' `Make` does.
-    pub server: fn(StartArgs) -> Server,
-    /// Makes a clerk.
-    pub clerk: fn(StartArgs) -> C,
-}
+/// The tasks that execute operations, by the IDs of the operations.
+type OperationTasks = BTreeMap<u64, JoinHandle<()>>;
 
 /// The parts of the server that are checked for changes before each message to the test process.
 struct WatchedChannels {
@@ -81,7 +43,7 @@ struct WatchedChannels {
 static WATCHED: Mutex<Option<WatchedChannels>> = Mutex::new(None);
 
 /// The `main` function of a host process.
-pub fn run<C: Clerk>(start: Constructors<C>) -> ExitCode {
+pub fn run(start: Constructors) -> ExitCode {
     let Ok(ForkedProcessResources { seed, from, to }) = serve_forks() else {
         eprintln!(
             "error: this program must be started by the tests, as in `make test-2A ISOLATE=1`"
@@ -119,7 +81,7 @@ pub fn run<C: Clerk>(start: Constructors<C>) -> ExitCode {
 }
 
 /// Runs a server or a clerk, whichever the test process has assigned to this process.
-async fn run_role<C: Clerk>(start: Constructors<C>, place: ProcessSetup) -> ExitCode {
+async fn run_role(start: Constructors, place: ProcessSetup) -> ExitCode {
     std::panic::set_hook(Box::new(report_panic));
     let listener = EventForwarder {
         is_traced: place.is_traced,
@@ -132,7 +94,7 @@ async fn run_role<C: Clerk>(start: Constructors<C>, place: ProcessSetup) -> Exit
     let is_clerk = matches!(place.role, Role::Clerk);
     let start_args = start_args(place);
     if is_clerk {
-        run_clerk(start, start_args).await
+        serve(Server { operations: Some((start.clerk)(start_args)), ..Server::default() }).await
     } else {
         serve((start.server)(start_args)).await
     }
@@ -159,8 +121,8 @@ fn start_args(place: ProcessSetup) -> StartArgs {
     });
     StartArgs {
         lab,
-        peers: ends.iter().map(End::client).collect(),
-        me: me as ServerId,
+        peers: ends,
+        me: me as usize,
         persister,
         ends: others,
     }
@@ -179,24 +141,24 @@ fn report_panic(info: &PanicHookInfo<'_>) {
     outside::queue_action(Action::Panicked { message, file: file.to_owned(), line });
 }
 
-/// Runs a server until its process is killed, which is how every crash is simulated.
-async fn serve(server: Server) -> ! {
-    let Server { raft, services, applied } = server;
-    let state = views::watch_state(&raft);
+/// Runs a server or a clerk until its process is killed, which is how every crash is simulated.
+async fn serve(mut server: Server) -> ! {
+    let applied = server.applied.take();
+    let state = server.raft.as_ref().and_then(|raft| raft.watch_state());
     if let Some(state) = &state {
         let (term, leads) = *state.borrow();
         outside::queue_action(Action::Changed(term, leads));
     }
     *WATCHED.lock().unwrap_or_else(PoisonError::into_inner) =
         Some(WatchedChannels { applied, turns: 0, in_delivery: Vec::new(), state });
-    let services = Arc::new(services);
+    let mut tasks = OperationTasks::new();
     // Ask the test process to wake this process again at once, because the tasks that the new
     // server has spawned have not run yet.
     let mut order = outside::end_turn_and_wait(NextWakeup::After(0));
     loop {
         let has_news = order.events.len() > 1;
         let asked =
-            order.events.into_iter().fold(None, |_, event| handle_event(&raft, &services, event));
+            order.events.into_iter().fold(None, |_, event| handle_event(&mut server, &mut tasks, event));
         order = match asked {
             Some(_) if has_news => outside::end_turn_and_wait(NextWakeup::After(0)),
             Some(wake) => outside::end_turn_and_wait(wake),
@@ -206,13 +168,13 @@ async fn serve(server: Server) -> ! {
 }
 
 /// Handles one event from the test process. If the event is a synchronous call such as
-/// `Constructors` or `GetState`, returns the time at which this process must be woken next. The
+/// `Start` or `GetState`, returns the time at which this process must be woken next. The
 /// caller must then reply to the test process before any task runs. Returns `None` for all other
 /// events.
-fn handle_event(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<NextWakeup> {
+fn handle_event(server: &mut Server, tasks: &mut OperationTasks, event: Event) -> Option<NextWakeup> {
     match event {
         Event::Request { id, service, request } => {
-            let handler = services.try_dispatch(&service, context::current(), request.into());
+            let handler = server.services.try_dispatch(&service, context::current(), request.into());
             let handler = handler.unwrap_or_else(|problem| panic!("labrpc: {problem}"));
             tokio::spawn(async move {
                 let reply = handler.await.into();
@@ -221,50 +183,26 @@ fn handle_event(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Op
         }
         Event::Reply { call, reply } => outside::complete_call(call, reply.map(Into::into)),
         Event::Taken { turn } => remove_delivered_apply_messages(turn),
-        Event::Start(command) => {
-            let (index, term, leads) = raft.start(command);
-            outside::queue_action(Action::Started(index, term, leads));
-            // A leader must be woken at once to replicate the command. Any other server has
-            // rejected the command, so it has no new work.
-            return Some(if leads { NextWakeup::After(0) } else { NextWakeup::AsBefore });
+        Event::Do { id, operation } => {
+            let output = server.operations.as_mut()?(operation);
+            let task = async move { outside::queue_action(Action::Done { id, output: output.await }) };
+            tasks.retain(|_, task| !task.is_finished());
+            tasks.insert(id, tokio::spawn(task));
         }
-        Event::Snapshot { index, snapshot } => {
-            raft.snapshot(index, snapshot);
+        Event::Cancel(id) => tasks.remove(&id)?.abort(),
+        Event::DoAtOnce(operation) => {
+            let output = coop::unconstrained(server.operations.as_mut()?(operation)).now_or_never();
+            output.into_iter().map(Action::Output).for_each(outside::queue_action);
+            // The operation may have spawned tasks.
             return Some(NextWakeup::After(0));
         }
-        Event::GetState => {
-            let (term, leads) = raft.get_state();
-            outside::queue_action(Action::State(term, leads));
-            return Some(NextWakeup::AsBefore);
+        call_of_raft => {
+            let (result, wake) = server.raft.as_ref()?.call(call_of_raft);
+            result.into_iter().for_each(outside::queue_action);
+            return Some(wake);
         }
-        Event::MayInstall { term, index, snapshot } => {
-            outside::queue_action(Action::MayInstall(views::may_install_snapshot(
-                raft, term, index, &snapshot,
-            )));
-            return Some(NextWakeup::AsBefore);
-        }
-        Event::Status => {
-            outside::queue_action(Action::Status(views::status(raft).map(status_to_message)));
-            return Some(NextWakeup::AsBefore);
-        }
-        Event::Begin(_) | Event::Do { .. } => {}
     }
     None
-}
-
-/// Converts a server's status to the type that is sent to the test process.
-fn status_to_message(status: raft::Status) -> Status {
-    Status {
-        server: status.server as u64,
-        role: status.role.to_owned(),
-        term: status.term,
-        voted_for: status.voted_for.map(|server| server as u64),
-        commit_index: status.commit_index,
-        last_applied: status.last_applied,
-        first_index: status.first_index,
-        last_index: status.last_index,
-        last_term: status.last_term,
-    }
 }
 
 /// Removes messages from this process's apply channel, because the service in the test process has
@@ -320,30 +258,5 @@ fn apply_msg_for_test_process(message: ApplyMsg) -> ApplyMessage {
         ApplyMsg::Snapshot { index, term, snapshot } => {
             ApplyMessage::Snapshot(index, term, snapshot)
         }
-    }
-}
-
-/// Runs a clerk until its process is killed. It executes one operation at a time, and a new
-/// operation cancels the previous one, whose caller has stopped waiting.
-async fn run_clerk<C: Clerk>(start: Constructors<C>, start_args: StartArgs) -> ! {
-    let clerk = Arc::new(tokio::sync::Mutex::new((start.clerk)(start_args)));
-    let mut last: Option<JoinHandle<()>> = None;
-    let mut order = outside::end_turn_and_wait(NextWakeup::After(0));
-    loop {
-        for event in order.events {
-            match event {
-                Event::Do { id, operation } => {
-                    last.iter().for_each(JoinHandle::abort);
-                    let clerk = clerk.clone();
-                    last = Some(tokio::spawn(async move {
-                        let output = clerk.lock().await.execute_operation(operation).await;
-                        outside::queue_action(Action::Done { id, output });
-                    }));
-                }
-                Event::Reply { call, reply } => outside::complete_call(call, reply.map(Into::into)),
-                _ => {}
-            }
-        }
-        order = poll_fn(outside::poll_next_message).await;
     }
 }

@@ -10,7 +10,7 @@ use messages::service::KvOperation;
 fn main() -> ExitCode {
     host::run(Constructors {
         server: start_server,
-        clerk: |start_args| HostedClerk(KvClerk::new(&start_args.ends)),
+        clerk: |start_args| HostedClerk(KvClerk::new(&start_args.ends)).into_operations(),
     })
 }
 
@@ -18,12 +18,12 @@ fn start_server(start_args: StartArgs) -> Server {
     let raft_state_bytes_max: Option<usize> =
         labgob::decode(&start_args.lab).expect("the test process sent valid data");
     let server = KvServer::start(
-        start_args.peers,
+        start_args.peers(),
         start_args.me,
         start_args.persister,
         raft_state_bytes_max,
     );
-    Server { raft: server.raft().clone(), services: server.services(), applied: None }
+    raft_host::replicated_server(server.raft(), server.services())
 }
 
 /// The solution's clerk, wrapped so that it can execute the test process's encoded operations.

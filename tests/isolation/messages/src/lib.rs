@@ -11,15 +11,18 @@
 //! a process come from a student's code, so the reader must treat them as untrusted.
 //!
 //! This crate must not depend on any lab. Lab-specific data is passed as [`Bytes`](bytes::Bytes),
-//! and decoded by the crates that understand it (`service`).
+//! and decoded by the crates that understand it (`service` and `spring_2026`).
 
 pub mod events;
 #[cfg(target_os = "linux")]
 pub mod fork;
 mod line;
+mod payload;
 pub mod service;
+pub mod spring_2026;
 mod types;
 
+pub use payload::{decode_trusted, encode};
 pub use line::Connection;
 pub use types::{
     Action, ApplyMessage, CallSite, Event, NextWakeup, ProcessSetup, Role, Status, Turn,

@@ -46,7 +46,7 @@ pub struct Configuration {
 
 /// The arguments of a Lab 4B server other than its endpoints. The endpoints are passed in a
 /// separate list, which has those of the server's own group first, and then those of the
-/// controller.
+/// controller. Lab 5 of Spring 2026 has the same arguments.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ShardKvArgs {
     /// The labs' `maxraftstate`: the size of Raft's state at which to take a snapshot.

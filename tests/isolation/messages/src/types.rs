@@ -70,13 +70,17 @@ pub enum Event {
     },
     /// Asks for the server's status. Answered at once by [`Action::Status`].
     Status,
-    /// Asks a clerk to execute an operation. Answered by an [`Action::Done`] with the same ID.
+    /// Starts an operation, such as a Get. Answered by an [`Action::Done`] with the same ID.
     Do {
         /// The operation's sequence number.
         id: u64,
         /// The operation, encoded as a type from [`service`](crate::service).
         operation: Bytes,
     },
+    /// Cancels the [`Event::Do`] with this ID, because its caller has stopped waiting.
+    Cancel(u64),
+    /// Executes an operation that does not wait. Answered at once by [`Action::Output`].
+    DoAtOnce(Bytes),
 }
 
 /// A process's role and initial state.
@@ -96,7 +100,7 @@ pub struct ProcessSetup {
 /// Whether a process hosts a clerk or a server.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Role {
-    /// A clerk, which gets all of the process's endpoints.
+    /// A clerk, which gets all of the process's endpoints. In Spring 2026, all clients of a test.
     Clerk,
     /// A server, with the contents of its storage. After a restart, these are the data that the
     /// server saved before it crashed.
@@ -159,8 +163,13 @@ pub enum Action {
         #[serde(with = "labgob::lent")]
         request: Bytes,
     },
-    /// Create an endpoint for the server with this name. It gets the next endpoint number.
-    MakeEnd(String),
+    /// Create an endpoint. It gets the next endpoint number.
+    MakeEnd {
+        /// The client that the endpoint belongs to, or 0 if the process has only one.
+        client: u64,
+        /// The name of the server that the endpoint leads to.
+        server: String,
+    },
     /// Save a change to the storage atomically. The fields are those of `Change` in the crate
     /// `raft`.
     Save {
@@ -204,7 +213,9 @@ pub enum Action {
     MayInstall(bool),
     /// The server's status, if the solution reports one.
     Status(Option<Status>),
-    /// A clerk has finished its operation.
+    /// The result of an [`Event::DoAtOnce`].
+    Output(Bytes),
+    /// An operation has finished.
     Done {
         /// The number of the [`Event::Do`].
         id: u64,

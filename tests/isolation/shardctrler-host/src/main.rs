@@ -10,13 +10,13 @@ use shardctrler::Config;
 fn main() -> ExitCode {
     host::run(Constructors {
         server: start_server,
-        clerk: |start_args| HostedClerk(shardctrler::Clerk::new(&start_args.ends)),
+        clerk: |start_args| HostedClerk(shardctrler::Clerk::new(&start_args.ends)).into_operations(),
     })
 }
 
 fn start_server(start_args: StartArgs) -> Server {
-    let server = shardctrler::start_server(start_args.peers, start_args.me, start_args.persister);
-    Server { raft: server.raft().clone(), services: server.services(), applied: None }
+    let server = shardctrler::start_server(start_args.peers(), start_args.me, start_args.persister);
+    raft_host::replicated_server(server.raft(), server.services())
 }
 
 /// The solution's clerk, wrapped so that it can execute the test process's encoded operations.

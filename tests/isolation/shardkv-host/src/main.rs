@@ -10,20 +10,20 @@ use shardkv::{MakeEnd, Place, ShardKvServer};
 fn main() -> ExitCode {
     host::run(Constructors {
         server: start_server,
-        clerk: |start_args| HostedClerk(shardkv::Clerk::new(&start_args.ends, endpoint_factory())),
+        clerk: |start_args| HostedClerk(shardkv::Clerk::new(&start_args.ends, endpoint_factory())).into_operations(),
     })
 }
 
 /// Returns the function that creates an endpoint for a server's name.
 fn endpoint_factory() -> MakeEnd {
-    Arc::new(StartArgs::make_end)
+    Arc::new(|server| host::make_end(0, server))
 }
 
 fn start_server(start_args: StartArgs) -> Server {
     let ShardKvArgs { raft_state_bytes_max, gid } =
         labgob::decode(&start_args.lab).expect("the test process sent valid data");
     let server = ShardKvServer::start(Place {
-        peers: start_args.peers,
+        peers: start_args.peers(),
         me: start_args.me,
         persister: start_args.persister,
         raft_state_bytes_max: raft_state_bytes_max.map(|most| most as usize),
@@ -31,7 +31,7 @@ fn start_server(start_args: StartArgs) -> Server {
         controller: start_args.ends,
         make_end: endpoint_factory(),
     });
-    Server { raft: server.raft().clone(), services: server.services(), applied: None }
+    raft_host::replicated_server(server.raft(), server.services())
 }
 
 /// The solution's clerk, wrapped so that it can execute the test process's encoded operations.

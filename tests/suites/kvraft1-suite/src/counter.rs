@@ -33,7 +33,7 @@ pub(crate) const SUBMIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A request to the counter.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) enum Command {
+pub enum Command {
     /// Adds one. The padding makes a log entry about as large as in Go's encoding, for which the
     /// course has chosen its limits on the size of the log.
     Inc { padding: [u8; 32] },
@@ -47,7 +47,8 @@ pub(crate) enum Command {
 pub(crate) const INCREMENT_COMMAND: Command = Command::Inc { padding: [0; 32] };
 
 /// The state machine. The test shares its value, and reads it without using the network.
-pub(crate) struct Counter(Arc<AtomicU64>);
+#[derive(Default)]
+pub struct Counter(Arc<AtomicU64>);
 
 impl StateMachine for Counter {
     type Command = Command;

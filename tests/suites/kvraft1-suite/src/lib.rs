@@ -15,6 +15,7 @@ mod rsm_tests;
 mod service;
 mod service_tests;
 
+pub use counter::Counter;
 pub use group::{Group, Server};
 
 /// Returns the tests of Lab 4, in the course's order.

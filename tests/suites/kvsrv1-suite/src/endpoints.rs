@@ -130,9 +130,12 @@ impl CallDetector {
 
 impl Listener for CallDetector {
     /// Called when a request is sent.
-    fn asks(&self, _call: u64, _request: &dyn Contents) {
+    fn sends(&self, _call: u64) {
         self.0.store(true, Ordering::Relaxed);
     }
+
+    /// Called with the contents of a request, unless it comes from another process.
+    fn asks(&self, _call: u64, _request: &dyn Contents) {}
 
     /// Called when a request arrives at the server.
     fn arrives(&self, _call: u64) {}

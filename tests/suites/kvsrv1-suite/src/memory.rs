@@ -2,16 +2,18 @@
 //!
 //! In the course, the server is a process of its own. Here it shares a process with its clerks and
 //! the network, so the allocator marks each block that is allocated while one of the server's
-//! handlers or tasks runs, and counts the marked blocks until they are freed.
+//! handlers or tasks runs, and counts the marked blocks until they are freed. With `ISOLATE=1`, the
+//! server's process measures its whole heap instead.
 
 use std::{
     alloc::{GlobalAlloc, Layout, System},
     cell::Cell,
-    sync::atomic::{AtomicBool, AtomicUsize, Ordering},
+    sync::{Arc, atomic::{AtomicBool, AtomicUsize, Ordering}},
     time::Duration,
 };
 
 use labrpc::{Server, Service, tasks};
+use simulator::processes::{HEAP_SERVICE, has_server_processes};
 
 use crate::SERVER_NAME;
 
@@ -73,12 +75,14 @@ fn is_server_running() -> bool {
 }
 
 /// Counts the allocations of the server named [`SERVER_NAME`], until it is dropped.
-pub(crate) struct HeapMeasurement;
+pub(crate) struct HeapMeasurement(Arc<Server>);
 
 impl HeapMeasurement {
     /// Starts to count. Also returns the services to add to the network in place of `services`.
     pub(crate) fn start(services: Server) -> (HeapMeasurement, Server) {
         IS_MEASURING.store(true, Ordering::Relaxed);
+        let services = Arc::new(services);
+        let measurement = HeapMeasurement(services.clone());
         let counted = Service::elsewhere(move |service, request| {
             // The request is decoded on the server's behalf, because the server may keep its parts.
             tasks::on_behalf_of(SERVER_NAME, || {
@@ -87,13 +91,18 @@ impl HeapMeasurement {
                 handler.unwrap_or_else(|error| panic!("labrpc: {error}"))
             })
         });
-        (HeapMeasurement, Server::new().with(counted))
+        (measurement, Server::new().with(counted))
     }
 
     /// Waits for a second, as the course does, and returns how many counted bytes are still in use.
     pub(crate) async fn settled_bytes(&self) -> usize {
         tokio::time::sleep(Duration::from_secs(1)).await;
-        SERVER_BYTES.load(Ordering::Relaxed)
+        if !has_server_processes() {
+            return SERVER_BYTES.load(Ordering::Relaxed);
+        }
+        let reply = self.0.try_dispatch(HEAP_SERVICE, tarpc::context::current(), Vec::new());
+        let reply = reply.unwrap_or_else(|error| panic!("labrpc: {error}"));
+        labgob::decode(&reply.await).expect("the process replies with a number")
     }
 }
 

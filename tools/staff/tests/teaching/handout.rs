@@ -260,9 +260,14 @@ const FRAMEWORK_CRATES: &[&str] = &[
     "tests/framework/trace",
     "tests/isolation/host",
     "tests/isolation/kvraft-host",
+    "tests/isolation/kvraft1-host",
+    "tests/isolation/kvsrv1-host",
     "tests/isolation/messages",
+    "tests/isolation/proxy",
+    "tests/isolation/raft-host",
     "tests/isolation/shardctrler-host",
     "tests/isolation/shardkv-host",
+    "tests/isolation/shardkv1-host",
     "tests/suites/ground-suite",
     "tools/course",
     "tools/runner",
@@ -315,7 +320,7 @@ fn only_known_files_are_handed_out() {
         let crates: Vec<&str> =
             suites.chain([solutions, FRAMEWORK_CRATES, TOOL_CRATES].concat()).collect();
         let mut others = vec!["docs/src".to_owned(), "tools/grading/policy".to_owned()];
-        others.extend(labs().map(|lab| format!("tests/isolation/stand-ins/{}", lab.folder())));
+        others.extend(labs().map(|lab| format!("tests/isolation/stand-ins/{}", lab.solution_crate_name())));
         others.extend(scope.builds_on(Lab::RAFT).then(|| "tests/solutions/stand-in-raft".into()));
         others.extend(TOP_LEVEL_FILES.into_iter().chain(["tools/xtask/run"]).map(str::to_owned));
         for (path, _) in handout.files() {

@@ -76,7 +76,7 @@ fn build_and_prepare_test_command(request: &MakeInvocation, part: &str) -> Resul
     // `lab test` uses this program to shrink a failed run.
     let more: &[&str] =
         if labs_selected_by(part).any(|lab| lab.simulated) { &["lab-search"] } else { &[] };
-    let lacks_disks = |lab: &Lab| lab.simulated && lab.server_programs.is_empty();
+    let lacks_disks = |lab: &Lab| lab.solution_folder.starts_with("spring-2026/");
     if request.is_on("DISK") && labs_selected_by(part).any(lacks_disks) {
         return Err(Failure::usage_error(
             "DISK=1 works only with raft1 and with Labs 2 to 4 of 2022",
@@ -194,9 +194,9 @@ fn isolated_test_command(
 ) -> Result<Command> {
     let hosts: Vec<&str> =
         labs_selected_by(part).flat_map(|lab| lab.server_programs).copied().collect();
-    if hosts.is_empty() || labs_selected_by(part).any(|lab| lab.server_programs.is_empty()) {
+    if hosts.is_empty() {
         return Err(Failure::usage_error(
-            "ISOLATE=1 works only with raft1 and with Labs 2 to 4 of 2022",
+            "ISOLATE=1 works only with the labs after Lab 1",
         ));
     }
     if !cfg!(target_os = "linux") {

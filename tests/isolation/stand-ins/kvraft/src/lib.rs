@@ -3,7 +3,7 @@
 
 #![warn(clippy::disallowed_methods)]
 
-use raft::{Persister, Process, Raft, RaftEnd, ServerId, Setup, Storage};
+use raft::{Persister, Process, Raft, RaftEnd, ServerId, Setup};
 
 /// The name of the executable that contains the solution of Lab 3.
 const HOST_PROGRAM: &str = "kvraft-host";
@@ -23,9 +23,7 @@ impl KvServer {
         raft_state_bytes_max: Option<usize>,
     ) -> Self {
         let lab = labgob::encode(&raft_state_bytes_max).expect("a number can be encoded").into();
-        let storage = Storage { me, peers: peers.len(), persister, apply: None };
-        let ends = peers.iter().map(|end| end.untyped().clone()).collect();
-        let setup = Setup { ends, storage: Some(storage), make_end: None, lab };
+        let setup = Setup::server(&peers, me, persister, lab);
         KvServer { raft: Raft::of(Process::start(HOST_PROGRAM, setup)) }
     }
 

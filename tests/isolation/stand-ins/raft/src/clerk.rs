@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use labrpc::End;
 
-use crate::process::{MakeEnd, Process, Setup};
+use crate::{MakeEnd, Process, Setup};
 
 /// A clerk of any lab, in its own process, so that clerks can share data only through the servers.
 ///
@@ -55,7 +55,7 @@ impl Clerk {
 
     /// Executes an operation that writes, and returns its result.
     pub async fn write(&mut self, operation: Vec<u8>) -> Bytes {
-        let output = self.process.operate(operation).await;
+        let output = self.process.operate(operation.into()).await;
         if self.memory == ClerkWriteState::Empty {
             self.memory = ClerkWriteState::Written;
         }
@@ -68,6 +68,6 @@ impl Clerk {
             self.process = self.from.start();
             self.memory = ClerkWriteState::Lost;
         }
-        self.process.operate(operation).await
+        self.process.operate(operation.into()).await
     }
 }

@@ -7,15 +7,16 @@ use std::{
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
-use labrpc::End;
+use labrpc::{ClientEnd, End};
 use messages::{Action, Event, ProcessSetup, Role};
 use protocol::FailureKind;
-use raft_storage::persister::RaftState;
+use raft_storage::{apply::ApplySender, persister::{Persister, RaftState}};
+use serde::de::DeserializeOwned;
 use simulator::processes;
 use tokio::sync::{Notify, oneshot, watch};
 
 use crate::{
-    ApplySender, Persister, ServerId, Term, rounds,
+    Term, rounds,
     spawned::ChildProcess,
     turns::{SharedProcessState, TurnState},
 };
@@ -24,6 +25,7 @@ use crate::{
 pub type MakeEnd = Arc<dyn Fn(&str) -> End + Send + Sync>;
 
 /// The arguments for starting a process.
+#[derive(Default)]
 pub struct Setup {
     /// The process's initial endpoints. For a server, those of its own group come first.
     pub ends: Vec<End>,
@@ -35,10 +37,19 @@ pub struct Setup {
     pub lab: Bytes,
 }
 
+impl Setup {
+    /// Returns the arguments for server `me` of a service whose group consists of `peers`.
+    pub fn server(peers: &[ClientEnd<(), ()>], me: usize, persister: Persister, lab: Bytes) -> Setup {
+        let storage = Storage { me, peers: peers.len(), persister, apply: None };
+        let ends = peers.iter().map(|end| end.untyped().clone()).collect();
+        Setup { ends, storage: Some(storage), make_end: None, lab }
+    }
+}
+
 /// The arguments for starting a process that only a server needs, and a clerk does not.
 pub struct Storage {
     /// The server's ID.
-    pub me: ServerId,
+    pub me: usize,
     /// How many of the server's endpoints lead to its own group.
     pub peers: usize,
     /// The storage to which the server's state is saved.
@@ -93,10 +104,9 @@ impl Process {
         let incarnation = if persister.is_some() { Persister::next_life() } else { 0 };
         let shared = Arc::new(SharedProcessState {
             incarnation,
-            turn_state: Mutex::new(TurnState::new(spawned.ok(), ends)),
+            turn_state: Mutex::new(TurnState::new(spawned.ok(), ends, make_end)),
             persister,
             apply,
-            make_end,
             changes: OnceLock::new(),
             offered: Notify::new(),
         });
@@ -159,20 +169,60 @@ impl Process {
         complete_call.then(answer_or_wait_forever).boxed()
     }
 
-    /// Makes a clerk execute an operation, and returns its result.
-    pub fn operate(&self, operation: Vec<u8>) -> impl Future<Output = Bytes> + Send + use<> {
+    /// Registers the function that creates a new client's endpoints, and returns its number.
+    pub(crate) fn add_client(&self, make_end: MakeEnd) -> u64 {
+        let make_ends = &mut self.handle.0.lock().make_ends;
+        make_ends.push(make_end);
+        make_ends.len() as u64 - 1
+    }
+
+    /// Starts an operation, and returns a future of its result. Dropping the future cancels the
+    /// operation.
+    pub fn operate(&self, operation: Bytes) -> impl Future<Output = Bytes> + Send + use<> {
         let (answer, complete_call) = oneshot::channel();
         let mut turn_state = self.handle.0.lock();
         let id = turn_state.next_request_id();
         turn_state.operations.insert(id, answer);
-        self.handle.0.queue_event(&mut turn_state, Event::Do { id, operation: operation.into() });
-        complete_call.then(answer_or_wait_forever)
+        self.handle.0.queue_event(&mut turn_state, Event::Do { id, operation });
+        let cancel = CancelOnDrop { process: self.handle.0.clone(), id };
+        async move {
+            let _cancel = cancel;
+            answer_or_wait_forever(complete_call.await).await
+        }
     }
 
     /// Crashes the process at once, so that it loses everything that it has not saved.
     pub fn kill(&self) {
         self.handle.0.kill();
     }
+}
+
+/// Cancels an operation that has not finished when this value is dropped.
+struct CancelOnDrop {
+    process: Arc<SharedProcessState>,
+    id: u64,
+}
+
+impl Drop for CancelOnDrop {
+    fn drop(&mut self) {
+        let mut turn_state = self.process.lock();
+        if turn_state.operations.remove(&self.id).is_some() {
+            self.process.queue_event(&mut turn_state, Event::Cancel(self.id));
+        }
+    }
+}
+
+/// Decodes a value that a process has sent.
+///
+/// # Panics
+/// Fails the test and panics if the value is malformed.
+pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> T {
+    labgob::decode(bytes).unwrap_or_else(|error| {
+        let message = format!("the process of a server or a clerk sent a malformed value: {error}");
+        // Record the failure first, because a panic here would be blamed on the test framework.
+        processes::fail(FailureKind::Died, message.clone(), "", 0);
+        panic!("{message}")
+    })
 }
 
 /// Returns the answer, or waits forever if the process was killed, because a caller must not be

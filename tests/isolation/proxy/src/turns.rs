@@ -14,7 +14,7 @@ use messages::{
     events::{self, Value as Cell},
 };
 use protocol::FailureKind;
-use raft_storage::persister::Change;
+use raft_storage::{apply::{ApplyMsg, ApplySender}, persister::{Change, Persister}};
 use simulator::processes::{self, Value};
 use tokio::{
     sync::{Notify, oneshot, watch},
@@ -22,7 +22,7 @@ use tokio::{
 };
 
 use crate::{
-    ApplyMsg, ApplySender, Persister, Term, process::MakeEnd, rounds, spawned::ChildProcess,
+    Term, process::MakeEnd, rounds, spawned::ChildProcess,
 };
 
 /// The state that the test process keeps for the process of one server or clerk.
@@ -33,7 +33,6 @@ pub(crate) struct SharedProcessState {
     pub(crate) turn_state: Mutex<TurnState>,
     pub(crate) persister: Option<Persister>,
     pub(crate) apply: Option<ApplySender>,
-    pub(crate) make_end: Option<MakeEnd>,
     /// Publishes each change of the server's term and role, if its process reports them.
     pub(crate) changes: OnceLock<watch::Sender<(Term, bool)>>,
     /// Signals that new messages are waiting on the apply channel.
@@ -46,6 +45,8 @@ pub(crate) struct TurnState {
     /// The process, or `None` once it has been killed.
     pub(crate) spawned: Option<ChildProcess>,
     pub(crate) ends: Vec<End>,
+    /// The function that creates further endpoints, for each client in the process.
+    pub(crate) make_ends: Vec<MakeEnd>,
     /// The callers that wait for the reply to an RPC request, by ID. `operations` holds the callers
     /// that wait for the output of a clerk's operation.
     pub(crate) requests: BTreeMap<u64, oneshot::Sender<Vec<u8>>>,
@@ -78,8 +79,8 @@ fn test_time_nanos() -> u64 {
 
 impl TurnState {
     /// Creates the state for a process that has not run yet.
-    pub(crate) fn new(spawned: Option<ChildProcess>, ends: Vec<End>) -> TurnState {
-        TurnState { spawned, ends, ..TurnState::default() }
+    pub(crate) fn new(spawned: Option<ChildProcess>, ends: Vec<End>, make_end: Option<MakeEnd>) -> TurnState {
+        TurnState { spawned, ends, make_ends: Vec::from_iter(make_end), ..TurnState::default() }
     }
 
     /// Returns the ID for the next request or operation.
@@ -177,8 +178,9 @@ impl SharedProcessState {
             Action::Call { id, end, method, request } => {
                 self.forward_rpc(turn_state, id, end, &method, request);
             }
-            Action::MakeEnd(server) => {
-                turn_state.ends.extend(self.make_end.as_ref().map(|make| make(&server)));
+            Action::MakeEnd { client, server } => {
+                let make_end = turn_state.make_ends.get(client as usize);
+                turn_state.ends.extend(make_end.map(|make| make(&server)));
             }
             Action::Save { head, from, to, append, snapshot } => {
                 // A clerk has no storage, so its saves are ignored.
@@ -186,7 +188,7 @@ impl SharedProcessState {
                 self.persister.iter().for_each(|persister| persister.save(change.clone()));
             }
             Action::Offer { turn, messages } => {
-                self.replace_apply_messages(turn_state, turn, messages)
+                self.replace_apply_messages(turn_state, turn, messages);
             }
             Action::Answer { id, reply } => {
                 // The send fails if the simulated network no longer waits for this reply.
@@ -216,7 +218,7 @@ impl SharedProcessState {
                 turn_state.asked = Some(Instant::now());
                 return Some(answer);
             }
-            answer @ (Action::Started(..) | Action::MayInstall(_) | Action::Status(_)) => {
+            answer @ (Action::Started(..) | Action::MayInstall(_) | Action::Status(_) | Action::Output(_)) => {
                 return Some(answer);
             }
         }

@@ -1,0 +1,1 @@
+../../../../../tools/handout/blank-solutions/kvsrv1/src/api.rs

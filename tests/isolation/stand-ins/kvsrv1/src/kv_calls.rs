@@ -1,0 +1,1 @@
+../../../kvsrv1-host/src/kv_calls.rs

@@ -1,0 +1,1 @@
+../../../../../tools/handout/blank-solutions/shardkv1/src/shardcfg.rs
