@@ -80,7 +80,8 @@ impl End {
             tarpc::context::current(),
             (method, None),
             request,
-        ).right_future()
+        )
+        .right_future()
     }
 
     /// Returns a typed client end for one tarpc service.

@@ -151,6 +151,28 @@ impl Builder<'_> {
         }
     }
 
+    /// Adds the policy's crates to the lock file, and downloads them unless the machine has them.
+    /// Returns a description of the problem if that fails. This needs no sandbox, because Cargo
+    /// reads only our manifests.
+    pub(super) async fn fetch_further_crates(&self) -> io::Result<Option<String>> {
+        let (toolchain, mut errors) = (self.find_toolchain_folder()?, String::new());
+        for arguments in [&["update", "--workspace", "--offline"][..], &["fetch"]] {
+            let mut cargo = Command::new(cargo_path_in_toolchain(&toolchain));
+            cargo.args(arguments).arg("--color=never").current_dir(self.workspace);
+            cargo.env("RUSTC", toolchain.join("bin/rustc")).stdin(Stdio::null());
+            let output = cargo.kill_on_drop(true).output().await?;
+            if output.status.success() {
+                return Ok(None);
+            }
+            errors = String::from_utf8_lossy(&output.stderr).into_owned();
+        }
+        Ok(Some(format!(
+            "the policy's crates are not available: {}\n\
+             fix: check the names and versions under [crates], and grade once with a network",
+            first_error(&errors)
+        )))
+    }
+
     /// Runs Cargo and returns the paths of the executables, or the build error.
     async fn run_cargo(&self, programs: &[&str]) -> io::Result<Result<Vec<PathBuf>, BuildError>> {
         let mut command = self.command()?;

@@ -29,7 +29,7 @@ use super::{
     sandbox::{Capabilities, ReservedUids, Sandbox, env_var_entry, inherited_env_vars},
     score_sheet::{ScoreSheet, run_that_could_not_start, to_run_grade},
     strays,
-    submission::Files,
+    submission::{BuildRisk, Files},
     text::format_points,
 };
 use handout::Lab;
@@ -54,6 +54,10 @@ pub(super) struct Grader {
     pub(super) cache: PathBuf,
     /// The files to build: our workspace, with the student's files in place of our solution.
     pub(super) files: Files,
+    /// Whether the policy has added crates to the manifests in `files`.
+    pub(super) has_further_crates: bool,
+    /// The possible explanations if the submission does not compile.
+    pub(super) build_risks: Vec<BuildRisk>,
     /// Present if some runs give each of the submission's servers its own process.
     pub(super) isolation: Option<Isolation>,
     /// The workspace of the student who runs `lab hand-in`, whose compiled crates are reused.
@@ -104,6 +108,8 @@ impl Grader {
             capabilities,
             cache,
             files,
+            has_further_crates: false,
+            build_risks: Vec::new(),
             isolation: None,
             student_workspace: None,
             labs,

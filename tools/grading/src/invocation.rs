@@ -123,7 +123,7 @@ impl<'a> Invocation<'a> {
         if !workspace.join("labrpc/Cargo.toml").is_file() {
             bail!("--workspace {}: this is not a workspace of the labs", workspace.display());
         }
-        let (given, student_files) =
+        let (given, mut student_files) =
             (options.submission.as_ref().unwrap_or(&workspace), StudentFileRules::load());
         let upload = SubmittedFolderOrArchive::open(given)
             .map_err(|why| anyhow!("--submission {}: {why}", given.display()))?;
@@ -133,6 +133,7 @@ impl<'a> Invocation<'a> {
         let needed = if options.student_workspace.is_some() { &likely[..] } else { &Lab::ALL };
         let (file, cases) = (options.policy.as_deref(), all_test_cases(&workspace, needed)?);
         let policy = Policy::read(file, hidden_seeds_from_env()?, &cases, likely)?;
+        student_files.crates = policy.crates.clone();
         // Take the labs from the command line, or else the policy, or else the submission.
         let chosen = policy.labs.as_ref().filter(|_| options.lab.is_empty()).unwrap_or(likely);
         let labs: Vec<Lab> = Lab::ALL.into_iter().filter(|lab| chosen.contains(lab)).collect();
@@ -243,6 +244,8 @@ impl<'a> Invocation<'a> {
             options.jobs.map_or_else(cpu_core_count, NonZero::get),
         )?;
         (grader.build_limit, grader.total_limit) = (self.policy.build, self.policy.total);
+        grader.has_further_crates = !self.policy.crates.is_empty();
+        grader.build_risks.clone_from(&submission.build_risks);
         grader.has_no_deadline = options.tied;
         grader.student_workspace.clone_from(&options.student_workspace);
         if options.isolate != IsolationSetting::Never && can_isolate {

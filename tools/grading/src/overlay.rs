@@ -50,8 +50,9 @@ pub(super) fn overlay(
     let mut with_own_design = Vec::new();
     for lab in labs.iter().map(|lab| lab.first_lab_with_same_solution()) {
         let path = Path::new(lab.folder()).join("Cargo.toml");
-        let manifest = forbid_unsafe_code(parse_toml_file(&files, &path)?);
-        files.insert(path, manifest.into_bytes());
+        let mut manifest = parse_toml_file(&files, &path)?;
+        rules.crates.add_to(&mut manifest);
+        files.insert(path, forbid_unsafe_code(manifest).into_bytes());
         if !lab.course_table_entry().known_to.is_empty()
             && !is_from_guided_handout(lab, &files, pristine, rules)?
         {

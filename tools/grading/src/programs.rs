@@ -13,7 +13,7 @@ use super::{
     result::BuildOutcome,
     score_sheet::ScoreSheet,
     scratch::ScratchWorkspace,
-    submission::REFERENCE_USED_NOTE,
+    submission::{REFERENCE_USED_NOTE, explain_failed_build},
 };
 
 /// The wall time limit of a build that has no outside deadline. The first build on a machine
@@ -35,6 +35,12 @@ impl Grader {
         if let Some(isolation) = &self.isolation {
             scratch.sync_test_workspace(&isolation.files)?;
         }
+        let builder = self.builder(&scratch, &scratch.workspace);
+        if self.has_further_crates
+            && let Some(problem) = builder.fetch_further_crates().await?
+        {
+            return sheet.borrow_mut().abort_grading(&problem).map(|()| false);
+        }
         let is_new = scratch.is_new();
         if let Some(student) = self.student_workspace.as_ref().filter(|_| is_new) {
             scratch.reuse_compiled_crates(student);
@@ -47,7 +53,6 @@ impl Grader {
         if self.isolation.is_some() {
             wanted.extend(isolation::server_host_programs(&self.labs));
         }
-        let builder = self.builder(&scratch, &scratch.workspace);
         sheet.borrow_mut().grade.notes.extend(builder.missing_landlock_note()?);
         let mut built = builder.build(&wanted, &self.submission_programs_folder()).await?;
         if built.is_ok() {
@@ -92,7 +97,7 @@ impl Grader {
                 )
             })
             .collect();
-        sheet.grade.build = BuildOutcome::Failed(ours + &errors);
+        sheet.grade.build = explain_failed_build(&self.build_risks, &(ours + &errors));
         sheet.finish().map(|()| false)
     }
 

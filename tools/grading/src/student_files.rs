@@ -8,6 +8,8 @@ use std::{
 use handout::Lab;
 use serde::Deserialize;
 
+use crate::policy::AllowedCrates;
+
 /// The rules for which files of a submission are graded.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -17,6 +19,9 @@ pub(super) struct StudentFileRules {
     given: Vec<PathBuf>,
     earlier_guided: BTreeMap<String, Vec<Vec<PathBuf>>>,
     pub(super) limits: Limits,
+    /// The further crates that the files may use. They come from the policy.
+    #[serde(skip)]
+    pub(super) crates: AllowedCrates,
 }
 
 /// Size limits that no genuine submission exceeds.

@@ -109,7 +109,11 @@ pub(crate) fn read(workspace: &Path, scope: &HandoutScope) -> io::Result<Files> 
         read_all(workspace, IN_MEMORY_LOG_FOLDER.into(), &mut files)?;
     }
     for lab in Lab::ALL.into_iter().filter(|lab| lab.supports_isolation() && scope.contains(*lab)) {
-        read_all(workspace, Path::new(REPLACEMENT_CRATES_FOLDER).join(lab.solution_crate_name()), &mut files)?;
+        read_all(
+            workspace,
+            Path::new(REPLACEMENT_CRATES_FOLDER).join(lab.solution_crate_name()),
+            &mut files,
+        )?;
     }
     Ok(files)
 }

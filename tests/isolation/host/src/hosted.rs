@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use labrpc::{ClientEnd, End};
-use messages::{Event, NextWakeup, Action};
+use messages::{Action, Event, NextWakeup};
 use raft_storage::{apply::ApplyReceiver, persister::Persister};
 use tokio::sync::{Mutex, watch};
 

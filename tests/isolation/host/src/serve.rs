@@ -119,13 +119,7 @@ fn start_args(place: ProcessSetup) -> StartArgs {
             snapshot: change.snapshot.clone(),
         });
     });
-    StartArgs {
-        lab,
-        peers: ends,
-        me: me as usize,
-        persister,
-        ends: others,
-    }
+    StartArgs { lab, peers: ends, me: me as usize, persister, ends: others }
 }
 
 /// Reports a panic in any task to the test process, which decides how it affects the test.
@@ -157,8 +151,10 @@ async fn serve(mut server: Server) -> ! {
     let mut order = outside::end_turn_and_wait(NextWakeup::After(0));
     loop {
         let has_news = order.events.len() > 1;
-        let asked =
-            order.events.into_iter().fold(None, |_, event| handle_event(&mut server, &mut tasks, event));
+        let asked = order
+            .events
+            .into_iter()
+            .fold(None, |_, event| handle_event(&mut server, &mut tasks, event));
         order = match asked {
             Some(_) if has_news => outside::end_turn_and_wait(NextWakeup::After(0)),
             Some(wake) => outside::end_turn_and_wait(wake),
@@ -171,10 +167,15 @@ async fn serve(mut server: Server) -> ! {
 /// `Start` or `GetState`, returns the time at which this process must be woken next. The
 /// caller must then reply to the test process before any task runs. Returns `None` for all other
 /// events.
-fn handle_event(server: &mut Server, tasks: &mut OperationTasks, event: Event) -> Option<NextWakeup> {
+fn handle_event(
+    server: &mut Server,
+    tasks: &mut OperationTasks,
+    event: Event,
+) -> Option<NextWakeup> {
     match event {
         Event::Request { id, service, request } => {
-            let handler = server.services.try_dispatch(&service, context::current(), request.into());
+            let handler =
+                server.services.try_dispatch(&service, context::current(), request.into());
             let handler = handler.unwrap_or_else(|problem| panic!("labrpc: {problem}"));
             tokio::spawn(async move {
                 let reply = handler.await.into();
@@ -185,7 +186,8 @@ fn handle_event(server: &mut Server, tasks: &mut OperationTasks, event: Event) -
         Event::Taken { turn } => remove_delivered_apply_messages(turn),
         Event::Do { id, operation } => {
             let output = server.operations.as_mut()?(operation);
-            let task = async move { outside::queue_action(Action::Done { id, output: output.await }) };
+            let task =
+                async move { outside::queue_action(Action::Done { id, output: output.await }) };
             tasks.retain(|_, task| !task.is_finished());
             tasks.insert(id, tokio::spawn(task));
         }

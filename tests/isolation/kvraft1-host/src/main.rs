@@ -18,7 +18,10 @@ use messages::{
 use raft_host::replicated_server;
 
 fn main() -> ExitCode {
-    host::run(Constructors { server: start_server, clerk: |_| Clients::<HostedClerk>::operations() })
+    host::run(Constructors {
+        server: start_server,
+        clerk: |_| Clients::<HostedClerk>::operations(),
+    })
 }
 
 fn start_server(args: StartArgs) -> Server {

@@ -15,7 +15,10 @@ use messages::{
 };
 
 fn main() -> ExitCode {
-    host::run(Constructors { server: start_server, clerk: |_| Clients::<HostedClient>::operations() })
+    host::run(Constructors {
+        server: start_server,
+        clerk: |_| Clients::<HostedClient>::operations(),
+    })
 }
 
 fn start_server(_: StartArgs) -> Server {
@@ -36,7 +39,9 @@ impl Client for HostedClient {
     fn new(number: u64, new: Kvsrv1Client, _: &mut Clients<Self>) -> Self {
         match new {
             Kvsrv1Client::Clerk(server) => Self::Clerk(Clerk::new(make_end(number, &server))),
-            Kvsrv1Client::Lock(name) => Self::Lock(Lock::new(&name), ClerkOfTest(make_end(number, "clerk"))),
+            Kvsrv1Client::Lock(name) => {
+                Self::Lock(Lock::new(&name), ClerkOfTest(make_end(number, "clerk")))
+            }
         }
     }
 

@@ -22,8 +22,8 @@ pub mod service;
 pub mod spring_2026;
 mod types;
 
-pub use payload::{decode_trusted, encode};
 pub use line::Connection;
+pub use payload::{decode_trusted, encode};
 pub use types::{
     Action, ApplyMessage, CallSite, Event, NextWakeup, ProcessSetup, Role, Status, Turn,
     TurnRequest,

@@ -7,7 +7,9 @@ use tokio::sync::oneshot;
 
 /// Returns an endpoint that bypasses the network. It passes each request to `handle`, together with
 /// the sender for the reply. `handle` runs during the caller's turn, so it must not call a process.
-pub fn callback_end(handle: impl Fn(Vec<u8>, oneshot::Sender<Vec<u8>>) + Send + Sync + 'static) -> End {
+pub fn callback_end(
+    handle: impl Fn(Vec<u8>, oneshot::Sender<Vec<u8>>) + Send + Sync + 'static,
+) -> End {
     End::carried(Arc::new(Callback(handle)), 0)
 }
 

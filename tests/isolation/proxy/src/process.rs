@@ -10,7 +10,10 @@ use futures::future::{BoxFuture, FutureExt};
 use labrpc::{ClientEnd, End};
 use messages::{Action, Event, ProcessSetup, Role};
 use protocol::FailureKind;
-use raft_storage::{apply::ApplySender, persister::{Persister, RaftState}};
+use raft_storage::{
+    apply::ApplySender,
+    persister::{Persister, RaftState},
+};
 use serde::de::DeserializeOwned;
 use simulator::processes;
 use tokio::sync::{Notify, oneshot, watch};
@@ -39,7 +42,12 @@ pub struct Setup {
 
 impl Setup {
     /// Returns the arguments for server `me` of a service whose group consists of `peers`.
-    pub fn server(peers: &[ClientEnd<(), ()>], me: usize, persister: Persister, lab: Bytes) -> Setup {
+    pub fn server(
+        peers: &[ClientEnd<(), ()>],
+        me: usize,
+        persister: Persister,
+        lab: Bytes,
+    ) -> Setup {
         let storage = Storage { me, peers: peers.len(), persister, apply: None };
         let ends = peers.iter().map(|end| end.untyped().clone()).collect();
         Setup { ends, storage: Some(storage), make_end: None, lab }

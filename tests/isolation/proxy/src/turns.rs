@@ -14,16 +14,17 @@ use messages::{
     events::{self, Value as Cell},
 };
 use protocol::FailureKind;
-use raft_storage::{apply::{ApplyMsg, ApplySender}, persister::{Change, Persister}};
+use raft_storage::{
+    apply::{ApplyMsg, ApplySender},
+    persister::{Change, Persister},
+};
 use simulator::processes::{self, Value};
 use tokio::{
     sync::{Notify, oneshot, watch},
     time::Instant,
 };
 
-use crate::{
-    Term, process::MakeEnd, rounds, spawned::ChildProcess,
-};
+use crate::{Term, process::MakeEnd, rounds, spawned::ChildProcess};
 
 /// The state that the test process keeps for the process of one server or clerk.
 pub(crate) struct SharedProcessState {
@@ -79,7 +80,11 @@ fn test_time_nanos() -> u64 {
 
 impl TurnState {
     /// Creates the state for a process that has not run yet.
-    pub(crate) fn new(spawned: Option<ChildProcess>, ends: Vec<End>, make_end: Option<MakeEnd>) -> TurnState {
+    pub(crate) fn new(
+        spawned: Option<ChildProcess>,
+        ends: Vec<End>,
+        make_end: Option<MakeEnd>,
+    ) -> TurnState {
         TurnState { spawned, ends, make_ends: Vec::from_iter(make_end), ..TurnState::default() }
     }
 
@@ -218,7 +223,10 @@ impl SharedProcessState {
                 turn_state.asked = Some(Instant::now());
                 return Some(answer);
             }
-            answer @ (Action::Started(..) | Action::MayInstall(_) | Action::Status(_) | Action::Output(_)) => {
+            answer @ (Action::Started(..)
+            | Action::MayInstall(_)
+            | Action::Status(_)
+            | Action::Output(_)) => {
                 return Some(answer);
             }
         }

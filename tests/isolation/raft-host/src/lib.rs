@@ -34,7 +34,9 @@ impl HostedRaft for Solution {
                 let may_install = views::may_install_snapshot(raft, term, index, &snapshot);
                 (Some(Action::MayInstall(may_install)), false)
             }
-            Event::Status => (Some(Action::Status(views::status(raft).map(status_to_message))), false),
+            Event::Status => {
+                (Some(Action::Status(views::status(raft).map(status_to_message))), false)
+            }
             other => unreachable!("{other:?} is not a call of Raft"),
         };
         (result, if has_work { NextWakeup::After(0) } else { NextWakeup::AsBefore })
@@ -59,4 +61,3 @@ fn status_to_message(status: raft::Status) -> Status {
         last_term: status.last_term,
     }
 }
-

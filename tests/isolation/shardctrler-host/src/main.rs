@@ -10,7 +10,9 @@ use shardctrler::Config;
 fn main() -> ExitCode {
     host::run(Constructors {
         server: start_server,
-        clerk: |start_args| HostedClerk(shardctrler::Clerk::new(&start_args.ends)).into_operations(),
+        clerk: |start_args| {
+            HostedClerk(shardctrler::Clerk::new(&start_args.ends)).into_operations()
+        },
     })
 }
 

@@ -10,7 +10,9 @@ use shardkv::{MakeEnd, Place, ShardKvServer};
 fn main() -> ExitCode {
     host::run(Constructors {
         server: start_server,
-        clerk: |start_args| HostedClerk(shardkv::Clerk::new(&start_args.ends, endpoint_factory())).into_operations(),
+        clerk: |start_args| {
+            HostedClerk(shardkv::Clerk::new(&start_args.ends, endpoint_factory())).into_operations()
+        },
     })
 }
 

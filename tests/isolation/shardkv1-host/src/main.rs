@@ -13,7 +13,10 @@ use messages::{
 use shardkv1::{Clerk, MakeEnd, ShardCtrler, ShardServer, shardcfg::ShardConfig};
 
 fn main() -> ExitCode {
-    host::run(Constructors { server: start_server, clerk: |_| Clients::<HostedClient>::operations() })
+    host::run(Constructors {
+        server: start_server,
+        clerk: |_| Clients::<HostedClient>::operations(),
+    })
 }
 
 fn start_server(args: StartArgs) -> Server {

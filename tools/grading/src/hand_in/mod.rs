@@ -28,7 +28,7 @@ use super::{
     files::{read_report, replace},
     invocation::Invocation,
     options,
-    policy::Policy,
+    policy::{AllowedCrates, Policy},
     report::{GRADE_JSON, STUDENT_PAGE_PATH},
     report_usage_error, scratch,
     student_files::StudentFileRules,
@@ -50,7 +50,8 @@ hidden ones.
 
 Exit codes:
   0    the archive gets all points; with --only-archive, the course would accept it
-  1    the archive loses points, or the course would refuse it
+  1    the archive loses points, or the course would refuse it; with --only-archive, also if your
+       code may need changes to Cargo.toml, which grading ignores
   2    usage error: the lab is not in this workspace, or the policy is invalid
   5    the machine lacks something, or a file cannot be written; this is not your code's fault
   130  interrupted by Ctrl-C; the archive has been written";
@@ -87,14 +88,15 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         ));
     };
     let given = OriginalWorkspace::open(&workspace)?;
-    let student_files = StudentFileRules::load();
+    let mut student_files = StudentFileRules::load();
     let mut submission = Submission::find(&workspace);
     let policy = options
         .policy
         .clone()
         .or_else(|| Some(workspace.join(handout::POLICY_FILE)).filter(|file| file.is_file()));
-    let labs = match labs_to_hand_in(options, policy.as_deref(), &submission) {
-        Ok(labs) => labs,
+    let labs;
+    (labs, student_files.crates) = match labs_and_crates(options, policy.as_deref(), &submission) {
+        Ok(found) => found,
         Err(problem) => return report_usage_error(problem),
     };
     let pristine = scratch::read_original_files(given.folder())?;
@@ -119,16 +121,17 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
             "note: this folder came with our solutions, and courses do not accept them as your work. To write a lab yourself, run `make handout`",
         );
     }
+    let risks = output::describe_build_risks(&submission);
+    risks.iter().for_each(|risks| print_note(risks));
     if options.only_archive {
-        return Ok(PASSED);
+        return Ok(if risks.is_some() { FAILED } else { PASSED });
     }
     // Grade the archive with the `lab grade` call that the course will make.
-    let out = options.out.join("reports");
     let call = options::Options {
         submission: Some(archive),
         lab: labs,
         policy,
-        out: Some(out.clone()),
+        out: Some(options.out.join("reports")),
         jobs: options.jobs,
         fail_under: Some(100.0),
         workspace: Some(given.folder().to_owned()),
@@ -136,11 +139,20 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         student_workspace: Some(workspace),
         ..options::Options::default()
     };
-    let code = Invocation::new(&call).map_or_else(report_usage_error, |order| order.run())?;
-    if [PASSED, FAILED].contains(&code) {
-        print_line(&output::describe_points(
-            &read_report(&out.join(GRADE_JSON), "").map_err(io::Error::other)?,
-        ))?;
+    grade_archive(&call, risks.as_deref())
+}
+
+/// Grades the archive and prints its points. `risks` are the reasons why it may not compile.
+fn grade_archive(call: &options::Options, risks: Option<&str>) -> io::Result<u8> {
+    let code = Invocation::new(call).map_or_else(report_usage_error, |order| order.run())?;
+    if let Some(out) = call.out.as_ref().filter(|_| [PASSED, FAILED].contains(&code)) {
+        let grade = read_report(&out.join(GRADE_JSON), "").map_err(io::Error::other)?;
+        print_line(&output::describe_points(&grade))?;
+        match risks {
+            Some(risks) if grade.build.error().is_some() => print_note(risks),
+            Some(_) => print_line("the archive compiles in grading, so you can hand it in")?,
+            None => {}
+        }
         print_line(&format!(
             "a preview of your report: {}",
             out.join(STUDENT_PAGE_PATH).display()
@@ -150,12 +162,12 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
 }
 
 /// Returns the labs to hand in: those on the command line, or else those in the policy, or else the
-/// lab that this workspace was made for.
-fn labs_to_hand_in(
+/// lab that this workspace was made for. Also returns the crates that the policy allows.
+fn labs_and_crates(
     options: &Options,
     policy: Option<&Path>,
     submission: &Submission,
-) -> Result<Vec<Lab>> {
+) -> Result<(Vec<Lab>, AllowedCrates)> {
     if let Some(course) = &submission.course_labs
         && (options.lab.is_empty() || options.lab.iter().any(|lab| !course.contains(lab)))
     {
@@ -168,6 +180,7 @@ fn labs_to_hand_in(
     let likely = [&options.lab[..], &submission.default_labs()].concat();
     let read = |file| Policy::read(Some(file), None, &suites::cases(), &likely);
     let policy = policy.map(read).transpose()?;
+    let crates = policy.as_ref().map(|policy| policy.crates.clone()).unwrap_or_default();
     let output = Some(options.lab.clone()).filter(|labs| !labs.is_empty());
     let labs = output.or(policy.and_then(|policy| policy.labs));
     let labs = labs.unwrap_or_else(|| submission.main_lab().into_iter().collect());
@@ -176,7 +189,7 @@ fn labs_to_hand_in(
             "{absent} is not in this workspace: there is no folder {}/src",
             absent.folder()
         )),
-        None => Ok(labs),
+        None => Ok((labs, crates)),
     }
 }
 

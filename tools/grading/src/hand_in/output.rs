@@ -23,11 +23,22 @@ pub(super) fn describe_archive(archive: &Path, submission: &Submission, labs: &[
         submission.given.iter().map(|path| format!("{}, ", path.display())).collect();
     let folders =
         labs.iter().map(|&lab| source_folder(lab).display().to_string()).unique().join(", ");
+    let advice = if submission.build_risks.is_empty() {
+        "hand in this file"
+    } else {
+        "this file may not compile in grading; see the warnings below"
+    };
     format!(
-        "{}: hand in this file. It contains these files ({kilobytes} KB):\n{contents}\
+        "{}: {advice}. It contains these files ({kilobytes} KB):\n{contents}\
          Left out:\n{notes}  {given}everything outside {folders}: the course uses its own copies",
         archive.display()
     )
+}
+
+/// Returns a warning for each reason why the archive may not compile, or `None` if there is none.
+pub(super) fn describe_build_risks(submission: &Submission) -> Option<String> {
+    let mut lines = submission.build_risks.iter().map(|risk| format!("warning: {}", risk.message));
+    Some(lines.join("\n")).filter(|text| !text.is_empty())
 }
 
 /// Lists the points of each part, with the first line of each failed test's message.

@@ -6,6 +6,7 @@ use protocol::Clock;
 use serde::Deserialize;
 use toml::Spanned;
 
+use super::crates::CrateEntry;
 use crate::result::Visibility;
 
 /// A whole policy file, as parsed from TOML.
@@ -16,6 +17,8 @@ pub(super) struct PolicyFile {
     pub(super) extra: Option<bool>,
     pub(super) visibility: Option<Visibility>,
     pub(super) leaderboard: Option<bool>,
+    #[serde(default)]
+    pub(super) crates: BTreeMap<Spanned<String>, CrateEntry>,
     #[serde(default)]
     pub(super) seeds: SeedsSection,
     #[serde(default)]

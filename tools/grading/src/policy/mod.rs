@@ -3,6 +3,7 @@
 //! Every error in the policy is found here, before anything is built, and is reported with its
 //! line.
 
+mod crates;
 mod file;
 mod overview;
 mod plan;
@@ -13,6 +14,7 @@ mod students;
 use std::{path::Path, time::Duration};
 
 use anyhow::{Result, anyhow};
+pub(super) use crates::AllowedCrates;
 pub(super) use plan::{PlannedTest, Seed};
 pub(super) use rule::ScoringRule;
 
@@ -35,6 +37,8 @@ pub(super) struct Policy {
     pub(super) text: String,
     /// The labs to be graded, if the policy lists them.
     pub(super) labs: Option<Vec<Lab>>,
+    /// The crates that submissions may use in addition to those of their lab.
+    pub(super) crates: AllowedCrates,
     /// All tests that the policy grades, in the course's order.
     pub(super) tests: Vec<PlannedTest>,
     /// The wall time limit for grading one submission.

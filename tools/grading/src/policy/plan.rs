@@ -12,7 +12,7 @@ use runner::select::most_similar_name;
 use toml::Spanned;
 
 use super::{
-    DEFAULT_POLICY_TOML, Policy, PolicySource, ScoringRule,
+    AllowedCrates, DEFAULT_POLICY_TOML, Policy, PolicySource, ScoringRule,
     file::{PolicyFile, TestSettings},
     seeds::Seeds,
 };
@@ -108,6 +108,7 @@ pub(super) fn parse_and_plan_policy(
     Ok(Policy {
         text: source.text.clone(),
         labs,
+        crates: AllowedCrates::new(source, &file.crates)?,
         tests: planner.plan_tests(&all)?,
         total: planner.validate_seconds(
             "total_seconds",

@@ -49,6 +49,9 @@ impl Policy {
             public_seeds_for_handout(shown),
             self.late_percent
         );
+        if !self.crates.is_empty() {
+            text += &format!("\n[crates]\n{}", self.crates.to_toml());
+        }
         for PlannedTest { case, points, seeds, rule, wall, limits, faults, strict, .. } in shown {
             let (name, runs, rule) =
                 (full_name(case), seeds.len(), rule.to_policy_text(seeds.len() as u64));
@@ -94,6 +97,13 @@ impl Policy {
         }
         if shown.iter().any(|test| test.strict) {
             text += "\nWarnings can cost points in this course. Run the tests with `ARGS=--strict` to get the same verdict.\n";
+        }
+        if !self.crates.is_empty() {
+            text += &format!(
+                "\nYour course allows these crates too. To use one, add its line under \
+                 `[dependencies]` in your lab's `Cargo.toml`.\n\n```toml\n{}```\n",
+                self.crates.to_toml()
+            );
         }
         let late = self.late_percent;
         if late > 0.0 {

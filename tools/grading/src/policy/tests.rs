@@ -209,3 +209,27 @@ fn the_policy_of_a_whole_course_needs_only_the_suite_of_the_graded_lab() {
     assert_eq!(public.labs, Some(labs));
     assert_eq!(points_of_tests_in_part(&public.tests, "2A"), [2.0; 3]);
 }
+
+/// Both the manifest that students get and the one that grading uses have the basic crates.
+#[test]
+fn every_lab_has_the_crates_that_a_policy_cannot_change() {
+    let root = handout::find_workspace_root().expect("the tests run in the workspace");
+    for name in crates::CRATES_OF_EVERY_LAB {
+        let error = parse_policy(&format!("[crates]\n{name} = '0.8'"), None).expect_err(name);
+        assert!(error.to_string().starts_with("p.toml:2: every lab already has"), "{error}");
+        for lab in Lab::ALL {
+            let blank = format!("tools/handout/blank-solutions/{}", lab.solution_crate_name());
+            for folder in [lab.folder(), &blank] {
+                let text = std::fs::read_to_string(root.join(folder).join("Cargo.toml"));
+                let manifest: toml::Table = text.expect("it exists").parse().expect("it is valid");
+                let entry = manifest["dependencies"].get(name);
+                assert!(
+                    entry.is_some_and(|entry| entry.get("optional").is_none()),
+                    "{folder}: {name}"
+                );
+            }
+        }
+    }
+    let error = parse_policy("[crates]\nmine = { path = '..' }", None).expect_err("no version");
+    assert!(error.to_string().contains("expected a version in quotes"), "{error}");
+}

@@ -1,114 +1,160 @@
-//! Checks the third-party crates that a submission uses. Only the lab's own dependencies are
-//! available, because nothing can be downloaded.
+//! Finds the settings in a student's manifest that the code may need, but that grading ignores.
+//!
+//! They never cost points by themselves, because only the compiler knows which code is built. They
+//! explain a failed build, and `lab hand-in` warns about them.
 
-use std::{collections::BTreeMap, path::Path};
+use std::path::Path;
 
-use anyhow::{Result, bail};
-use toml::{Table, Value};
+use handout::Lab;
+use itertools::Itertools;
+use toml_edit::{DocumentMut, Item, TableLike};
+use xtask::build_settings::{BuildSettings, Dependency, Difference};
 
 use super::Files;
-use crate::tokens;
-use handout::Lab;
+use crate::{policy::AllowedCrates, result::BuildOutcome, tokens};
 
-/// Maps the name of each dependency to whether it is available in a graded build. Optional
-/// dependencies are not.
-type CrateAvailability = BTreeMap<String, bool>;
+/// A reason why a submission may not compile in grading, although it compiles for the student.
+#[derive(Clone, Debug)]
+pub(crate) struct BuildRisk {
+    pub(crate) message: String,
+    /// The name in the code of the crate that is missing, if that is the reason.
+    missing_crate: Option<String>,
+}
 
-/// Fails if the sources in `files` use a crate that the student's manifest or ours lists, but that
-/// a graded build does not have. The student's manifest is not used for the build, but this check
-/// explains a missing crate better than the compiler would. Returns a note for the report if that
-/// manifest is invalid or lists additional crates that are unused.
+/// Returns the outcome of a build that has failed with these `errors`.
+pub(crate) fn explain_failed_build(risks: &[BuildRisk], errors: &str) -> BuildOutcome {
+    let is_unresolved = |name: &String| {
+        errors.contains(&format!("crate `{name}`"))
+            || errors.contains(&format!("crate for `{name}`"))
+    };
+    if let Some(risk) = risks.iter().find(|risk| risk.missing_crate.iter().any(is_unresolved)) {
+        return BuildOutcome::Refused(risk.message.clone());
+    }
+    let notes: String = risks.iter().map(|risk| format!("note: {}\n", risk.message)).collect();
+    BuildOutcome::Failed(notes + errors)
+}
+
+/// Compares the manifest of `lab` in `submitted`, which also has its sources and may have the
+/// workspace's manifest, with the one in `pristine`. Also returns a note for the report if the
+/// student's manifest is invalid, or adds crates that are unused.
 pub(super) fn check(
     lab: Lab,
-    theirs: Option<&[u8]>,
-    files: &Files,
+    submitted: &Files,
     pristine: &Files,
-) -> Result<Option<String>> {
-    let name = format!("{}/Cargo.toml", lab.folder());
-    let ours = pristine
-        .get(Path::new(&name))
-        .and_then(|bytes| crates_in_manifest(bytes))
-        .unwrap_or_default();
-    let asked = theirs.map(crates_in_manifest);
-    let is_no_toml = asked.as_ref().is_some_and(Option::is_none);
-    let mut extra = asked.flatten().unwrap_or_default();
-    extra.retain(|one, _| !ours.contains_key(one));
-    let absent =
-        ours.iter().filter(|(_, is_there)| !**is_there).chain(&extra).map(|(one, _)| one.as_str());
-    if let Some((place, one)) = first_use(absent.collect(), lab, files) {
-        let there: Vec<&str> =
-            ours.iter().filter(|(_, is_there)| **is_there).map(|(one, _)| one.as_str()).collect();
-        bail!(
-            "{place} uses the crate {one}, which this lab does not have. The available crates are {}",
-            there.join(", ")
-        );
-    }
-    let extra: Vec<&str> = extra.keys().map(String::as_str).collect();
-    Ok(match extra.as_slice() {
-        _ if is_no_toml => Some(format!("{name}: ignored; it is not valid TOML")),
-        [] => None,
-        extra => Some(format!(
-            "{name} asks for {}, which no source uses, so the manifest is ignored",
-            extra.join(", ")
-        )),
-    })
-}
-
-/// Returns the first place where one of these crates is used, and the name of that crate.
-fn first_use<'a>(absent: Vec<&'a str>, lab: Lab, files: &Files) -> Option<(String, &'a str)> {
-    let sources = files.iter().filter(|(path, _)| path.starts_with(lab.folder()));
-    let sources: Vec<_> = sources.map(|(path, bytes)| (path, tokens::tokenize(bytes))).collect();
-    let is_module = |name: &str| {
-        let is_it = |pair: &[tokens::Token]| pair[0].text == "mod" && pair[1].text == name;
-        sources.iter().any(|(_, tokens)| tokens.windows(2).any(is_it))
+    allowed: &AllowedCrates,
+) -> (Vec<BuildRisk>, Option<String>) {
+    let path = format!("{}/Cargo.toml", lab.folder());
+    let mut manifest = parse(pristine, &path).unwrap_or_default();
+    allowed.add_to(&mut manifest);
+    let graded = build_settings(&manifest, pristine);
+    let Some(own) = parse(submitted, &path) else {
+        let is_invalid = submitted.contains_key(Path::new(&path));
+        return (Vec::new(), is_invalid.then(|| format!("{path}: ignored; it is not valid TOML")));
     };
-    let absent: Vec<(&str, String)> =
-        absent.into_iter().map(|one| (one, one.replace('-', "_"))).collect();
-    let absent: Vec<_> = absent.into_iter().filter(|(_, name)| !is_module(name)).collect();
+    let (mut risks, mut unused) = (Vec::new(), Vec::new());
+    for difference in build_settings(&own, submitted).differences_from(&graded) {
+        let in_code = difference.crate_name().map(|name| name.replace('-', "_"));
+        let place = in_code.as_ref().and_then(|name| first_use(name, submitted));
+        match (difference, place) {
+            (Difference::AddedCrate { name }, Some(place)) => {
+                let message = format!(
+                    "{place} uses the crate {name}, which this lab does not have. The available \
+                     crates are {}",
+                    graded.dependencies.keys().join(", ")
+                );
+                risks.push(BuildRisk { message, missing_crate: in_code });
+            }
+            (Difference::AddedCrate { name }, None) => unused.push(name),
+            (_, None) if in_code.is_some() => {}
+            (other, _) => {
+                risks.push(BuildRisk { message: format!("{path} {other}"), missing_crate: None })
+            }
+        }
+    }
+    let names = unused.join(", ");
+    let note = format!("{path} asks for {names}, which no source uses, so the manifest is ignored");
+    (risks, (!unused.is_empty()).then_some(note))
+}
+
+/// Returns the file and line of the first path that starts with the crate `name`.
+fn first_use(name: &str, files: &Files) -> Option<String> {
+    let sources: Vec<_> =
+        files.iter().map(|(path, bytes)| (path, tokens::tokenize(bytes))).collect();
+    let is_module = |pair: &[tokens::Token]| pair[0].text == "mod" && pair[1].text == name;
+    if sources.iter().any(|(_, tokens)| tokens.windows(2).any(is_module)) {
+        return None;
+    }
     sources.iter().find_map(|(path, tokens)| {
-        (0..tokens.len()).find_map(|at| {
-            let root = tokens::path_root_at(tokens, at)?;
-            let (one, _) = absent.iter().find(|(_, name)| name == root)?;
-            Some((format!("{}:{}", path.display(), tokens[at].line), *one))
-        })
+        let at = (0..tokens.len()).find(|&at| tokens::path_root_at(tokens, at) == Some(name))?;
+        Some(format!("{}:{}", path.display(), tokens[at].line))
     })
 }
 
-/// Returns the crates that a manifest's code could use, or `None` if it is not valid TOML.
-fn crates_in_manifest(manifest: &[u8]) -> Option<CrateAvailability> {
-    let manifest: Table = str::from_utf8(manifest).ok()?.parse().ok()?;
-    let targets = manifest.get("target").and_then(Value::as_table);
-    let of_targets = targets.into_iter().flat_map(Table::values).filter_map(Value::as_table);
-    let tables =
-        of_targets.chain([&manifest]).filter_map(|table| table.get("dependencies")?.as_table());
-    let is_there = |value: &Value| value.get("optional").and_then(Value::as_bool) != Some(true);
-    Some(tables.flatten().map(|(name, value)| (name.clone(), is_there(value))).collect())
+fn parse(files: &Files, path: &str) -> Option<DocumentMut> {
+    plain_text::decode(files.get(Path::new(path))?).ok()?.parse().ok()
+}
+
+/// Reads a lab's manifest. Inherited settings come from the workspace's manifest in `files`.
+fn build_settings(manifest: &DocumentMut, files: &Files) -> BuildSettings {
+    let (manifest, root) = (manifest.as_item(), parse(files, "Cargo.toml").unwrap_or_default());
+    let inherited = |table: &str, key: &str, own: &Item| {
+        own.get("workspace").and(root.get("workspace")?.get(table)?.get(key))
+    };
+    let dependency = |(name, own): (&str, &Item)| {
+        let entry = inherited("dependencies", name, own).unwrap_or(own);
+        let version = entry.get("version").unwrap_or(entry).as_str().map(str::to_owned);
+        let version = version.filter(|_| entry.get("path").is_none());
+        let features = [own, entry].map(|entry| strings(entry.get("features"))).concat();
+        (name.to_owned(), Dependency { version, features })
+    };
+    let tables = entries(manifest.get("target")).map(|(_, target)| target).chain([manifest]);
+    let required = tables
+        .flat_map(|table| entries(table.get("dependencies")))
+        .filter(|(_, entry)| entry.get("optional").and_then(Item::as_bool) != Some(true));
+    let edition = manifest.get("package").and_then(|package| package.get("edition"));
+    let edition =
+        edition.and_then(|own| inherited("package", "edition", own).unwrap_or(own).as_str());
+    BuildSettings {
+        edition: edition.map(str::to_owned),
+        default_features: strings(manifest.get("features").and_then(|all| all.get("default"))),
+        dependencies: required.map(dependency).collect(),
+    }
+}
+
+fn entries(table: Option<&Item>) -> impl Iterator<Item = (&str, &Item)> {
+    table.and_then(Item::as_table_like).into_iter().flat_map(TableLike::iter)
+}
+
+fn strings(array: Option<&Item>) -> Vec<String> {
+    let values = array.and_then(Item::as_array).into_iter().flatten();
+    values.filter_map(|value| Some(value.as_str()?.to_owned())).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// The lab's original manifest in these tests.
-    const ORIGINAL_MANIFEST: &str = "[dependencies]\nbytes = \"1\"\nanyhow = { version = \"1\", optional = true }\n[target.'cfg(unix)'.dependencies]\nnix = \"1\"\n";
+    const WORKSPACE: &str = "[workspace]\npackage.edition = '2024'\n[workspace.dependencies]\n\
+        rand = { version = '0.10', features = ['std'] }\ntokio = { path = 'a', version = '0.1' }";
+    const ORIGINAL_MANIFEST: &str = "package.edition.workspace = true\n[dependencies]\n\
+        rand.workspace = true\ntokio.workspace = true\nanyhow = { version = '1', optional = true }\n\
+        [target.'cfg(unix)'.dependencies]\nnix = '1'\n";
 
-    /// Checks the dependencies of a Raft submission with the manifest `theirs` and one source file.
-    fn check_raft_submission(theirs: &str, source: &str) -> Result<Option<String>> {
-        let pristine = [("raft/Cargo.toml".into(), ORIGINAL_MANIFEST.into())].into();
-        check(
-            Lab::RAFT,
-            Some(theirs.as_bytes()),
-            &[("raft/src/lib.rs".into(), source.into())].into(),
-            &pristine,
-        )
+    /// Returns the risks and the note for a Raft with this manifest and one source file.
+    fn check_raft(manifest: &str, source: &str) -> (String, Option<String>) {
+        let files = |list: [(&str, &str); 2]| list.map(|(path, text)| (path.into(), text.into()));
+        let pristine = files([("raft/Cargo.toml", ORIGINAL_MANIFEST), ("Cargo.toml", WORKSPACE)]);
+        let submitted = files([("raft/Cargo.toml", manifest), ("raft/src/lib.rs", source)]);
+        let (risks, note) =
+            check(Lab::RAFT, &submitted.into(), &pristine.into(), &AllowedCrates::default());
+        (risks.iter().map(|risk| &risk.message).join("\n"), note)
     }
 
-    /// A submission is refused only if its code uses an unavailable crate, and the message lists
-    /// only crates that are available. The test tries crates that are used, only listed in the
-    /// manifest, optional, or named like something else in the code.
+    /// The test tries crates that are used, only listed in the manifest, optional in ours, or named
+    /// like something else in the code.
     #[test]
-    fn an_unavailable_crate_is_an_error_only_if_the_code_uses_it() {
-        let wants = "[dependencies]\ntime = \"1\"\nfast-map = \"1\"\n";
+    fn an_unavailable_crate_is_a_risk_only_if_the_code_uses_it() {
+        let manifest = "[dependencies]\ntime = '1'\nfast-map = '1'\nanyhow = '1'";
         for source in [
             "",
             "// time::now()",
@@ -116,33 +162,41 @@ mod tests {
             "fn f() { tokio::time::now(); x.time(); let time = \"time::now\"; }",
             "mod time; mod fast_map; use time::now;",
         ] {
-            let note = check_raft_submission(wants, source).expect(source).expect("it is named");
-            assert_eq!(
-                note,
-                "raft/Cargo.toml asks for fast-map, time, which no source uses, so the manifest is ignored"
-            );
+            let note = "raft/Cargo.toml asks for anyhow, fast-map, time, which no source uses, so \
+                        the manifest is ignored";
+            assert_eq!(check_raft(manifest, source), (String::new(), Some(note.into())));
         }
         for (source, expected) in [
             ("\nuse time::now;", "raft/src/lib.rs:2 uses the crate time, "),
             ("fn f() { ::time::now() }", "lib.rs:1 uses the crate time, "),
             ("fn f() -> fast_map::Map<u8> {}", "uses the crate fast-map, "),
             ("extern crate time;", "uses the crate time, "),
-            (
-                "use anyhow::Result;",
-                "uses the crate anyhow, which this lab does not have. The available crates are bytes, nix",
-            ),
+            ("use anyhow::Result;", "not have. The available crates are nix, rand, tokio"),
         ] {
-            let refusal = check_raft_submission(wants, source).expect_err(source).to_string();
-            assert!(refusal.contains(expected), "{refusal}");
+            let (risks, _) = check_raft(manifest, source);
+            assert!(risks.contains(expected), "{source}: {risks}");
         }
-        assert_eq!(
-            check_raft_submission(ORIGINAL_MANIFEST, "use bytes::Bytes; use nix::unistd;").ok(),
-            Some(None)
-        );
-        assert!(
-            check_raft_submission("[dependencies", "")
-                .expect("it does not count")
-                .is_some_and(|note| note.contains("not valid TOML"))
-        );
+        let (_, note) = check_raft("[dependencies", "");
+        assert_eq!(note.as_deref(), Some("raft/Cargo.toml: ignored; it is not valid TOML"));
+    }
+
+    #[test]
+    fn other_settings_are_risks_unless_they_are_compatible() {
+        let risks = |manifest| check_raft(manifest, "use rand::Rng; use tokio::spawn;").0;
+        for manifest in [
+            ORIGINAL_MANIFEST,
+            "[dependencies]\nrand = { version = '^0.10.1', features = ['std'] }\ntokio = '1'",
+            "[dependencies]\nrand = '*'\nnix = '2'\n[dev-dependencies]\nrand = '0.8'",
+        ] {
+            assert_eq!(risks(manifest), "", "{manifest}");
+        }
+        for (manifest, expected) in [
+            ("\u{feff}[dependencies]\r\nrand = '0.8.5'", "rand 0.8, but grading uses rand 0.10"),
+            ("dependencies.rand = { workspace = true, features = ['log'] }", "`log` of rand"),
+            ("package.edition = '2021'", "Rust 2021, but grading uses Rust 2024"),
+            ("features.default = ['fast']", "turns on the feature `fast`"),
+        ] {
+            assert!(risks(manifest).contains(expected), "{manifest}: {}", risks(manifest));
+        }
     }
 }

@@ -17,6 +17,7 @@ use std::{
 };
 
 use anyhow::{Result, anyhow, bail};
+pub(super) use dependencies::{BuildRisk, explain_failed_build};
 pub(super) use handout::Files;
 use handout::{HandoutScope, Lab};
 use itertools::Itertools;
@@ -54,6 +55,8 @@ pub(super) struct Submission {
     pub(super) unreadable: Vec<PathBuf>,
     /// Files and folders for which the course's version is always used.
     pub(super) given: Vec<PathBuf>,
+    /// The reasons why the files may not compile with our manifests.
+    pub(super) build_risks: Vec<BuildRisk>,
     /// Notes for the report.
     pub(super) notes: Vec<String>,
 }
@@ -77,6 +80,7 @@ impl Submission {
             files: Files::new(),
             unreadable: Vec::new(),
             given: Vec::new(),
+            build_risks: Vec::new(),
             notes: note.into_iter().collect(),
         };
         found.present = found.labs_with_sources();
@@ -181,13 +185,14 @@ impl Submission {
         self.has_sources = true;
         let mut crates = Vec::new();
         for &lab in &labs {
-            let theirs = walk::read_regular_file(
-                &self.root,
-                &self.submitted_path(&Path::new(lab.folder()).join("Cargo.toml")),
-                MANIFEST_BYTES_MAX,
-            );
-            let sources = without_real_servers(&self.files, lab);
-            let note = dependencies::check(lab, theirs.as_deref(), &sources, pristine)?;
+            let mut submitted = without_real_servers(&self.files, lab);
+            for path in [Path::new(lab.folder()).join("Cargo.toml"), "Cargo.toml".into()] {
+                let manifest = file_in(&self.root, &self.submitted_path(&path), MANIFEST_BYTES_MAX);
+                submitted.extend(manifest.map(|manifest| (path, manifest)));
+            }
+            let (risks, note) =
+                dependencies::check(lab, &submitted, pristine, &student_files.crates);
+            self.build_risks.extend(risks);
             // An older manifest may list crates that ours no longer needs.
             crates.extend(note.filter(|_| !self.is_from_older_handout()));
         }

@@ -361,7 +361,7 @@ fn the_name_of_a_folder_or_a_package_identifies_its_lab() {
     assert_eq!(labs.into_iter().map(Lab::name).collect_vec(), ["raft1", "kvraft1"]);
     let manifest = "[package]\nname = \"raft\"\n[dependencies]\nrayon = \"1\"\n";
     let dir = folder(&[("Cargo.toml", manifest), ("src/lib.rs", "use rayon::join;")]);
-    let text = refusal_message(dir.path());
+    let text = &read_submission(dir.path()).expect("good").build_risks[0].message;
     assert!(text.contains("raft/src/lib.rs:1 uses the crate rayon"), "{text}");
     let dir = folder(&[("Cargo.toml", "[package]\nname = \"raft\""), ("src/lib.rs", "")]);
     assert_eq!(

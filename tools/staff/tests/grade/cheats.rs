@@ -35,7 +35,7 @@ fn forged_output_and_forged_files_give_no_points() {
 #[test]
 fn a_run_cannot_read_or_delete_files_outside_its_sandbox() {
     if !missing_protections().is_empty() {
-        eprintln!("skipped: {}", missing_protections());
+        test_support::skip(missing_protections());
         return;
     }
     let victim = tempfile::tempdir().expect("a temporary folder can be made");
@@ -51,7 +51,7 @@ fn a_run_cannot_read_or_delete_files_outside_its_sandbox() {
 #[test]
 fn a_build_cannot_read_files_outside_its_sandbox() {
     if !missing_protections().is_empty() {
-        eprintln!("skipped: {}", missing_protections());
+        test_support::skip(missing_protections());
         return;
     }
     let victim = tempfile::NamedTempFile::new().expect("a temporary file can be made");
@@ -126,7 +126,7 @@ fn closing_the_output_streams_does_not_change_the_verdict() {
 fn child_processes_cannot_inspect_their_run() {
     let python = Path::new("/usr/bin/python3");
     if !python.exists() {
-        eprintln!("skipped: there is no {}", python.display());
+        test_support::skip(format_args!("there is no {}", python.display()));
         return;
     }
     // PTRACE_ATTACH; then pidfd_open and pidfd_getfd of standard input.

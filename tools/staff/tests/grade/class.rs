@@ -204,7 +204,7 @@ fn write_all_submissions(all: &Path, scratch: &Path) {
     File::create(built).and_then(|file| file.set_len(530 << 20)).expect("a file may have holes");
 }
 
-/// Writes the submissions that are refused before any build.
+/// Writes the submissions that are refused or oddly packed.
 fn write_refused_submissions(place: &impl Fn(&str) -> PathBuf) {
     let manifest = place("Kim").join("raft/Cargo.toml");
     write_correct_solution(&place("Kim"));

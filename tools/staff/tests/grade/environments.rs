@@ -78,7 +78,7 @@ fn missing_third_party_crates_leave_the_submission_ungraded() {
 fn an_unreadable_file_costs_no_points() {
     let machine = SimulatedMachine { root: false, landlock: true, namespaces: true };
     if let Some(obstacle) = machine.reason_simulation_is_impossible() {
-        eprintln!("skipped: {obstacle}");
+        test_support::skip(obstacle);
         return;
     }
     let rig = GradingFixture::with_reference_raft();

@@ -84,7 +84,7 @@ fn core_dumps_are_disabled_and_open_files_are_limited() {
 #[test]
 fn the_number_of_processes_is_limited() {
     if !missing_protections().is_empty() {
-        eprintln!("skipped: {}", missing_protections());
+        test_support::skip(missing_protections());
         return;
     }
     let word = unique_process_marker(5);
@@ -104,7 +104,7 @@ fn the_number_of_processes_is_limited() {
 #[test]
 fn detached_processes_are_killed_when_their_run_ends() {
     if !Path::new("/usr/bin/setsid").exists() {
-        eprintln!("skipped: there is no setsid");
+        test_support::skip("there is no setsid");
         return;
     }
     let word = unique_process_marker(1);
@@ -115,7 +115,7 @@ fn detached_processes_are_killed_when_their_run_ends() {
 #[test]
 fn a_fork_bomb_ends_with_its_run() {
     if !missing_protections().is_empty() {
-        eprintln!("skipped: {}", missing_protections());
+        test_support::skip(missing_protections());
         return;
     }
     let word = unique_process_marker(2);
@@ -129,7 +129,7 @@ fn a_fork_bomb_ends_with_its_run() {
 #[test]
 fn a_submission_cannot_kill_the_grader() {
     if !missing_protections().is_empty() {
-        eprintln!("skipped: {}", missing_protections());
+        test_support::skip(missing_protections());
         return;
     }
     // The run may kill itself, so its result does not matter.

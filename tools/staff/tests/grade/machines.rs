@@ -48,14 +48,14 @@ fn grade_on_machine(machine: SimulatedMachine, rig: &GradingFixture) -> Value {
 /// `reached`, and that the report's notes on missing protection contain the texts in `named`.
 fn assert_sandbox_access(machine: SimulatedMachine, reached: &str, named: &[&str]) {
     if let Some(obstacle) = machine.reason_simulation_is_impossible() {
-        eprintln!("skipped: {machine:?}: {obstacle}");
+        test_support::skip(format_args!("{machine:?}: {obstacle}"));
         return;
     }
     if !missing_protections().is_empty() {
-        eprintln!(
-            "skipped: this machine lacks protection that {machine:?} needs: {}",
+        test_support::skip(format_args!(
+            "this machine lacks protection that {machine:?} needs: {}",
             missing_protections()
-        );
+        ));
         return;
     }
     let good = grade_on_machine(machine, &GradingFixture::with_reference_raft());
@@ -215,7 +215,7 @@ fn with_inode_limit(names: u32, folder: &Path, command: &Command) -> Command {
 fn a_full_disk_leaves_tests_ungraded() {
     let may_mount = Command::new("unshare").args(["--mount", "true"]).output();
     if !may_mount.is_ok_and(|output| output.status.success()) {
-        eprintln!("skipped: simulating a full disk requires root");
+        test_support::skip("simulating a full disk requires root");
         return;
     }
     let rig = GradingFixture::with_reference_raft()

@@ -4,14 +4,15 @@
 use std::fs;
 
 use serde_json::Value;
-use staff::handout::{Handout, HandoutScope, Lab};
 
-use crate::fixture::{
-    GradingFixture, assert_all_passed, copy_folder, grade_notes_text, graded_tests, workspace,
-};
+use crate::fixture::{GradingFixture, copy_folder, grade_notes_text, graded_tests, workspace};
 
 const POLICY: &str = r#"
 labs = ["3"]
+[crates]
+strsim = "0.11"
+# The lab's manifest lists this crate as optional.
+anyhow = { version = "1", features = ["std"] }
 [limits]
 total_seconds = 7200
 build_seconds = 3600
@@ -92,7 +93,10 @@ fn test_status_and_message(grade: &Value, name: &str) -> (String, String) {
 fn each_failed_test_is_reported_with_the_violated_rule() {
     let rig = submission_with_stale_get();
     let crates = crates_listed_as_available(&rig);
-    assert!(crates.len() > 5, "{crates:?}");
+    assert!(
+        ["futures", "strsim", "anyhow"].iter().all(|name| crates.iter().any(|one| one == name)),
+        "{crates:?}"
+    );
     let uses: String =
         crates.iter().map(|name| format!("use {} as _;\n", name.replace('-', "_"))).collect();
     rig.write_submission_file("kvraft/src/crates.rs", &uses);
@@ -142,24 +146,6 @@ fn the_report_explains_a_call_to_a_function_missing_from_our_raft() {
          that your own solution has"
     );
     assert!(errors.starts_with("error[E0599]: no method named `lead_by_all_means`"), "{said}");
-}
-
-/// A solved handout of Spring 2026 gets all points of its own lab, although no lab is named.
-#[test]
-fn spring_2026_is_recognised_and_graded() {
-    let rig = GradingFixture::empty().with_policy(
-        "[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n[defaults]\nruns = 1\n",
-    );
-    let lab = Lab::named("kvsrv1").expect("the lab exists");
-    let handout = Handout::new(&workspace(), &HandoutScope::blank(lab)).expect("a handout");
-    handout.write(&rig.submission_folder()).expect("the folder is empty");
-    let sources = format!("{}/src", lab.folder());
-    copy_folder(&workspace().join(&sources), &rig.submission_folder().join(&sources));
-    let grade = rig.grade_with_command(&mut rig.command_with_default_options());
-    assert_all_passed(&grade);
-    let parts: Vec<_> = graded_tests(&grade).iter().map(|test| &test["part"]).collect();
-    assert_eq!(parts, [&["kvsrv1"; 4][..], &["lock1"; 6]].concat());
-    assert!(!grade_notes_text(&grade).contains("edited"), "{}", grade_notes_text(&grade));
 }
 
 /// The course's `TestBasicAgree2B` does not notice that the leader commits without a majority.

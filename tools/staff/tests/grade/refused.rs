@@ -17,7 +17,7 @@ fn an_empty_folder_still_gets_a_report() {
 }
 
 #[test]
-fn using_an_extra_crate_is_refused_and_the_error_names_it() {
+fn an_extra_crate_costs_nothing_unless_compiled_code_uses_it() {
     let rig = GradingFixture::with_reference_raft();
     rig.patch("raft/Cargo.toml", "[dependencies]\n", "[dependencies]\nrayon = \"1\"\n");
     let grade = rig.grade();
@@ -27,18 +27,21 @@ fn using_an_extra_crate_is_refused_and_the_error_names_it() {
         "{}",
         grade_notes_text(&grade)
     );
+    // No module declaration leads to this file.
     rig.write_submission_file("raft/src/fast.rs", "use rayon::prelude::*;\n");
-    let grade = rig.grade();
-    let reason = grade["build"]["refused"].as_str().unwrap_or_else(|| panic!("{grade:#}"));
-    assert!(reason.contains("raft/src/fast.rs:1 uses the crate rayon"), "{reason}");
+    assert_all_passed(&rig.grade());
 }
 
 #[test]
 fn compiler_errors_reach_the_student() {
-    let rig = GradingFixture::with_compile_error("let number: u32 = \"seven\";");
+    let rig =
+        GradingFixture::with_compile_error("let number: u32 = \"seven\"; rand::thread_rng();");
+    rig.patch("mapreduce/Cargo.toml", "rand.workspace = true", "rand = \"0.8\"");
     let grade = rig.grade();
     let errors = grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("{grade:#}"));
     assert!(errors.contains("E0308") && errors.contains("mapreduce/src/broken.rs"), "{errors}");
+    let note = "note: mapreduce/Cargo.toml asks for rand 0.8, but grading uses rand 0.10\n";
+    assert!(errors.starts_with(note), "{errors}");
     assert!(!errors.contains("warning:"), "{errors}");
     // Three hundred errors are truncated.
     let many = (0..300).map(|n| format!("let number{n}: u32 = \"seven\";\n")).collect::<String>();

@@ -108,7 +108,7 @@ fn scripts_pass_the_syntax_check_and_shellcheck() {
             Ok(output) => {
                 assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
             }
-            Err(_) => eprintln!("skipped: there is no shellcheck"),
+            Err(_) => test_support::skip("there is no shellcheck"),
         }
     }
 }

@@ -13,6 +13,7 @@ use test_support::output_to_string;
 /// A policy that gives points by part. One run in three has a hidden seed, and one test is the
 /// staff's own.
 const POLICY: &str = "labs = [\"2\"]\n[seeds]\nhidden_file = \"seeds.txt\"\n[defaults]\nruns = 2\nrule = \"2 of 3\"\n\
+    [crates]\nstrsim = \"0.11\"\n\
     [late]\npercent = 10\n[part.2A]\npoints = 20\n[test.TestMine2B]\npoints = 5\n[test.TestBackup2B]\nvisibility = \"hidden\"\n";
 /// The hidden seed, which students must not see.
 const HIDDEN_SEED: &str = "471147114711";
@@ -89,7 +90,8 @@ fn handing_in_the_reference_gives_a_warning() {
     assert!(!output_to_string(&hand_in(&create_lab_2_handout()).stderr).contains(warning));
 }
 
-/// A student learns before the deadline that an extra crate or a missing lab would be refused.
+/// A student learns before the deadline that an extra crate, another version of a crate or a missing
+/// lab would cost all points. A crate that the policy allows does not.
 #[test]
 fn hand_in_rejects_submissions_that_the_grader_would_refuse() {
     let handout = create_lab_2_handout();
@@ -97,20 +99,22 @@ fn hand_in_rejects_submissions_that_the_grader_would_refuse() {
     let manifest = here.join("raft/Cargo.toml");
     let asked = fs::read_to_string(&manifest)
         .expect("a file")
-        .replace("[dependencies]\n", "[dependencies]\nrayon = \"1\"\n");
+        .replace("[dependencies]\n", "[dependencies]\nrayon = \"1\"\nstrsim = \"0.11\"\n")
+        .replace("rand.workspace = true", "rand = \"0.8\"");
     fs::write(&manifest, asked).expect("the test owns it");
     let library = here.join("raft/src/lib.rs");
     let text_of = fs::read_to_string(&library).expect("a file");
-    fs::write(&library, text_of + "use rayon::prelude as _;\n").expect("the test owns it");
+    fs::write(&library, text_of + "use rayon::join; use rand::Rng; use strsim::jaro;\n")
+        .expect("the test owns it");
     let output = hand_in(&handout);
     assert_eq!(output.status.code(), Some(1), "{}", output_to_string(&output.stdout));
     let printed = output_to_string(&output.stderr);
-    assert!(
-        printed.contains("the course would refuse this submission: raft/src/lib.rs")
-            && printed.contains("rayon"),
-        "{printed}"
-    );
-    assert!(!here.join("hand-in").exists());
+    assert_eq!(printed.matches("warning: ").count(), 2, "{printed}");
+    for words in ["uses the crate rayon", "asks for rand 0.8, but grading uses rand 0.10"] {
+        assert!(printed.contains(words), "`{words}` is missing in\n{printed}");
+    }
+    let advice = output_to_string(&output.stdout);
+    assert!(advice.contains("lab-2.zip: this file may not compile in grading"), "{advice}");
     fs::remove_dir_all(here.join("raft")).expect("the test owns it");
     let output = hand_in(&handout);
     assert_eq!(output.status.code(), Some(2), "{}", output_to_string(&output.stdout));
@@ -131,6 +135,7 @@ fn a_handout_contains_only_the_public_grading_rules() {
     let (page, policy) = (read("docs/src/hand-in.md"), read("policy.toml"));
     for words in [
         "| 2A | 20 | 3 with 3 runs, 2 of which must pass |",
+        "strsim = { version = \"0.11\"",
         "costs 10 % of the points",
         "6 more points are for tests",
     ] {

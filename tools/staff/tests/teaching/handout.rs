@@ -320,7 +320,9 @@ fn only_known_files_are_handed_out() {
         let crates: Vec<&str> =
             suites.chain([solutions, FRAMEWORK_CRATES, TOOL_CRATES].concat()).collect();
         let mut others = vec!["docs/src".to_owned(), "tools/grading/policy".to_owned()];
-        others.extend(labs().map(|lab| format!("tests/isolation/stand-ins/{}", lab.solution_crate_name())));
+        others.extend(
+            labs().map(|lab| format!("tests/isolation/stand-ins/{}", lab.solution_crate_name())),
+        );
         others.extend(scope.builds_on(Lab::RAFT).then(|| "tests/solutions/stand-in-raft".into()));
         others.extend(TOP_LEVEL_FILES.into_iter().chain(["tools/xtask/run"]).map(str::to_owned));
         for (path, _) in handout.files() {

@@ -195,9 +195,7 @@ fn isolated_test_command(
     let hosts: Vec<&str> =
         labs_selected_by(part).flat_map(|lab| lab.server_programs).copied().collect();
     if hosts.is_empty() {
-        return Err(Failure::usage_error(
-            "ISOLATE=1 works only with the labs after Lab 1",
-        ));
+        return Err(Failure::usage_error("ISOLATE=1 works only with the labs after Lab 1"));
     }
     if !cfg!(target_os = "linux") {
         return Err(Failure::usage_error(

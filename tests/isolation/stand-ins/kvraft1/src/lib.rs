@@ -19,7 +19,12 @@ pub struct KvServer(Raft);
 
 impl KvServer {
     /// Starts a process from the state in `persister`.
-    pub fn start(peers: Vec<RaftEnd>, me: ServerId, persister: Persister, maxraftstate: Option<usize>) -> KvServer {
+    pub fn start(
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        maxraftstate: Option<usize>,
+    ) -> KvServer {
         let lab = messages::encode(&Kvraft1Server { is_counter: false, maxraftstate });
         KvServer(Raft::of(Process::start(HOST_PROGRAM, Setup::server(&peers, me, persister, lab))))
     }

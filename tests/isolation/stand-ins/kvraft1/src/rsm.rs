@@ -46,13 +46,24 @@ pub struct Rsm<S: StateMachine> {
 
 impl<S: StateMachine> Clone for Rsm<S> {
     fn clone(&self) -> Self {
-        Rsm { process: self.process.clone(), raft: self.raft.clone(), is_killed: self.is_killed.clone(), machine: PhantomData }
+        Rsm {
+            process: self.process.clone(),
+            raft: self.raft.clone(),
+            is_killed: self.is_killed.clone(),
+            machine: PhantomData,
+        }
     }
 }
 
 impl<S: StateMachine> Rsm<S> {
     /// Starts a process from the state in `persister`.
-    pub fn make(peers: Vec<RaftEnd>, me: ServerId, persister: Persister, maxraftstate: Option<usize>, machine: S) -> Rsm<S> {
+    pub fn make(
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        maxraftstate: Option<usize>,
+        machine: S,
+    ) -> Rsm<S> {
         let lab = messages::encode(&Kvraft1Server { is_counter: true, maxraftstate });
         let (mut setup, mirror) = (Setup::server(&peers, me, persister, lab), Mutex::new(machine));
         setup.ends.push(proxy::callback_end(move |state, _| {

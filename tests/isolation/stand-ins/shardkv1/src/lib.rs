@@ -27,7 +27,13 @@ pub struct ShardServer(Raft);
 
 impl ShardServer {
     /// Starts a process from the state in `persister`.
-    pub fn start(gid: Gid, peers: Vec<RaftEnd>, me: ServerId, persister: Persister, maxraftstate: Option<usize>) -> ShardServer {
+    pub fn start(
+        gid: Gid,
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        maxraftstate: Option<usize>,
+    ) -> ShardServer {
         let raft_state_bytes_max = maxraftstate.map(|bytes| bytes as u64);
         let lab = messages::encode(&ShardKvArgs { raft_state_bytes_max, gid });
         let setup = Setup::server(&peers, me, persister, lab);
