@@ -87,16 +87,7 @@ impl Grader {
                     .map(|()| false);
             }
         };
-        // If an earlier lab such as Raft is not graded, our solution replaced the student's, and it
-        // may lack items that the submission uses. Explain this next to the compiler's errors.
-        let ours = sheet.grade.notes.iter().filter(|note| note.ends_with(REFERENCE_USED_NOTE));
-        let ours: String = ours
-            .map(|note| {
-                format!(
-                    "note: {note}, which may lack functions or types that your own solution has\n"
-                )
-            })
-            .collect();
+        let ours = describe_replaced_labs(&sheet.grade.notes);
         sheet.grade.build = explain_failed_build(&self.build_risks, &(ours + &errors));
         sheet.finish().map(|()| false)
     }
@@ -154,4 +145,12 @@ impl Grader {
             built => Ok(built),
         }
     }
+}
+
+/// Returns a line for each earlier lab in which our solution has replaced the student's. These lines
+/// precede the compiler's errors, because our solution may lack items that the submission uses.
+fn describe_replaced_labs(notes: &[String]) -> String {
+    let ours = notes.iter().filter(|note| note.ends_with(REFERENCE_USED_NOTE));
+    let consequence = "which may lack functions or types that your own solution has";
+    ours.map(|note| format!("note: {note}, {consequence}\n")).collect()
 }

@@ -12,7 +12,9 @@ use std::{
 use bytes::Bytes;
 use labrpc::End;
 use messages::{Action, Event, spring_2026::ClientOperation};
+use protocol::FailureKind;
 use serde::{Serialize, de::DeserializeOwned};
+use simulator::processes;
 
 use crate::{MakeEnd, Process, Setup, decode};
 
@@ -47,6 +49,26 @@ impl<New: Serialize, Call: Serialize> Client<New, Call> {
     pub async fn call<Output: DeserializeOwned>(&self, call: Call) -> Output {
         let operation = Self::encode(&ClientOperation::Call(self.number, call));
         decode(&self.process.operate(operation).await)
+    }
+
+    /// Calls the async method `name`, which stores something on a server if `is_success` accepts its
+    /// result. Fails the test if it succeeds although no client has sent a request meanwhile.
+    pub async fn write<Output: DeserializeOwned>(
+        &self,
+        name: &str,
+        call: Call,
+        is_success: fn(&Output) -> bool,
+    ) -> Output {
+        let sent_before = self.process.sent_requests();
+        let output = self.call(call).await;
+        if is_success(&output) && self.process.sent_requests() == sent_before {
+            let message = format!(
+                "{name} succeeded without sending a request, so a client on another machine could \
+                 not see its effect"
+            );
+            processes::fail(FailureKind::Check, message, "", 0);
+        }
+        output
     }
 
     /// Calls a method that is not async. If the process dies, the test has failed, and the result is

@@ -72,7 +72,7 @@ pub(crate) fn pin_to_run_cpu(process: u32, pinned_cpu: &mut Option<usize>) {
     RUN.set(run);
     if run.at.is_some() && *pinned_cpu != run.at {
         run.at.iter().for_each(|place| {
-            set_cpu_affinity(Pid::from_raw(process.cast_signed()), &single_cpu_set(*place))
+            set_cpu_affinity(Pid::from_raw(process.cast_signed()), &single_cpu_set(*place));
         });
         *pinned_cpu = run.at;
     }

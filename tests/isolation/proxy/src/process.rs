@@ -109,7 +109,7 @@ impl Process {
         };
         let (persister, apply) =
             storage.map_or((None, None), |storage| (Some(storage.persister), storage.apply));
-        let incarnation = if persister.is_some() { Persister::next_life() } else { 0 };
+        let incarnation = if persister.is_some() { Persister::next_incarnation() } else { 0 };
         let shared = Arc::new(SharedProcessState {
             incarnation,
             turn_state: Mutex::new(TurnState::new(spawned.ok(), ends, make_end)),
@@ -182,6 +182,11 @@ impl Process {
         let make_ends = &mut self.handle.0.lock().make_ends;
         make_ends.push(make_end);
         make_ends.len() as u64 - 1
+    }
+
+    /// Returns how many requests the process has sent.
+    pub(crate) fn sent_requests(&self) -> u64 {
+        self.handle.0.lock().sent_requests
     }
 
     /// Starts an operation, and returns a future of its result. Dropping the future cancels the

@@ -53,6 +53,8 @@ pub(crate) struct TurnState {
     pub(crate) requests: BTreeMap<u64, oneshot::Sender<Vec<u8>>>,
     pub(crate) operations: BTreeMap<u64, oneshot::Sender<Bytes>>,
     next: u64,
+    /// The number of requests that the process has sent.
+    pub(crate) sent_requests: u64,
     /// The events that have not been sent to the process yet.
     pending_events: Vec<Event>,
     /// When the process must be woken next.
@@ -181,6 +183,7 @@ impl SharedProcessState {
     ) -> Option<Action> {
         match what {
             Action::Call { id, end, method, request } => {
+                turn_state.sent_requests += 1;
                 self.forward_rpc(turn_state, id, end, &method, request);
             }
             Action::MakeEnd { client, server } => {

@@ -67,7 +67,7 @@ pub(super) fn check(
             (Difference::AddedCrate { name }, None) => unused.push(name),
             (_, None) if in_code.is_some() => {}
             (other, _) => {
-                risks.push(BuildRisk { message: format!("{path} {other}"), missing_crate: None })
+                risks.push(BuildRisk { message: format!("{path} {other}"), missing_crate: None });
             }
         }
     }

@@ -21,13 +21,11 @@ use crate::fixture::{
 };
 
 /// Returns a policy that runs each of these tests once.
-fn single_run_policy(lab: &str, tests: &[&str]) -> String {
-    let parts = ["2A", "2B", "2C", "2D", "3A", "3B"]
-        .map(|part| format!("[part.{part}]\nskip = true\n"))
-        .concat();
-    let tests: String = tests.iter().map(|test| format!("[test.{test}]\nskip = false\n")).collect();
-    let limits = "[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n[defaults]\nruns = 1\n[threaded]\nskip = true\n";
-    format!("labs = [\"{lab}\"]\n{limits}{parts}{tests}")
+pub(crate) fn single_run_policy(lab: &str, tests: &[&str]) -> String {
+    let tests: String =
+        tests.iter().map(|test| format!("[test.{test:?}]\nskip = false\n")).collect();
+    let limits = "[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n";
+    format!("labs = [{lab:?}]\n{limits}[defaults]\nruns = 1\nskip = true\n{tests}")
 }
 
 /// Returns one of the solutions in `tests/solutions` as a submission.
@@ -52,13 +50,17 @@ fn grade_with_isolation(rig: &GradingFixture) -> Value {
 fn honest_solutions_pass_with_isolation() {
     let tests =
         ["TestManyElections2A", "TestBackup2B", "TestPersist12C", "TestSnapshotInstallCrash2D"];
-    let rig = submission_from_test_solution("2", "classic-raft", &tests);
+    assert_all_passed(&grade_with_isolation(&raft_with_random_habits(&tests)));
+}
+
+fn raft_with_random_habits(tests: &[&str]) -> GradingFixture {
+    let rig = submission_from_test_solution("2", "classic-raft", tests);
     rig.patch(
         "raft/src/habits.rs",
         r#"std::env::var("HABITS").unwrap_or_default()"#,
         r#""random""#,
     );
-    assert_all_passed(&grade_with_isolation(&rig));
+    rig
 }
 
 /// A Raft whose servers share one log in a `static` fails.
@@ -116,6 +118,26 @@ fn state_in_a_static_variable_is_lost_in_a_crash() {
         "the report must name the broken invariant: {}",
         first_failure_message(&grade)
     );
+    assert_only_isolated_runs_fail(rig, "raft1", &["TestBasicAgree3B"], &["TestPersist13C"]);
+}
+
+/// Grades `lab` with the default options, under which each test first runs in one process.
+pub(crate) fn assert_only_isolated_runs_fail(
+    rig: GradingFixture,
+    lab: &str,
+    passing: &[&str],
+    failing: &[&str],
+) -> Value {
+    let rig = rig.with_policy(&single_run_policy(lab, &[passing, failing].concat()));
+    let grade = rig.grade_with_command(&mut rig.command_with_default_options());
+    assert_eq!(points(&grade), passing.len() as f64, "{grade:#}");
+    assert_eq!(graded_tests(&grade).len(), passing.len() + failing.len(), "{grade:#}");
+    for test in graded_tests(&grade) {
+        let must_pass = passing.iter().any(|name| test["name"] == *name);
+        assert_eq!(test["status"], if must_pass { "passed" } else { "failed" }, "{test:#}");
+        assert_eq!(test["runs"][0]["isolated"], true, "{test:#}");
+    }
+    grade
 }
 
 /// The code of a `static` with each server's whole state.
@@ -139,22 +161,18 @@ const SAVE_TO_STATIC_SOURCE: &str = "
 #[test]
 fn isolation_covers_every_run_of_a_submission_with_a_static() {
     let policy = single_run_policy("2", &["TestPersist12C"]).replace("runs = 1", "runs = 3");
-    let rig = GradingFixture::empty().with_policy(&policy);
-    copy_folder(
-        &workspace().join("tests/solutions/classic-raft"),
-        &rig.submission_folder().join("raft"),
-    );
+    let rig = raft_with_random_habits(&[]).with_policy(&policy);
     let isolated = |grade: &Value| {
         let runs = graded_tests(grade)[0]["runs"].as_array().expect("it was run");
         runs.iter().map(|run| run["isolated"] == true).collect::<Vec<_>>()
     };
     let usual = rig.grade_with_command(&mut rig.command_with_default_options());
     assert_eq!((points(&usual), isolated(&usual)), (1.0, vec![true, false, false]), "{usual:#}");
+    // The search reads all files. This one is not declared as a module, which saves a build.
     rig.write_submission_file(
         "raft/src/counted.rs",
         "pub(crate) static COUNTED: std::sync::Mutex<u64> = std::sync::Mutex::new(0);\n",
     );
-    rig.patch("raft/src/lib.rs", "mod state;\n", "mod counted;\nmod state;\n");
     let grade = rig.grade_with_command(&mut rig.command_with_default_options());
     assert_eq!((points(&grade), isolated(&grade)), (1.0, vec![true; 3]), "{grade:#}");
     assert!(

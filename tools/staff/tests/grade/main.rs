@@ -6,9 +6,9 @@
 //! (`submission/mischief.rs`), so the shared scratch workspace is built only once. Submissions that
 //! must not compile differ in Lab 1, on which Lab 2 does not depend.
 //!
-//! The tests in `class`, `isolated` and `reasons` grade other solutions, and run one at a time in
-//! alphabetical order. Their names keep tests with the same solution or the same lab next to each
-//! other, which saves rebuilding it.
+//! The tests in `class`, `isolated`, `reasons` and `spring_2026` grade other solutions, and run one
+//! at a time in alphabetical order. Their names keep tests with the same solution or the same lab
+//! next to each other, which saves rebuilding it.
 
 mod batch;
 mod cheats;
@@ -27,3 +27,5 @@ mod machine;
 mod machines;
 mod reasons;
 mod refused;
+#[cfg(target_os = "linux")]
+mod spring_2026;

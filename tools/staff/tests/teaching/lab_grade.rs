@@ -41,12 +41,6 @@ fn grade_all_refuses_invalid_arguments() {
 }
 
 #[test]
-fn isolation_is_refused_for_spring_2026() {
-    let arguments = ["grade", "--submission=empty", "--out=out", "--lab=raft1", "--isolate=always"];
-    assert_refused(&arguments, "--isolate=always is not available for Lab 3 of Spring 2026");
-}
-
-#[test]
 fn grade_step_refuses_invalid_arguments() {
     assert_refused(&["grade-step", "--out", "empty", "--part", "2A"], "lab grade");
     assert_refused(&["grade-step", "--part", "2A"], "--out");

@@ -170,7 +170,8 @@ pub(crate) fn check_grade(request: &MakeInvocation) -> Result {
     /// The test modules that grade Raft solutions other than the reference. They run separately,
     /// because all grading tests share one build folder, and mixing them with the other tests would
     /// compile each Raft again and again.
-    const MODULES_GRADING_OTHER_RAFTS: [&str; 3] = ["class::", "isolated::", "reasons::"];
+    const MODULES_GRADING_OTHER_RAFTS: [&str; 4] =
+        ["class::", "isolated::", "reasons::", "spring_2026::"];
     let build = BuildConfiguration::without_replacements(request)?;
     print_to_stderr(
         "Grading submissions of every kind. This takes a minute, or several minutes the first time.",

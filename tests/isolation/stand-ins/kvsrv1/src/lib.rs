@@ -65,6 +65,6 @@ impl KvClerk for Clerk {
 
     async fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
         let put = KvCall::Put(key.into(), value.into(), version);
-        to_result(self.0.call(Kvsrv1Call::Kv(put)).await).map(drop)
+        to_result(self.0.write("Put", Kvsrv1Call::Kv(put), Result::is_ok).await).map(drop)
     }
 }

@@ -30,19 +30,19 @@ impl Lock {
 
     /// Waits until the lock is free, and takes it.
     pub async fn acquire(&mut self, clerk: &mut impl KvClerk) {
-        self.call(Kvsrv1Call::Acquire, clerk).await;
+        self.call("Acquire", Kvsrv1Call::Acquire, clerk).await;
     }
 
     /// Frees the lock.
     pub async fn release(&mut self, clerk: &mut impl KvClerk) {
-        self.call(Kvsrv1Call::Release, clerk).await;
+        self.call("Release", Kvsrv1Call::Release, clerk).await;
     }
 
     /// Calls a method of the lock, and executes its Gets and Puts until it returns. A clerk makes
     /// one call at a time, so a new call means that the lock no longer waits for the previous one.
-    async fn call(&mut self, method: Kvsrv1Call, clerk: &mut impl KvClerk) {
+    async fn call(&mut self, name: &str, method: Kvsrv1Call, clerk: &mut impl KvClerk) {
         self.discard_abandoned_calls();
-        let mut has_returned = std::pin::pin!(self.client.call(method));
+        let mut has_returned = std::pin::pin!(self.client.write(name, method, |&()| true));
         let mut next: Option<ClerkCall> = None;
         loop {
             let current = next.take();

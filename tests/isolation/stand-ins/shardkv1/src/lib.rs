@@ -68,7 +68,7 @@ impl ShardCtrler {
 
     /// Stores the first configuration.
     pub async fn init_config(&mut self, config: ShardConfig) {
-        self.0.call::<()>(Shardkv1Call::InitConfig(config.to_json())).await;
+        self.0.write("InitConfig", Shardkv1Call::InitConfig(config.to_json()), |&()| true).await;
     }
 
     /// Returns the current configuration.
@@ -111,6 +111,6 @@ impl KvClerk for Clerk {
 
     async fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
         let put = KvCall::Put(key.into(), value.into(), version);
-        to_result(self.0.call(Shardkv1Call::Kv(put)).await).map(drop)
+        to_result(self.0.write("Put", Shardkv1Call::Kv(put), Result::is_ok).await).map(drop)
     }
 }

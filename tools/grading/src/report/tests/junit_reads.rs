@@ -19,9 +19,7 @@ fn the_file_matches_the_junit_schema() {
                 assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
             }
             Err(_) => {
-                return runner::output::print_note(
-                    "skipped: there is no xmllint to check the schema with",
-                );
+                return test_support::skip("there is no xmllint to check the schema with");
             }
         }
     }
