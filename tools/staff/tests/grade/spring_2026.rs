@@ -66,7 +66,8 @@ const PATCHES: &[(&str, &str, &str)] = &[
     (
         "kvraft1/src/rsm.rs",
         "let bytes = labgob::encode(&command)",
-        "let id = kvsrv1::new_id(); let bytes = labgob::encode(&(id, command))",
+        "if !self.raft.get_state().1 { return Err(NotLeader); }
+        let id = kvsrv1::new_id(); let bytes = labgob::encode(&(id, command))",
     ),
     ("kvraft1/src/rsm.rs", "insert((index, term),", "insert((id, 0),"),
     ("kvraft1/src/rsm.rs", "let output =", "let (id, output) ="),
