@@ -32,7 +32,7 @@ fn state_in_a_static_costs_the_tests_that_it_evades() {
     assert!(first_failure_message(&grade).starts_with("Put succeeded without"), "{grade:#}");
     check(
         "kvraft1",
-        &["TestConcurrent4A", "TestOnePartition4B"],
+        &["TestConcurrent4A", "TestBasic4B"],
         &["TestRestartReplay4A", "TestSnapshotRecover4C"],
     );
     check("shardkv1", &["TestInitQuery5A", "TestStaticOneShardGroup5A"], &["TestJoinBasic5A"]);
