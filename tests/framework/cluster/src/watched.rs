@@ -48,6 +48,11 @@ impl RefereeHandle {
         if sim.clock() == Clock::Virtual {
             let asked = pure.clone();
             sim.checks().add_failure_explainer(move |now| {
+                // The referee cannot read the messages of other processes, and would report that
+                // they were never sent.
+                if simulator::processes::has_server_processes() {
+                    return None;
+                }
                 Some(asked.try_lock()?.likely_cause_of_failure(now)?.to_string())
             });
         }
