@@ -12,8 +12,7 @@ use tar::{Archive, Builder, Header};
 
 use crate::{Files, chapters::IMAGES_FOLDER};
 
-/// The path, within a handout, of the archive that contains the handout's original files.
-pub const ORIGINAL_FILES_ARCHIVE: &str = "tools/grading/given.tar.gz";
+pub use xtask::grading_warnings::ORIGINAL_FILES_ARCHIVE;
 
 /// Builds the archive. Pictures are omitted, because they are large and nobody edits them.
 pub(crate) fn pack(files: &Files) -> io::Result<Vec<u8>> {

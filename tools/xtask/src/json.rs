@@ -19,7 +19,8 @@ impl Json {
         parse_value(&mut text.chars().peekable())
     }
 
-    fn field(&self, key: &str) -> Option<&Json> {
+    /// Returns the field `key` of an object.
+    pub(crate) fn field(&self, key: &str) -> Option<&Json> {
         let Json::Object(fields) = self else { return None };
         fields.iter().find(|(name, _)| name == key).map(|(_, value)| value)
     }
@@ -27,6 +28,18 @@ impl Json {
     /// Returns the field `key` if it is a string.
     pub(crate) fn string(&self, key: &str) -> Option<&str> {
         if let Json::String(text) = self.field(key)? { Some(text) } else { None }
+    }
+
+    /// Returns the strings among the elements of the field `key`.
+    pub(crate) fn strings(&self, key: &str) -> Vec<String> {
+        let text =
+            |value: &Json| if let Json::String(text) = value { Some(text.clone()) } else { None };
+        self.array(key).iter().filter_map(text).collect()
+    }
+
+    /// Returns whether the field `key` is `true`.
+    pub(crate) fn is_true(&self, key: &str) -> bool {
+        matches!(self.field(key), Some(Json::Literal(text)) if text == "true")
     }
 
     /// Returns the elements of the field `key`, or an empty slice if it is not an array.

@@ -8,6 +8,7 @@ pub mod cargo;
 pub mod copy;
 pub mod files;
 pub mod freshness;
+pub mod grading_warnings;
 mod json;
 pub mod labs;
 pub mod old_layouts;

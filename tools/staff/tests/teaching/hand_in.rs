@@ -160,3 +160,32 @@ fn a_handout_contains_only_the_public_grading_rules() {
     };
     assert_eq!(row("2A"), Some(vec!["2A", "20", "3", "9", "0", "0"]), "{overview}");
 }
+
+/// These are the lines with which `make test-2A` starts.
+#[test]
+fn a_test_run_warns_of_changes_that_grading_ignores() {
+    let handout = create_lab_2_handout();
+    let here = handout.path().join("lab");
+    let raft = staff::handout::Lab::RAFT.course_table_entry();
+    let warnings = || xtask::grading_warnings::find(&here, &[raft], &here.join("target"));
+    let edit = |file: &str, old: &str, new: &str| {
+        let text = fs::read_to_string(here.join(file)).expect("it was handed out");
+        assert!(text.contains(old), "{file} lacks `{old}`");
+        fs::write(here.join(file), text.replace(old, new)).expect("the test owns it");
+    };
+    edit("raft/Cargo.toml", "futures.workspace = true", "futures = '0.3'\nstrsim = '0.11.1'");
+    edit("raft/Cargo.toml", "[dev-dependencies]", "[dev-dependencies]\nmaud = '0.27'");
+    edit("labrpc/src/lib.rs", "\n", "\r\n");
+    assert_eq!(warnings(), [""; 0]);
+
+    edit("raft/Cargo.toml", "rand.workspace = true", "rand = '0.8'\nrayon = '1'");
+    edit("labrpc/src/lib.rs", "\nmod ", "\npub mod ");
+    fs::write(here.join("raft/src/fast.rs"), "\nunsafe fn f() {}").expect("a file can be written");
+    let expected = [
+        "raft/Cargo.toml asks for rand 0.8, but grading uses rand 0.10",
+        "raft/Cargo.toml adds the crate rayon, but grading will refuse code that uses it",
+        "raft/src/fast.rs:2 uses or allows `unsafe`, which grading forbids outside unit tests",
+        "labrpc/src/lib.rs has been changed, but grading uses the provided code",
+    ];
+    assert_eq!(warnings(), expected);
+}

@@ -3,7 +3,7 @@
 use std::{env, ffi::OsString, fs, path::Path, process::Command};
 
 use course::{Edition, Lab, MY_TESTS_SUITE};
-use xtask::{labs, workspace::WorkspaceKind};
+use xtask::{grading_warnings, labs, workspace::WorkspaceKind};
 
 use super::{playable_suite_and_extra_programs, suite_programs};
 use crate::{
@@ -84,6 +84,7 @@ fn build_and_prepare_test_command(request: &MakeInvocation, part: &str) -> Resul
     }
     let options = test_options(request)?;
     note_provided_solutions(request, part);
+    warn_about_grading(part);
     let mut command = if request.is_on("ISOLATE") {
         isolated_test_command(request, part, more)?
     } else {
@@ -149,6 +150,18 @@ fn note_provided_solutions(request: &MakeInvocation, part: &str) {
             ours.iter().map(|lab| lab.solution).collect::<Vec<_>>().join(", "),
             replacement_examples(ours.into_iter())
         ));
+    }
+}
+
+/// Prints a line for each change that the tests of `part` use, but that grading refuses or ignores.
+fn warn_about_grading(part: &str) {
+    let used = || labs_selected_by(part).flat_map(|lab| lab.prerequisites().chain([lab]));
+    let mut own = WorkspaceKind::current().learners_labs();
+    own.retain(|own| used().any(|lab| lab.solution == own.solution));
+    // This program is in a folder of its own below `target`.
+    let Ok(program) = env::current_exe() else { return };
+    for warning in grading_warnings::find(Path::new("."), &own, &program.with_file_name("")) {
+        print_to_stderr(format_args!("warning: {warning}"));
     }
 }
 
@@ -272,6 +285,7 @@ pub(crate) fn report_figure2_rules(request: &MakeInvocation) -> Result {
 pub(crate) fn watch(request: &MakeInvocation, part: &str) -> Result {
     let run = request.with_go_test_flags_translated()?.variables_as_options(&["RUN"]);
     note_provided_solutions(request, part);
+    warn_about_grading(part);
     // `lab watch` rebuilds the workspace itself, so it would silently ignore a replaced crate.
     let mut lab = BuildConfiguration::without_replacements(request)?
         .build_programs(&["lab-watch", "lab-search", "lab"])?

@@ -1,0 +1,191 @@
+//! Finds the changes in a handout that grading will refuse or ignore, so that a student learns of
+//! them in the next test run instead of at the deadline.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use course::Lab;
+
+use crate::{
+    build_settings::{BuildSettings, Dependency},
+    cargo,
+    files::list_files_to_copy,
+    freshness::hash_of,
+    json::Json,
+};
+
+/// The path, within a handout, of the archive that contains the handout's original files.
+pub const ORIGINAL_FILES_ARCHIVE: &str = "tools/grading/given.tar.gz";
+/// The provided libraries that the labs use.
+const LIBRARY_SOURCES: [&str; 3] = ["labgob/src", "labrpc/src", "support/raft-storage/src"];
+
+/// Returns a line for each change to `labs` that grading will refuse or ignore. `root` is the
+/// handout, and its original files are unpacked below `cache`. Returns nothing for a workspace that
+/// is not a handout, or if the original files cannot be read.
+pub fn find(root: &Path, labs: &[&Lab], cache: &Path) -> Vec<String> {
+    let Some(original) = unpack_original(root, cache) else { return Vec::new() };
+    let handout = Handout { root, original };
+    let mut provided = LIBRARY_SOURCES.map(PathBuf::from).to_vec();
+    let mut warnings = Vec::new();
+    for lab in labs {
+        let folder = Path::new(lab.solution_folder);
+        warnings.extend(handout.manifest_warnings(lab).unwrap_or_default());
+        if root.join(folder).join("build.rs").exists() {
+            warnings.push(format!("grading does not run {}/build.rs", folder.display()));
+        }
+        let sources = handout.changed_sources(&folder.join("src"));
+        warnings.extend(sources.iter().filter_map(|path| handout.source_warning(path)));
+        provided.extend(lab.provided_paths());
+        let solved = lab.prerequisites().filter(|earlier| !labs.contains(earlier));
+        provided.extend(solved.map(|earlier| Path::new(earlier.solution_folder).join("src")));
+    }
+    let edited = provided.iter().filter_map(|path| handout.changed_sources(path).pop());
+    warnings.extend(edited.map(|path| {
+        format!("{} has been changed, but grading uses the provided code", path.display())
+    }));
+    warnings
+}
+
+/// Returns the folder with the original files, which is unpacked once for each archive.
+fn unpack_original(root: &Path, cache: &Path) -> Option<PathBuf> {
+    let archive = std::path::absolute(root.join(ORIGINAL_FILES_ARCHIVE)).ok()?;
+    let file = fs::metadata(&archive).ok()?;
+    let version = hash_of(&(&archive, file.len(), file.modified().ok()));
+    let folder = cache.join(format!("original-{version:x}"));
+    if !folder.is_dir() {
+        // Rename the finished folder, so that another `make` never sees a part of it.
+        let partial = folder.with_extension(std::process::id().to_string());
+        fs::create_dir_all(&partial).ok()?;
+        let tar = Command::new("tar").arg("-xzmof").arg(archive).current_dir(&partial).output();
+        if !tar.is_ok_and(|tar| tar.status.success()) || fs::rename(&partial, &folder).is_err() {
+            fs::remove_dir_all(partial).ok()?;
+        }
+    }
+    folder.is_dir().then_some(folder)
+}
+
+/// A handout as it is now, and as it was handed out.
+struct Handout<'a> {
+    root: &'a Path,
+    original: PathBuf,
+}
+
+impl Handout<'_> {
+    fn is_changed(&self, file: &Path) -> bool {
+        let [own, original] = [self.root, &self.original].map(|root| read_text(&root.join(file)));
+        own != original && !own.lines().eq(original.lines())
+    }
+
+    /// Returns the new and changed Rust files at or below `path`.
+    fn changed_sources(&self, path: &Path) -> Vec<PathBuf> {
+        let below = list_files_to_copy(&self.root.join(path), path, &|_| false).unwrap_or_default();
+        let is_source = |file: &PathBuf| file.extension().is_some_and(|kind| kind == "rs");
+        let sources = below.into_keys().chain([path.to_owned()]).filter(is_source);
+        sources.filter(|file| self.is_changed(file)).collect()
+    }
+
+    fn manifest_warnings(&self, lab: &Lab) -> Option<Vec<String>> {
+        let path = format!("{}/Cargo.toml", lab.solution_folder);
+        let allowed = crates_of_policy(&read_text(&self.root.join("policy.toml")));
+        if !self.is_changed(path.as_ref()) && !self.is_changed("Cargo.toml".as_ref()) {
+            return None;
+        }
+        let mut graded = query_build_settings(&self.original, lab)?;
+        graded.dependencies.extend(allowed);
+        let differences = query_build_settings(self.root, lab)?.differences_from(&graded);
+        Some(differences.iter().map(|difference| format!("{path} {difference}")).collect())
+    }
+
+    /// Describes the first thing in a source file that will not compile in grading.
+    fn source_warning(&self, path: &Path) -> Option<String> {
+        let (file, name) = (self.root.join(path), path.display());
+        if file.is_symlink() {
+            return Some(format!("{name} is a symbolic link, but grading ignores links"));
+        }
+        let depth = path.iter().skip_while(|part| *part != "src").count().saturating_sub(2);
+        let text = read_text(&file);
+        let mut lines = text.lines().zip(1..);
+        lines.find_map(|(line, number)| Some(format!("{name}:{number} {}", problem(line, depth)?)))
+    }
+}
+
+fn read_text(file: &Path) -> String {
+    let bytes = fs::read(file).unwrap_or_default();
+    String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').to_owned()
+}
+
+/// Returns what grading will reject in a line of a file that is `depth` folders below `src`.
+fn problem(line: &str, depth: usize) -> Option<&'static str> {
+    let mut pieces = line.split("//").next()?.split('"');
+    let (code, first_string) = (pieces.next()?.trim_end(), pieces.next());
+    if ["unsafe {", "unsafe fn ", "unsafe impl", "allow(unsafe_code"]
+        .iter()
+        .any(|it| code.contains(it))
+    {
+        return Some("uses or allows `unsafe`, which grading forbids outside unit tests");
+    }
+    let includes = ["include!(", "include_str!(", "include_bytes!(", "#[path ="];
+    let file = first_string.filter(|_| includes.iter().any(|start| code.ends_with(start)))?;
+    let is_outside = file.starts_with('/') || file.matches("../").count() > depth;
+    // Every lab's README is in the grader's workspace too.
+    ((is_outside || !file.ends_with(".rs")) && !file.ends_with("../README.md"))
+        .then_some("includes another file, but grading takes only the Rust files in src")
+}
+
+/// Reads the section `[crates]` of a handout's policy, which has a line for each crate. The first
+/// string in a line is the version, and the others are features.
+fn crates_of_policy(policy: &str) -> Vec<(String, Dependency)> {
+    let section = policy.lines().map(str::trim).skip_while(|line| *line != "[crates]").skip(1);
+    let entries = section.take_while(|line| !line.starts_with('['));
+    let parse = |line: &str| {
+        let (name, entry) = line.split_once('=')?;
+        let mut strings = entry.split(['"', '\'']).skip(1).step_by(2).map(str::to_owned);
+        let dependency = Dependency { version: strings.next(), features: strings.collect() };
+        Some((name.trim().to_owned(), dependency))
+    };
+    entries.filter_map(parse).collect()
+}
+
+/// Asks cargo for the settings of `lab` in the workspace at `root`.
+fn query_build_settings(root: &Path, lab: &Lab) -> Option<BuildSettings> {
+    let arguments = ["metadata", "--no-deps", "--format-version=1"];
+    let output = cargo::command().args(arguments).current_dir(root).output().ok()?;
+    let metadata = Json::parse(str::from_utf8(&output.stdout).ok()?)?;
+    let mut packages = metadata.array("packages").iter();
+    let package = packages.find(|package| package.string("name") == Some(lab.solution))?;
+    let dependency = |entry: &Json| {
+        let is_built = entry.string("kind").is_none() && !entry.is_true("optional");
+        let name = entry.string("rename").or(entry.string("name")).filter(|_| is_built)?;
+        let version = entry.string("source").and(entry.string("req")).map(str::to_owned);
+        Some((name.to_owned(), Dependency { version, features: entry.strings("features") }))
+    };
+    Some(BuildSettings {
+        edition: package.string("edition").map(str::to_owned),
+        default_features: package.field("features")?.strings("default"),
+        dependencies: package.array("dependencies").iter().filter_map(dependency).collect(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_lines_that_grading_rejects_are_problems() {
+        for (line, is_problem) in [
+            ("#[allow(unsafe_code)]", true),
+            ("let x = unsafe { *p };", true),
+            ("const WORDS: &str = include_str!(\"words.txt\");", true),
+            ("#[path = \"../../shared.rs\"]", true),
+            ("#[path = \"../shared.rs\"]", false),
+            ("#![forbid(unsafe_code)]", false),
+            ("commit(); // unsafe { here }", false),
+            ("panic!(\"unsafe {index}\");", false),
+        ] {
+            assert_eq!(problem(line, 1).is_some(), is_problem, "{line}");
+        }
+    }
+}
