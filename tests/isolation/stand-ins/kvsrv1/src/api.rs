@@ -1,1 +1,1 @@
-../../../../../tools/handout/blank-solutions/kvsrv1/src/api.rs
+../../../../../spring-2026/kvsrv1/src/api.rs

@@ -1,1 +1,1 @@
-../../../../../tools/handout/blank-solutions/shardkv1/src/shardcfg.rs
+../../../../../spring-2026/shardkv1/src/shardcfg.rs
