@@ -144,8 +144,8 @@ impl Config {
         self.check_same_history_on_all_servers(newest).await;
         #[cfg(not(feature = "inside"))]
         {
-            let mut clerk = self.make_client(&self.all());
-            let made = clerk.newest().await.num;
+            let mut clerk = self.make_client(&self.all_server_ids());
+            let made = clerk.query_newest_config().await.num;
             self.sim().check(
                 made == newest,
                 format!("{newest} changes were asked for, but {made} were made"),
