@@ -27,6 +27,11 @@ pub type Paces = ServiceTimingByServer;
 #[doc(hidden)]
 impl Config {
     #[deprecated(note = "use `random_faults`")]
+    pub async fn accidents(&self, rounds: usize) {
+        self.random_faults(rounds).await;
+    }
+
+    #[deprecated(note = "use `random_faults`")]
     pub async fn inject_random_faults(&self, rounds: usize) {
         self.random_faults(rounds).await;
     }
