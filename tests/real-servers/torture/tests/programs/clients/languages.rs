@@ -58,25 +58,27 @@ pub(super) fn available_client_commands() -> Vec<(&'static str, bool, Command)> 
     if let Some(folder) = install_once("go-redis", &["sh", "-c", build, &source, GO_MODULE]) {
         programs.push(("go-redis", false, Command::new(folder.join("client"))));
     }
-    if try_run_command(Command::new("ruby").args(["-e", "require 'redis'"])) {
+    if try_run_command("redis-rb", Command::new("ruby").args(["-e", "require 'redis'"])) {
         programs.push(("redis-rb", false, start("ruby", "redis.rb")));
     }
-    if try_run_command(Command::new("php").args(["-r", "exit(extension_loaded('redis') ? 0 : 1);"]))
-    {
+    if try_run_command(
+        "phpredis",
+        Command::new("php").args(["-r", "exit(extension_loaded('redis') ? 0 : 1);"]),
+    ) {
         programs.push(("phpredis", true, start("php", "phpredis.php")));
     }
     programs
 }
 
 /// Runs a command and returns whether it succeeded. A failure is reported as a skipped client.
-fn try_run_command(command: &mut Command) -> bool {
+fn try_run_command(library: &str, command: &mut Command) -> bool {
     let succeeds = command
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .status()
         .is_ok_and(|status| status.success());
     if !succeeds {
-        test_support::skip(format!("this command failed: {command:?}"));
+        test_support::skip(format!("the client library {library} is not available"));
     }
     succeeds
 }
@@ -98,7 +100,7 @@ fn install_once(name: &str, command: &[&str]) -> Option<PathBuf> {
     }
     fs::create_dir_all(&folder).expect("a folder");
     let is_installed =
-        try_run_command(Command::new(command[0]).args(&command[1..]).current_dir(&folder));
+        try_run_command(name, Command::new(command[0]).args(&command[1..]).current_dir(&folder));
     is_installed.then(|| fs::write(marker, command_line).expect("a file"))?;
     Some(folder)
 }
