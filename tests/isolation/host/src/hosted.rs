@@ -26,7 +26,7 @@ pub struct StartArgs {
     pub me: usize,
     /// The server's storage.
     pub persister: Persister,
-    /// The initial endpoints that do not lead to [peers](StartArgs::peers).
+    /// The initial endpoints that do not lead to [peers](StartArgs::peers()).
     pub ends: Vec<End>,
 }
 
