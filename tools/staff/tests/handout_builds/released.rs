@@ -115,10 +115,6 @@ fn check_labs_of_2026(workspace: &Workspace) {
     let labs: Vec<Lab> = Lab::of_edition(Edition::Spring2026).collect();
     let submission =
         FIRST_RELEASE_WITH_2026.create_submission(&workspace.reference, &labs, HandoutStyle::Blank);
-    // With these folders, the grader would take it for a submission of 2022.
-    for lab in [Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV] {
-        fs::remove_dir_all(submission.path().join(lab.folder())).expect("the release has this lab");
-    }
     let prepared = grading::prepare(submission.path(), &workspace.reference).expect("it is valid");
     for lab in &labs {
         let path = Path::new(lab.folder()).join("src/lib.rs");
@@ -183,6 +179,13 @@ impl Release {
         );
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         tar::Archive::new(&*output.stdout).unpack(folder.path()).expect("git wrote an archive");
+        // A student has only the labs of one edition.
+        for other in Lab::ALL.map(Lab::folder) {
+            let path = folder.path().join(other);
+            if labs.iter().all(|lab| lab.folder() != other) && path.exists() {
+                fs::remove_dir_all(path).expect("the folder can be removed");
+            }
+        }
         for lab in labs {
             let lab_folder = folder.path().join(lab.folder());
             let mut files = read_files_recursively(&lab_folder);
