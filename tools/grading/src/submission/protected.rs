@@ -26,9 +26,15 @@ pub(crate) const REFERENCE_USED_NOTE: &str = "not graded, so our solution is use
 const OLDER_HANDOUT_NOTE: &str = "this submission comes from an older handout; its sources are built \
                              with the current tests and manifests";
 
-/// Paths that only older handouts have.
-const OLDER_HANDOUT_PATHS: [&str; 5] =
-    ["tests/commands", "tests/runner", "mapreduce/given", "mapreduce/src/apps", "raft/given"];
+/// Files and folders that only older handouts have.
+const OLDER_HANDOUT_PATHS: [&str; 6] = [
+    "tests/commands",
+    "tests/runner",
+    "mapreduce/given",
+    "mapreduce/src/apps",
+    "raft/given",
+    "labgob/src/guard.rs",
+];
 
 /// The file that Cargo itself may change in any build.
 const LOCK_FILE: &str = "Cargo.lock";
@@ -38,7 +44,7 @@ impl Submission {
     /// protected files then differ from ours, although the student has not edited them.
     pub(super) fn is_from_older_handout(&self) -> bool {
         let raft = source_folder(Lab::RAFT);
-        OLDER_HANDOUT_PATHS.iter().any(|path| walk::is_folder(&self.root, Path::new(path)))
+        OLDER_HANDOUT_PATHS.iter().any(|path| self.root.join(path).symlink_metadata().is_ok())
             || self.given.iter().any(|path| path.starts_with(&raft))
     }
 
