@@ -75,6 +75,9 @@ pub(crate) struct MutationTestArgs {
     /// Run nothing. Print the latest recorded results, and list the mutants that have none
     #[arg(long, conflicts_with_all = ["resume", "search"])]
     pub(crate) known: bool,
+    /// Run the mutants with the oldest results for about this long, and then act like --known
+    #[arg(long, value_name = "MINUTES", conflicts_with_all = ["resume", "known", "search", "submissions"])]
+    pub(crate) refresh: Option<u64>,
     /// Also run `lab explore` on each mutant, and shrink the failures that its tests find
     #[arg(long)]
     pub(crate) search: bool,

@@ -25,7 +25,7 @@ mod workspace;
 use std::{
     fs, io,
     path::Path,
-    time::{Duration, Instant},
+    time::{Duration, Instant, UNIX_EPOCH},
 };
 
 use protocol::TestKind;
@@ -80,7 +80,7 @@ pub(super) fn run(options: cli::MutationTestArgs) -> io::Result<u8> {
 async fn test_mutants(options: &cli::MutationTestArgs) -> Result<u8, Error> {
     let root = handout::find_workspace_root().ok_or(Error::NoWorkspace)?;
     let all = patch::read_all(&root.join(MUTANTS_DIR))?;
-    let patches = patch::select_mutants(&all, &options.names)?;
+    let mut patches = patch::select_mutants(&all, &options.names)?;
     // Check all patches first, so that a stale one is not discovered after half an hour.
     for patch in &patches {
         patch.changed_files(&root)?;
@@ -95,15 +95,21 @@ async fn test_mutants(options: &cli::MutationTestArgs) -> Result<u8, Error> {
     let mut rows = Vec::new();
     let mut failed_builds = Vec::new();
     let mut without_result = Vec::new();
+    if options.refresh.is_some() {
+        results.sort_for_refresh(&mut patches);
+    }
+    let started = Instant::now();
     for patch in patches {
-        let recorded = if options.known {
+        let is_time_over = |minutes| started.elapsed().as_secs() / 60 >= minutes;
+        let runs_nothing = options.known || options.refresh.is_some_and(is_time_over);
+        let recorded = if runs_nothing {
             results.latest(patch)
         } else {
             results.get(patch).filter(|_| options.resume)
         };
         let outcome = match recorded {
             Some(recorded) => recorded,
-            None if options.known => {
+            None if runs_nothing => {
                 without_result.push(patch.name.as_str());
                 continue;
             }
@@ -120,10 +126,11 @@ async fn test_mutants(options: &cli::MutationTestArgs) -> Result<u8, Error> {
         print_line(&page::format_outcome_line(patch, &outcome))?;
         rows.push((patch, outcome));
     }
+    rows.sort_by_cached_key(|(patch, _)| all.iter().position(|other| other.name == patch.name));
     if !without_result.is_empty() {
         print_note(&format!("these mutants have no result: {}", without_result.join(", ")));
     }
-    let code = report_outcomes(options, (&root, &all), &rows, without_result.len())?;
+    let code = report_outcomes(options, (&root, &all), &rows)?;
     if failed_builds.is_empty() {
         Ok(code)
     } else {
@@ -167,6 +174,7 @@ async fn test_mutant(
         verdicts,
         build_seconds: build_time.as_secs_f64(),
         seconds: started.elapsed().as_secs_f64(),
+        tested_at: UNIX_EPOCH.elapsed().ok().map(|time| time.as_secs()),
     };
     if let Some(krate) = patch.unit_test_crate() {
         let tests = workspace.build_unit_tests(krate).await?;
@@ -215,14 +223,14 @@ fn report_outcomes(
     options: &cli::MutationTestArgs,
     (root, all): (&Path, &[MutantDefinition]),
     rows: &[(&MutantDefinition, MutantOutcome)],
-    without_result: usize,
 ) -> Result<u8, Error> {
     if let Some(file) = &options.markdown {
         let write_error = |source| Error::File { action: "write", path: file.clone(), source };
-        fs::write(file, page::render_markdown_page(rows, all, without_result))
-            .map_err(write_error)?;
+        let mut current = rows.to_vec();
+        current.retain(|(patch, outcome)| outcome.is_current(patch));
+        fs::write(file, page::render_markdown_page(&current, all)).map_err(write_error)?;
         if options.names.is_empty() {
-            results::publish(root, rows.iter().map(|(_, outcome)| outcome))?;
+            results::publish(root, current.iter().map(|(_, outcome)| outcome))?;
         }
     }
     print_line(&page::summary(rows))?;

@@ -102,8 +102,10 @@ pub(super) fn summary(rows: &[MutantWithOutcome<'_>]) -> String {
 const STRING_WRITE_CANNOT_FAIL: &str = "writing to a String cannot fail";
 
 fn format_totals(rows: &[MutantWithOutcome<'_>]) -> String {
-    let (harmless, mutants): (Vec<&MutantWithOutcome<'_>>, Vec<&MutantWithOutcome<'_>>) =
-        rows.iter().partition(|(patch, _)| patch.group == MutantCategory::Harmless);
+    let (harmless, mutants): (Vec<&MutantWithOutcome<'_>>, Vec<&MutantWithOutcome<'_>>) = rows
+        .iter()
+        .filter(|(patch, outcome)| outcome.is_current(patch))
+        .partition(|(patch, _)| patch.group == MutantCategory::Harmless);
     let DetectionCounts { seeds, plain, official } =
         DetectionCounts::from_outcomes(mutants.iter().copied());
     let passed = harmless
@@ -128,8 +130,11 @@ fn format_totals(rows: &[MutantWithOutcome<'_>]) -> String {
         .expect(STRING_WRITE_CANNOT_FAIL);
     let outdated = rows.iter().filter(|(patch, outcome)| !outcome.is_current(patch)).count();
     if outdated > 0 {
-        write!(text, ". Results for an earlier version of their mutant: {outdated}")
-            .expect(STRING_WRITE_CANNOT_FAIL);
+        write!(
+            text,
+            ". Not counted, because the result is for an earlier version of the mutant: {outdated}"
+        )
+        .expect(STRING_WRITE_CANNOT_FAIL);
     }
     text
 }
@@ -197,18 +202,17 @@ pub(super) const EXERCISE_MUTANTS: [&str; 20] = [
     "moves/delete-by-shard",
 ];
 
-/// Renders the documentation page. `without_result` is the number of mutants that are omitted
-/// because they have no result.
+/// Renders the documentation page from the current results.
 pub(super) fn render_markdown_page(
     rows: &[MutantWithOutcome<'_>],
     all: &[MutantDefinition],
-    without_result: usize,
 ) -> String {
+    let without_result = all.len() - rows.len();
     let mut text = PREFACE.to_owned();
     let others = if without_result == 0 {
         String::new()
     } else {
-        format!(" {without_result} more mutants have no result yet.")
+        format!(" {without_result} more mutants have no current result, and are not counted.")
     };
     writeln!(text, "\n{}.{others}\n\n{TABLE_HEADER}", format_totals(rows))
         .expect(STRING_WRITE_CANNOT_FAIL);

@@ -11,7 +11,10 @@ use grading::Lock;
 use protocol::TestKind;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use super::{Error, patch::MutantDefinition};
+use super::{
+    Error,
+    patch::{MutantCategory, MutantDefinition},
+};
 
 /// Where the copies, traces and results are kept.
 pub(super) const WORK_DIR: &str = "target/zoo";
@@ -31,6 +34,9 @@ pub(super) struct MutantOutcome {
     /// The wall time of the build. `seconds` is the total wall time.
     pub(super) build_seconds: f64,
     pub(super) seconds: f64,
+    /// When the mutant was tested, in seconds since 1970, if that is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) tested_at: Option<u64>,
 }
 
 impl MutantOutcome {
@@ -83,7 +89,7 @@ pub(super) struct Detection {
     pub(super) first_bad: Option<String>,
 }
 
-/// The file of results, one per line. If a mutant has several, the last one counts.
+/// The file of results, one per line. If a mutant has several, the newest one counts.
 pub(super) struct MutantResultsFile {
     path: PathBuf,
     all: Vec<MutantOutcome>,
@@ -102,7 +108,8 @@ impl MutantResultsFile {
         let Some(lock) = Lock::try_acquire(&path)? else {
             return Err(Error::Locked(folder));
         };
-        let all = [read(&root.join(PUBLISHED_RESULTS_PATH)), read(&path)].concat();
+        let mut all = [read_published(root), read(&path)].concat();
+        all.sort_by_key(|outcome| outcome.tested_at);
         Ok(MutantResultsFile { path, all, _lock: lock })
     }
 
@@ -117,12 +124,26 @@ impl MutantResultsFile {
         self.get(patch).or_else(outdated)
     }
 
+    /// Sorts mutants by how urgently they need a new result: first those without a current one,
+    /// and then the oldest. Harmless changes win a tie, because they protect correct solutions.
+    pub(super) fn sort_for_refresh(&self, patches: &mut [&MutantDefinition]) {
+        patches.sort_by_cached_key(|patch| {
+            let age = self.get(patch).map(|outcome| outcome.tested_at);
+            (age, patch.group != MutantCategory::Harmless)
+        });
+    }
+
     /// Records a result.
     pub(super) fn add(&mut self, outcome: MutantOutcome) -> io::Result<MutantOutcome> {
         append(&self.path, &outcome)?;
         self.all.push(outcome.clone());
         Ok(outcome)
     }
+}
+
+/// Returns the published results of the workspace at `root`.
+pub(super) fn read_published(root: &Path) -> Vec<MutantOutcome> {
+    read(&root.join(PUBLISHED_RESULTS_PATH))
 }
 
 /// Reads one result per line, skipping any line that an interruption cut short.

@@ -146,7 +146,7 @@ fn undetected_outcome(definition: &MutantDefinition) -> MutantOutcome {
     let verdicts =
         Verdicts { all: undetected.clone(), plain: undetected.clone(), official: undetected };
     let (mutant, patch) = (definition.name.clone(), definition.content_hash());
-    MutantOutcome { mutant, patch, verdicts, build_seconds: 0.0, seconds: 0.0 }
+    MutantOutcome { mutant, patch, verdicts, build_seconds: 0.0, seconds: 0.0, tested_at: None }
 }
 
 /// Renaming something in the reference changes many mutants, and running them again takes hours.
@@ -165,6 +165,7 @@ fn an_outdated_result_is_shown_with_a_label_but_is_not_reused() {
     results.add(outdated.clone()).expect("the result can be written");
     assert!(results.get(mutant).is_none());
     assert!(describe_latest(&results).iter().all(has_label));
+    assert!(describe_latest(&results)[1].starts_with("0 of 0 mutants"), "it is not counted");
 
     results.add(undetected_outcome(mutant)).expect("the result can be written");
     results.add(outdated).expect("the result can be written");
@@ -198,4 +199,46 @@ fn published_results_are_written_back_with_the_same_json_keys() {
         let published: serde_json::Value = serde_json::from_str(line).expect(line);
         assert_eq!(serde_json::to_value(outcome).expect(line), published);
     }
+}
+
+#[test]
+fn missing_results_are_refreshed_first_and_then_the_oldest() {
+    let (root, all) = (tempfile::tempdir().expect("a folder can be created"), read_all_mutants());
+    let mut results = MutantResultsFile::open(root.path()).expect("the results are not locked");
+    for (mutant, tested_at) in all.iter().zip([Some(20), None, Some(10)]) {
+        let outcome = MutantOutcome { tested_at, ..undetected_outcome(mutant) };
+        results.add(outcome).expect("the result can be written");
+    }
+    let mut mutants: Vec<_> = all.iter().take(4).collect();
+    results.sort_for_refresh(&mut mutants);
+    let names: Vec<_> = mutants.iter().map(|mutant| &mutant.name).collect();
+    assert_eq!(names, [3, 1, 2, 0].map(|index| &all[index].name));
+}
+
+#[test]
+fn the_page_counts_only_current_results_of_existing_tests() {
+    const PAGE: &str = "docs/src/mutation-tests.md";
+    let (all, cases) = (read_all_mutants(), test_support::all_test_cases());
+    let with_mutant = |outcome: MutantOutcome| {
+        Some((all.iter().find(|patch| outcome.is_current(patch))?, outcome))
+    };
+    let rows: Vec<_> =
+        results::read_published(&workspace_root()).into_iter().filter_map(with_mutant).collect();
+    let is_gone = |patch: &MutantDefinition, verdict: &Verdict| {
+        let Verdict::Detected(Detection { test, .. }) = verdict else { return false };
+        match patch.unit_test_crate() {
+            Some(krate) => patch.script.is_none() && !has_unit_test(krate, test),
+            None => cases.iter().all(|case| case.name != test),
+        }
+    };
+    let stale = rows.iter().filter(|(patch, MutantOutcome { verdicts, .. })| {
+        is_gone(patch, &verdicts.all) || is_gone(patch, &verdicts.plain)
+    });
+    let stale: Vec<_> = stale.map(|(patch, _)| &patch.name).collect();
+    assert!(stale.is_empty(), "results.jsonl names tests that do not exist for {stale:?}");
+    let published = fs::read_to_string(workspace_root().join(PAGE)).expect("the page exists");
+    assert!(
+        published == page::render_markdown_page(&rows, &all),
+        "the page is outdated; run: make zoo ARGS='--known --markdown {PAGE}'"
+    );
 }
