@@ -18,7 +18,8 @@ const RECORD_KEY: &str = "configuration";
 /// that nothing has changed and update it.
 #[derive(Default, Serialize, Deserialize)]
 struct Record {
-    /// The configuration that clerks use. All its shards have arrived at their groups.
+    /// The configuration that clerks use. During a change, it still lists the old group of each
+    /// shard that has moved.
     current: ShardConfig,
     /// The configuration to which shards are being moved, if a change is in progress.
     next: Option<ShardConfig>,
@@ -40,7 +41,9 @@ impl ShardCtrler {
         ShardCtrler { storage, groups: GroupClerks::new(make_end) }
     }
 
-    /// Stores the first configuration.
+    /// Stores the first configuration, unless one is stored already. No shards are moved, so
+    /// `config` must assign them all to [`FIRST_GID`](crate::shardcfg::FIRST_GID) or have no
+    /// groups.
     pub async fn init_config(&mut self, config: ShardConfig) {
         self.try_write(&Record { current: config, next: None }, 0).await;
     }
@@ -51,7 +54,8 @@ impl ShardCtrler {
     }
 
     /// Completes the configuration change that is in progress, if there is one, because the
-    /// controller that started it may have crashed.
+    /// controller that started it may have crashed. Call this on a controller that replaces
+    /// another.
     pub async fn init_controller(&mut self) {
         if let (Record { current, next: Some(next) }, version) = self.read_record().await {
             self.complete_config_change(&current, next, version).await;
@@ -60,7 +64,8 @@ impl ShardCtrler {
 
     /// Proposes `new` as the successor of the current configuration, and returns when a successor
     /// has become current. That may be the proposal of another controller, so callers use
-    /// [`query`](Self::query) to find out.
+    /// [`query`](Self::query) to find out. If `new.num` is not the current number plus one, this
+    /// ignores `new` and only completes any change in progress.
     ///
     /// A proposal that leaves a shard without a group is ignored, because the shard's keys would
     /// have nowhere to go. The last group therefore cannot leave.
@@ -115,6 +120,7 @@ impl ShardCtrler {
         let frozen = self
             .submit_to_shard_owner(from, shard, Command::Freeze { shard, num }, version)
             .await?;
+        // `Done` means that the old group has deleted the shard, so it was installed already.
         if let Output::Frozen(store) = frozen {
             self.submit_to_shard_owner(to, shard, Command::Install { shard, num, store }, version)
                 .await?;

@@ -34,7 +34,9 @@ impl GroupClerks {
     ) -> Option<&mut GroupClerk<GroupState>> {
         let gid = config.shards[shard];
         let names = config.groups.get(&gid)?;
-        // A group may leave, and join again with other servers.
+        // A group may leave, and join again with other servers. It must keep its state or use new
+        // server names. Otherwise a clerk with an old configuration could read wrong values,
+        // because a fresh group accepts late installs, and a fresh group 1 serves every shard.
         if self.clerks.get(&gid).is_none_or(|(known, _)| known != names) {
             let ends: Vec<End> = names.iter().map(|name| (self.make_end)(name)).collect();
             self.clerks.insert(gid, (names.clone(), GroupClerk::new(&ends)));

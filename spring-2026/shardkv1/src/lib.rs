@@ -16,6 +16,10 @@
 //! 2. **Install** the keys at the new group, which starts serving it.
 //! 3. **Delete** the keys at the old group.
 //!
+//! Clerks cannot reach a shard from its freeze until all shards have moved and the controller has
+//! published the new configuration. If the controller crashes, they wait until the application
+//! (here, the test) calls `init_controller` or `change_config_to` on another controller.
+//!
 //! At most one group serves a shard at any time, so Gets and Puts stay linearizable. A controller
 //! can crash after any step, and several may run at once. These rules make that safe:
 //!
@@ -24,10 +28,12 @@
 //! | Only one change is chosen for each configuration number. | `ShardCtrler::change_config_to` |
 //! | A change is stored before any shard moves, so any controller can complete it. | the same |
 //! | A group ignores steps that it has already taken, and steps of older changes. | `Shard` |
-//! | A controller stops once another one has completed the change. | `ShardCtrler::submit_to_shard_owner` |
 //! | The configuration never goes backwards. | `ShardCtrler::complete_config_change` |
 //!
-//! Start reading at `shard.rs`, then `controller.rs`.
+//! A controller may keep sending steps after another has completed the change. It checks for that
+//! only when a group does not answer, so that it does not wait forever for a group that has left.
+//!
+//! Start reading at `shard.rs`, then `server.rs` and `controller.rs`.
 
 #![warn(clippy::disallowed_methods)]
 
