@@ -129,7 +129,7 @@ impl Service {
     }
 
     /// Makes the task of a worker whose connection has closed available to the others. A process
-    /// that dies closes its connections, so only a worker that hangs needs the timeout.
+    /// that dies closes its connections, so the timeout is for workers that hang or are slow.
     pub(crate) fn worker_disconnected(&self, worker: WorkerId) {
         self.state().scheduler.forget(worker);
         self.notify_state_changed();

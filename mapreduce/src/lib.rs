@@ -17,17 +17,22 @@
 //! 3. When all reduce tasks are done, the coordinator tells the workers that the job is over, and
 //!    all processes exit.
 //!
+//! Output files go to the coordinator's working directory. Temporary and intermediate files are in
+//! the job's folder `mr-job-…` inside it, which the coordinator removes when the job ends.
+//!
 //! # Faults, and the code that handles them
 //!
 //! * **A worker dies or hangs** (§3.3). [`Scheduler`] gives its task to another worker: at once if
 //!   its connection has closed, otherwise after ten seconds.
 //! * **The worker was not dead after all.** The task then runs twice. Files get their names by an
 //!   atomic rename when they are complete (`files.rs`), so either copy will do, and the second
-//!   report changes nothing.
+//!   report changes nothing. The copies are equal if the application is deterministic (§3.3).
 //! * **A straggler** delays the end of a phase (§3.6). An idle worker gets a backup copy of its
 //!   task. Because of the lab's ten-second rule, this only happens when `--timeout` is longer.
 //! * **The application panics, or the disk is full.** A retry would fail in the same way, so the
 //!   job fails with the reason and leaves no results.
+//! * **The coordinator exits or dies.** Workers exit when they find the connection closed, unless
+//!   they have `--retry`. An unfinished job must start over, unless it ran with `--checkpoint`.
 //!
 //! # What you can skip
 //!

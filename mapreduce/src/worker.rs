@@ -55,6 +55,8 @@ impl Worker {
                 if client.report(context_with_long_deadline(), report).await.is_err() {
                     return Ok(ConnectionOutcome::Lost);
                 }
+                // A failed task ends the job unless another worker has completed it. The reply does
+                // not say which happened, so this worker exits in both cases.
                 if let Some(Report { result: Err(reason), .. }) = unsent.take() {
                     bail!("{reason}");
                 }
@@ -88,6 +90,7 @@ impl Worker {
         let result = ended.unwrap_or_else(|panic| {
             Err(anyhow!("the application panicked: {}", panic_text(&*panic)))
         });
+        // If the job ended while the task ran, its folder is gone and an error is expected.
         if result.is_err() && !place.exists() {
             return Ok(None);
         }

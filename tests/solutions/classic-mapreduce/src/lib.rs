@@ -50,6 +50,6 @@ enum Reply {
     Reduce { number: u32, maps: u32 },
     /// Ask again later. Other workers have the remaining tasks of this phase, but they may fail.
     Wait,
-    /// The job is done.
+    /// The job is done. The coordinator may exit before a worker gets this reply.
     Exit,
 }

@@ -73,7 +73,8 @@ fn run_reduce(app: &dyn Application, reduce: u32, maps: u32) -> Result<()> {
 /// Writes a file so that it appears under `name` complete or not at all (§3.3).
 ///
 /// A worker that dies before the rename leaves only a temporary file, which nobody reads. If two
-/// workers run the same task, the second rename replaces a complete file with an equal one.
+/// workers run the same task, the second rename replaces one complete file with another. The two
+/// are equal if the application is deterministic.
 fn write_atomically(name: &str, contents: &[u8]) -> Result<()> {
     // The process ID keeps workers from writing to the same temporary file. The file is in the
     // working directory, because a rename cannot move it to another file system.
