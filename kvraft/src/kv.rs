@@ -107,6 +107,8 @@ impl StateMachine for Kv {
         matches!(command, Command::Get { .. })
     }
 
+    // --- Only the real servers use the following methods. The labs do not need them. ---
+
     /// Returns a copy of the state, from which a snapshot can be made while the service keeps
     /// running.
     fn copy(&self) -> Option<Self> {

@@ -1,6 +1,9 @@
 //! Lab 3: a fault-tolerant key/value service on Raft, built from layers that any replicated service
 //! can reuse.
 //!
+//! "The paper" and section numbers refer to the Raft paper by Ongaro and Ousterhout, *In Search of
+//! an Understandable Consensus Algorithm (Extended Version)*.
+//!
 //! # Overview
 //!
 //! A service is a **state machine** ([`machine`]): an ordinary value with an `apply` method. Every
@@ -47,6 +50,10 @@
 //! | Waiting callers are answered when the server stops being the leader. | `WaitingCallers::fail_callers_of_lost_leadership`, called by `handle_leadership_changes` |
 //! | They are also answered when the server is killed, or a snapshot covers their index. | `WaitingCallers::fail_all_callers`, `WaitingCallers::fail_callers_up_to` |
 //!
+//! Watching the leadership keeps a caller from waiting for an index that may never be filled. The
+//! entries must still be compared, because a separate task does the watching, and another leader's
+//! entry may be applied before that task runs.
+//!
 //! # Why reads are linearizable
 //!
 //! A Get goes through the log just like a Put. If the leader answered from its local map instead,
@@ -56,10 +63,10 @@
 //! # The no-op
 //!
 //! A new leader must not commit entries from older terms by counting replicas (§5.4.2), so they
-//! stay uncommitted until it commits an entry from its own term. If all clients are waiting for
-//! those old entries, no new entry will ever come. A new leader that has such entries therefore
-//! appends a no-op. The service does this rather than Raft, because Raft's tests expect particular
-//! indices.
+//! stay uncommitted until it commits an entry from its own term. A clerk's retry would add one, but
+//! there may be no active clerk, for example when a group of Lab 4B restarts during a shard move. A
+//! new leader that has such entries therefore appends a no-op. The service does this rather than
+//! Raft, because Raft's tests expect particular indices.
 //!
 //! # Real servers
 //!

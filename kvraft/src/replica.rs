@@ -45,8 +45,8 @@ impl<S: StateMachine> Replica<S> {
 
     pub(crate) fn apply(&mut self, command: S::Command) -> S::Output {
         let output = self.machine.apply(command);
-        // Report the new size before the client gets its reply, because its next write may need the
-        // space that this command has freed.
+        // A real server must report the new size before it replies, because the client's next write
+        // may need the space that this command has freed.
         self.report_size();
         output
     }

@@ -17,10 +17,10 @@ const SERVICE_NAME: &str = "Rsm";
 /// The answer to a [`Request`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply<T> {
-    /// The request was executed exactly once, and this is its output.
+    /// The request's output. A write was executed exactly once, but a read may have been repeated.
     Done(T),
     /// This server is not the leader, so try another server. The request may nevertheless be
-    /// executed.
+    /// executed. An outdated request also gets this reply, even from the leader.
     NotLeader,
 }
 

@@ -181,6 +181,8 @@ impl<S: StateMachine> StateMachine for ExactlyOnce<S> {
         S::is_read(&request.command)
     }
 
+    // --- Only the real servers use the following methods. The labs do not need them. ---
+
     /// Returns a copy of the session table and the wrapped state machine, or `None` if that state
     /// machine cannot be copied cheaply.
     fn copy(&self) -> Option<Self> {

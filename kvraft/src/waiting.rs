@@ -85,8 +85,8 @@ impl<T> WaitingCallers<T> {
 
     // lab: 3A
     /// Answers the caller that is waiting for `index`, now that `entry` has been applied there.
-    /// **Compare the command, not only the index.** After a leader change, another client's command
-    /// may be at that index.
+    /// **Compare the entry, not only the index.** Another leader's entry may be applied at that
+    /// index before `fail_callers_of_lost_leadership` is called.
     pub(crate) fn answer_caller_at(&mut self, index: Index, entry: &Bytes, output: T) {
         self.fail_callers_up_to(index - 1);
         if let Some(waiter) = self.waiters.pop_front_if(|waiter| waiter.index == index) {
@@ -97,8 +97,8 @@ impl<T> WaitingCallers<T> {
 
     // lab: 3A
     /// Gives an error to the callers that are waiting for an index up to `last`, because no output
-    /// will come for those indices. For example, a snapshot has replaced them, and it may include
-    /// the callers' commands but does not include their outputs.
+    /// will come for those indices. For example, a snapshot has replaced them. If the snapshot's
+    /// session table contains a caller's reply, the clerk gets that reply when it retries.
     pub(crate) fn fail_callers_up_to(&mut self, last: Index) {
         while let Some(waiter) = self.waiters.pop_front_if(|waiter| waiter.index <= last) {
             waiter.answer(Err(NotLeader));
