@@ -5,21 +5,15 @@
 
 use std::{
     fs,
-    io::{BufRead, BufReader},
     path::Path,
     process::{Command, Stdio},
-    thread,
     time::{Duration, Instant},
 };
 
-use nix::{
-    sys::signal::{Signal, kill},
-    unistd::Pid,
-};
 use serde_json::Value;
 use test_support::{
-    LabRunner, assert_contains_all, descendants, output_to_string, poll_until_some,
-    run_lab_expecting_code, run_lab_expecting_refusal, wait_until_all_exit,
+    LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code,
+    run_lab_expecting_refusal,
 };
 
 /// The time limit for any wait. It is generous, because other tests keep the machine busy.
@@ -461,69 +455,82 @@ fn a_closed_pipe_does_not_cause_a_panic() {
 }
 
 /// Sends `signal` to the process with this PID.
+/// These tests find processes through `/proc`.
 #[cfg(target_os = "linux")]
-fn send_signal(signal: Signal, process: u32) {
-    let process = Pid::from_raw(i32::try_from(process).expect("process numbers are small"));
-    kill(process, signal).expect("it is still alive");
-}
+mod signals {
+    use std::{
+        io::{BufRead, BufReader},
+        thread,
+    };
 
-#[cfg(target_os = "linux")]
-#[test]
-fn ctrl_c_stops_the_runs_and_prints_the_summary_table() {
-    for (signal, code) in [(Signal::SIGINT, 130), (Signal::SIGTERM, 143)] {
+    use nix::{
+        sys::signal::{Signal, kill},
+        unistd::Pid,
+    };
+    use test_support::{descendants, poll_until_some, wait_until_all_exit};
+
+    use super::*;
+
+    fn send_signal(signal: Signal, process: u32) {
+        let process = Pid::from_raw(i32::try_from(process).expect("process numbers are small"));
+        kill(process, signal).expect("it is still alive");
+    }
+
+    #[test]
+    fn ctrl_c_stops_the_runs_and_prints_the_summary_table() {
+        for (signal, code) in [(Signal::SIGINT, 130), (Signal::SIGTERM, 143)] {
+            let lab = LabRunner::new();
+            let arguments =
+                ["test", "TestCarelessCode", "TestFixtureSpin", "--jobs", "2", "--timeout", "600"];
+            let child =
+                lab.command(&arguments).stdout(Stdio::piped()).spawn().expect("lab can be started");
+            let process = child.id();
+            // Wait until only the endless run is left, and then a little longer, so that the quick run
+            // has surely finished.
+            poll_until_some("only the endless run is left", || {
+                (descendants(process).len() == 1).then_some(())
+            });
+            thread::sleep(Duration::from_millis(500));
+            let runs = descendants(process);
+            send_signal(signal, process);
+            let output = child.wait_with_output().expect("it ends");
+            assert_eq!(output.status.code(), Some(code));
+            let text = output_to_string(&output.stdout);
+            assert_contains_all(
+                &text,
+                &["--- PASS: TestCarelessCode ", "failing seeds", "interrupted: 1 of 2 runs done"],
+            );
+            assert_eq!(last_line(&text), "runs: 1 passed, 0 failed");
+            wait_until_all_exit(&runs);
+        }
+    }
+
+    #[test]
+    fn runs_end_even_if_lab_is_killed() {
         let lab = LabRunner::new();
-        let arguments =
-            ["test", "TestCarelessCode", "TestFixtureSpin", "--jobs", "2", "--timeout", "600"];
-        let child =
-            lab.command(&arguments).stdout(Stdio::piped()).spawn().expect("lab can be started");
-        let process = child.id();
-        // Wait until only the endless run is left, and then a little longer, so that the quick run
-        // has surely finished.
-        poll_until_some("only the endless run is left", || {
-            (descendants(process).len() == 1).then_some(())
-        });
-        thread::sleep(Duration::from_millis(500));
-        let runs = descendants(process);
-        send_signal(signal, process);
-        let output = child.wait_with_output().expect("it ends");
-        assert_eq!(output.status.code(), Some(code));
-        let text = output_to_string(&output.stdout);
-        assert_contains_all(
-            &text,
-            &["--- PASS: TestCarelessCode ", "failing seeds", "interrupted: 1 of 2 runs done"],
-        );
-        assert_eq!(last_line(&text), "runs: 1 passed, 0 failed");
+        let mut command = lab.command(&["test", "TestFixtureSpin", "--timeout", "600"]);
+        let mut child = command.stdout(Stdio::null()).spawn().expect("lab can be started");
+        let runs = || Some(descendants(child.id())).filter(|runs| !runs.is_empty());
+        let runs = poll_until_some("a run is under way", runs);
+        send_signal(Signal::SIGKILL, child.id());
+        assert_eq!(child.wait().expect("it ends").code(), None);
         wait_until_all_exit(&runs);
     }
-}
 
-#[cfg(target_os = "linux")]
-#[test]
-fn runs_end_even_if_lab_is_killed() {
-    let lab = LabRunner::new();
-    let mut command = lab.command(&["test", "TestFixtureSpin", "--timeout", "600"]);
-    let mut child = command.stdout(Stdio::null()).spawn().expect("lab can be started");
-    let runs = || Some(descendants(child.id())).filter(|runs| !runs.is_empty());
-    let runs = poll_until_some("a run is under way", runs);
-    send_signal(Signal::SIGKILL, child.id());
-    assert_eq!(child.wait().expect("it ends").code(), None);
-    wait_until_all_exit(&runs);
-}
-
-#[cfg(target_os = "linux")]
-#[test]
-fn json_output_stays_valid_after_a_kill() {
-    let lab = LabRunner::new();
-    let arguments = ["test", "TestCarelessCode", "--runs", "100000", "--format", "jsonl"];
-    let mut child =
-        lab.command(&arguments).stdout(Stdio::piped()).spawn().expect("lab can be started");
-    let mut lines = BufReader::new(child.stdout.take().expect("it is piped")).lines();
-    let first: Vec<String> =
-        lines.by_ref().take(5).map(|line| line.expect("it can be read")).collect();
-    send_signal(Signal::SIGKILL, child.id());
-    child.wait().expect("it ends");
-    let rest: Vec<String> = lines.map_while(Result::ok).collect();
-    assert!(parse_json_lines(&[first, rest].concat().join("\n")).len() >= 5);
+    #[test]
+    fn json_output_stays_valid_after_a_kill() {
+        let lab = LabRunner::new();
+        let arguments = ["test", "TestCarelessCode", "--runs", "100000", "--format", "jsonl"];
+        let mut child =
+            lab.command(&arguments).stdout(Stdio::piped()).spawn().expect("lab can be started");
+        let mut lines = BufReader::new(child.stdout.take().expect("it is piped")).lines();
+        let first: Vec<String> =
+            lines.by_ref().take(5).map(|line| line.expect("it can be read")).collect();
+        send_signal(Signal::SIGKILL, child.id());
+        child.wait().expect("it ends");
+        let rest: Vec<String> = lines.map_while(Result::ok).collect();
+        assert!(parse_json_lines(&[first, rest].concat().join("\n")).len() >= 5);
+    }
 }
 
 #[test]
