@@ -49,3 +49,14 @@ fn reports_name_the_usual_mistakes() {
         assert_contains_all(&unwrapped, &["cause: ", cause]);
     }
 }
+
+/// The course leaves the change of a controller that is cut off to the next `init_controller`.
+#[test]
+fn a_controller_may_return_when_its_lease_expires() {
+    let (raft, services) = (Solution::named("classic"), patched_services());
+    for test in ["TestFrozenShard5A", "TestCompetingProposals5C"] {
+        raft.assert_make_passes(&format!(
+            "test-shardkv1 TEST={test} SEED=1 CONTROLLER_HAS_LEASE=1 {services}"
+        ));
+    }
+}

@@ -120,8 +120,15 @@ impl Fixture {
     /// Resumes a change, and checks that its configuration becomes current.
     pub(super) async fn finish(&mut self, change: Change) -> Arc<Interceptor> {
         let Change { config, interceptor, call } = change;
+        let was_paused = interceptor.is_paused();
         interceptor.resume();
         self.tester.expect_return("change_config_to", call).await;
+        // A pause cuts the controller off. As in the course, it may then give up, for example
+        // because its lease has expired, and leave the change to its successor.
+        if was_paused && self.observer.query().await != config {
+            let mut successor = self.harness.make_controller();
+            self.tester.expect_return("init_controller", successor.init()).await;
+        }
         let is_current = self.observer.query().await == config;
         let message = format!(
             "change_config_to has returned, but configuration {} is not current",

@@ -118,6 +118,10 @@ impl Interceptor {
         timeout(5 * SECOND, is_paused.wait_for(|&is_paused| is_paused)).await.is_ok()
     }
 
+    pub(super) fn is_paused(&self) -> bool {
+        *self.is_paused.borrow()
+    }
+
     pub(super) fn resume(&self) {
         *self.fault.lock() = None;
         self.is_paused.send_replace(false);
