@@ -72,7 +72,7 @@ pub(super) struct SnapshotRestore<'e> {
 impl SnapshotRestore<'_> {
     /// Describes the event. The caller adds what the snapshot contains.
     pub(super) fn describe(&self) -> String {
-        let verb = if self.is_restart { "restarts from its" } else { "gets the leader's" };
+        let verb = if self.is_restart { "restarts with its" } else { "gets the leader's" };
         format!("{} {verb} {}", server_name(self.snapshot.server), snapshot_name(self.snapshot))
     }
 }

@@ -15,6 +15,7 @@ use crate::{
 
 pub(crate) const CASES: &[Case] = cases! {
     "rsm1" Extra "TestReplacedEntry4A" replaced_entry_4a "Test: another leader's entry takes the index of a submit (4A)";
+    "rsm1" Extra "TestReplayedEntries4A" replayed_entries_4a "Test: a leader replays its own entries during a submit (4A)";
     "rsm1" Extra "TestRestoredCounter4C" restored_counter_4c "Test: servers restore their own and the leader's snapshot (4C)";
     "rsm1" World "TestWorldSubmit4A" explored_submit_4a "Test: a short scenario for fault search: two submits (4A)";
     "kvraft1" Extra "TestPutRules4B" put_rules_4b "Test: Puts with old, current and future versions (4B)";
@@ -81,6 +82,27 @@ async fn replaced_entry_4a(sim: Sim) {
                  every command, and must not block if no call of submit waits for the result.",
             );
         }
+    }
+    tester.end_section();
+}
+
+/// All servers restart after each command. There are more commands than servers, so some server
+/// applies the first command of an earlier life while it waits for the first one of this life.
+async fn replayed_entries_4a(sim: Sim) {
+    let counters = CounterCluster::start(&sim, None);
+    let CounterCluster { tester, group, .. } = &counters;
+    let mut last = 0;
+    for _ in 0..=SERVER_COUNT {
+        sleep(2 * ELECTION_TIMEOUT).await;
+        // Only the leader is asked, because a refused call may use up an ID.
+        let leader = group.cluster.replica(wait_for_leader(&sim, group).await);
+        let submit = leader.expect("a leader is running").submit_until_crash(INCREMENT_COMMAND);
+        if let Some(Some(value)) = tester.expect_return("submit", submit).await {
+            sim.check(value > last, format!("an increment returned {value} after {last}"));
+            last = value;
+        }
+        group.shutdown();
+        group.start_all().await;
     }
     tester.end_section();
 }
@@ -162,8 +184,14 @@ async fn put_rules_4b(sim: Sim) {
 async fn lost_replies_4b(sim: Sim) {
     let service = KvCluster::start(&sim, TestParameters::new(1, 3));
     let KvCluster { tester, group } = &service;
-    let mut client = service.create_client();
-    client.check_lost_replies(&group.names()).await;
+    // At first only the leader answers, so no refusal tells the clerk that its Put is a retry.
+    let mut client = service.client_connected_to(&[wait_for_leader(&sim, group).await]);
+    let (endpoints, servers) = (client.endpoints.clone(), group.names());
+    let connect = async {
+        sleep(2 * ELECTION_TIMEOUT).await;
+        endpoints.connect_all();
+    };
+    tokio::join!(biased; client.check_lost_replies(&servers), connect);
     let version = tester.expect_return("a Put", client.put_at_least_once("k", "first", 0)).await;
     group.shutdown_server(wait_for_leader(&sim, group).await);
     tester.expect_return("a Get", client.check_get("k", "first", version)).await;

@@ -55,7 +55,13 @@ impl<C: KvClerk> Client<C> {
         let (wrong, missing) = (Err(Error::Version), Err(Error::NoKey));
         let rows = [(1, missing), (0, Ok(())), (0, wrong), (1, Ok(())), (1, wrong), (3, wrong)];
         let mut stored = Err(Error::NoKey);
-        tester.expect_return("a Get", self.get("rules")).await.ok();
+        if let Ok(found) = tester.expect_return("a Get", self.get("rules")).await {
+            tester.fail_with_cause(
+                format!("before any Put, a Get returned {found:?} instead of ErrNoKey"),
+                "a Get of a missing key succeeds. The server must reply ErrNoKey, and the clerk \
+                 must wait for that reply and return it.",
+            );
+        }
         for (row, (version, expected)) in rows.into_iter().enumerate() {
             let value = format!("row {row}");
             let result = tester.expect_return("a Put", self.put("rules", &value, version)).await;

@@ -209,11 +209,16 @@ fn record_in_order(
 ) -> Result<Option<(Index, Bytes)>, String> {
     let expected = logs.last_applied[server] + 1;
     if index != expected {
-        let empty =
-            ": its service has received no snapshot, either from Raft or from storage at its start";
-        let empty = if expected == 1 && index >= interval { empty } else { "" };
+        let reason = if expected > 1 || index < interval {
+            ""
+        } else if logs.has_started_with_snapshot[server] {
+            ": a save has erased the snapshot that its storage had at an earlier start. Raft must \
+             read the snapshot when it starts, and keep it in every save"
+        } else {
+            ": its service has received no snapshot, either from Raft or from storage at its start"
+        };
         return Err(format!(
-            "server {server} apply out of order, expected index {expected}, got {index}{empty}"
+            "server {server} apply out of order, expected index {expected}, got {index}{reason}"
         ));
     }
     record_command(logs, server, index, command)?;
@@ -288,6 +293,7 @@ pub(super) fn restore_from_snapshot(config: &Config, server: usize, snapshot: &B
         let mut logs = config.lock_delivered_logs();
         decode_snapshot(server, snapshot).map(|(index, content)| {
             config.shared.cluster.record_restored_snapshot(server, index);
+            logs.has_started_with_snapshot[server] = true;
             logs.restore_from_snapshot(server, content);
         })
     };

@@ -42,6 +42,8 @@ pub struct DeliveredCommands {
     /// The last index that each server delivered in order (2D). It is kept per server ID, not per
     /// instance.
     pub last_applied: Vec<Index>,
+    /// Whether any instance of each server has started with a snapshot in its storage (2D).
+    pub has_started_with_snapshot: Vec<bool>,
     /// Every snapshot that a service has taken or received, by index, with its term once that is
     /// known (2D).
     snapshots: BTreeMap<Index, (Bytes, Option<Term>)>,
@@ -54,6 +56,7 @@ impl DeliveredCommands {
         DeliveredCommands {
             delivered: vec![Vec::new(); servers],
             last_applied: vec![0; servers],
+            has_started_with_snapshot: vec![false; servers],
             snapshots: BTreeMap::new(),
             max_index: 0,
         }

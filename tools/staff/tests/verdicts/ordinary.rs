@@ -114,6 +114,10 @@ fn reports_name_everyday_mistakes() {
         &[&format!("the call at {}/src/replication.rs:", raft.raft), "`context.deadline`"],
     );
 
+    let output = raft
+        .assert_make_fails("test-raft1 TEST=TestSnapshotInit3D SEED=1 MISTAKE=snapshot-not-read");
+    assert_contains_all(&output, &["a save has erased the snapshot"]);
+
     let output =
         raft.assert_make_fails("test-2A TEST=TestReElection2A SEED=3 MISTAKE=one-election");
     assert_contains_all(&output, &["server 0: leader", "has begun no election"]);

@@ -56,8 +56,11 @@ impl Evidence<'_> {
         findings: &mut Findings,
     ) {
         let shard = self.shards.shard_of_key(key);
+        // A controller repeats a step while it looks for the leader. Only the last attempt is shown.
+        let mut steps: Vec<_> = copies.iter().rev().collect();
+        steps.dedup_by_key(|copy| (copy.controller, copy.gid, copy.is_install, copy.version));
         for ShardCopy { at, controller, gid, is_install, version } in
-            copies.iter().rev().take(SHOWN_COPIES_MAX)
+            steps.into_iter().take(SHOWN_COPIES_MAX)
         {
             let step = if *is_install {
                 format!("install: {controller} sends shard {shard} to group {gid}")
@@ -153,8 +156,8 @@ impl Evidence<'_> {
             self.describe_copies(call.key, std::slice::from_ref(freeze), findings);
             format!(
                 "group {writer} executed the Put, but it is not in the copy of shard {shard} that the \
-                 group handed over. From the freeze on, a group must reject each Put for the shard \
-                 when it applies that Put."
+                 group handed over. A group must copy the shard when it applies the freeze, and \
+                 reject each Put for the shard that it applies after that."
             )
         })
     }
