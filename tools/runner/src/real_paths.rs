@@ -21,19 +21,30 @@ pub(crate) fn with_real_paths(record: RunRecord) -> RunRecord {
     corrected().unwrap_or(record)
 }
 
+/// Corrects the paths in what a run has printed, such as panics and the output of `dbg!`.
+pub(crate) fn correct_printed_paths(text: &mut String) {
+    if let Ok(folders) = env::var(REAL_FOLDERS_VARIABLE) {
+        replace_folders_in_text(text, &folders);
+    }
+}
+
 fn replace_folders(value: &mut Value, folders: &str) {
     match value {
         Value::Array(items) => items.iter_mut().for_each(|item| replace_folders(item, folders)),
         Value::Object(map) => map.values_mut().for_each(|item| replace_folders(item, folders)),
-        Value::String(text) if text.contains("/src/") => {
-            let real = |found: &Captures<'_>| {
-                let pair = parse_real_folders(folders).find(|(in_copy, _)| *in_copy == &found[0]);
-                pair.map_or(&found[0], |(_, real)| real).to_owned()
-            };
-            let folder = Regex::new(r"[\w./-]+/src/").expect("a valid expression");
-            *text = folder.replace_all(text, real).into_owned();
-        }
+        Value::String(text) => replace_folders_in_text(text, folders),
         _ => {}
+    }
+}
+
+fn replace_folders_in_text(text: &mut String, folders: &str) {
+    if text.contains("/src/") {
+        let real = |found: &Captures<'_>| {
+            let pair = parse_real_folders(folders).find(|(in_copy, _)| *in_copy == &found[0]);
+            pair.map_or(&found[0], |(_, real)| real).to_owned()
+        };
+        let folder = Regex::new(r"[\w./-]+/src/").expect("a valid expression");
+        *text = folder.replace_all(text, real).into_owned();
     }
 }
 

@@ -5,6 +5,8 @@ use std::{future, os::fd::AsFd};
 use nix::unistd::read;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
+use crate::real_paths::correct_printed_paths;
+
 /// How much of each output stream of a run is kept.
 const KEPT_BYTES_MAX: usize = 64 << 10;
 /// The size of the buffer for one read.
@@ -96,6 +98,7 @@ impl OutputTail {
             text = format!("[{} earlier bytes of {name} dropped]\n", self.dropped);
         }
         text.push_str(&String::from_utf8_lossy(&self.bytes));
+        correct_printed_paths(&mut text);
         if !text.is_empty() && !text.ends_with('\n') {
             text.push('\n');
         }

@@ -106,6 +106,7 @@ fn reports_name_everyday_mistakes() {
         let output = raft.assert_make_fails(&format!("{election} MISTAKE={mistake}"));
         assert_contains_all(&output, &[expected]);
         assert!(!output.contains("mutex"), "{output}");
+        assert!(!output.contains(" raft/src/"), "a path names the reference: {output}");
     }
     let output = raft
         .assert_make_fails("test-2C TEST=TestFigure8Unreliable2C SEED=1 RUNS=3 MISTAKE=deadline");
