@@ -325,7 +325,8 @@ fn check_student_page(rig: &GradingFixture, name: &str, points: Option<f64>) {
     let heading = points
         .map_or("Not graded".to_owned(), |points| format!("{points} <small>of 20 points</small>"));
     assert!(page.contains(&format!("<h1>{heading}</h1>")), "{name}: {page}");
-    assert!(!page.contains("edited"), "{name} has edited nothing: {page}");
+    // Only Kim has edited a provided file, the manifest.
+    assert_eq!(page.contains("edited"), name == "Kim", "{name}: {page}");
     let assert_shows =
         |word: &str| assert!(page.contains(word), "{name}: `{word}` is missing in {page}");
     match name {
