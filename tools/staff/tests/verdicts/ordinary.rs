@@ -95,6 +95,10 @@ fn reports_name_everyday_mistakes() {
         &raft.assert_make_passes(&format!("{election} MISTAKE=placeholder")),
         &["warning", "placeholder at index 0"],
     );
+    // A short first election timeout breaks no rule.
+    raft.assert_make_passes(
+        "test-2A TEST=TestVoterHearsLeader2A SEED=1 RUNS=20 MISTAKE=early-election",
+    );
     for (mistake, expected) in [
         ("own-subscriber", "the tests install their own subscriber"),
         ("skipped-field", "`skip_serializing_if`"),

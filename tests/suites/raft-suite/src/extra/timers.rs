@@ -99,9 +99,10 @@ async fn candidate_accepts_leader_of_same_term_2a(sim: Sim) {
         }
         cfg.disconnect(old);
         let others = [2, 3, 4].map(|k| (old + k) % 5);
-        if let Some(leader) = wait_for_leader_of_term(&cfg, &others, alone, term + 1).await {
+        if let Some(leader) = wait_for_leader_of_term(&cfg, &others, alone, term + 1).await
+            && reconnect_within_term(&cfg, alone, term + 1).await
+        {
             played += 1;
-            cfg.connect(alone);
             for _ in 0..300 {
                 cfg.sleep_ms(10).await;
                 let (now, leads) = cfg.running_raft(leader).get_state();
@@ -214,6 +215,17 @@ async fn refused_vote_keeps_election_timer_2a(sim: Sim) {
          candidates of the term in which it had voted kept asking for its vote; a refused \
          RequestVote must not reset the election timer (Figure 2, Followers)"
     ));
+}
+
+/// Connects a server, and returns whether it is still in `term` when the first request arrives. A
+/// correct server may start an election at any time before it has heard from a leader.
+async fn reconnect_within_term(cfg: &Config, server: usize, term: u64) -> bool {
+    let (start, requests) = (Instant::now(), cfg.rpc_count(server));
+    cfg.connect(server);
+    while cfg.rpc_count(server) == requests && start.elapsed() < Duration::from_secs(1) {
+        cfg.sleep_ms(1).await;
+    }
+    cfg.running_raft(server).get_state().0 == term
 }
 
 /// Waits until `servers` elect a leader, and returns it if it leads `term`. Meanwhile `waiting` is
