@@ -127,7 +127,8 @@ async fn restored_counter_4c(sim: Sim) {
         );
         let persister = group.cluster.persister(server).expect("the server has been started");
         sim.check(persister.snapshot_size() > 0, &symptom);
-        let index_rule = "A snapshot's index must be that of the last command in its state";
+        let index_rule = "A snapshot's index must be that of the last command in its state, so \
+                          one task should apply all commands and take the snapshots";
         let cause = match found.cmp(&value) {
             Ordering::Greater => format!(
                 "commands that the snapshot already contains were applied again. {index_rule}."
@@ -146,14 +147,24 @@ async fn restored_counter_4c(sim: Sim) {
     let rule = "Rsm must restore each snapshot that arrives on the apply channel";
     check(behind, value, "got the leader's snapshot", rule).await;
 
-    group.shutdown();
-    group.start_all().await;
-    // A new leader commits the earlier entries only together with one of its own.
-    timeout(CALL_TIME_LIMIT, counters.submit(Command::Null, &group.server_ids())).await.ok();
-    for server in group.server_ids() {
-        let rule = "Rsm::make must restore the persister's snapshot";
-        check(server, value, "restarted from its snapshot", rule).await;
+    let restart = async |value: u64| {
+        group.shutdown();
+        group.start_all().await;
+        // A new leader commits the earlier entries only together with one of its own.
+        timeout(CALL_TIME_LIMIT, counters.submit(Command::Null, &group.server_ids())).await.ok();
+        for server in group.server_ids() {
+            let rule = "Rsm::make must restore the persister's snapshot";
+            check(server, value, "restarted with its snapshot", rule).await;
+        }
+    };
+    restart(value).await;
+
+    // In a batch, further commands are ready to be applied when a snapshot is due.
+    for _ in 0..6 {
+        let batch = tester.run_all([(); 10].map(|()| counters.increment()));
+        tester.expect_return("submit", batch).await;
     }
+    restart(increment().await).await;
     tester.end_section();
 }
 
@@ -192,6 +203,7 @@ async fn lost_replies_4b(sim: Sim) {
         endpoints.connect_all();
     };
     tokio::join!(biased; client.check_lost_replies(&servers), connect);
+    client.check_lost_requests(&servers).await;
     let version = tester.expect_return("a Put", client.put_at_least_once("k", "first", 0)).await;
     group.shutdown_server(wait_for_leader(&sim, group).await);
     tester.expect_return("a Get", client.check_get("k", "first", version)).await;

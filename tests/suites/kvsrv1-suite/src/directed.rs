@@ -108,6 +108,24 @@ impl<C: KvClerk> Client<C> {
         }
     }
 
+    /// Loses the requests of a Put to `servers` for a second. The Put must not return OK unless it
+    /// has taken effect.
+    pub async fn check_lost_requests(&mut self, servers: &[String]) {
+        let tester = self.tester.clone();
+        let ends = self.endpoints.endpoint_names(servers);
+        let lose = async {
+            for _ in 0..5 {
+                ends.iter().for_each(|end| tester.net().hold_requests(end));
+                sleep(HOLD_DURATION).await;
+                ends.iter().for_each(|end| tester.net().lose_held(end));
+            }
+        };
+        let put = tester.expect_return("a Put", self.put("unsent", "at last", 0));
+        if tokio::join!(biased; lose, put).1.is_ok() {
+            tester.expect_return("a Get", self.check_get("unsent", "at last", 1)).await;
+        }
+    }
+
     /// Reads a key and tries to write its next version, and records both calls.
     pub async fn read_and_write(&mut self, key: &str) {
         let version = self.get_and_record(key).await.map_or(0, |(_, version)| version);

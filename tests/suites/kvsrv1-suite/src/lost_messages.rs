@@ -45,6 +45,7 @@ async fn lost_messages(sim: Sim) {
     let mut clerk = FaultyClerk::new(&tester);
     clerk.client.put_at_least_once("plain", "value", 0).await;
     clerk.client.check_lost_replies(&[SERVER_NAME.into()]).await;
+    clerk.client.check_lost_requests(&[SERVER_NAME.into()]).await;
     for (fault, expected) in [
         (Some(Fault::RequestLost), Ok(())),
         (Some(Fault::RequestLost), Err(Error::Maybe)),

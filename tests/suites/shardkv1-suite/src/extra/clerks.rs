@@ -18,6 +18,7 @@ async fn lost_replies_5a(sim: Sim) {
     let mut client = harness.make_client();
     client.check_put_rules().await;
     client.check_lost_replies(&harness.group(1).names()).await;
+    client.check_lost_requests(&harness.group(1).names()).await;
     harness.tester.end_section();
 }
 

@@ -217,6 +217,11 @@ impl Fixture {
             (0..SHARDS).filter(|shard| !self.moving.contains(shard)).collect();
         self.write(staying).await;
         sleep(SECOND / 2).await;
+        self.restart_groups().await;
+    }
+
+    /// Restarts both groups, and gives them time to elect leaders.
+    pub(super) async fn restart_groups(&self) {
         for gid in [1, 2] {
             self.harness.group(gid).shutdown();
             self.harness.start_group(gid).await;

@@ -15,6 +15,7 @@ use crate::harness::{Harness, SECOND};
 
 pub(super) const CASES: &[Case] = cases! {
     "shardkv1" Extra "TestFrozenShard5A" frozen_shard_5a "Test (5A): clerks wait while their shard moves";
+    "shardkv1" Extra "TestMoveAfterRestart5A" move_after_restart_5a "Test (5A): a move is the first request after a restart";
     "shardkv1" Extra "TestLateControllerRequests5C" late_controller_requests_5c "Test (5C): requests of old changes arrive late";
 };
 
@@ -106,6 +107,23 @@ async fn frozen_shard_5a(sim: Sim) {
         fixture.check_keys().await;
     }
     tester.end_section();
+}
+
+/// A restarted group applies its log only when it commits a new entry, so its state is out of date
+/// when the first request arrives. That request is a Get at first, and then a step of a move.
+async fn move_after_restart_5a(sim: Sim) {
+    let mut fixture = Fixture::start(&sim, None).await;
+    fixture.change_and_write().await;
+    fixture.restart_groups().await;
+    fixture.check_keys().await;
+    fixture.restart_groups().await;
+    let change = fixture.begin_change(None).await;
+    fixture.finish(change).await;
+    let cause = "a move fails if its groups have restarted and not yet applied their logs. A group \
+                 must decide about each step when it applies that step, because the state that an \
+                 RPC handler sees may be out of date.";
+    fixture.check_keys_after("both groups restarted and shards moved", cause).await;
+    fixture.tester.end_section();
 }
 
 /// Returns what a request does, in the words of the lab.
