@@ -181,6 +181,11 @@ impl Submission {
         }
         for &lab in &labs {
             self.read_lab_sources(lab, student_files)?;
+            // In a clone of the release 1494174, the sources declare modules for real servers in
+            // such folders, which grading does not have. The compiler reports any invalid Rust.
+            if walk::is_folder(&self.root, &Path::new(lab.folder()).join("server")) {
+                handout::remove_real_servers(&mut self.files, &source_folder(lab)).ok();
+            }
         }
         self.has_sources = true;
         let mut crates = Vec::new();

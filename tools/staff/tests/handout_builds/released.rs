@@ -25,7 +25,7 @@ struct Release {
     commit: &'static str,
     /// The folder with the release's empty implementations, from which blank handouts were made.
     blank_solutions: &'static str,
-    /// Whether the release's handouts omitted the code of the real servers.
+    /// Whether the submission omits the code of the real servers, as later handouts do.
     omits_real_servers: bool,
     /// The labs for which the white-box tests must run, if the handout was guided.
     white_box: &'static [Lab],
@@ -54,7 +54,8 @@ const RELEASES: [Release; 4] = [
     Release {
         commit: "1494174",
         blank_solutions: "tests/teaching/handout/blank-solutions",
-        omits_real_servers: true,
+        // This is a solution from a clone, which grading reduces to one from a handout.
+        omits_real_servers: false,
         white_box: &[Lab::MAPREDUCE, Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV],
     },
     FIRST_RELEASE_WITH_2026,
