@@ -136,6 +136,8 @@ async fn restored_counter_4c(sim: Sim) {
             _ if value - found == 1 => format!(
                 "one command is neither in the snapshot nor applied after it. {index_rule}."
             ),
+            // The log holds less than half of the commands, so this server has restored a snapshot.
+            _ if 2 * found > value => sim.fail(symptom),
             _ => format!(
                 "Raft has saved the snapshot, but the state machine lacks commands. {rule}, and \
                  continue with the command after it."

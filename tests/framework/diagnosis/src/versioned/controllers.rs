@@ -163,8 +163,9 @@ impl Evidence<'_> {
                 proposer.client
             )),
             None => Some(format!(
-                "{} had written a configuration and begun to move shards, but init_controller called \
-                 no group. It must complete an unfinished change before it returns.",
+                "{} had sent a Put with a configuration and begun to move shards, but \
+                 init_controller called no group. Either that Put did not store the change, or \
+                 init_controller does not complete a stored change.",
                 proposer.client
             )),
         };

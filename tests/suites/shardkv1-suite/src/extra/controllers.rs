@@ -1,5 +1,7 @@
 //! Directed tests of controllers that lose a reply, are replaced, or compete.
 
+use std::time::Duration;
+
 use kvsrv1_suite::CALL_TIME_LIMIT;
 use simulator::{Case, Sim, cases};
 use tokio::time::{sleep, timeout};
@@ -17,6 +19,9 @@ pub(super) const CASES: &[Case] = cases! {
     "shardkv1" Extra "TestCompetingProposals5C" competing_proposals_5c "Test (5C): two proposals have the same number";
     "shardkv1" Extra "TestOutdatedProposal5C" outdated_proposal_5c "Test (5C): a proposal whose configuration number is already used";
 };
+
+const EARLY_PUBLICATION_CAUSE: &str = "the configuration was published before its shards had \
+    moved. Query may return a configuration only after all its shards are installed.";
 
 /// A change is completed although one of its steps takes effect and has to be sent again.
 async fn lost_controller_replies_5a(sim: Sim) {
@@ -61,14 +66,13 @@ async fn replace_controller_before(fixture: &mut Fixture, step: Step) -> Change 
     let event =
         format!("a controller stopped before {} and a new one was initialized", step.description());
     let cause = if was_published {
-        "the configuration was published before its shards had moved. Query may return a \
-         configuration only after all its shards are installed."
+        EARLY_PUBLICATION_CAUSE
     } else if !change.interceptor.has_reached(Step::Announce) {
         "the first controller called a group without having stored the next configuration, so its \
          successor cannot know of the change."
     } else if !successor.has_reached(Step::Freeze) {
-        "the next configuration was stored, but init_controller called no group. It must move the \
-         shards of an unfinished change before it returns."
+        "init_controller called no group. Either the first controller's Put did not store the next \
+         configuration, or init_controller does not complete a stored change."
     } else if step == Step::Freeze {
         "init_controller called a group, but did not complete the change. It must move all shards \
          and then publish the configuration."
@@ -94,6 +98,17 @@ async fn interrupted_change_5b(sim: Sim) {
     for step in [Step::Freeze, Step::Install, Step::Continue, Step::Publish] {
         replace_controller_before(&mut fixture, step).await;
     }
+    let change = fixture.begin_change(None).await;
+    let publication = async {
+        while fixture.observer.query().await != change.config {
+            sleep(Duration::from_millis(2)).await;
+        }
+    };
+    fixture.tester.expect_return("change_config_to", publication).await;
+    change.interceptor.pause();
+    fixture.controller().await;
+    let event = "a controller was replaced as soon as Query returned its configuration";
+    fixture.check_keys_after(event, EARLY_PUBLICATION_CAUSE).await;
     fixture.tester.end_section();
 }
 
@@ -148,9 +163,9 @@ async fn competing_proposals_5c(sim: Sim) {
                     "a controller moves shards without having stored the next configuration."
                 }
                 None => {
-                    "a controller carries out its proposal although another one with the same \
-                     number was already stored. It must read the next configuration first, and \
-                     never replace an unfinished one."
+                    "a controller carries out its proposal although another change with the same \
+                     number has begun. It may move shards only if its own proposal is stored as \
+                     the next configuration, and must never replace an unfinished one."
                 }
                 Some(Fault::Pause) => {
                     "a controller carries out its proposal although another one was stored just \

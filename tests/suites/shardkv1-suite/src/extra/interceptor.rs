@@ -118,6 +118,11 @@ impl Interceptor {
         timeout(5 * SECOND, is_paused.wait_for(|&is_paused| is_paused)).await.is_ok()
     }
 
+    /// Makes all further requests wait for [`Interceptor::resume`].
+    pub(super) fn pause(&self) {
+        self.is_paused.send_replace(true);
+    }
+
     pub(super) fn is_paused(&self) -> bool {
         *self.is_paused.borrow()
     }
@@ -164,7 +169,7 @@ impl Link {
         let Link { interceptor, endpoints, server } = self;
         let (position, fault) = interceptor.record(&server, &method, bytes.clone());
         if matches!(fault, Some(Fault::Pause | Fault::PauseAndLose)) {
-            interceptor.is_paused.send_replace(true);
+            interceptor.pause();
         }
         interceptor.is_paused.subscribe().wait_for(|&is_paused| !is_paused).await.ok()?;
         // The network loses the message, so that the trace shows the loss.
