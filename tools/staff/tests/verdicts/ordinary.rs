@@ -119,8 +119,9 @@ fn reports_name_everyday_mistakes() {
         &[&format!("the call at {}/src/replication.rs:", raft.raft), "`context.deadline`"],
     );
 
-    let output = raft
-        .assert_make_fails("test-raft1 TEST=TestSnapshotInit3D SEED=1 MISTAKE=snapshot-not-read");
+    let output = raft.assert_make_fails(
+        "test-raft1 TEST=TestSnapshotInit3D SEED=1 HABITS=save-always MISTAKE=snapshot-not-read",
+    );
     assert_contains_all(&output, &["a save has erased the snapshot"]);
 
     let output =
