@@ -206,15 +206,12 @@ fn write_all_submissions(all: &Path, scratch: &Path) {
 
 /// Writes the submissions that are refused or oddly packed.
 fn write_refused_submissions(place: &impl Fn(&str) -> PathBuf) {
-    let manifest = place("Kim").join("raft/Cargo.toml");
-    write_correct_solution(&place("Kim"));
-    let text = fs::read_to_string(&manifest).expect("it was handed in");
-    let asking = text.replace("[dependencies]\n", "[dependencies]\nrayon = \"1\"\n");
-    fs::write(manifest, asking).expect("the test owns it");
-    let sources = place("Kim").join("raft/src/lib.rs");
-    let using =
-        fs::read_to_string(&sources).expect("it was handed in") + "\nuse rayon::prelude::*;\n";
-    fs::write(sources, using).expect("the test owns it");
+    // Kim does not copy the shared solution, because lines that most of a class has are ignored.
+    let manifest = fs::read_to_string(workspace().join("raft/Cargo.toml")).expect("it exists");
+    let manifest = manifest.replace("[dependencies]\n", "[dependencies]\nrayon = \"1\"\n");
+    fs::write(place("Kim/raft").join("Cargo.toml"), manifest).expect("the test owns it");
+    fs::write(place("Kim/raft/src").join("lib.rs"), "use rayon::prelude::*;\n")
+        .expect("the test owns it");
     let solution = workspace().join("tests/solutions/classic-raft/src");
     ["new", "old"].iter().for_each(|version| write_correct_solution(&place("Nia").join(version)));
     place("Oda");
