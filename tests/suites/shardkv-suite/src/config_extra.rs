@@ -161,6 +161,13 @@ impl Config {
         }
     }
 
+    /// Fails unless all groups finish their transfers. If servers do not report their progress,
+    /// there is nothing to check, and this does not wait.
+    #[track_caller]
+    pub(super) fn check_that_transfers_finish(&self) -> impl Future<Output = ()> + Send {
+        self.wait_for_shard_transfers(&[0, 1, 2], Duration::ZERO)
+    }
+
     /// Waits until these shards are served by their owners in `newest`, and fails if that takes
     /// longer than `limit`.
     #[track_caller]

@@ -16,6 +16,7 @@ use crate::{
     group::SERVERS_PER_GROUP,
     ms,
     random_ops::RandomOpClients,
+    views,
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -58,7 +59,7 @@ async fn one_server_per_group_is_cut_off(sim: Sim) {
     }
     appenders.stop_and_collect_values().await.verify_all_keys(&mut ck).await;
     cfg.net().reliable(true);
-    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    cfg.check_that_transfers_finish().await;
     cfg.end();
 }
 
@@ -102,7 +103,7 @@ async fn controller_crashes(sim: Sim) {
     }
     appenders.stop_and_collect_values().await.verify_all_keys(&mut ck).await;
     cfg.net().reliable(true);
-    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    cfg.check_that_transfers_finish().await;
     cfg.end();
 }
 
@@ -141,7 +142,7 @@ async fn receiving_group_is_down(sim: Sim) {
     }
     cfg.start_group(1);
     values.verify_all_keys(&mut ck).await;
-    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    cfg.check_that_transfers_finish().await;
     cfg.end();
 }
 
@@ -187,7 +188,7 @@ async fn group_crashes_during_transfer(sim: Sim) {
         cfg.start_group(crashed);
         values.verify_and_append(&cfg, &mut ck, 5).await;
     }
-    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    cfg.check_that_transfers_finish().await;
     cfg.end();
 }
 
@@ -198,6 +199,10 @@ async fn transfers_resume_after_restart_without_clients(sim: Sim) {
     let cfg =
         Config::make_without_real_clock_latency(&sim, false, Some(100)).begin_with_test_title();
     let (mut ck, values) = join_first_group_and_put_ten_keys(&cfg).await;
+    if views::has_settled(&cfg.running_servers(0)[0], 0).is_none() {
+        // Only a client could show that a transfer has finished, and its request would hide the bug.
+        sim.skip("this test needs the optional method ShardKvServer::has_settled()");
+    }
     for round in 0..12 {
         let (to, from) = if round % 2 == 0 { (1, 0) } else { (0, 1) };
         cfg.join(&[to]).await;
@@ -205,7 +210,7 @@ async fn transfers_resume_after_restart_without_clients(sim: Sim) {
         sleep(ms(cfg.random_number_for_faults(250))).await;
         (0..3).for_each(|group| cfg.shutdown_group(group));
         (0..3).for_each(|group| cfg.start_group(group));
-        cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+        cfg.check_that_transfers_finish().await;
     }
     values.verify_all_keys(&mut ck).await;
     cfg.end();
@@ -228,7 +233,7 @@ async fn all_faults_combined(sim: Sim) {
     cfg.net().reliable(true);
     sleep(Duration::from_secs(1)).await;
     clients.join().await;
-    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    cfg.check_that_transfers_finish().await;
     cfg.operation_log().must_be_linearizable(&sim, sim.title());
     cfg.end();
 }

@@ -48,6 +48,6 @@ async fn large_shard(sim: Sim) {
         );
     }
     cfg.net().reliable(true);
-    cfg.wait_for_shard_transfers(&[0, 1, 2], Duration::from_secs(4)).await;
+    cfg.check_that_transfers_finish().await;
     cfg.end();
 }

@@ -157,7 +157,7 @@ async fn repeated_joins_and_leaves(sim: Sim) {
         cfg.join(&[group]).await;
         values.verify_and_append(&cfg, &mut ck, 5).await;
     }
-    cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
+    cfg.check_that_transfers_finish().await;
     cfg.end();
 }
 

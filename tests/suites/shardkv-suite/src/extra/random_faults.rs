@@ -15,8 +15,6 @@ pub(super) const CASES: &[Case] = cases! {
 
 const NETWORK_FAULTS: Faults =
     Faults { lost: 4, doubled: 20, late: 10, late_up_to: Duration::from_millis(700) };
-/// Longer than the official tests allow the groups to settle.
-const SHARD_TRANSFER_TIME_MAX: Duration = Duration::from_secs(20);
 
 /// Goal: each shard is in one place and each request is executed once, however often and however
 /// late messages arrive.
@@ -45,7 +43,7 @@ async fn random_faults_4b(sim: Sim) {
     });
     end_all_faults(&cfg);
     clients.join().await;
-    cfg.wait_for_shard_transfers(&cfg.all_group_indices(), SHARD_TRANSFER_TIME_MAX).await;
+    cfg.check_that_transfers_finish().await;
     cfg.operation_log().must_be_linearizable(&sim, sim.title());
     cfg.end();
 }
