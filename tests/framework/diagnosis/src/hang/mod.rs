@@ -449,12 +449,14 @@ impl<'e> HangInvestigation<'e> {
         };
         self.findings.add_line(first.at, self.evidence.describe_entry(first, "it"));
         self.findings.blocked.push(last.server.to_owned());
-        InvestigationResult((last.at > self.recently).then(|| format!(
-            "Raft has committed the request {} times, but {} never reports success. The task that applies entries \
-             must keep running, and must notify the handler even if the entry is a duplicate.",
-            entries.len(),
-            server_name(last.server)
-        )))
+        InvestigationResult((last.at > self.recently).then(|| {
+            format!(
+                "Raft has committed the request {} times, but the clerk still retries. The result \
+                 is lost or misread between the commit on {} and the clerk.",
+                entries.len(),
+                server_name(last.server)
+            )
+        }))
     }
 
     /// Checks whether the Raft of this server's group has stopped committing.

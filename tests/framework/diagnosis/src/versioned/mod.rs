@@ -54,6 +54,8 @@ impl Evidence<'_> {
             .or_else(|| self.diagnose_two_holders());
         if proven.is_some() {
             proven
+        } else if failure.starts_with("Reliable: Wrong number of puts") {
+            self.diagnose_last_result(failure).or_else(|| self.diagnose_needless_retry())
         } else if !is_waiting {
             self.diagnose_unfinished_change(failure).or_else(|| self.diagnose_last_result(failure))
         } else if self.has_shards() {

@@ -113,6 +113,27 @@ impl Evidence<'_> {
         Some(Diagnosis::new(summary, findings, cause).with_subject_from_call(call))
     }
 
+    /// Diagnoses a Put that returned `ErrMaybe` in a test without faults.
+    pub(super) fn diagnose_needless_retry(&self) -> Option<Diagnosis> {
+        let mut uncertain = self.calls.iter().filter(|put| put.outcome() == Some(Outcome::Maybe));
+        let (put, attempt) = uncertain.find_map(|put| Some((put, self.executed_attempt(put)?)))?;
+        let mut findings = Findings::default();
+        self.describe_attempts(put, &mut findings);
+        let leader = self.contents.log(attempt.to).and_then(|log| log.leader);
+        let is_steady =
+            leader.is_some_and(|leader| leader.server == attempt.to && leader.since < attempt.at);
+        let cause = (is_steady && attempt.reply_received_at().is_some()).then(|| {
+            format!(
+                "{} stayed the leader and committed the Put, but its reply made the clerk try \
+                 again. Under a steady leader, each caller must get the result of its own entry.",
+                attempt.to
+            )
+        });
+        let summary =
+            format!("{} returned ErrMaybe in a test without faults", put.format_operation());
+        Some(Diagnosis::new(summary, findings, cause).with_subject_from_call(put))
+    }
+
     /// Adds a line with the result of a call and the reply that it was based on.
     fn describe_result(call: &Call<'_>, findings: &mut Findings) {
         let Some(at) = call.returned_at() else { return };
