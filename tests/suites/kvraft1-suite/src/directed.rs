@@ -26,6 +26,9 @@ pub(crate) const CASES: &[Case] = cases! {
     "kvraft1" World "TestWorldPuts4C" explored_puts_4c "Test: a short scenario for fault search: writes and snapshots (4C)";
 };
 
+/// Names a wait in which single calls of `submit` may well have returned, with an error.
+const RETRIED_SUBMIT: &str = "the test's loop that retries submit until it succeeds";
+
 /// Waits until `find` returns something, for at most [`CALL_TIME_LIMIT`].
 async fn poll<T>(mut find: impl FnMut() -> Option<T>) -> Option<T> {
     let search = async {
@@ -63,7 +66,7 @@ async fn replaced_entry_4a(sim: Sim) {
         let submit = tester.spawn(server(old).submit_until_crash(Command::Dec));
         let new = poll(|| majority.iter().copied().find(|&i| server(i).rsm.raft().get_state().1));
         let new = [new.await.unwrap_or_else(|| sim.fail("the majority has elected no leader"))];
-        tester.expect_return("submit", counters.submit(INCREMENT_COMMAND, &new)).await;
+        tester.expect_return(RETRIED_SUBMIT, counters.submit(INCREMENT_COMMAND, &new)).await;
         // The old leader learns of the new term from the request that replaces its entry.
         group.cluster.set_link_enabled(new[0], old, true);
         sleep(ELECTION_TIMEOUT).await;
@@ -71,7 +74,7 @@ async fn replaced_entry_4a(sim: Sim) {
         let result = tester.expect_return("submit on a former leader", submit).await;
         sim.check(result.is_none(), "submit succeeded on a leader without a majority");
 
-        let value = tester.expect_return("submit", counters.increment()).await;
+        let value = tester.expect_return(RETRIED_SUBMIT, counters.increment()).await;
         for i in majority.into_iter().chain([old]) {
             let Err(found) = wait_for_value(&counters, i, value).await else { continue };
             let symptom = format!("the counter of server {i} is {found} instead of {value}");
@@ -111,7 +114,7 @@ async fn replayed_entries_4a(sim: Sim) {
 async fn restored_counter_4c(sim: Sim) {
     let counters = CounterCluster::start(&sim, Some(1000));
     let CounterCluster { tester, group, .. } = &counters;
-    let increment = || tester.expect_return("submit", counters.increment());
+    let increment = || tester.expect_return(RETRIED_SUBMIT, counters.increment());
     let mut value = increment().await;
     counters.wait_for_value_on_servers(value, SERVER_COUNT).await;
     let behind = (counters.leader() + 1) % SERVER_COUNT;
@@ -164,7 +167,7 @@ async fn restored_counter_4c(sim: Sim) {
     // In a batch, further commands are ready to be applied when a snapshot is due.
     for _ in 0..6 {
         let batch = tester.run_all([(); 10].map(|()| counters.increment()));
-        tester.expect_return("submit", batch).await;
+        tester.expect_return(RETRIED_SUBMIT, batch).await;
     }
     restart(increment().await).await;
     tester.end_section();
@@ -206,7 +209,8 @@ async fn lost_replies_4b(sim: Sim) {
     };
     tokio::join!(biased; client.check_lost_replies(&servers), connect);
     client.check_lost_requests(&servers).await;
-    let version = tester.expect_return("a Put", client.put_at_least_once("k", "first", 0)).await;
+    let version =
+        tester.expect_return("a loop of Puts", client.put_at_least_once("k", "first", 0)).await;
     group.shutdown_server(wait_for_leader(&sim, group).await);
     tester.expect_return("a Get", client.check_get("k", "first", version)).await;
     tester.end_section();
@@ -217,12 +221,14 @@ async fn old_leader_4b(sim: Sim) {
     let service = KvCluster::start(&sim, TestParameters::new(1, 3));
     let KvCluster { tester, group } = &service;
     let [mut writer, mut reader] = [(); 2].map(|()| service.create_client());
-    let version = tester.expect_return("a Put", writer.put_at_least_once("k", "first", 0)).await;
+    let version =
+        tester.expect_return("a loop of Puts", writer.put_at_least_once("k", "first", 0)).await;
     tester.expect_return("a Get", reader.check_get("k", "first", version)).await;
     let (majority, _) = group.put_leader_in_minority(wait_for_leader(&sim, group).await);
     let mut other = service.client_connected_to(&majority);
-    let newer =
-        tester.expect_return("a Put", other.put_at_least_once("k", "second", version)).await;
+    let newer = tester
+        .expect_return("a loop of Puts", other.put_at_least_once("k", "second", version))
+        .await;
     let heal = async {
         sleep(Duration::from_millis(50)).await;
         group.connect_all();

@@ -117,13 +117,11 @@ impl Harness {
             let groups = groups.upgrade().and_then(|groups| Some(groups.try_lock()?.clone()));
             let mut lines = Vec::new();
             for (gid, group) in groups.unwrap_or_default() {
-                lines.extend(
-                    group
-                        .cluster
-                        .server_status_lines()
-                        .iter()
-                        .map(|line| format!("group {gid}, {line}")),
-                );
+                let mut servers = group.cluster.server_status_lines();
+                if servers.iter().all(|line| line.ends_with(": dead")) {
+                    servers = vec![format!("all {} servers: dead", servers.len())];
+                }
+                lines.extend(servers.iter().map(|line| format!("group {gid}, {line}")));
             }
             lines
         });

@@ -88,7 +88,7 @@ async fn explore_join(sim: Sim, second: SecondController) {
     };
     harness.tester.with_explored_faults(AllowedFaults::Network, steps).await;
     sim.check(other.is_member(2).await, "group 2 has not joined");
-    harness.tester.expect_return("a Get", client.read_and_write(&key)).await;
+    harness.tester.expect_return("a Get or Put", client.read_and_write(&key)).await;
     harness.tester.check_linearizable();
     harness.tester.end_section();
 }
