@@ -154,7 +154,7 @@ fn may_depend_on_lost_messages(job: &Job, outcome: &JobOutcome, trace: &Trace) -
             && !failure.message.lines().next().is_some_and(|line| line.contains('§'))
             && replay::can_be_shrunk(job, outcome.record.clock, failure)
     };
-    job.case.kind == TestKind::Official
+    matches!(job.case.kind, TestKind::Official | TestKind::Fixture)
         && outcome.record.failure.as_ref().is_some_and(is_unexplained)
         && trace.events.iter().any(is_loss)
 }

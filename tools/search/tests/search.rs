@@ -271,6 +271,17 @@ fn a_random_failure_shrinks_to_its_cause() {
     assert_contains_all(&passes, &["passes with SEED=1: there is nothing to shrink"]);
 }
 
+/// A plain run whose failure has no known cause names the lost reply that matters.
+#[test]
+fn a_plain_run_shrinks_an_unexplained_failure() {
+    let arguments = ["test", "TestFixtureRepetition", "--seed=1"];
+    let report = run_lab_expecting_code(&LabRunner::new(), 1, &arguments);
+    assert_contains_all(
+        &report,
+        &["next: make shrink ", "only these of its random faults:\n", "\n  reply to add "],
+    );
+}
+
 /// Shrinking keeps the schedule's number of servers. The fixture fails only with five.
 #[test]
 fn shrinking_keeps_the_server_count_of_a_saved_test() {
