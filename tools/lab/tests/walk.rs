@@ -178,7 +178,7 @@ fn suggested_commands_reveal_a_read_that_is_not_linearizable() {
         // The report gives the expected value, and the time of the wrong read instead of the end of
         // the test.
         cause: &[
-            "the last write before that call: client 0, put('k', 'new'), answered at 0.",
+            "the last attempted write before that call: client 0, put('k', 'new'), answered at 0.",
             ">>> not linearizable: client 1, get('k') -> 'old' (line ",
             "CLIENT client 1 is answered: get('k')",
         ],

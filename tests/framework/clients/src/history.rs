@@ -195,7 +195,7 @@ impl<M: Model> OperationLog<M> {
         let before = all.iter().filter(written).max_by_key(|one| one.ret).map(|one| {
             let (client, op) = (one.client, described(one));
             format!(
-                "\nthe last write before that call: client {client}, {op}, answered at {:.3} s",
+                "\nthe last attempted write before that call: client {client}, {op}, answered at {:.3} s",
                 seconds(at(one.ret))
             )
         });

@@ -216,9 +216,17 @@ impl CounterCluster {
                     pause *= 2;
                 }
             }
+            let explanation = if value == 0 {
+                format!(
+                    "0 means that no submit of the last increment returned a counter value; the servers' counters are {values:?}"
+                )
+            } else {
+                format!(
+                    "at least {servers} servers should have the counter value {value}, but the servers' counters are {values:?}"
+                )
+            };
             let message = format!(
-                "checkCounter: only {count} srvs have {value} instead of {servers}\n\
-                 at least {servers} servers should have the counter value {value}, but the servers' counters are {values:?}"
+                "checkCounter: only {count} srvs have {value} instead of {servers}\n{explanation}"
             );
             self.tester.sim().fail_at(FailureKind::Check, message, caller);
         }

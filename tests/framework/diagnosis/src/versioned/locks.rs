@@ -197,6 +197,15 @@ impl Evidence<'_> {
         let holder = self.calls.iter().find(|holder| holder.has_made(claim))?;
         self.describe_lock_call(holder, findings);
         if holder.at == method.at {
+            let is_rival =
+                |put: &Call<'_>| put.client != claim.client && read.has_read_value_of(put);
+            if self.calls.iter().any(is_rival) {
+                return Some(
+                    "several clients write the same value to take the lock, so after ErrMaybe a \
+                     client cannot tell whether it holds it. Each Lock needs a unique ID."
+                        .to_owned(),
+                );
+            }
             return Some(format!(
                 "the client's Put returned {} and took effect, so the client waits for a lock that it \
                  holds itself. acquire must return if it reads its own unique ID.",

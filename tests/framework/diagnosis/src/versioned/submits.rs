@@ -133,9 +133,8 @@ impl Evidence<'_> {
             || log.entries.iter().filter(|other| other.server == server && other.at >= call.at);
         if own().all(|entry| entry.committed.is_some()) {
             return Some(format!(
-                "all entries that {server} has sent are committed, but submit still waits. It must \
-                 be ready for its result as soon as Raft::start returns, and neither it nor the \
-                 applying task may wait while it holds a lock that the other needs."
+                "all entries that {server} has sent are committed, but submit still waits. Either the \
+                 server has stopped applying entries, or the result did not reach this call."
             ));
         }
         let leader = log.leader.filter(|leader| leader.term > entry.term)?;

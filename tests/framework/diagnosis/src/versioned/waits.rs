@@ -105,10 +105,14 @@ impl Evidence<'_> {
             } else {
                 "turn to the shard's new owner"
             };
-            let reading = if is_querying { "although it reads" } else { "and does not read" };
+            let (reading, first_step) = if is_querying {
+                ("although it reads", "")
+            } else {
+                ("and does not read", "read the configuration again, and ")
+            };
             return Some(format!(
                 "the {who} keeps asking group {gid}, which {state}, {reading} the newer configuration. \
-                 When a group {when}, the {who} must read the configuration again, and {action}."
+                 When a group {when}, the {who} must {first_step}{action}."
             ));
         }
         if down.is_none()

@@ -49,7 +49,7 @@ impl PutTiming {
             PutTiming::AfterRestart => (
                 "the old group restarted between the freeze and the install, and acknowledged a Put",
                 "the restart has undone the freeze. A freeze must go through the log, and \
-                 snapshots must record which shards are frozen.",
+                 a server must also restore from its snapshot which shards are frozen.",
             ),
         }
     }
