@@ -43,9 +43,20 @@ fn trace_tools_find_the_first_wrong_event_of_each_mutant() {
             "{mutant}: the diagram does not mark the failure"
         );
     }
+    early_parts_need_no_persistence(&root);
     figure_8_is_found_and_replayed(&root);
     figure_8_is_reproduced_in_the_browser(&root);
     missing_cargo_is_reported(&root);
+}
+
+/// Every learner runs Labs 2A and 2B, with their extra tests, on a Raft that saves nothing yet.
+fn early_parts_need_no_persistence(root: &Path) {
+    let mut zoo = Command::new(build_programs_once().join("lab-staff"));
+    let output =
+        zoo.args(["zoo", "--seeds=2", "harmless/nothing-saved-yet"]).current_dir(root).output();
+    let output = output.expect("lab-staff can be started");
+    let printed = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
+    assert!(printed.contains("1 of 1 harmless changes passed"), "{printed}");
 }
 
 /// If cargo cannot be started, the command says so and does not count the mutant as undetected.

@@ -199,7 +199,8 @@ async fn refused_vote_keeps_election_timer_2a(sim: Sim) {
         (0..CANDIDATES).for_each(|i| cfg.set_one_way_link_enabled(i, voter, true));
         cfg.sleep_ms(50).await;
     }
-    (1..CANDIDATES).for_each(|i| cfg.crash(i));
+    // The candidates must not crash, because a Raft of Lab 2A does not save its term yet.
+    (1..CANDIDATES).for_each(|i| cfg.disconnect(i));
     let own = cfg.endpoint_name(voter, 0);
     net.keep_requests(&own, 0);
     cfg.set_one_way_link_enabled(voter, 0, true);
