@@ -13,7 +13,7 @@
 //! The systems run alternately and are compared by CPU time, because the machine's speed and load
 //! vary.
 
-use std::time::Duration;
+use std::{num::NonZeroUsize, time::Duration};
 
 use others::{
     Store,
@@ -32,8 +32,11 @@ const PUTS_PER_CLIENT_MAX: usize = 10_000;
 const DEFAULT_CLIENT_COUNTS: [usize; 4] = [1, 64, 256, 1024];
 
 fn main() {
-    let chosen: Vec<usize> =
-        std::env::args().skip(1).map(|word| word.parse().expect("a number")).collect();
+    let chosen = std::env::args().skip(1).map(|word| word.parse().map(NonZeroUsize::get));
+    let Ok(chosen) = chosen.collect::<Result<Vec<_>, _>>() else {
+        eprintln!("error: each argument must be a number of clients, as in ARGS='1 64'");
+        std::process::exit(2);
+    };
     println!("puts per second of CPU time: ours, openraft's, and openraft's without encoding;");
     println!(
         "each openraft column is followed by the ratio of our rate to that rate, \
