@@ -1,7 +1,5 @@
 //! An extra test for `DISK=1`, where groups send a large shard in pieces, as real servers do.
 
-use std::time::Duration;
-
 use simulator::{Case, Sim, cases};
 use tokio::time::sleep;
 
