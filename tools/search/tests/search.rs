@@ -271,7 +271,7 @@ fn a_random_failure_shrinks_to_its_cause() {
     assert_contains_all(&passes, &["passes with SEED=1: there is nothing to shrink"]);
 }
 
-/// A plain run whose failure has no known cause names the lost reply that matters.
+/// If `lab test` finds no cause for a failure, it shrinks the run and prints the remaining faults.
 #[test]
 fn a_plain_run_shrinks_an_unexplained_failure() {
     let arguments = ["test", "TestFixtureRepetition", "--seed=1"];

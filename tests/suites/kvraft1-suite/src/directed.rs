@@ -26,7 +26,8 @@ pub(crate) const CASES: &[Case] = cases! {
     "kvraft1" World "TestWorldPuts4C" explored_puts_4c "Test: a short scenario for fault search: writes and snapshots (4C)";
 };
 
-/// Names a wait in which single calls of `submit` may well have returned, with an error.
+/// The subject of a timeout message. It is not just "submit", because each call of `submit` in the
+/// loop may have returned an error in time.
 const RETRIED_SUBMIT: &str = "the test's loop that retries submit until it succeeds";
 
 /// Waits until `find` returns something, for at most [`CALL_TIME_LIMIT`].

@@ -200,7 +200,8 @@ async fn transfers_resume_after_restart_without_clients(sim: Sim) {
         Config::make_without_real_clock_latency(&sim, false, Some(100)).begin_with_test_title();
     let (mut ck, values) = join_first_group_and_put_ten_keys(&cfg).await;
     if views::has_settled(&cfg.running_servers(0)[0], 0).is_none() {
-        // Only a client could show that a transfer has finished, and its request would hide the bug.
+        // Without this method, the test would need a Get to see whether a shard has arrived. That
+        // Get would make the leader commit its old entries, which it must do without any request.
         sim.skip("this test needs the optional method ShardKvServer::has_settled()");
     }
     for round in 0..12 {
