@@ -1,11 +1,11 @@
 //! `lab hint`: explains a test in three levels, so that a student can stop at any of them.
 //!
-//! The hints are in `hints.txt`. Each official test has a line that begins with `#` and gives its
+//! The hints are in `labs`. Each official test has a line that begins with `#` and gives its
 //! part, name and function, followed by a paragraph for each level. The hints are separate from the
 //! tests so that `lab hint 4B` works in a build without any lab, because a student who needs a hint
 //! may have code that does not compile.
 //!
-//! The hints for Spring 2026 are in `hints-2026.txt`, whose headings name no function. A test with
+//! The headings of the hints for Spring 2026 name no function. A test with
 //! the same steps as one of 2022 shares that test's hint: `# mr TestWc = 1 wc`.
 
 mod ours;
@@ -47,15 +47,35 @@ const LEVEL_HEADINGS: [&str; 3] = [
     "where to read about it",
 ];
 
+/// The files whose headings end with the name of the test's function.
+const FILES_WITH_FUNCTIONS: &[&str] = &[
+    include_str!("labs/foundation.txt"),
+    include_str!("labs/mapreduce.txt"),
+    include_str!("labs/raft.txt"),
+    include_str!("labs/kvraft.txt"),
+    include_str!("labs/shardctrler.txt"),
+    include_str!("labs/shardkv.txt"),
+];
+
+/// The files whose headings name no function.
+const FILES_WITHOUT_FUNCTIONS: &[&str] = &[
+    include_str!("labs/mr.txt"),
+    include_str!("labs/kvsrv1.txt"),
+    include_str!("labs/raft1.txt"),
+    include_str!("labs/kvraft1.txt"),
+    include_str!("labs/shardkv1.txt"),
+];
+
 /// All hints, in the course's order.
 static HINTS: LazyLock<Vec<Hint>> = LazyLock::new(|| {
     let mut hints = Vec::new();
-    for (heading, paragraphs) in parse_hint_file(include_str!("hints.txt")) {
+    for (heading, paragraphs) in FILES_WITH_FUNCTIONS.iter().copied().flat_map(parse_hint_file) {
         // The names of Lab 1's tests contain spaces, so split the heading at its last space.
         let (test, function) = heading.rsplit_once(' ').expect("a heading ends with a function");
         hints.push(Hint { function, ..Hint::new(test, paragraphs) });
     }
-    let entries_2026: Vec<_> = parse_hint_file(include_str!("hints-2026.txt")).collect();
+    let entries_2026: Vec<_> =
+        FILES_WITHOUT_FUNCTIONS.iter().copied().flat_map(parse_hint_file).collect();
     let shared: Vec<_> =
         entries_2026.iter().filter_map(|(heading, _)| heading.split_once(" = ")).collect();
     for (heading, paragraphs) in entries_2026 {
