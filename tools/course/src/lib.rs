@@ -4,48 +4,20 @@
 //! add a lab, write its solution and its suite, and add rows to [`LABS`] and [`STEPS`]. A row whose
 //! folders are missing does no harm, because a handout contains only some of the labs.
 //!
+//! No other crate names an edition. It asks for a field of [`EditionProperties`] or of [`Lab`].
+//!
 //! The Makefile reads the fields `number`, `parts`, `course_targets` and `solution` as text, so
 //! keep each of them on one line.
 
+mod editions;
+mod milestones;
 mod steps;
 
 use std::path::{Path, PathBuf};
 
+pub use editions::{Edition, EditionProperties};
+pub use milestones::{Check, Milestone};
 pub use steps::{STEPS, Step, name_selects_test, steps_selected_by};
-
-/// One year's version of the course.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Edition {
-    /// 6.824, Spring 2022. If both editions have a test of the same name, the name selects the test
-    /// of this edition.
-    #[default]
-    Spring2022,
-    /// 6.5840, Spring 2026.
-    Spring2026,
-}
-
-impl Edition {
-    /// All editions, the default first.
-    pub const ALL: [Edition; 2] = [Edition::Spring2022, Edition::Spring2026];
-
-    /// Returns the year, which is also the pattern for all tests of the edition: `lab test 2026`.
-    pub fn year(self) -> &'static str {
-        match self {
-            Edition::Spring2022 => "2022",
-            Edition::Spring2026 => "2026",
-        }
-    }
-
-    /// Returns the edition of this year.
-    pub fn of_year(year: &str) -> Option<Edition> {
-        Edition::ALL.into_iter().find(|edition| edition.year() == year)
-    }
-
-    /// Returns the edition's labs, in the course's order.
-    pub fn labs(self) -> impl Iterator<Item = &'static Lab> {
-        LABS.iter().filter(move |lab| lab.edition == self)
-    }
-}
 
 /// One lab of the course, or the foundation that all labs share.
 #[derive(Debug, PartialEq, Eq)]
@@ -88,7 +60,13 @@ pub struct Lab {
     pub known_to: &'static [&'static str],
     /// Whether the lab's servers run in the simulator. MapReduce uses real processes instead.
     pub simulated: bool,
-    /// The pages that explain the lab, relative to the workspace root.
+    /// Whether the tests can keep the servers' state on real disks, with `DISK=1`.
+    pub supports_disks: bool,
+    /// Whether `lab play` and `lab scenario` can show the lab's servers.
+    pub playable: bool,
+    /// The page on which a learner begins the lab, relative to the workspace root.
+    pub task_page: &'static str,
+    /// The chapters that explain the lab, relative to the workspace root.
     pub pages: &'static [&'static str],
     /// The names of the labs whose solutions a solution of this lab may use.
     pub builds_on: &'static [&'static str],
@@ -116,6 +94,9 @@ const LAB_DEFAULTS: Lab = Lab {
     server_programs: &[],
     known_to: &[],
     simulated: true,
+    supports_disks: false,
+    playable: false,
+    task_page: "",
     pages: &[],
     builds_on: &[],
     reference_uses: &[],
@@ -148,6 +129,7 @@ const MAPREDUCE: Lab = Lab {
     programs: &["mrcoordinator", "mrsequential", "mrworker"],
     known_to: &["mapreduce-suite"],
     simulated: false,
+    task_page: "docs/src/lab-1.md",
     pages: &["docs/src/lab-1.md"],
     ..LAB_DEFAULTS
 };
@@ -163,11 +145,14 @@ const RAFT: Lab = Lab {
     suite: "raft-suite",
     suite_folder: "tests/suites/raft-suite",
     server_programs: &["raft-host"],
+    supports_disks: true,
+    playable: true,
+    task_page: "raft/README.md",
     pages: &[
-        "docs/src/lab-2a.md",
-        "docs/src/lab-2b.md",
-        "docs/src/lab-2c.md",
-        "docs/src/lab-2d.md",
+        "docs/src/raft-election.md",
+        "docs/src/raft-log.md",
+        "docs/src/raft-persistence.md",
+        "docs/src/raft-snapshots.md",
     ],
     ..LAB_DEFAULTS
 };
@@ -188,7 +173,10 @@ pub const LABS: [Lab; 10] = [
         suite_folder: "tests/suites/kvraft-suite",
         server_programs: &["kvraft-host"],
         known_to: &["kvraft-suite", "shardctrler-suite", "shardkv-suite"],
-        pages: &["docs/src/lab-3a.md", "docs/src/lab-3b.md"],
+        supports_disks: true,
+        playable: true,
+        task_page: "docs/src/lab-3.md",
+        pages: &["docs/src/lab-3.md"],
         builds_on: &["2"],
         ..LAB_DEFAULTS
     },
@@ -204,6 +192,9 @@ pub const LABS: [Lab; 10] = [
         suite_folder: "tests/suites/shardctrler-suite",
         server_programs: &["shardctrler-host"],
         known_to: &["shardctrler-suite", "shardkv-suite"],
+        supports_disks: true,
+        playable: true,
+        task_page: "docs/src/lab-4a.md",
         pages: &["docs/src/lab-4a.md"],
         builds_on: &["2", "3"],
         ..LAB_DEFAULTS
@@ -219,6 +210,9 @@ pub const LABS: [Lab; 10] = [
         suite: "shardkv-suite",
         suite_folder: "tests/suites/shardkv-suite",
         server_programs: &["shardctrler-host", "shardkv-host"],
+        supports_disks: true,
+        playable: true,
+        task_page: "docs/src/lab-4b.md",
         pages: &["docs/src/lab-4b.md"],
         builds_on: &["2", "3", "4A"],
         ..LAB_DEFAULTS
@@ -229,7 +223,6 @@ pub const LABS: [Lab; 10] = [
         parts: &["mr"],
         course_targets: &["mr"],
         go_package: "6.5840/mr",
-        pages: &["docs/src/2026-lab-1.md"],
         ..MAPREDUCE
     },
     Lab {
@@ -247,6 +240,7 @@ pub const LABS: [Lab; 10] = [
         suite: "kvsrv1-suite",
         suite_folder: "tests/suites/kvsrv1-suite",
         server_programs: &["kvsrv1-host"],
+        task_page: "docs/src/2026-lab-2.md",
         pages: &["docs/src/2026-lab-2.md"],
         ..LAB_DEFAULTS
     },
@@ -257,7 +251,6 @@ pub const LABS: [Lab; 10] = [
         parts: &["raft1"],
         course_targets: &["raft1"],
         go_package: "6.5840/raft1",
-        pages: &["docs/src/2026-lab-3.md"],
         ..RAFT
     },
     Lab {
@@ -274,6 +267,7 @@ pub const LABS: [Lab; 10] = [
         suite: "kvraft1-suite",
         suite_folder: "tests/suites/kvraft1-suite",
         server_programs: &["kvraft1-host"],
+        task_page: "docs/src/2026-lab-4.md",
         pages: &["docs/src/2026-lab-4.md"],
         builds_on: &["kvsrv1", "raft1"],
         reference_uses: &["3"],
@@ -293,6 +287,7 @@ pub const LABS: [Lab; 10] = [
         suite: "shardkv1-suite",
         suite_folder: "tests/suites/shardkv1-suite",
         server_programs: &["kvsrv1-host", "shardkv1-host"],
+        task_page: "docs/src/2026-lab-5.md",
         pages: &["docs/src/2026-lab-5.md"],
         builds_on: &["kvsrv1", "raft1", "kvraft1"],
         reference_uses: &["3"],
@@ -309,7 +304,7 @@ impl Lab {
     /// Returns whether `name` selects `part`, which is one of this lab's parts. A part is selected
     /// by its own name, in any letter case, and in the default edition also by its lab's number.
     pub fn name_selects_part(&self, name: &str, part: &str) -> bool {
-        let has_number = self.edition == Edition::default() && self.number > 0;
+        let has_number = self.edition.properties().has_numbered_parts && self.number > 0;
         part.eq_ignore_ascii_case(name) || (has_number && name == self.number.to_string())
     }
 
@@ -331,7 +326,8 @@ impl Lab {
 
     /// Returns what follows the word "Lab" in the lab's own edition, such as `3` or `4A`.
     pub fn label(&self) -> String {
-        if self.edition == Edition::default() { self.name.into() } else { self.number.to_string() }
+        let is_numbered = self.edition.properties().has_numbered_parts;
+        if is_numbered { self.name.into() } else { self.number.to_string() }
     }
 
     /// Returns the paths in [`Lab::provided`], relative to the workspace root.
@@ -351,7 +347,7 @@ impl Lab {
 
     /// Returns whether `lab play` and `lab scenario` can show this lab's servers.
     pub fn is_playable(&self) -> bool {
-        self.simulated && (self.edition == Edition::Spring2022 || self.solution == RAFT.solution)
+        self.playable
     }
 }
 

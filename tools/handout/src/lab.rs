@@ -117,10 +117,7 @@ impl Lab {
 
     /// Returns the page that describes the task, relative to the workspace root.
     pub fn task_page(self) -> String {
-        match self.edition() {
-            Edition::Spring2022 => format!("{}/README.md", self.folder()),
-            Edition::Spring2026 => self.course_table_entry().pages[0].to_owned(),
-        }
+        self.course_table_entry().task_page.to_owned()
     }
 }
 
