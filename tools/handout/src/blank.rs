@@ -11,9 +11,33 @@ const BLANK_SOLUTIONS_FOLDER: &str = "tools/handout/blank-solutions";
 /// A test for `cargo test` whose name tells the student how to run the lab's real tests.
 const HOW_TO_TEST_HINT_FILE: &str = "tests.rs";
 
+/// The page with the questions that a learner answers before writing a lab.
+const DESIGN_QUESTIONS_FILE: &str = "STRUCTURE.md";
+
 /// Returns the folder of a lab's empty implementation.
-pub(crate) fn folder(lab: Lab) -> String {
+fn folder(lab: Lab) -> String {
     format!("{BLANK_SOLUTIONS_FOLDER}/{}", lab.solution_crate_name())
+}
+
+/// Adds the design questions of every lab in the handout, because the labs' pages link to them.
+pub(crate) fn add_design_questions(
+    files: &mut Files,
+    workspace: &Path,
+    scope: &HandoutScope,
+) -> Result<(), Error> {
+    for lab in scope.labs() {
+        let path = workspace.join(folder(lab)).join(DESIGN_QUESTIONS_FILE);
+        let questions = fs::read(&path).map_err(|error| Error::Io(path, error))?;
+        files.insert(Path::new(lab.folder()).join(DESIGN_QUESTIONS_FILE), questions);
+    }
+    Ok(())
+}
+
+/// Makes the paths in a page that lead into an empty implementation lead into the lab's crate.
+pub(crate) fn redirect_paths(page: String, scope: &HandoutScope) -> String {
+    scope.labs().fold(page, |page, lab| {
+        page.replace(&format!("{}/", folder(lab)), &format!("{}/", lab.folder()))
+    })
 }
 
 /// Replaces the solution of each of the student's labs with the empty implementation, and removes the

@@ -2,7 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::{Files, HandoutScope, Lab};
+use protocol::course::Edition;
+
+use crate::{Files, HandoutScope, Lab, markers::rename_steps, references::is_page};
 
 const CHAPTERS_FOLDER: &str = "docs/src";
 pub(crate) const IMAGES_FOLDER: &str = "docs/src/img";
@@ -11,23 +13,29 @@ pub(crate) const IMAGES_FOLDER: &str = "docs/src/img";
 type Chapter = (&'static str, &'static str, &'static str);
 
 /// The chapters in every handout.
-const COMMON_CHAPTERS: [Chapter; 7] = [
+const COMMON_CHAPTERS: [Chapter; 11] = [
+    ("start", "Getting started", "what to install, and how to work through a lab"),
     ("from-go", "From Go to Rust", "the course's Go idioms in Rust, and where `println!` prints"),
+    ("rust-patterns", "Rust patterns", "timers, requests to all peers, and waiting for results"),
     ("hand-in", "Handing in", "what to submit, how it is graded, and how to preview your points"),
     ("debugging", "Debugging", "how to find the cause of a failed run"),
-    ("network", "The network", "what can happen to a message, and virtual and real time"),
-    ("determinism", "Determinism", "why a seed replays a run, and what code breaks replays"),
+    ("network", "The network", "what can happen to a message, virtual time, and replays"),
     ("trace", "Traces", "the events that a failed run records, and their fields"),
     ("your-own-test", "Your own tests", "how to add a test"),
+    ("commands", "Commands", "the targets of `make` and their variables"),
+    ("glossary", "Glossary", "the terms that these pages use"),
+    ("differences", "Differences", "where these labs differ from the course's"),
 ];
 
 /// The chapter for labs that run in the simulator.
 const SEARCH_CHAPTER: Chapter =
     ("search", "Searching", "how to shrink a failure, and find bugs that need only a few faults");
 
-/// The chapter for labs that `make play-PART` can show.
-const PLAY_CHAPTER: Chapter =
-    ("play", "Playing", "how to watch your servers in a browser, crash them and drop messages");
+/// The chapters for the handouts that contain Raft.
+const RAFT_CHAPTERS: [Chapter; 2] = [
+    ("play", "Playing", "how to watch your servers in a browser, crash them and drop messages"),
+    ("statistics", "Statistics", "how the numbers after `Passed` compare with the course's"),
+];
 
 /// The schedule files that the documentation's examples replay, each with the lab whose test it is
 /// for.
@@ -39,38 +47,37 @@ const EXAMPLE_SCHEDULE_FILES: [(Lab, &str); 3] = [
 
 /// Returns the handout's chapters that are not about one particular lab.
 fn general_chapters(scope: &HandoutScope) -> impl Iterator<Item = Chapter> {
-    let lab = scope.lab().first_lab_with_same_solution().course_table_entry();
+    let lab = scope.lab().course_table_entry();
     COMMON_CHAPTERS
         .into_iter()
-        .chain(scope.contains(Lab::RAFT).then_some(PLAY_CHAPTER))
+        .chain(scope.contains(Lab::RAFT).then_some(RAFT_CHAPTERS).into_iter().flatten())
         .chain(lab.simulated.then_some(SEARCH_CHAPTER))
 }
 
 /// Returns the files to be handed out: chapters, all pictures, and schedules.
 pub(crate) fn files(scope: &HandoutScope) -> Vec<PathBuf> {
-    let lab = scope.lab();
-    // The crates of Spring 2026 have no READMEs, so include the task pages of the earlier labs
-    // instead.
-    let earlier = lab.prerequisites().map(Lab::task_page);
-    let own = scope.students_labs().flat_map(|lab| [lab, lab.first_lab_with_same_solution()]);
-    let own = own.flat_map(|lab| lab.course_table_entry().pages).map(ToString::to_string);
+    let labs = scope.labs().map(Lab::course_table_entry);
+    let own = labs.flat_map(|lab| lab.steps().map(|step| step.page).chain([lab.task_page]));
     let general = general_chapters(scope).map(|(name, ..)| format!("{CHAPTERS_FOLDER}/{name}.md"));
     let schedules = EXAMPLE_SCHEDULE_FILES.iter().filter(|(lab, _)| scope.contains(*lab));
-    let pages = own.chain(earlier).chain(general).map(PathBuf::from);
+    let pages = own.map(str::to_owned).chain(general).map(PathBuf::from);
     pages.chain([IMAGES_FOLDER.into()]).chain(schedules.map(|(_, file)| file.into())).collect()
+}
+
+/// Renames the schedules that are named after a step of Raft, as the pages' placeholders do.
+pub(crate) fn name_schedules_for_edition(files: &mut Files, edition: Edition) {
+    for (_, path) in EXAMPLE_SCHEDULE_FILES {
+        let Some(renamed) = rename_steps(path, Lab::RAFT.parts(), edition) else { continue };
+        let Some(schedule) = files.remove(Path::new(path)) else { continue };
+        files.insert(renamed.into(), schedule);
+    }
 }
 
 /// Returns the reading list, as Markdown links relative to the root.
 pub(crate) fn reading_list(scope: &HandoutScope) -> String {
     let mut list = String::new();
-    let original = scope.lab().first_lab_with_same_solution();
-    if original.has_guided_style() && !scope.is_course() {
-        // In Spring 2022 each part has a chapter.
-        let chapters = original.parts().iter().zip(original.course_table_entry().pages);
-        let is_wanted = |part: &&str| original != scope.lab() || scope.parts().contains(part);
-        for (part, page) in chapters.filter(|(part, _)| is_wanted(part)) {
-            list += &format!("* [Lab {part}]({page}): the idea, pitfalls and tests\n");
-        }
+    for step in scope.steps().into_iter().filter(|_| !scope.is_course()) {
+        list += &format!("* [Part {}]({}): {}\n", step.name, step.page, step.title);
     }
     for (name, title, description) in general_chapters(scope) {
         list += &format!("* [{title}]({CHAPTERS_FOLDER}/{name}.md): {description}\n");
@@ -80,9 +87,7 @@ pub(crate) fn reading_list(scope: &HandoutScope) -> String {
 
 /// Removes the pictures that no page shows.
 pub(crate) fn remove_unused_images(files: &mut Files) {
-    let pages = files
-        .iter()
-        .filter(|(path, _)| path.extension().is_some_and(|extension| extension == "md"));
+    let pages = files.iter().filter(|(path, _)| is_page(path));
     let pages: String = pages.map(|(_, bytes)| String::from_utf8_lossy(bytes)).collect();
     let is_shown =
         |path: &Path| path.file_name().is_some_and(|name| pages.contains(&*name.to_string_lossy()));

@@ -43,6 +43,9 @@ pub enum Error {
     /// write.
     #[error("part {} cannot be handed out, because no function has a `// lab:` comment for it", .0.join(", "))]
     NothingMarked(Vec<String>),
+    /// Pages have wrong markers, or mention something that the handout lacks.
+    #[error("these lines do not fit this handout; tools/staff/README.md explains how to mark them:\n{}", .0.join("\n"))]
+    WrongPages(Vec<String>),
     /// A file of the workspace is invalid.
     #[error("{}: {}", .0.display(), .1)]
     Invalid(PathBuf, String),

@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use protocol::course;
+use protocol::course::{self, Edition};
 use toml_edit::{Array, InlineTable, table, value};
 
-use crate::{Error, Files, HandoutScope, Lab, manifest};
+use crate::{Error, Files, HandoutScope, Lab, manifest, markers::rename_steps};
 
-pub(crate) const EXAMPLE_TESTS_FOLDER: &str = "tests/suites/my-tests/src";
+const EXAMPLE_TESTS_FOLDER: &str = "tests/suites/my-tests/src";
 
 /// The example modules, each with the lab that it tests.
 const EXAMPLES: [(&str, Lab); 6] = [
@@ -41,6 +41,20 @@ pub fn remove_examples(
         return;
     };
     *library = without_modules(library, &removed);
+}
+
+/// Moves Raft's example tests to the steps of `edition`, by editing the rows of their table.
+pub(crate) fn name_tests_for_edition(files: &mut Files, edition: Edition) {
+    let Some(example) = files.get_mut(&Path::new(EXAMPLE_TESTS_FOLDER).join("lab_2.rs")) else {
+        return;
+    };
+    let rename = |line: &str| {
+        let is_row = |part: &&&str| line.trim_start().starts_with(&format!("\"{part}\""));
+        let part = Lab::RAFT.parts().iter().find(is_row);
+        part.and_then(|part| rename_steps(line, &[part], edition)).unwrap_or(line.to_owned())
+    };
+    let source = String::from_utf8_lossy(example);
+    *example = source.split_inclusive('\n').map(rename).collect::<String>().into();
 }
 
 /// Returns the names of the example modules.

@@ -28,12 +28,18 @@ pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Erro
                 || path.ends_with(OFFICIAL_TESTS_FILE)
         });
         remove_feature_gated_code(files, &folder.join("src"), &[TEST_PSEUDO_FEATURE])?;
-        let needs_dev_dependencies =
-            files.keys().any(|path| path.starts_with(&tests) || path.starts_with(&examples));
+        let remaining = files
+            .iter()
+            .filter(|(path, _)| path.starts_with(&tests) || path.starts_with(&examples));
+        let remaining: String =
+            remaining.map(|(_, bytes)| String::from_utf8_lossy(bytes)).collect();
         manifest::edit(files, &manifest, |manifest| {
             manifest.remove("test");
             manifest.remove("bench");
-            if !needs_dev_dependencies {
+            let Some(crates) = manifest.get_mut("dev-dependencies") else { return };
+            let Some(crates) = crates.as_table_mut() else { return };
+            crates.retain(|name, _| remaining.contains(&format!("{}::", name.replace('-', "_"))));
+            if crates.is_empty() {
                 manifest.remove("dev-dependencies");
             }
         })?;

@@ -107,7 +107,7 @@ impl Lab {
 
     /// Returns whether the lab has a guided handout as well as a blank one.
     pub fn has_guided_style(self) -> bool {
-        self.edition() == Edition::Spring2022
+        self.edition().properties().has_guided_handouts
     }
 
     /// Returns whether grading can run each of the lab's servers in a process of its own.
@@ -130,15 +130,11 @@ impl fmt::Debug for Lab {
 /// Formats the lab for a sentence, as `Lab 4A` or `Lab 2 of Spring 2026`.
 impl fmt::Display for Lab {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.edition() == Edition::default() {
-            write!(f, "Lab {}", self.name())
+        let (label, edition) = (self.course_table_entry().label(), self.edition().properties());
+        if edition.has_numbered_parts {
+            write!(f, "Lab {label}")
         } else {
-            write!(
-                f,
-                "Lab {} of Spring {}",
-                self.course_table_entry().number,
-                self.edition().year()
-            )
+            write!(f, "Lab {label} of {}", edition.name)
         }
     }
 }

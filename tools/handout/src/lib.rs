@@ -23,8 +23,9 @@
 //! | `plain_kvraft` | replaces Lab 3 with a version that Lab 4 cannot reuse |
 //! | `chapters`, `examples` | select the chapters to read, and the example tests |
 //! | `rules`, `archive` | add the course's rules, and let a student grade as the course will |
-//! | `manifest`, `pages`, `links` | adapt Cargo's files and the documentation |
-//! | `framework_tests`, `renumber` | remove the framework's own tests, and make Raft Lab 3 in 2026 |
+//! | `manifest`, `framework_tests` | adapt Cargo's files, and remove the framework's own tests |
+//! | `pages`, `markers` | write the first pages, and adapt the others as their markers say |
+//! | `references` | finds what a page mentions and the handout lacks |
 //! | [`update`] | brings a started handout up to date |
 
 mod archive;
@@ -38,14 +39,14 @@ mod examples;
 mod features;
 mod framework_tests;
 mod lab;
-mod links;
 mod manifest;
 mod mark;
+mod markers;
 mod modules;
 mod pages;
 mod plain_kvraft;
 mod real_servers;
-mod renumber;
+mod references;
 mod rules;
 mod scope;
 pub mod update;
@@ -53,28 +54,29 @@ pub mod white_box;
 mod workspace;
 
 use std::{
-    collections::HashSet,
+    collections::BTreeMap,
     ffi::OsStr,
     fs, io,
     path::{Path, PathBuf},
 };
 
-use protocol::{course::Edition, shell};
+use protocol::shell;
+use regex_lite::Regex;
 
 pub use archive::ORIGINAL_FILES_ARCHIVE;
 pub use cut::Stub;
 pub use error::Error;
 pub use examples::remove_examples;
 pub use lab::Lab;
-pub use links::{link_targets, resolve_link_target};
-pub use manifest::{edition_of_course_workspace, lab_of_handout};
+pub use manifest::{edition_of_course_workspace, lab_of_handout, recorded_scope};
 pub use real_servers::remove_from_sources as remove_real_servers;
+pub use references::{Mention, anchors, link_targets, mentions, resolve_link_target};
 pub use rules::{POLICY_FILE, PublicGradingRules};
 pub use scope::{HandoutScope, HandoutStyle, KvraftKind};
 pub use workspace::{Files, enclosing_workspace, find_workspace_root, is_handout};
 
 use cut::StubbedFile;
-use links::OmittedContent;
+use markers::AdaptedPage;
 use workspace::{CRATES_WITH_OMITTED_TESTS, TASK_PAGE};
 
 /// The crates whose unit tests need the reference solutions.
@@ -86,6 +88,8 @@ pub struct Handout {
     files: Files,
     stubs: Vec<(PathBuf, Stub)>,
     removed: Vec<String>,
+    scope: HandoutScope,
+    pages: BTreeMap<PathBuf, AdaptedPage>,
 }
 
 impl Handout {
@@ -96,11 +100,8 @@ impl Handout {
     pub fn new(workspace: &Path, scope: &HandoutScope) -> Result<Handout, Error> {
         let mut handout = Self::read_without_solution(workspace, scope, |_| true)?;
         handout.adapt_workspace_files(scope)?;
-        handout.remove_dead_references(workspace, scope)?;
-        if scope.lab().edition() == Edition::Spring2026 {
-            renumber::renumber_files(&mut handout.files, scope);
-        }
         handout.add_first_pages(scope);
+        handout.adapt_pages(workspace, scope)?;
         let has_stub = |part: &&str| handout.stubs.iter().any(|(_, stub)| stub.part == **part);
         let missing: Vec<String> = scope
             .parts()
@@ -144,7 +145,8 @@ impl Handout {
         if scope.is_course() {
             framework_tests::remove(&mut files, scope)?;
         }
-        let mut handout = Handout { files, stubs: Vec::new(), removed: Vec::new() };
+        let (stubs, removed, pages) = Default::default();
+        let mut handout = Handout { files, stubs, removed, scope: *scope, pages };
         if scope.style() == HandoutStyle::Blank {
             blank::replace_with_blank_solutions(&mut handout.files, workspace, scope)?;
         } else {
@@ -154,6 +156,36 @@ impl Handout {
             plain_kvraft::replace_with_plain_kvraft(&mut handout.files, workspace, scope)?;
         }
         Ok(handout)
+    }
+
+    /// Makes a handout for learners from the reference that this program was built from.
+    fn for_learners(
+        scope: &HandoutScope,
+        rules: Option<&PublicGradingRules>,
+    ) -> Result<Handout, Error> {
+        let mut handout = Handout::new(&find_workspace_root().ok_or(Error::NoWorkspace)?, scope)?;
+        if let Err(error) = handout.check_pages() {
+            runner::output::print_note(&format!("warning: {error}"));
+        }
+        rules.into_iter().for_each(|rules| handout.add_rules(rules));
+        Ok(handout)
+    }
+
+    /// Checks that the pages have valid markers, and mention nothing that the handout lacks.
+    /// [`Handout::new`] does not do this, because a mistake in a page must not affect grading.
+    ///
+    /// # Errors
+    /// Lists every mistake with its page and line.
+    pub fn check_pages(&self) -> Result<(), Error> {
+        let (contents, mut all) = (references::Contents::new(&self.files, &self.scope), Vec::new());
+        for (path, page) in &self.pages {
+            let dead = contents.dead_references(path, &page.text).into_iter();
+            let dead = dead.map(|(line, mistake)| (page.source_lines[line - 1], mistake));
+            let mistakes = page.mistakes.iter().cloned().chain(dead);
+            all.extend(mistakes.map(|(line, text)| format!("{}:{line}: {text}", path.display())));
+        }
+        all.dedup();
+        if all.is_empty() { Ok(()) } else { Err(Error::WrongPages(all)) }
     }
 
     /// Adds the course's grading rules.
@@ -240,6 +272,7 @@ impl Handout {
                 || scope.kvraft_kind() == KvraftKind::Course && lab == Lab::KVRAFT
         };
         remove_examples(&mut self.files, |lab| scope.contains(lab), has_own_design);
+        examples::name_tests_for_edition(&mut self.files, scope.lab().edition());
         if scope.is_course() {
             examples::make_labs_optional(&mut self.files, scope)
         } else {
@@ -272,59 +305,19 @@ impl Handout {
         if is_present { manifest::edit(&mut self.files, path, edit) } else { Ok(()) }
     }
 
-    /// Removes the documentation's references to anything that the handout omits.
-    fn remove_dead_references(
-        &mut self,
-        workspace: &Path,
-        scope: &HandoutScope,
-    ) -> Result<(), Error> {
-        let is_page = |path: &&PathBuf| path.extension() == Some(OsStr::new("md"));
-        let (tests, targets) = (self.test_names(), self.omitted_targets(scope));
-        let is_unknown = |word: &str| match word.strip_prefix("make ") {
-            Some(target) => targets.contains(&target),
-            None => !tests.contains(word),
-        };
-        let names = scope.omitted_test_target_suffixes();
-        for path in self.files.keys().filter(is_page).cloned().collect::<Vec<_>>() {
+    /// Adapts every page to the handout, and keeps only the pictures that are still shown.
+    fn adapt_pages(&mut self, workspace: &Path, scope: &HandoutScope) -> Result<(), Error> {
+        blank::add_design_questions(&mut self.files, workspace, scope)?;
+        chapters::name_schedules_for_edition(&mut self.files, scope.lab().edition());
+        let paths = self.files.keys().filter(|path| references::is_page(path));
+        for path in paths.cloned().collect::<Vec<_>>() {
             let Some(text) = self.file_text(&path)? else { continue };
-            let text = pages::adapt_page_to_scope(&text, scope);
-            // The README is generated later.
-            let is_present = |named: &Path| {
-                named == Path::new("README.md")
-                    || self.files.keys().any(|path| path.starts_with(named))
-            };
-            // Ignore `target`, because a handout must not depend on whether the reference was
-            // built.
-            let is_omitted = |named: &Path| {
-                !named.starts_with("target") && workspace.join(named).exists() && !is_present(named)
-            };
-            let omitted = OmittedContent {
-                file: &is_omitted,
-                names: &names,
-                tests_end_in_part: scope.lab().edition() == Edition::Spring2022,
-                word: &is_unknown,
-            };
-            let text = links::remove_omitted_passages(&text, &path, &omitted);
-            self.files.insert(path, text.into());
+            let page = markers::adapt(&blank::redirect_paths(text, scope), scope);
+            self.files.insert(path.clone(), page.text.clone().into());
+            self.pages.insert(path, page);
         }
         chapters::remove_unused_images(&mut self.files);
         Ok(())
-    }
-
-    /// Returns the targets of `make` that this handout does not support.
-    fn omitted_targets(&self, scope: &HandoutScope) -> Vec<&'static str> {
-        let is_omitted = |needed: &str| !self.files.keys().any(|path| path.starts_with(needed));
-        let omitted = xtask::targets::all().filter(|target| target.needs.is_some_and(is_omitted));
-        omitted.map(|target| target.name).chain(pages::omitted_course_targets(scope)).collect()
-    }
-
-    /// Returns the names of all tests in the handout.
-    fn test_names(&self) -> HashSet<String> {
-        let texts = self.files.iter().filter(|(path, _)| path.starts_with("tests/suites"));
-        let texts = texts.map(|(_, bytes)| String::from_utf8_lossy(bytes));
-        let names = texts.flat_map(|text| links::mentioned_tests_and_make_targets(&text));
-        // Raft's suite derives the names of its extra tests of Spring 2026 when it runs.
-        names.flat_map(|name| [renumber::renumber_text(&name), name]).collect()
     }
 
     /// Returns the text of one of the handout's files, or `None` if the handout has no such file.
@@ -333,6 +326,10 @@ impl Handout {
         let text = String::from_utf8(bytes.clone());
         text.map(Some).map_err(|error| Error::Invalid(path.to_path_buf(), error.to_string()))
     }
+}
+
+fn regex(text: &str) -> Regex {
+    Regex::new(text).expect("a valid expression")
 }
 
 /// Writes a file of a handout, creating its parent folders. A script is made executable.
@@ -382,17 +379,16 @@ pub fn hand_out(
 ) -> Result<String, Error> {
     check_destination(dir)?;
     let reference = find_workspace_root().ok_or(Error::NoWorkspace)?;
-    let mut handout = Handout::new(&reference, scope)?;
-    rules.into_iter().for_each(|rules| handout.add_rules(rules));
+    let handout = Handout::for_learners(scope, rules)?;
     handout.write(dir)?;
     xtask::reuse::record_origin_of_handout(dir, &reference)
         .map_err(|error| Error::Io(dir.to_path_buf(), error))?;
     let make = format!("make -C {}", shell::quote_path(dir));
     if scope.is_course() {
         return Ok(format!(
-            "{}: your task is to design and write all labs of Spring {}\nread {}, then run: {make} progress\n",
+            "{}: your task is to design and write all labs of {}\nread {}, then run: {make} next\n",
             dir.display(),
-            scope.lab().edition().year(),
+            scope.lab().edition().properties().name,
             dir.join("README.md").display()
         ));
     }

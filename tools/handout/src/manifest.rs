@@ -2,10 +2,11 @@
 
 use std::{path::Path, process::Stdio};
 
+use clap::ValueEnum;
 use protocol::course::Edition;
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, TableLike, TomlError, Value, value};
 
-use crate::{Error, Files, HandoutScope, Lab};
+use crate::{Error, Files, HandoutScope, HandoutStyle, KvraftKind, Lab};
 
 /// Parses one of the files as TOML.
 pub(crate) fn parse(files: &Files, path: &Path) -> Result<DocumentMut, Error> {
@@ -63,10 +64,49 @@ pub(crate) fn adapt_workspace(
     }
     // Limit `cargo test` to the student's labs, because all the rest takes minutes.
     workspace["default-members"] = value(scope.students_labs().map(Lab::folder).collect::<Array>());
-    let lab = scope.lab();
-    let purpose =
-        if scope.is_course() { ("course", lab.edition().year()) } else { ("lab", lab.name()) };
-    workspace["metadata"] = value(InlineTable::from_iter([purpose]));
+    workspace["metadata"] = value(record_of(scope));
+}
+
+/// Returns the table `workspace.metadata`, from which [`recorded_scope`] restores the scope.
+fn record_of(scope: &HandoutScope) -> InlineTable {
+    let (lab, year) = (scope.lab(), scope.lab().edition().year());
+    if scope.is_course() {
+        return InlineTable::from_iter([("course", year)]);
+    }
+    let mut record = InlineTable::from_iter([("lab", lab.name()), ("edition", year)]);
+    record.insert("style", name_of(&scope.style()));
+    if scope.style() == HandoutStyle::Guided {
+        record.insert("part", scope.parts()[0].into());
+    } else if scope.builds_on(Lab::KVRAFT) {
+        record.insert("kvraft", name_of(&scope.kvraft_kind()));
+    }
+    record
+}
+
+/// Returns the name that a choice has on the command line.
+fn name_of(choice: &impl ValueEnum) -> Value {
+    choice.to_possible_value().expect("no choice is hidden").get_name().into()
+}
+
+/// Returns the scope of a handout, given its workspace's `Cargo.toml`. Returns `None` for the full
+/// repository, and for released handouts of one lab, which record at most the lab.
+pub fn recorded_scope(manifest: &[u8]) -> Option<HandoutScope> {
+    if let Some(edition) = edition_of_course_workspace(manifest) {
+        return Some(HandoutScope::course(edition));
+    }
+    let (lab, field) = (lab_of_handout(manifest)?, |key| recorded_field(manifest, key));
+    if HandoutStyle::from_str(&field("style")?, true).ok()? == HandoutStyle::Guided {
+        return HandoutScope::guided(lab, field("part").as_deref());
+    }
+    match field("kvraft").and_then(|kind| KvraftKind::from_str(&kind, true).ok()) {
+        Some(KvraftKind::Course) => HandoutScope::blank(lab).with_plain_kvraft(),
+        _ => Some(HandoutScope::blank(lab)),
+    }
+}
+
+fn recorded_field(manifest: &[u8], key: &str) -> Option<String> {
+    let manifest: DocumentMut = str::from_utf8(manifest).ok()?.parse().ok()?;
+    Some(manifest.get("workspace")?.get("metadata")?.get(key)?.as_str()?.to_owned())
 }
 
 /// Returns the table `lints` for the labs' crates, which is more lenient than the workspace's. The
@@ -93,16 +133,13 @@ pub(crate) fn lints_for_labs(files: &Files) -> Result<Item, Error> {
 /// Returns the lab that a handout was made for, given its workspace's `Cargo.toml`. The folders
 /// alone do not determine the lab, because the editions of the course share some labs.
 pub fn lab_of_handout(manifest: &[u8]) -> Option<Lab> {
-    let manifest: DocumentMut = str::from_utf8(manifest).ok()?.parse().ok()?;
-    Lab::named(manifest.get("workspace")?.get("metadata")?.get("lab")?.as_str()?)
+    Lab::named(&recorded_field(manifest, "lab")?)
 }
 
 /// Returns the edition of a workspace for a whole course, given its `Cargo.toml`. Returns `None` for
 /// the handout of one lab, and for the full repository.
 pub fn edition_of_course_workspace(manifest: &[u8]) -> Option<Edition> {
-    let manifest: DocumentMut = str::from_utf8(manifest).ok()?.parse().ok()?;
-    let year = manifest.get("workspace")?.get("metadata")?.get("course")?.as_str()?;
-    Edition::of_year(year)
+    Edition::of_year(&recorded_field(manifest, "course")?)
 }
 
 /// Removes the dependencies on omitted crates from a crate's manifest.

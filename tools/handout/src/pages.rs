@@ -1,23 +1,13 @@
-//! Generates a handout's README and task page, and adapts the other pages to its scope.
+//! Generates a handout's README and task page.
 
 use std::path::Path;
 
-use protocol::course::Edition;
-
-use crate::{
-    HandoutScope, HandoutStyle, KvraftKind, Lab, Stub, blank, chapters, renumber::renumber_text,
-};
-
-/// Returns the `make` targets of the omitted labs, other than those that end in a part's name.
-pub(crate) fn omitted_course_targets(scope: &HandoutScope) -> impl Iterator<Item = &'static str> {
-    scope.omitted_labs().flat_map(|lab| lab.course_table_entry().course_targets).copied()
-}
+use crate::{HandoutScope, HandoutStyle, KvraftKind, Lab, Stub, chapters};
 
 /// Returns the handout's README.
 pub(crate) fn readme(scope: &HandoutScope) -> String {
     let (lab, page) = (scope.lab(), scope.lab().task_page());
-    let (title, parts, first) =
-        (lab.course_table_entry().title, scope.parts().join(", "), scope.steps()[0].name);
+    let (title, parts) = (lab.course_table_entry().title, scope.parts().join(", "));
     let task = match scope.style() {
         HandoutStyle::Blank => {
             "The lab's interface is provided. You design and write the rest.".into()
@@ -34,48 +24,12 @@ pub(crate) fn readme(scope: &HandoutScope) -> String {
     format!(
         "# {lab}: {title}\n\n{task}{earlier} Your files are in `{folder}/src`.\n\n\
          {REQUIREMENTS}\n\n\
-         ```\nmake test-{first:<8} # fails until you have written this part\n\
+         ```\nmake next          # checks your code, and says what to do next\n\
          make help          # lists all commands\n```\n\n\
          | page | contents |\n| --- | --- |\n\
          | [HANDOUT.md](HANDOUT.md) | how to start, and which pages to read |\n\
          | [{page}]({page}) | the task, the interface and the rules |\n"
     )
-}
-
-/// Replaces a page's paragraphs between `<!-- NAME -->` and `<!-- /NAME -->`, or keeps them if
-/// `replacement` is `None`. The markers are removed in either case.
-pub(crate) fn replace_section(text: &str, name: &str, replacement: Option<&str>) -> String {
-    let (open, close) = (format!("<!-- {name} -->\n"), format!("<!-- /{name} -->\n"));
-    let (mut page, mut rest) = (String::new(), text);
-    while let Some((before, from)) = rest.split_once(&open) {
-        let (section, after) = from.split_once(&close).unwrap_or((from, ""));
-        page.extend([before, replacement.unwrap_or(section)]);
-        rest = after;
-    }
-    page + rest
-}
-
-/// Removes a page's sections about omitted labs. For a blank handout, also removes those about the
-/// reference's functions, and points links to the handout's empty implementation.
-pub(crate) fn adapt_page_to_scope(text: &str, scope: &HandoutScope) -> String {
-    let is_blank = scope.style() == HandoutStyle::Blank;
-    let mut text = replace_section(text, "guided", is_blank.then_some(""));
-    for lab in Lab::ALL {
-        let replacement = (!scope.contains(lab)).then_some("");
-        text = replace_section(&text, &format!("lab {}", lab.name()), replacement);
-    }
-    if !scope.contains(Lab::RAFT) && scope.lab().course_table_entry().simulated {
-        // The steps of debugging use Raft as their example, and would otherwise be removed.
-        text = text.replace("TEST=TestFigure82C", "TEST=TestName");
-        text = text.replace("-2C TEST=TestName", &format!("-{} TEST=TestName", scope.parts()[0]));
-    }
-    for lab in scope.students_labs().filter(|_| is_blank) {
-        text = text.replace(&format!("{}/", blank::folder(lab)), &format!("{}/", lab.folder()));
-    }
-    while text.contains("\n\n\n") {
-        text = text.replace("\n\n\n", "\n\n");
-    }
-    text
 }
 
 /// Returns `HANDOUT.md`, with the commands and all functions that are left to be written.
@@ -87,8 +41,9 @@ pub(crate) fn render_task_page(scope: &HandoutScope, stubs: &[(&Path, &Stub)]) -
         GUIDED_INSTRUCTIONS
     }
     .to_owned();
-    if lab.has_guided_style() || lab.first_lab_with_same_solution() != lab {
-        steps += if scope.style() == HandoutStyle::Blank { INTERFACE_FILE_PARAGRAPH } else { "" };
+    if scope.style() == HandoutStyle::Blank && lab.first_lab_with_same_solution().has_guided_style()
+    {
+        steps += INTERFACE_FILE_PARAGRAPH;
     }
     if scope.kvraft_kind() == KvraftKind::Course {
         steps += PLAIN_KVRAFT_PARAGRAPH;
@@ -98,13 +53,14 @@ pub(crate) fn render_task_page(scope: &HandoutScope, stubs: &[(&Path, &Stub)]) -
         page += &format!("make {command:<16} # {comment}\n");
     };
     command("doctor", "checks that this machine has everything you need");
+    command("next", "checks your code, and says what to do next");
+    command("progress", "shows the milestones, and which of them you have reached");
     command("test-labgob", "tests the provided serialization library; this passes already");
     for step in scope.steps() {
         command(&format!("test-{}", step.name), "fails until you have written this part");
     }
     command(&format!("watch-{first}"), "runs the tests whenever you save, the failed ones first");
     command("hint TEST=NAME", "explains what a test checks and why it usually fails");
-    command("progress", "shows which parts pass, and what to do next");
     command("hand-in", "creates the archive to submit, and shows its points");
     page += "```\n";
     if lab.prerequisites().next().is_some() {
@@ -144,7 +100,7 @@ pub(crate) fn course_readme(scope: &HandoutScope) -> String {
         provided.extend(in_src.map(|path| format!("`{folder}/{path}`")));
     }
     include_str!("course-readme.txt")
-        .replace("YEAR", scope.lab().edition().year())
+        .replace("EDITION", scope.lab().edition().properties().name)
         .replace("REQUIREMENTS", REQUIREMENTS)
         .replace("ROWS\n", &rows)
         .replace("PROVIDED", &provided.join(", "))
@@ -152,19 +108,17 @@ pub(crate) fn course_readme(scope: &HandoutScope) -> String {
 
 /// Returns `HANDOUT.md` of a whole course.
 pub(crate) fn course_task_page(scope: &HandoutScope) -> String {
+    let after_first = scope.students_labs().nth(1).map(|lab| lab.course_table_entry().label());
     let page = include_str!("course-task.txt")
-        .replace("YEAR", scope.lab().edition().year())
+        .replace("SECOND_LAB", &after_first.unwrap_or_default())
+        .replace("EDITION", scope.lab().edition().properties().name)
         .replace("FIRST", &format!("{:5}", scope.steps()[0].name));
-    in_own_edition(page, scope) + &general_advice(scope)
+    page + &general_advice(scope)
 }
 
 /// Returns the end of every task page.
 fn general_advice(scope: &HandoutScope) -> String {
-    in_own_edition(GENERAL_ADVICE.to_owned() + &chapters::reading_list(scope), scope)
-}
-
-fn in_own_edition(text: String, scope: &HandoutScope) -> String {
-    if scope.lab().edition() == Edition::default() { text } else { renumber_text(&text) }
+    GENERAL_ADVICE.to_owned() + &chapters::reading_list(scope)
 }
 
 const REQUIREMENTS: &str = "You need Linux or macOS (on Windows, use WSL), \
@@ -183,7 +137,7 @@ tests use only the interface on the lab page, so you may delete the rest if you 
 const BLANK_HANDOUT_INSTRUCTIONS: &str = "
 1. Read the lab page, [TASK_PAGE](TASK_PAGE). It describes the task, its rules, and the interface that the tests use.
 2. Answer the questions in [FOLDER/STRUCTURE.md](FOLDER/STRUCTURE.md) on paper. The design is the harder half of the lab.
-3. Write your solution in `FOLDER/src`. The code there compiles, but does nothing yet.
+3. Write your solution in `FOLDER/src`. The code there compiles, but does nothing yet. `make next` leads you through the work, one milestone at a time.
 ";
 
 const INTERFACE_FILE_PARAGRAPH: &str = "
@@ -196,9 +150,9 @@ another service could reuse. You may copy code from it, or from your own solutio
 ";
 
 const GENERAL_ADVICE: &str = "
-To get newer tests, commit your work. If you cloned this workspace from your course, run `git pull`.
-Otherwise pull the repository that it was made from, and run `make -C that-folder update OUT=\"$PWD\"`
-here. Your code stays as it is.
+To get newer tests, commit your work. If you cloned this workspace from your course, run
+`git pull --no-rebase --no-edit`. Otherwise pull the repository that it was made from, and run
+`make -C that-folder update OUT=\"$PWD\"` here. Your code stays as it is.
 
 The line `unused` in your lab's `Cargo.toml`, under `[lints.rust]`, turns off warnings about code that
 nothing calls yet. Delete it when you are done.

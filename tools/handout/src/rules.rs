@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::{Files, pages};
+use crate::Files;
 
 /// The policy file's path in a handout.
 pub const POLICY_FILE: &str = "policy.toml";
@@ -22,7 +22,8 @@ pub struct PublicGradingRules {
 pub(crate) fn add(files: &mut Files, rules: &PublicGradingRules) {
     files.insert(POLICY_FILE.into(), rules.policy.clone().into_bytes());
     let Some(page) = files.get_mut(Path::new(HAND_IN_PAGE)) else { return };
-    *page =
-        pages::replace_section(&String::from_utf8_lossy(page), "policy", Some(&rules.description))
-            .into_bytes();
+    let text = String::from_utf8_lossy(page).into_owned();
+    let Some((before, section)) = text.split_once("<!-- policy -->\n") else { return };
+    let after = section.split_once("<!-- /policy -->\n").map_or("", |(_, after)| after);
+    *page = [before, &rules.description, after].concat().into_bytes();
 }

@@ -169,6 +169,11 @@ impl HandoutScope {
         self.students_labs().any(|own| own.folder() == lab.folder()) || self.builds_on(lab)
     }
 
+    /// Returns the labs of the handout's edition that it contains, in the course's order.
+    pub fn labs(&self) -> impl Iterator<Item = Lab> {
+        Lab::of_edition(self.lab.edition()).filter(|lab| self.contains(*lab))
+    }
+
     /// Returns the labs whose tests are omitted.
     pub fn omitted_labs(&self) -> impl Iterator<Item = Lab> {
         Lab::ALL.into_iter().filter(|lab| !self.contains(*lab))
@@ -198,7 +203,7 @@ impl HandoutScope {
         let mut names = Vec::new();
         for lab in self.omitted_labs() {
             names.extend(lab.parts().iter().map(|part| (*part).to_owned()));
-            if lab.edition() == Edition::default() {
+            if lab.edition().properties().has_numbered_parts {
                 names.push(lab.course_table_entry().number.to_string());
             }
         }

@@ -16,6 +16,7 @@ pub(crate) const TASK_PAGE: &str = "HANDOUT.md";
 /// The general files of the workspace, such as its build configuration, that are handed out. The
 /// remaining ones are needed only for work on the reference solutions.
 const GENERAL_WORKSPACE_FILES: &[&str] = &[
+    ".gitattributes",
     ".gitignore",
     ".vscode/settings.json",
     "Cargo.lock",
@@ -100,6 +101,10 @@ pub(crate) fn read(workspace: &Path, scope: &HandoutScope) -> io::Result<Files> 
         for name in HANDED_OUT_CRATE_ENTRIES.into_iter().chain(own_tests) {
             read_all(workspace, Path::new(folder).join(name), &mut files)?;
         }
+    }
+    // A solution that only another solution uses comes without its lab's pages.
+    for lab in scope.omitted_labs() {
+        files.remove(&Path::new(lab.folder()).join("README.md"));
     }
     read_all(workspace, POLICIES_FOLDER.into(), &mut files)?;
     for page in chapters::files(scope) {

@@ -22,8 +22,8 @@ use protocol::{course, shell};
 use xtask::cargo::Metadata;
 
 use crate::{
-    Error, Handout, HandoutScope, ORIGINAL_FILES_ARCHIVE, PublicGradingRules, archive,
-    find_workspace_root, manifest, write_file,
+    Error, Handout, HandoutScope, ORIGINAL_FILES_ARCHIVE, PublicGradingRules, archive, manifest,
+    write_file,
 };
 use plan::Plan;
 pub use started::scope_of_handout;
@@ -43,8 +43,7 @@ pub fn update(
     rules: Option<&PublicGradingRules>,
     dir: &Path,
 ) -> Result<String, Error> {
-    let mut handout = Handout::new(&find_workspace_root().ok_or(Error::NoWorkspace)?, scope)?;
-    rules.into_iter().for_each(|rules| handout.add_rules(rules));
+    let mut handout = Handout::for_learners(scope, rules)?;
     let scratch = dir.join(SCRATCH_FOLDER);
     let _lock = lock_and_clear(&scratch).map_err(at(&scratch))?;
     let started = StartedHandout::read(dir, &handout.files)?;
@@ -76,7 +75,7 @@ pub fn update(
     }
     Ok(describe(&plan, &started)
         + &notes
-        + &format!("next: make -C {} progress\n", shell::quote_path(dir)))
+        + &format!("next: make -C {} next\n", shell::quote_path(dir)))
 }
 
 /// Returns a function that adds a path to an error.

@@ -21,8 +21,15 @@ const MY_TESTS_FOLDER: &str = "tests/suites/my-tests";
 const OLD_MY_TESTS_FOLDER: &str = "tests/own-suite";
 
 /// The files that are the student's once they have been edited, because no build depends on them.
-const PERSONAL_FILES: [&str; 5] =
-    [".gitignore", ".vscode/settings.json", "README.md", "STRUCTURE.md", "rustfmt.toml"];
+const PERSONAL_FILES: [&str; 7] = [
+    ".gitattributes",
+    ".gitignore",
+    ".ignore",
+    ".vscode/settings.json",
+    "README.md",
+    "STRUCTURE.md",
+    "rustfmt.toml",
+];
 
 /// Adapts the new handout to what the started one keeps: the course's policy, and labs with another
 /// design than today's reference. Returns notes for the student.

@@ -4,9 +4,8 @@ use std::{fs, path::Path};
 
 use super::at;
 use crate::{
-    Error, Files, HandoutScope, Lab, ORIGINAL_FILES_ARCHIVE, archive, edition_of_course_workspace,
-    lab_of_handout,
-    links::regex,
+    Error, Files, HandoutScope, Lab, ORIGINAL_FILES_ARCHIVE, archive, lab_of_handout,
+    recorded_scope, regex,
     workspace::{TASK_PAGE, read_all},
 };
 
@@ -79,9 +78,10 @@ pub fn scope_of_handout(dir: &Path) -> Result<HandoutScope, Error> {
     };
     let scope = || {
         let (manifest, page) = (read("Cargo.toml")?, read(TASK_PAGE)?);
-        if let Some(edition) = edition_of_course_workspace(&manifest) {
-            return Some(HandoutScope::course(edition));
+        if let Some(scope) = recorded_scope(&manifest) {
+            return Some(scope);
         }
+        // Released handouts of one lab record at most the lab, so their page must tell the rest.
         let page = String::from_utf8_lossy(&page);
         let find = |pattern| Some(regex(pattern).captures(&page)?.get(1)?.as_str());
         let lab = lab_of_handout(&manifest).or_else(|| Lab::named(find(r"# .*Lab (\w+)")?))?;
