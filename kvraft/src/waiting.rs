@@ -17,8 +17,9 @@ use tokio::sync::oneshot;
 
 /// This server cannot tell what has happened to the command, because it is not the leader or
 /// stopped being the leader before the command was applied. **The command may already have been
-/// executed, or may be executed later.** Try another server. The [`session`](crate::session) layer
-/// ensures that the command is not executed twice.
+/// executed, or may be executed later.** If you submit it again on another server, it may therefore
+/// be applied twice. The state machine must make that harmless, for example with sessions or with
+/// version numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct NotLeader;
 

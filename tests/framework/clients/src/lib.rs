@@ -12,6 +12,7 @@
 
 mod caller;
 mod compat;
+mod completion;
 mod difference;
 mod events;
 mod history;
@@ -24,6 +25,7 @@ mod section;
 pub use caller::CallRecorder;
 #[doc(hidden)]
 pub use compat::*;
+pub use completion::expect_completion;
 pub use difference::describe_first_difference;
 pub use events::{trace_command_call, trace_command_return, trace_kv_call, trace_kv_return};
 pub use history::{CHECK_OF_KEYS, OperationLog};

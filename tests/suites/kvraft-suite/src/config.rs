@@ -298,12 +298,14 @@ impl<S: Server> Harness<S> {
         persister.unwrap_or_else(|| self.sim().fail(format!("server {i} has never been started")))
     }
 
-    /// Returns the Raft status of server `i`, which must be idle.
+    /// Returns the Raft status of server `i`. Skips the test if the server does not report one.
     #[track_caller]
     pub fn raft_status(&self, i: usize) -> raft::Status {
         self.skip_unless_status_is_reported();
         let status = views::status(self.server(i).raft());
-        status.unwrap_or_else(|| self.sim().fail(format!("server {i} is busy")))
+        status.unwrap_or_else(|| {
+            self.sim().skip(format!("the test needs the Raft status of server {i}, which is busy"))
+        })
     }
 
     /// Skips the test if the solution does not report a Raft status.

@@ -22,6 +22,10 @@ use super::{
 /// A server is expected to finish an election within about this time.
 pub const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// How long an operation may take when a majority can communicate: five seconds to elect a leader,
+/// and five for a clerk to find it.
+pub(super) const RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// The time allowed for a thousand operations, at three operations per heartbeat interval of
 /// 100 ms.
 const SPEED_TEST_TIME_LIMIT: Duration = Duration::from_nanos(33_333_333 * 1000);

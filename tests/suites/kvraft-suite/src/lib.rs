@@ -29,7 +29,6 @@ pub mod interface;
 mod part_3a;
 mod part_3b;
 mod play;
-mod quiet;
 
 pub use client::{Client, check_appends, text_to_append};
 #[doc(hidden)]

@@ -19,9 +19,11 @@ use super::{
 const SERVED_SHARDS_UNKNOWN_SKIP_REASON: &str =
     "this test needs the optional method ShardKvServer::serves()";
 
-/// The deadline for shard transfers. It allows for processing configurations one by one, ten per
-/// second, each with its own transfers.
-const SHARD_TRANSFER_TIMEOUT: Duration = Duration::from_secs(30);
+/// Returns how long the groups may take to reach the configuration `newest`. They may still have
+/// every earlier configuration before them, and the lab's page allows a second for each.
+pub(super) fn time_to_reach(newest: &Configuration) -> Duration {
+    Duration::from_secs(newest.num.max(30))
+}
 
 /// How often a test polls for a condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -152,7 +154,7 @@ impl Config {
             };
             config
                 .wait_until_conditions_hold(
-                    SHARD_TRANSFER_TIMEOUT,
+                    time_to_reach(&newest),
                     "all shards have arrived",
                     at,
                     open,

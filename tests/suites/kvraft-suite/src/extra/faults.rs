@@ -5,10 +5,7 @@ use std::time::Duration;
 use cluster::views::status;
 use simulator::{Case, Sim, cases};
 
-use crate::{
-    config::Config,
-    quiet::{RECOVERY_TIMEOUT, cut_off_leader},
-};
+use crate::{config::Config, generic::RECOVERY_TIMEOUT};
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Extra "TestHealedGetStrict3A" get_completes_after_partition_heals_3a "Test: a Get in a minority completes once the partition heals (3A)";
@@ -54,11 +51,14 @@ async fn get_completes_after_partition_heals_3a(sim: Sim) {
 /// Method: ten times, the leader that the clerk has just used is cut off, and the partition heals
 /// only after the clerk has been served. The official tests heal the partition after a while, so
 /// they do not detect a clerk that just waits.
+/// Error: neither the clerk nor the handler has a timeout.
 async fn clerk_abandons_isolated_leader_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None).begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all_server_ids());
     for round in 0..10 {
-        cut_off_leader(&cfg, &mut clerk).await;
+        clerk.put("k", "").await;
+        let (majority, minority) = cfg.make_partition();
+        cfg.partition(&majority, &minority);
         let served =
             tokio::time::timeout(RECOVERY_TIMEOUT, clerk.put("k", &round.to_string())).await;
         let message = format!(

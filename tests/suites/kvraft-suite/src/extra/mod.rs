@@ -4,6 +4,7 @@
 mod empty_values;
 mod faults;
 mod late_requests;
+mod milestones;
 mod preempted;
 mod random_faults;
 
@@ -11,6 +12,7 @@ use simulator::Case;
 
 pub(super) fn cases() -> Vec<Case> {
     [
+        milestones::CASES,
         faults::CASES,
         late_requests::CASES,
         preempted::CASES,

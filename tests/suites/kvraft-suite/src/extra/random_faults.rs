@@ -90,8 +90,8 @@ enum Fault {
     Nothing,
 }
 
-/// How long the test keeps injecting faults.
 const KEY_COUNT: u64 = 5;
+/// How long the test keeps injecting faults.
 const FAULT_PHASE_DURATION: Duration = Duration::from_secs(20);
 
 async fn run_with_faults(sim: Sim, mix: FaultMix) {

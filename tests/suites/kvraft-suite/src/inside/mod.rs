@@ -2,6 +2,8 @@
 //! servers and inspect the session tables. For other solutions the feature `inside` is off, and
 //! these tests are skipped.
 
+#[cfg(feature = "inside")]
+mod quiet;
 #[cfg(feature = "redis")]
 mod redis;
 #[cfg(feature = "inside")]

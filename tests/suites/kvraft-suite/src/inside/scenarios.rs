@@ -17,12 +17,11 @@ use kvraft::{
 use simulator::Sim;
 use tokio::time::timeout;
 
-use super::waiting::check_reply_is_not_leader;
-use crate::{
-    client::Client,
-    config::Config,
-    quiet::{RECOVERY_TIMEOUT, cut_off_leader, wait_for_raft_status},
+use super::{
+    quiet::{cut_off_leader, wait_for_raft_status},
+    waiting::check_reply_is_not_leader,
 };
+use crate::{client::Client, config::Config, generic::RECOVERY_TIMEOUT};
 
 /// How long a group may take to elect a leader and carry a request out.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(5);

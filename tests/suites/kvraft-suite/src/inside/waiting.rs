@@ -10,10 +10,8 @@ use raft::Term;
 use simulator::Sim;
 use tokio::{task::JoinHandle, time::timeout};
 
-use crate::{
-    config::Config,
-    quiet::{RECOVERY_TIMEOUT, cut_off_leader, wait_for_raft_status},
-};
+use super::quiet::{cut_off_leader, wait_for_raft_status};
+use crate::{config::Config, generic::RECOVERY_TIMEOUT};
 
 /// How long three servers may take to elect a leader and to agree on one entry, including the time
 /// lost to split votes.

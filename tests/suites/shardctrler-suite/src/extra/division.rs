@@ -23,6 +23,8 @@ pub(super) const CASES: &[Case] = cases! {
 /// meant to show.
 /// Method: the test follows the official steps, but checks the ten groups that own the shards.
 /// There are as many of them as there are shards, so no shard needs to move.
+/// Error: the shards that remain after an even split go to a single group, or always to the lowest
+/// gids.
 async fn minimal_transfers_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all_server_ids());
@@ -69,6 +71,7 @@ async fn minimal_movement_4a(sim: Sim) {
     let two = ck.query_newest_config().await;
     ck.join(group(3, &["d", "e", "f"])).await;
     let three = ck.query_newest_config().await;
+    check_groups_and_balance(&sim, &[1, 2, 3], &three);
     let of_others: Vec<_> =
         moved_shards(&two, &three).into_iter().filter(|&s| three.shards[s] != 3).collect();
     check_no_moves_between_remaining_groups(&sim, &of_others, &two, &three);
@@ -113,6 +116,7 @@ fn check_moved_shards_at_most(sim: &Sim, before: &ShardConfig, after: &ShardConf
 /// necessary.
 /// Method: the test makes a hundred random changes among twenty groups, and compares the number of
 /// moved shards with the minimum.
+/// Error: Move rebalances, or the last group keeps its shards after it leaves.
 async fn fewest_moves_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all_server_ids());

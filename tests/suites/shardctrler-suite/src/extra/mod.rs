@@ -4,6 +4,7 @@
 mod division;
 mod faults;
 mod history;
+mod milestones;
 mod preempted;
 mod random_faults;
 mod requests;
@@ -22,6 +23,7 @@ use super::{checks::check_groups_and_balance, interface::NO_GROUP};
 
 pub(super) fn cases() -> Vec<Case> {
     [
+        milestones::CASES,
         division::CASES,
         requests::CASES,
         REFERENCE_ONLY_CASES,

@@ -13,6 +13,8 @@ const MOVES_UNTIL_LOG_TRIM_MAX: usize = 3000;
 /// are no longer in the log.
 /// Method: one server is cut off while the others change configurations until the log is trimmed.
 /// The test uses changes because queries need not go through the log.
+/// Error: a snapshot contains only the newest configuration, or a server appends the snapshot's
+/// configurations to its own list instead of replacing the list.
 pub(crate) async fn lagging_server_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begin_with_test_title();
     let mut ck = cfg.make_client(&cfg.all_server_ids());

@@ -22,7 +22,7 @@ use crate::{
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestPartitionsStrict4B" one_server_per_group_is_cut_off "Test: partitions inside groups, and from the controller";
     "4B" Extra "TestControllerCrashesStrict4B" controller_crashes "Test: the controller's leader crashes";
-    "4B" Extra "TestDeadTakerStrict4B" receiving_group_is_down "Test: a crashed group blocks only its own shards";
+    "4B" Extra slow "TestDeadTakerStrict4B" receiving_group_is_down "Test: a crashed group blocks only its own shards";
     "4B" Extra "TestSilentGroupStrict4B" old_owner_is_shut_down "Test: a clerk gives up on a group that has shut down";
     "4B" Extra "TestCrashedHandOverStrict4B" group_crashes_during_transfer "Test: groups crash at any step of a shard transfer";
     "4B" Extra "TestIdleRestartStrict4B" transfers_resume_after_restart_without_clients "Test: restarted groups finish shard transfers without client requests";
@@ -41,6 +41,8 @@ const FREQUENT_APPENDS: AppenderSettings =
 /// Goal: no operation is lost, duplicated or stuck while one server of every group is cut off from
 /// its peers and from the controller.
 /// Method: the server that is cut off is often the leader, and clients can still reach it.
+/// Error: the source confirms a deletion before it is committed, the destination sends its delete
+/// request only once, or a request counts as executed as soon as Start() accepts it.
 async fn one_server_per_group_is_cut_off(sim: Sim) {
     let cfg = Config::make(&sim, true, Some(500)).begin_with_test_title();
     let mut ck = cfg.make_client();
@@ -111,6 +113,8 @@ async fn controller_crashes(sim: Sim) {
 /// sending groups continue to later configurations, and keep sending and receiving.
 /// Method: group 1 joins while it is down. Then a shard moves back and forth between groups 0 and
 /// 2. Neither of them ever waits for a shard from the dead group.
+/// Error: a group waits for a dead group to accept its shards before it applies the next
+/// configuration. The course allows that, so this test runs only on request.
 async fn receiving_group_is_down(sim: Sim) {
     let cfg =
         Config::make_without_real_clock_latency(&sim, false, Some(500)).begin_with_test_title();
@@ -174,6 +178,8 @@ async fn old_owner_is_shut_down(sim: Sim) {
 /// Goal: each step of a shard transfer is in a log before the next begins.
 /// Method: a few milliseconds after a change, the whole sending or receiving group crashes and
 /// restarts. Across rounds and seeds, the crashes hit every moment of the transfer.
+/// Error: a new leader does not continue unfinished transfers, or a Get is answered after its shard
+/// has left.
 async fn group_crashes_during_transfer(sim: Sim) {
     let cfg =
         Config::make_without_real_clock_latency(&sim, false, Some(100)).begin_with_test_title();

@@ -6,6 +6,7 @@ mod faults;
 #[cfg(feature = "servers")]
 mod large_shard;
 mod late_messages;
+mod milestones;
 mod ownership;
 mod preempted;
 mod random_faults;
@@ -20,6 +21,7 @@ const LARGE_SHARD_CASES: &[Case] = &[];
 
 pub(super) fn cases() -> Vec<Case> {
     [
+        milestones::CASES,
         ownership::CASES,
         faults::CASES,
         bounds::CASES,

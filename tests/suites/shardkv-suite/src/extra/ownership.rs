@@ -11,6 +11,7 @@ use crate::{
     basic::count_gets_that_complete,
     client::{ExpectedValues, join_first_group_and_put_ten_keys},
     config::{CONTROLLER_NAME_PREFIX, Config, start_controller},
+    config_extra::time_to_reach,
     controller_protocol,
 };
 
@@ -73,14 +74,7 @@ async fn shard_moves_to_requested_group(sim: Sim) {
         values.verify_and_append(&cfg, &mut ck, 5).await;
     }
     cfg.wait_for_shard_transfers(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
-    for shard in 0..N_SHARDS {
-        let wanted = cfg.group((shard + 2) % 3).gid;
-        let serving = cfg.groups_serving(shard);
-        sim.check(
-            serving == [wanted],
-            format!("shard {shard} was moved to group {wanted}, but is served by {serving:?}"),
-        );
-    }
+    check_owners(&cfg).await;
     values.verify_all_keys(&mut ck).await;
     cfg.end();
 }
@@ -122,19 +116,21 @@ async fn all_groups_leave(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: a Join of a present group and a Leave of an absent group change nothing, and a group that
-/// has left may rejoin.
+/// Goal: a group that has left may join again, and then serves the current data, not its old copy.
+/// Method: two groups leave and join in turn while a client appends. The reference controller also
+/// gets a Join of a present group and a Leave of an absent group, which must change nothing.
 async fn repeated_joins_and_leaves(sim: Sim) {
     let cfg =
         Config::make_without_real_clock_latency(&sim, false, Some(500)).begin_with_test_title();
     let (mut ck, mut values) = join_first_group_and_put_ten_keys(&cfg).await;
     let before = cfg.join(&[1]).await;
-    let (gid, names) = (cfg.group(1).gid, cfg.group(1).server_names());
-    let mut clerk = cfg.make_controller_clerk(CONTROLLER_NAME_PREFIX);
-    let again = Clerk::join(&mut clerk, [(gid, names)].into()).await;
-    let gone = Clerk::leave(&mut clerk, &[cfg.group(2).gid]).await;
-    // Controllers other than the reference may create a configuration for these requests.
+    // The course does not say what a controller does with invalid requests, so only the reference
+    // gets them.
     if cfg!(feature = "inside") {
+        let (gid, names) = (cfg.group(1).gid, cfg.group(1).server_names());
+        let mut clerk = cfg.make_controller_clerk(CONTROLLER_NAME_PREFIX);
+        let again = Clerk::join(&mut clerk, [(gid, names)].into()).await;
+        let gone = Clerk::leave(&mut clerk, &[cfg.group(2).gid]).await;
         sim.check(
             again.is_err(),
             format!("a second Join of the same group should be refused, but returned {again:?}"),
@@ -218,6 +214,7 @@ async fn groups_swap_shards_in_one_configuration(sim: Sim) {
 /// its owners in turn.
 /// Method: the shard's first owner is down while the shard is moved several more times, and then
 /// restarts.
+/// Error: the shard is passed on as part of the wrong transfer.
 async fn shard_is_reassigned_before_it_arrives(sim: Sim) {
     let cfg =
         Config::make_without_real_clock_latency(&sim, false, Some(500)).begin_with_test_title();
@@ -235,10 +232,14 @@ async fn shard_is_reassigned_before_it_arrives(sim: Sim) {
     values.verify_and_append(&cfg, &mut ck, 5).await;
     // All requested transfers must happen in order, even though no client is waiting for them.
     cfg.wait_for_shard_transfers(&[0, 1, 2], 3 * SHARD_TRANSFER_TIME_MAX).await;
-    for shard in 0..N_SHARDS {
-        let serving = cfg.groups_serving(shard);
-        sim.check(serving == [cfg.group(2).gid], format!("shard {shard} should be served only by the third group, but is served by {serving:?}"));
-    }
+    check_owners(&cfg).await;
     values.verify_all_keys(&mut ck).await;
     cfg.end();
+}
+
+/// Waits until every shard is served only by its owner in the newest configuration.
+async fn check_owners(cfg: &Config) {
+    let newest = cfg.query_newest_config().await;
+    let shards = Vec::from_iter(0..N_SHARDS);
+    cfg.wait_until_owners_serve_shards(&newest, &shards, time_to_reach(&newest)).await;
 }

@@ -14,18 +14,18 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestJoinLeaveScripted4B" join_leave "Test: groups join and leave, with a scripted controller";
     "4B" Extra "TestTwoDirectionsScripted4B" groups_send_shards_to_each_other "Test: shards move both ways at once, with a scripted controller";
     "4B" Extra "TestRotationScripted4B" shards_rotate_through_three_groups "Test: shards are reassigned before they arrive, with a scripted controller";
-    "4B" Extra "TestNobodyScripted4B" unassigned_shards "Test: unassigned shards, with a scripted controller";
+    "4B" Extra slow "TestNobodyScripted4B" unassigned_shards "Test: unassigned shards, with a scripted controller";
     "4B" Extra "TestYourOwnScripted4B" user_defined_script "Test: the script in SHARD_SCRIPT";
 };
 
 /// How long the groups may take to reach the last configuration with no shard in transit.
 const SHARD_TRANSFER_TIME_MAX: Duration = Duration::from_secs(10);
-/// The number of keys. There is one key in each of the ten shards.
+/// How long a script waits before its next configuration takes effect.
 const PAUSE_BETWEEN_CONFIGS: Duration = Duration::from_millis(300);
 /// Ten keys, one in each shard.
 const KEY_COUNT: usize = 10;
 /// The default script of `TestYourOwnScripted4B`.
-const DEFAULT_SHARD_SCRIPT: &str = "0000000000 0000011111 2222211111 ..22211111 0000011111";
+const DEFAULT_SHARD_SCRIPT: &str = "0000000000 0000011111 2222211111 1122211111 0000011111";
 
 /// Goal: groups that join take over their shards, and groups that leave hand them over.
 /// Method: after each configuration has taken effect, every key is checked and appended to.

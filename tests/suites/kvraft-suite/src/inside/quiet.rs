@@ -5,11 +5,7 @@ use std::time::Duration;
 use cluster::views::status;
 use futures::future::join_all;
 
-use super::{client::Client, config::Config};
-
-/// How long an operation may take when a majority can communicate: five seconds to elect a leader,
-/// and five for a clerk to find it.
-pub(super) const RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
+use crate::{client::Client, config::Config};
 
 /// Empties the key, waits until all servers have applied their logs, and cuts off the leader
 /// together with one follower. Returns the leader and the majority.
