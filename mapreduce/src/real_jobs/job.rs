@@ -82,7 +82,7 @@ impl Job {
         // killed.
         workplace::remove_dead(place)?;
         self.adopt_files_of_earlier_release(done, place)?;
-        // The first release did not mark its results, so they cannot be verified.
+        // Release d9b76f1 did not mark its results, so they cannot be verified.
         let has_unmarked_results = self.saved.as_ref().is_some_and(|saved| !saved.has_folder);
         if done.is_empty() || has_unmarked_results {
             ownership::make_room()?;
@@ -96,7 +96,7 @@ impl Job {
         Ok(tasks_with_intact_files(done, self.plan.reduces, place, is_intact))
     }
 
-    /// Takes over the files of a job that an earlier release started. That release kept
+    /// Takes over the files of a job that release d9b76f1 started. That release kept
     /// intermediate files next to the results.
     fn adopt_files_of_earlier_release(&self, done: &[Task], place: &Workplace) -> Result<()> {
         let adopt = |map, reduce| {
@@ -122,7 +122,8 @@ impl Job {
             self.keep_intermediate(&held.place)?;
         }
         if is_done && let Some(checkpoint) = &self.checkpoint {
-            // Once the directory is gone, `can_resume` recognises the results by this time.
+            // Update the checkpoint's modification time. Once the job's directory is gone,
+            // `can_resume` accepts the results only if none is newer than the checkpoint.
             checkpoint.touch();
         }
         // Release the job's directory first, so that a late worker cannot publish anything.

@@ -82,8 +82,9 @@ impl Registration {
     ) -> anyhow::Result<()> {
         let (gid, id) = (self.gid, server.raft().group_id().await);
         let has_data = || server.rsm().inspect(|group| group.config().num > 0);
-        // Only a leader can be sure that there is no data, after it has applied its whole log.
-        // Configuration 0 has no transfers, so this command changes nothing.
+        // A server that sees no data may only be behind. Once a command that it has submitted is
+        // applied, so is every earlier entry, and the group really has none. The command deletes a
+        // transfer of configuration 0, which has no transfers, so it changes nothing.
         let no_op = crate::Command::Delete(HandOver { shard: 0, num: 0 });
         while !has_data() && server.rsm().submit(no_op.clone()).await.is_err() {
             tokio::time::sleep(ROUND_PAUSE).await;

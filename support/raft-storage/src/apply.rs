@@ -92,7 +92,8 @@ struct QueuedMessage {
 }
 
 impl ChannelState {
-    /// Returns the oldest batch with a message that is neither taken nor in the buffer.
+    /// Returns the batch number of the first queued message that does not fit into the buffer. Its
+    /// sender, and the senders of all later batches, must still wait.
     fn first_waiting_batch(&self) -> Option<u64> {
         self.queue.get(self.capacity).map(|queued| queued.batch)
     }

@@ -1,5 +1,6 @@
 //! Checks that the command lines that scripts may use still work. `data/commands.txt` lists all
-//! command lines of the first release, commit d9b76f1.
+//! command lines of the first release, commit d9b76f1. Those of `lab` are checked where that
+//! program is built, in `tools/staff/tests/manual/commands.rs`.
 
 use std::{
     collections::BTreeSet,
@@ -51,24 +52,6 @@ fn make_has_all_targets_and_variables() {
     let words: BTreeSet<&str> = text.split(|letter| !is_name(letter)).collect();
     for variable in released_entries("variable") {
         assert!(words.contains(variable), "no makefile reads {variable}=");
-    }
-}
-
-/// Every released `lab` command still has its options. This reads the manual, which a test in
-/// `staff` compares with each `--help`.
-#[test]
-fn lab_has_all_commands_and_options() {
-    let page = fs::read_to_string(root().join("docs/src/commands.md")).expect("it is there");
-    for line in released_entries("lab") {
-        let (command, option) = line.split_once(' ').unwrap_or((line, ""));
-        let row = page.lines().find(|row| row.starts_with(&format!("| `lab {command}` |")));
-        let row = row.unwrap_or_else(|| panic!("`lab {command}` is no longer in the manual"));
-        // The options of `lab test` have their own table.
-        let place = if command == "test" { &page } else { row };
-        assert!(
-            option.is_empty() || place.contains(&format!("`{option}`")),
-            "lab {command} has no {option}"
-        );
     }
 }
 

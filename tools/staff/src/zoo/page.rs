@@ -222,7 +222,8 @@ pub(super) fn render_markdown_page(
         let is_in_folder =
             |(patch, _): &&MutantWithOutcome<'_>| patch.name.split('/').next() == Some(folder);
         let rows: Vec<&MutantWithOutcome<'_>> = rows.iter().filter(is_in_folder).collect();
-        if !rows.is_empty() {
+        let total = all.iter().filter(|patch| patch.name.split('/').next() == Some(folder)).count();
+        if rows.len() * 2 > total {
             text += &format_category_row(group, title, &rows);
         }
     }

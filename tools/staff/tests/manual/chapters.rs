@@ -4,13 +4,13 @@ use std::{collections::BTreeSet, path::Path};
 
 use staff::handout::Lab;
 
-use super::pages::{Page, all_file_paths, captures, chapters_with_prefix, read, regex};
+use super::pages::{Page, all_file_paths, captures, chapters, read, regex};
 
 /// The summary links to every chapter, and every table has at least one row.
 #[test]
 fn chapters_are_in_the_summary_and_have_no_empty_tables() {
     let (summary, empty_table) = (read("docs/src/SUMMARY.md"), regex(r"(?m)^\|(?: -+ \|)+\n[^|]"));
-    for Page { path, text } in chapters_with_prefix("") {
+    for Page { path, text } in chapters() {
         let name = path.trim_start_matches("docs/src/");
         assert!(
             name == "SUMMARY.md" || summary.contains(&format!("({name})")),
@@ -56,11 +56,29 @@ fn lab_pages_quote_the_test_interface() {
         let first =
             if lab == Lab::MAPREDUCE { "pub const COORDINATOR" } else { "pub trait Server" };
         assert!(interface.contains(first), "{}: {interface}", lab.suite_crate_name());
-        let page = format!("{}/README.md", lab.folder());
+        let page = lab.course_table_entry().task_page;
         assert!(
-            read(&page).contains(&format!("```rust\n{interface}\n```\n")),
+            read(page).contains(&format!("```rust\n{interface}\n```\n")),
             "{page} does not quote:\n{interface}"
         );
+    }
+}
+
+/// Every Rust block on the page of patterns is an excerpt of the compiled example, apart from its
+/// indentation.
+#[test]
+fn rust_patterns_are_excerpts_of_the_example() {
+    let unindent = |text: &str| -> String {
+        text.lines().flat_map(|line| ["\n", line.trim_start()]).chain(["\n"]).collect()
+    };
+    let is_example = |path: &String| path.starts_with("labrpc/examples/patterns/");
+    let sources = all_file_paths().into_iter().filter(is_example).map(|path| unindent(&read(path)));
+    let sources: Vec<String> = sources.collect();
+    let blocks = captures(r"(?s)```rust\n(.*?)```", &read("docs/src/rust-patterns.md"));
+    assert!(blocks.len() >= sources.len(), "only {} blocks", blocks.len());
+    for block in blocks {
+        let excerpt = unindent(&block);
+        assert!(sources.iter().any(|source| source.contains(&excerpt)), "no file has:\n{block}");
     }
 }
 

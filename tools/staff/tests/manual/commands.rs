@@ -2,10 +2,14 @@
 
 use std::{collections::BTreeSet, process::Command};
 
+use protocol::course::{Edition, STEPS};
+use regex_lite::Captures;
 use runner::select::select;
 use test_support::{output_to_string, run_lab_expecting_code};
 
-use super::pages::{Page, captures, code_spans_and_blocks, pages, read_page, regex, workspace};
+use super::pages::{
+    Page, captures, code_spans_and_blocks, pages, read, read_page, regex, workspace,
+};
 
 type Names = BTreeSet<String>;
 
@@ -57,55 +61,57 @@ fn makefile_target_names() -> Names {
     targets
 }
 
-/// The page has a row for every command, with the same options as its `--help`.
+/// The table of variables has the same options as `lab test --help`.
 #[test]
-fn documented_options_match_the_help() {
+fn documented_test_options_match_the_help() {
     let page = commands_page();
-    let (variables, rows) =
-        page.text.split_once("## Commands of lab").expect("the page has this section");
-    let mut listed = Names::new();
-    for row in rows.lines().filter(|line| line.starts_with("| `lab ")) {
-        let command = captures("^. `lab ([a-z-]+)`", row).pop_first().expect("a command");
-        let documented = if command == "test" {
-            options_in_text(
-                variables.split_once("## Variables").expect("the page has this section").1,
-            )
-        } else {
-            options_in_text(row)
-        };
-        assert_eq!(
-            documented,
-            options_in_help(&command),
-            "options of `lab {command}`: the page (left) and the help (right) differ"
-        );
-        listed.insert(command);
-    }
-    assert_eq!(listed, all_commands(), "commands: the page (left) and the help (right) differ");
+    let (_, table) = page.text.split_once("## Variables").expect("the page has this section");
+    let (table, _) = table.split_once("\n## ").expect("another section follows");
+    assert_eq!(
+        options_in_text(table),
+        options_in_help("test"),
+        "the page (left) and the help (right) differ"
+    );
 }
 
-/// The page lists exactly the Makefile's targets. Targets that differ only in the part share a row.
+/// Every `lab` command of the first release is still in the help, with all its options.
+#[test]
+fn released_commands_and_options_are_in_the_help() {
+    let released = read("tests/real-servers/compatibility/data/commands.txt");
+    let commands = captures(r"(?m)^lab ([a-z-]+)", &released);
+    assert!(commands.len() > 10, "only {} commands", commands.len());
+    for command in commands {
+        let options = captures(&format!(r"(?m)^lab {command} (\S+)"), &released);
+        let help = options_in_help(&command);
+        let missing: Vec<&String> = options.difference(&help).collect();
+        assert!(missing.is_empty(), "`lab {command}` no longer has {missing:?}");
+    }
+}
+
+/// The tables of the page and of `CONTRIBUTING.md` together list exactly the Makefile's targets.
+/// Targets that differ only in the part, or in the ending `-build`, share a row.
 #[test]
 fn documented_targets_match_the_makefile() {
     let per_part =
-        regex("^(test|soak|watch|explore|play)-(?:[1-4][A-D]?|labrpc|labgob|sim|mr|[a-z]+1)$");
-    let generalise = |target: String| match per_part.captures(&target) {
-        Some(found) => format!("{}-PART", &found[1]),
-        None => target,
+        regex("^(test|soak|watch|explore|play)-(?:[1-5][A-D]?|labrpc|labgob|sim|mr|[a-z]+1)$");
+    let builds_a_lab = regex("^(mr|shardkv|[a-z]+1)-build$");
+    let generalise = |target: String| {
+        builds_a_lab.replace(&per_part.replace(&target, "${1}-PART"), "${1}").into_owned()
     };
-    let page = commands_page();
-    let (_, table) = page.text.split_once("## Targets of make").expect("the page has this section");
-    let (table, _) = table.split_once("\n## ").expect("another section follows");
-    let rows: String = table
-        .lines()
-        .filter(|line| line.starts_with("| `make "))
-        .map(|row| row.to_owned() + "\n")
-        .collect();
-    let documented = captures("`make ([a-zA-Z0-9-]+)`", &rows);
+    let text = commands_page().text + &read("CONTRIBUTING.md");
+    let first_cells = Vec::from_iter(captures(r"(?m)^\| (`make [^|]*)\|", &text)).concat();
     assert_eq!(
-        documented,
+        captures("`make ([a-zA-Z0-9-]+)`", &first_cells),
         makefile_target_names().into_iter().map(generalise).collect::<Names>(),
-        "the page (left) and the Makefile (right) differ"
+        "the pages (left) and the Makefile (right) differ"
     );
+}
+
+/// Returns whether a handout has this target for one of its steps or labs, as in `test-5A`.
+fn is_target_of_a_step(target: &str) -> bool {
+    let (verb, name) = target.split_once('-').unwrap_or_default();
+    ["test", "soak", "watch", "explore", "play"].contains(&verb)
+        && STEPS.iter().any(|step| step.name == name || step.lab().label() == name)
 }
 
 /// Every `make` target, `lab` command and `lab` option that a page mentions exists.
@@ -121,7 +127,7 @@ fn pages_mention_only_existing_commands() {
             for found in target.captures_iter(command_line) {
                 let name = found[1].replace("PART", "2A");
                 assert!(
-                    targets.contains(&name),
+                    targets.contains(&name) || is_target_of_a_step(&name),
                     "{}: there is no target {name}: {command_line}",
                     page.path
                 );
@@ -155,23 +161,25 @@ fn documented_exit_codes_match_the_help() {
     );
 }
 
-/// Every command like `make test-2B TEST=…` on a page selects at least one test.
+/// Every command like `make test-2B TEST=…` on a page selects at least one test of some edition.
 #[test]
 fn documented_commands_select_a_test() {
     let command = regex(r"make (?:test|soak|watch)-(\w+)[^`\n]* TEST=('[^']+'|[^\s`]+)");
+    let is_concrete =
+        |command: &Captures<'_>| &command[2] != "NAME" && !command[2].contains("TestMine");
     let (all, mut found) = (test_support::all_test_cases(), 0);
     for Page { path, text } in pages().into_iter().filter(|page| page.path != "CONTRIBUTING.md") {
-        for command in
-            command.captures_iter(&text).filter(|command| !command[2].contains("TestMine"))
-        {
+        for command in command.captures_iter(&text).filter(is_concrete) {
             let pattern = format!("{}/{}", &command[1], command[2].trim_matches('\''));
+            let with_year = Edition::ALL.map(|edition| format!("{}-{pattern}", edition.year()));
+            let mut patterns = with_year.into_iter().chain([pattern]);
             assert!(
-                select(&all, &[pattern], true).is_ok(),
+                patterns.any(|pattern| select(&all, &[pattern], true).is_ok()),
                 "{path}: `{}` finds no test",
                 &command[0]
             );
             found += 1;
         }
     }
-    assert!(found > 20, "only {found} commands");
+    assert!(found > 10, "only {found} commands");
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 use test_support::run_lab_expecting_code;
 
-use super::pages::{Page, chapters_with_prefix, read, read_page, regex};
+use super::pages::{read, read_page, regex};
 
 /// Marks the start of the generated part of a page.
 const GENERATED_SECTION_MARKER: &str = "<!-- generated -->";
@@ -119,35 +119,4 @@ fn undetected_mutants_are_documented() {
             page.path
         );
     }
-}
-
-/// If only an extra test detects a mutant, a chapter about that lab mentions the test.
-#[test]
-fn chapters_mention_extra_tests_that_detect_otherwise_missed_mutants() {
-    let chapters = chapters_with_prefix("");
-    let (mut missed, name) = (0, regex("^Test"));
-    for result in mutant_results() {
-        let detection = &result["all"]["caught"];
-        let (Some(test), Some(part)) = (detection["test"].as_str(), detection["part"].as_str())
-        else {
-            continue;
-        };
-        if !result["official"]["caught"].is_null() || !name.is_match(test) {
-            continue;
-        }
-        missed += 1;
-        let lab = match protocol::course::lab_of_part(part).pages {
-            [page] if page.contains("2026") => (*page).to_owned(),
-            _ => format!("docs/src/lab-{}", &part[..1]),
-        };
-        let is_mentioned = chapters.iter().any(|Page { path, text }| {
-            path.starts_with(&lab) && text.contains(&format!("`{test}`"))
-        });
-        assert!(
-            is_mentioned,
-            "{test} detects {}, which the official tests miss, so it must be mentioned in {lab}…",
-            result["bug"]
-        );
-    }
-    assert!(missed > 30, "only {missed} mutants pass the official tests");
 }

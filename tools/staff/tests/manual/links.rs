@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use protocol::course::STEPS;
 use staff::handout::resolve_link_target;
 
 use super::pages::{Page, all_file_paths, read_page, regex, workspace};
@@ -65,4 +66,17 @@ fn no_link_is_dead() {
     }
     assert!(followed > 300, "only {followed} links");
     assert!(dead.is_empty(), "{}", dead.join("\n"));
+}
+
+/// `make next` sends the learner to a section of the step's page, so exactly one must match.
+#[test]
+fn every_milestone_has_a_section_on_the_page_of_its_step() {
+    for step in &STEPS {
+        let anchors = anchors(&read_page(step.page).text);
+        assert!(!step.milestones.is_empty(), "step {} has no milestones", step.name);
+        for milestone in step.milestones {
+            let count = anchors.iter().filter(|anchor| *anchor == milestone.section).count();
+            assert_eq!(count, 1, "headings for {}#{}", step.page, milestone.section);
+        }
+    }
 }

@@ -5,7 +5,7 @@
 //! | `pages` | which pages and files are there? |
 //! | `commands` | are targets, options and exit codes those of the Makefile and of `--help`? |
 //! | `names` | does everything exist that a page names? |
-//! | `links` | does every link lead to a file and a section? |
+//! | `links` | does every link and milestone lead to a file and a section? |
 //! | `chapters` | is each chapter complete, and does it quote the sources exactly? |
 //! | `facts`, `shown` | are events, scenarios, detecting tests and output those of real runs? |
 //! | `crates`, `clock_rules` | do cargo, make, CI and clippy agree with each other? |

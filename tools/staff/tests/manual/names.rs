@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use super::pages::{
-    Page, all_file_paths, captures, chapters_with_prefix, code_spans_and_blocks, pages, regex,
+    Page, all_file_paths, captures, chapters, code_spans_and_blocks, pages, regex,
     sources_without_comments,
 };
 
@@ -135,7 +135,7 @@ fn documented_tests_exist() {
         .chain(["TestMine", "TestCase"])
         .collect();
     let mut mentioned = 0;
-    for Page { path, text } in chapters_with_prefix("") {
+    for Page { path, text } in chapters() {
         for name in captures("(Test[A-Z][0-9A-Za-z]+)", &text) {
             assert!(known.contains(&*name), "{path}: there is no test {name}");
             mentioned += 1;

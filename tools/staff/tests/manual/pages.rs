@@ -61,12 +61,9 @@ pub(super) fn read_page(path: &str) -> Page {
     Page { path: path.to_owned(), text: read(path) }
 }
 
-/// Returns the pages in `docs/src` whose file names begin with `prefix`.
-pub(super) fn chapters_with_prefix(prefix: &str) -> Vec<Page> {
-    pages()
-        .into_iter()
-        .filter(|page| page.path.starts_with(&format!("docs/src/{prefix}")))
-        .collect()
+/// Returns the pages in `docs/src`.
+pub(super) fn chapters() -> Vec<Page> {
+    pages().into_iter().filter(|page| page.path.starts_with("docs/src/")).collect()
 }
 
 /// Returns the top-level pages, the pages in `docs/src`, and every README.

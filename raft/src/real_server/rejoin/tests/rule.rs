@@ -234,8 +234,8 @@ fn answers_from_another_group_are_not_counted() {
     }
 }
 
-/// This applies both to a replaced server, and to a replacement whose predecessor a peer still
-/// calls.
+/// A peer reports that it reaches another data directory under this server's ID. Either this server
+/// has been replaced, or it is the replacement and the peer still calls the old one.
 #[test]
 fn a_server_takes_no_part_while_a_peer_finds_another_directory_under_its_id() {
     let answer = member_answer(5, (0, 0));
