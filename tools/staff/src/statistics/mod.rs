@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | `course.toml` | the course's figures, and why ours differ |
 //! | `compare` | finds unexplained differences |
-//! | `page` | formats the terminal output and the documentation page |
+//! | `page` | formats the terminal output and the page of tables |
 
 mod compare;
 mod page;

@@ -1,4 +1,4 @@
-//! Formats the documentation page, and a shorter version for the terminal.
+//! Formats the page that `--markdown` writes, and a shorter version for the terminal.
 
 use std::{collections::BTreeSet, fmt::Write};
 
@@ -29,7 +29,7 @@ pub(super) fn terminal_line(row: &SectionComparison) -> String {
     format!("{}: {}", row.title, pairs.collect::<Vec<_>>().join(", "))
 }
 
-/// Renders the documentation page.
+/// Renders the page that `--markdown` writes.
 pub(super) fn render_markdown_page(
     course: &PublishedCourseStatistics,
     rows: &[SectionComparison],
