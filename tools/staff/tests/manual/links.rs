@@ -3,30 +3,9 @@
 use std::path::Path;
 
 use protocol::course::STEPS;
-use staff::handout::resolve_link_target;
+use staff::handout::{anchors, resolve_link_target};
 
 use super::pages::{Page, all_file_paths, read_page, regex, workspace};
-
-/// Returns the anchor of each heading: lower case, with dashes for spaces and without punctuation.
-fn anchors(text: &str) -> Vec<String> {
-    let mut is_code = false;
-    let headings = text.lines().filter(|line| {
-        is_code ^= line.starts_with("```");
-        !is_code && line.starts_with('#')
-    });
-    let is_kept =
-        |character: &char| character.is_alphanumeric() || ['-', '_', ' '].contains(character);
-    headings
-        .map(|line| line.trim_start_matches('#').trim().to_lowercase())
-        .map(|heading| {
-            heading
-                .chars()
-                .filter(is_kept)
-                .map(|character| if character == ' ' { '-' } else { character })
-                .collect()
-        })
-        .collect()
-}
 
 /// Returns an error message if the link is dead.
 fn link_error(page: &Page, link: &str) -> Option<String> {
