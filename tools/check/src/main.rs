@@ -52,7 +52,9 @@ use self::{
 type CheckResult = Result<io::Result<u8>>;
 
 fn main() -> ExitCode {
-    run(&cli::parse()).into()
+    let args = cli::parse();
+    runner::usage::exit_if_dry_run();
+    run(&args).into()
 }
 
 /// Reads the history, checks it, and prints the verdict. Returns the exit code.

@@ -10,8 +10,8 @@ use std::{
 
 use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum, builder::PossibleValuesParser};
 use help::{
-    DEBUG_HELP, DOCTOR_HELP, EXIT_CODES_HELP, HINT_HELP, LOGS_HELP, PATTERNS_HELP, SCENARIO_HELP,
-    VIEW_HELP, WHY_HELP,
+    DEBUG_HELP, DOCTOR_HELP, EXIT_CODES_HELP, HINT_HELP, LOGS_HELP, NEXT_HELP, PATTERNS_HELP,
+    SCENARIO_HELP, VIEW_HELP, WHY_HELP,
 };
 use protocol::{Clock, TestCase};
 use runner::{
@@ -38,6 +38,9 @@ pub(super) enum Command {
     /// Print a trace with a column per server, find its first wrong event, or compare two traces
     #[command(after_help = LOGS_HELP)]
     Logs(LogsArgs),
+    /// Check the milestones of a lab in order, and show the first that is not reached
+    #[command(after_help = NEXT_HELP)]
+    Next(NextArgs),
     /// Run tests, each in its own process
     #[command(after_help = format!("{PATTERNS_HELP}\n{EXIT_CODES_HELP}"))]
     Test(TestArgs),
@@ -60,6 +63,20 @@ pub(super) enum Command {
     /// diagram
     #[command(after_help = SCENARIO_HELP)]
     Scenario(ScenarioArgs),
+}
+
+impl Command {
+    /// Returns whether the command names no test, so that parsing has checked all of it.
+    pub(super) fn selects_no_test(&self) -> bool {
+        match self {
+            Self::Logs(_) | Self::View(_) | Self::Doctor => true,
+            Self::Why(args) => args.file.is_some(),
+            Self::Debug(args) => args.test.is_none(),
+            Self::List(_) | Self::Test(_) | Self::Next(_) | Self::Hint(_) | Self::Scenario(_) => {
+                false
+            }
+        }
+    }
 }
 
 /// How results are written.
@@ -114,6 +131,26 @@ pub(super) struct ListArgs {
     /// Output format
     #[arg(long, value_enum, ignore_case = true, default_value_t = OutputFormat::Text)]
     pub(super) format: OutputFormat,
+}
+
+/// The arguments of `lab next`.
+#[derive(Args)]
+pub(super) struct NextArgs {
+    /// A lab, or one of its parts
+    #[arg(value_name = "LAB")]
+    pub(super) name: String,
+    /// Check again, with this seed [default: a random one, but a check that failed keeps its seed]
+    #[arg(long, value_name = "S")]
+    pub(super) seed: Option<u64>,
+    /// Maximum number of parallel runs [default: the number of cores]
+    #[arg(long, value_name = "J")]
+    pub(super) jobs: Option<NonZeroUsize>,
+    /// Try every milestone before the official tests, even after a failure, and list the results
+    #[arg(long)]
+    pub(super) all: bool,
+    /// Only name the next milestone, and leave out the official tests (used by `lab watch`)
+    #[arg(long, hide = true, conflicts_with = "all")]
+    pub(super) brief: bool,
 }
 
 /// The arguments of `lab hint`.

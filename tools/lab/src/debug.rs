@@ -41,10 +41,12 @@ pub(super) fn debug(args: &cli::DebugArgs) -> io::Result<u8> {
         .test
         .as_deref()
         .map_or_else(|| suites::all_suite_crates().collect(), suites::crates_for_pattern);
-    let Some(folder) = build_for_debugging(&root, &build::programs_needed_by_suites(wanted))?
-    else {
-        return Ok(BUILD_FAILED);
+    let folder = if runner::is_dry_run() {
+        Some(suites::folder()?)
+    } else {
+        build_for_debugging(&root, &build::programs_needed_by_suites(wanted))?
     };
+    let Some(folder) = folder else { return Ok(BUILD_FAILED) };
     let built = suites::load_from_folder(&folder);
     let Some(test) = &args.test else {
         for suite in &built {
@@ -66,6 +68,7 @@ pub(super) fn debug(args: &cli::DebugArgs) -> io::Result<u8> {
         ))
         .print());
     };
+    runner::usage::exit_if_dry_run();
     let suite = built.iter().find(|suite| suite.listing.tests.contains(&case));
     let program = folder.join(suite.map_or("", |suite| &suite.name));
     if args.build_only {

@@ -16,7 +16,7 @@ const EVENT_CHARS_MAX: usize = 400;
 
 /// The note that is printed when two runs with the same seed differ. It lists the usual causes.
 pub(super) const NONDETERMINISM_CAUSES_NOTE: &str = "the seed does not control threads, or random bytes that are read \
-    from /dev/urandom or the CPU: see docs/src/determinism.md";
+    from /dev/urandom or the CPU: see docs/src/network.md";
 
 /// Runs `job` twice and compares the runs.
 pub(super) async fn run_twice_and_compare(

@@ -11,8 +11,7 @@ use std::{
 
 use diagnosis::{Diagnosis, diagnose};
 use protocol::{
-    Clock, Failure, FailureKind, TestCase, TestKind,
-    course::{Edition, edition_of, lab_of_part},
+    Clock, Failure, FailureKind, TestCase, TestKind, course::lab_of_part,
     shell::variables_for_make_command,
 };
 use runner::{select, suites};
@@ -47,12 +46,11 @@ fn unrequested_tests_of_fully_selected_parts(plan: &Plan) -> impl Iterator<Item 
     all.filter(move |case| parts.contains(&stage_of(case)) && !plan.cases.contains(case)).copied()
 }
 
-/// Returns the test's part, and for Spring 2026 also the step of that part with which the test's
-/// name ends, such as `3A`. Students work on one such step at a time.
+/// Returns the test's part, and the step that contains the test. Students work on one step at a
+/// time.
 fn stage_of(case: &TestCase) -> (&'static str, Option<&'static str>) {
-    let ending = case.name.get(case.name.len().saturating_sub(2)..);
-    let is_step = |ending: &&str| matches!(ending.as_bytes(), [b'0'..=b'9', b'A'..=b'Z']);
-    (case.part, ending.filter(is_step).filter(|_| edition_of(case.part) == Edition::Spring2026))
+    let mut steps = lab_of_part(case.part).steps();
+    (case.part, steps.find(|step| step.contains_test(case.part, case.name)).map(|step| step.name))
 }
 
 /// Returns the parts and steps whose official tests are all in `plan`.

@@ -7,14 +7,10 @@ use std::{
 };
 
 use diagnosis::{Diagnosis, HistorySubject, diagnose};
-use protocol::{
-    Failure, FailureKind, TestKind,
-    course::{Edition, edition_of},
-    shell,
-};
+use protocol::{Failure, FailureKind, TestKind, course::edition_of, shell};
 use runner::{
     failure::{fail_line, failure_kind_name, format_failure_report, is_handout_todo_panic},
-    output::indented,
+    output::{indented, wrap},
     replace::check_may_overwrite,
 };
 use trace::{Event, EventKind, Trace, truncate_with_ellipsis};
@@ -49,6 +45,10 @@ pub(super) struct Report {
     /// The short form of the failure message: its first line (unless `heading` already contains
     /// it), and any verdict lines in the format of the course's Lab 1 script.
     pub(super) message: String,
+    /// The lines of `screen` between its heading and its commands.
+    pub(super) explanation: String,
+    /// The file with the full report.
+    pub(super) file: Option<PathBuf>,
     /// The lines that name the cause, if it is known.
     pub(super) cause: Option<String>,
     /// The run, if nothing explains its failure and it is short enough to be shrunk at once.
@@ -68,7 +68,8 @@ pub(super) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
         }
         let heading = fail_line(job.case.name, outcome.record.seconds);
         let screen = format!("{heading}{notes}{events}{replay}");
-        return Report { screen, heading, message: notes, ..Report::default() };
+        let explanation = notes.clone();
+        return Report { screen, heading, explanation, message: notes, ..Report::default() };
     };
     let file = outcome.trace.as_deref().filter(|_| !is_handout_todo_panic(failure));
     let trace = file.and_then(|file| match Trace::read(file) {
@@ -104,10 +105,11 @@ pub(super) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
     let list: String =
         commands.iter().map(|(name, line)| format!("    {name}: {line}\n")).collect();
     let full = format!("{whole}{evidence}{details}{events}{replay}{list}");
-    let saved = (!is_handout_todo_panic(failure)).then(|| save_full_report(job, &full)).flatten();
+    let file = (!is_handout_todo_panic(failure)).then(|| save_full_report(job, &full)).flatten();
 
-    let mut ending =
-        saved.map_or_else(String::new, |file| format!("    full report: {}\n", file.display()));
+    let mut ending = file
+        .as_ref()
+        .map_or_else(String::new, |file| format!("    full report: {}\n", file.display()));
     ending += &(events
         + &readable.and_then(|file| time_line_advice(job, file)).unwrap_or_default()
         + &replay);
@@ -127,7 +129,8 @@ pub(super) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
     let (heading, message) = heading_and_short_message(&screen, failure);
     let is_short = outcome.record.wall_seconds < BRIEF_SHRINK_RUN_SECONDS_MAX;
     let unexplained = (needs_shrinking && is_short).then_some(*job);
-    Report { screen: screen + &ending, heading, message, cause: cause.map(cause_text), unexplained }
+    let (explanation, cause) = (screen[heading.len()..].to_owned(), cause.map(cause_text));
+    Report { screen: screen + &ending, heading, message, explanation, file, cause, unexplained }
 }
 
 /// Returns [`Report::heading`] and [`Report::message`] for a report that begins with `screen`.
@@ -161,7 +164,9 @@ fn may_depend_on_lost_messages(job: &Job, outcome: &JobOutcome, trace: &Trace) -
 
 /// Returns the line that tells how to draw the run, if the course's tester would have drawn it.
 fn time_line_advice(job: &Job, trace: &Path) -> Option<String> {
-    (edition_of(job.case.part) == Edition::Spring2026)
+    edition_of(job.case.part)
+        .properties()
+        .draws_failed_runs
         .then(|| format!("    time line: make view FILE={}\n", shell::quote_path(trace)))
 }
 
@@ -231,14 +236,7 @@ pub(super) fn diagnosis_text(diagnosis: &Diagnosis) -> String {
 
 /// Formats the cause of a failure as a `cause:` paragraph, indented and wrapped.
 pub(super) fn cause_text(cause: &str) -> String {
-    let (mut text, mut line) = (String::new(), "    cause:".to_owned());
-    for word in cause.split(' ') {
-        if line.chars().count() + 1 + word.chars().count() > WRAP_COLUMN {
-            text += &(std::mem::replace(&mut line, " ".repeat(10)) + "\n");
-        }
-        line = line + " " + word;
-    }
-    text + &line + "\n"
+    wrap(cause, "    cause: ", &" ".repeat(11), WRAP_COLUMN)
 }
 
 /// Returns the parts of a failure that belong on the screen, in about `room` lines.

@@ -16,7 +16,7 @@
 //! | `saved_results` | saves the results for `make progress` |
 //! | `failure` | formats a failure |
 //!
-//! In addition, `hints` explains a test, `debug` opens one in a debugger, and `doctor` examines the
+//! `next` checks milestones with the same workers. In addition, `hints` explains a test, `debug` opens one in a debugger, and `doctor` examines the
 //! machine. `scenario` acts out a question from the lectures. `logs` and `view` show a trace, using
 //! the wording of the `trace` crate. `why` explains why a server is not the leader.
 //!
@@ -40,6 +40,7 @@ mod hints;
 mod jsonl;
 mod last_events;
 mod logs;
+mod next;
 mod official;
 mod plan;
 mod progress;
@@ -62,15 +63,20 @@ mod writers;
 
 use std::{io, process::ExitCode};
 
-use runner::output::report_io_error;
+use runner::{output::report_io_error, usage::exit_if_dry_run};
 
 fn main() -> ExitCode {
     runner::machine::install_resource_shortage_panic_hook();
     subcommands::exec_workspace_lab();
     subcommands::exec_external_subcommand();
-    let code = match cli::parse() {
+    let command = cli::parse();
+    if command.selects_no_test() {
+        exit_if_dry_run();
+    }
+    let code = match command {
         cli::Command::List(args) => catalogue::list(&args),
         cli::Command::Logs(args) => logs::show(&args),
+        cli::Command::Next(args) => next::run(&args),
         cli::Command::Test(args) => run_test_command(args),
         cli::Command::View(args) => view::run_view_command(&args),
         cli::Command::Why(args) => why::answer_question(&args),
@@ -85,7 +91,10 @@ fn main() -> ExitCode {
 /// Runs `lab test`, and returns its exit status.
 fn run_test_command(args: cli::TestArgs) -> io::Result<u8> {
     match plan::Plan::new(args) {
-        Ok(plan) => workers::run(plan),
+        Ok(plan) => {
+            exit_if_dry_run();
+            workers::run(plan)
+        }
         Err(refusal) => Ok(refusal.print()),
     }
 }

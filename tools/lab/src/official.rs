@@ -3,10 +3,7 @@
 
 use std::io::{self, Write};
 
-use protocol::{
-    Failure, RunMessage, TestCase,
-    course::{Edition, edition_of},
-};
+use protocol::{Failure, RunMessage, TestCase, course::edition_of};
 use runner::{
     child::SectionEvent,
     words::{
@@ -84,7 +81,8 @@ impl<W: Write> GoTestReporter<W> {
     pub(super) fn new(out: W, plan: &Plan) -> Self {
         let slot = |case: &TestCase| {
             // The course's Makefile of 2026 passes `-v` by default.
-            let is_verbose = plan.verbose.unwrap_or(edition_of(case.part) == Edition::Spring2026);
+            let is_verbose =
+                plan.verbose.unwrap_or(edition_of(case.part).properties().is_verbose_by_default);
             BufferedRun {
                 case: *case,
                 is_verbose,
@@ -140,7 +138,7 @@ impl<W: Write> GoTestReporter<W> {
         if let Some(line) = self.slots[index].run_line.take_if(|_| has_started) {
             self.out.write_all(line.as_bytes())?;
         }
-        if let Some(Report { screen, heading, message, cause, unexplained }) =
+        if let Some(Report { screen, heading, message, cause, unexplained, .. }) =
             self.slots[index].report.take()
         {
             // Count the lines that the whole output needs at least. Each remaining test takes two:

@@ -150,6 +150,26 @@ impl Plan {
         Ok(plan)
     }
 
+    /// Plans one run of each of these tests on the virtual clock.
+    pub(super) fn once(cases: Vec<TestCase>, seed: u64, jobs: Option<NonZeroUsize>) -> Self {
+        Self {
+            cases,
+            whole: Vec::new(),
+            runs: NonZeroU64::MIN,
+            seed,
+            clock: Clock::Virtual,
+            jobs: jobs.unwrap_or_else(cpu_core_count),
+            timeout: None,
+            trace: None,
+            check_determinism: false,
+            schedule: None,
+            format: OutputFormat::Text,
+            verbose: None,
+            strict: false,
+            beyond: Vec::new(),
+        }
+    }
+
     /// Returns the number of requested runs. On overflow it returns `u64::MAX`, which is harmless
     /// because so many runs would never finish anyway.
     pub(super) fn len(&self) -> u64 {

@@ -74,7 +74,7 @@ impl JobOutcome {
 
     /// Returns whether the test framework or the machine is at fault, rather than the code under
     /// test.
-    fn is_framework_or_machine_fault(&self) -> bool {
+    pub(super) fn is_framework_or_machine_fault(&self) -> bool {
         self.fault
             || self
                 .record

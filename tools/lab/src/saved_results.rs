@@ -17,6 +17,26 @@ use super::{
     report::JobOutcome,
 };
 
+/// Returns the root of the learner's workspace, if the plan runs that workspace's present code in the
+/// ordinary way. Only such results are saved.
+pub(super) fn root_for_results(plan: &Plan) -> Option<PathBuf> {
+    let is_ordinary = plan.schedule.is_none()
+        && variables_for_make_command().is_empty()
+        && plan.suites().iter().all(|suite| suite.source_changed_since_build().is_none());
+    let root = workspace::find_root().filter(|_| is_ordinary)?;
+    (WorkspaceKind::of(&root) != WorkspaceKind::Reference).then_some(root)
+}
+
+/// Returns the tests that decide whether a step passes.
+pub(super) fn tests_of_step(step: &Step) -> Vec<TestCase> {
+    let mut tests = suites::cases();
+    tests.retain(|case| {
+        matches!(case.kind, TestKind::Official | TestKind::Threaded)
+            && step.contains_test(case.part, case.name)
+    });
+    tests
+}
+
 /// Saves the results of the tests that decide whether a step passes.
 pub(super) struct ResultSaver {
     root: PathBuf,
@@ -27,23 +47,13 @@ pub(super) struct ResultSaver {
 impl ResultSaver {
     /// Returns `None` unless the plan runs the workspace's present code in the ordinary way.
     pub(super) fn new(plan: &Plan) -> Option<Self> {
-        let root = workspace::find_root()?;
+        let root = root_for_results(plan)?;
         let labs = WorkspaceKind::of(&root).learners_labs();
-        if labs.is_empty()
-            || plan.schedule.is_some()
-            || !variables_for_make_command().is_empty()
-            || plan.suites().iter().any(|suite| suite.source_changed_since_build().is_some())
-        {
-            return None;
-        }
-        let mut all = suites::cases();
-        all.retain(|case| matches!(case.kind, TestKind::Official | TestKind::Threaded));
         let mut steps = Vec::new();
         for step in labs.iter().flat_map(|lab| lab.steps()) {
             let is_in_step = |case: &TestCase| step.contains_test(case.part, case.name);
             if plan.cases.iter().any(is_in_step) {
-                let tests = all.iter().copied().filter(is_in_step).collect();
-                steps.push((step, tests, CodeVersion::read(&root, step.lab())));
+                steps.push((step, tests_of_step(step), CodeVersion::read(&root, step.lab())));
             }
         }
         Some(Self { root, steps })

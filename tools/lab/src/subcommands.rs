@@ -75,7 +75,7 @@ fn workspace_lab_executable() -> Option<PathBuf> {
     }
     if !built.is_file() {
         print_note(
-            "note: nothing is built in this workspace; `make test-2A` builds the programs that Lab 2A needs",
+            "note: nothing is built in this workspace; `make test-PART` builds the programs that a part needs",
         );
     }
     built.is_file().then_some(built)

@@ -1,6 +1,7 @@
 //! Executes runs in parallel, and handles their completion and interruption.
 
 use std::{
+    collections::BTreeMap,
     io,
     num::NonZeroU64,
     sync::{
@@ -16,13 +17,18 @@ use runner::{
     output::print_note,
     signals::TerminationSignals,
 };
-use tokio::{runtime::Builder, sync::mpsc, task::JoinSet, time::Instant};
+use tokio::{
+    runtime::{Builder, Runtime},
+    sync::mpsc,
+    task::JoinSet,
+    time::Instant,
+};
 
 use super::{
     attempt::execute_job,
     extra_tests::{self, ExtraTestResults},
     plan::{Job, Plan, Queue},
-    report::{Reporter, Totals, WorkerEvent},
+    report::{JobOutcome, Reporter, Totals, WorkerEvent},
     saved_results::ResultSaver,
     session::JobContext,
     smallest,
@@ -38,7 +44,18 @@ const THREADS_MAX: usize = 4;
 
 /// Executes all runs of `plan`, reports them, and returns the exit status.
 pub(super) fn run(plan: Plan) -> io::Result<u8> {
-    if let Some(warning) = machine_limitation_warning(&plan) {
+    warn_about_machine_and_build(&plan);
+    new_runtime(plan.jobs.get())?.block_on(run_plan(plan))
+}
+
+/// Creates the runtime that supervises up to `jobs` parallel runs.
+pub(super) fn new_runtime(jobs: usize) -> io::Result<Runtime> {
+    Builder::new_multi_thread().worker_threads(jobs.min(THREADS_MAX)).enable_all().build()
+}
+
+/// Prints a warning for each reason why the runs of `plan` may not show what the user expects.
+pub(super) fn warn_about_machine_and_build(plan: &Plan) {
+    if let Some(warning) = machine_limitation_warning(plan) {
         print_note(&format!("warning: {warning}"));
     }
     for suite in plan.suites() {
@@ -49,9 +66,6 @@ pub(super) fn run(plan: Plan) -> io::Result<u8> {
             ));
         }
     }
-    let threads = plan.jobs.get().min(THREADS_MAX);
-    let runtime = Builder::new_multi_thread().worker_threads(threads).enable_all().build()?;
-    runtime.block_on(run_plan(plan))
 }
 
 /// Returns a warning about a limitation of this machine, if there is one.
@@ -104,6 +118,38 @@ async fn run_plan(plan: Plan) -> io::Result<u8> {
     }
     reporter.on_all_runs_over(&totals)?;
     Ok(totals.exit_code())
+}
+
+/// Executes the runs of `plan` without reporting them, and returns the first run in the plan's order
+/// that fails. The later runs are abandoned.
+pub(super) async fn find_first_failure(
+    plan: Plan,
+    saver: Option<ResultSaver>,
+) -> io::Result<Option<(Job, JobOutcome)>> {
+    let session = Arc::new(JobContext::new(plan)?);
+    let (events, mut receiver) = mpsc::channel(EVENT_CHANNEL_CAPACITY);
+    let mut workers = start_workers(&session, &events, false);
+    drop(events);
+    let mut finished = BTreeMap::new();
+    for index in 0..session.plan.len() {
+        let (job, outcome) = loop {
+            if let Some(run) = finished.remove(&index) {
+                break run;
+            }
+            let Some(WorkerEvent::Finished(job, outcome)) = receiver.recv().await else {
+                return Err(io::Error::other("the test framework has lost a run"));
+            };
+            finished.insert(job.index, (job, *outcome));
+        };
+        if let Some(saver) = &saver {
+            saver.save(&session.plan, &job, &outcome);
+        }
+        if !outcome.passed() {
+            workers.shutdown().await;
+            return Ok(Some((job, outcome)));
+        }
+    }
+    Ok(None)
 }
 
 /// Starts as many workers as runs may execute in parallel. Each worker takes the next job when it

@@ -63,6 +63,7 @@ fn play(args: &cli::PlayArgs) -> io::Result<u8> {
         print_note(&format!("error: no suite contains {}", first.case.name));
         return Ok(NOTHING_MATCHED);
     };
+    runner::usage::exit_if_dry_run();
     Builder::new_current_thread().enable_all().build()?.block_on(async {
         let mut signals = TerminationSignals::new()?;
         if first.has_random_faults {

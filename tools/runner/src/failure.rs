@@ -48,6 +48,11 @@ pub fn is_handout_todo_panic(failure: &Failure) -> bool {
     failure.kind == FailureKind::Panic && failure.message.starts_with(TODO_PREFIX)
 }
 
+/// Returns whether the test reached a `todo!`, whether the handout's or the student's own.
+pub fn is_todo_panic(failure: &Failure) -> bool {
+    failure.kind == FailureKind::Panic && failure.message.starts_with("not yet implemented")
+}
+
 /// Returns the line that Go prints for a failed test.
 pub fn fail_line(name: &str, seconds: f64) -> String {
     format!("--- FAIL: {name} ({seconds:.2}s)\n")

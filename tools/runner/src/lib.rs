@@ -48,3 +48,5 @@ pub mod usage;
 mod verdict;
 pub mod words;
 pub mod workspace;
+
+pub use xtask::is_dry_run;

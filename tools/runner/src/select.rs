@@ -247,11 +247,15 @@ fn match_by_regex(all: &[TestCase], pattern: &str) -> Result<Vec<usize>, Selecti
 
 /// Builds the error for a pattern that matches no test, with suggestions of similar names.
 fn no_match_error(all: &[TestCase], pattern: &str) -> SelectionError {
-    // Suggest names from all parts, because the test may be in another part than the one given.
-    let name = pattern.split_once('/').map_or(pattern, |(_, rest)| rest);
+    // Suggest names from all parts of the edition, because the test may be in another part than the
+    // one given.
+    let (part, name) = pattern.split_once('/').unwrap_or(("", pattern));
+    let edition = all.iter().find(|case| belongs_to(case, part)).map(|case| edition_of(case.part));
+    let mut candidates = all.to_vec();
+    candidates.retain(|case| edition.is_none_or(|edition| edition == edition_of(case.part)));
     SelectionError::Nothing {
         pattern: pattern.to_owned(),
-        nearest: most_similar_names(all, name),
+        nearest: most_similar_names(&candidates, name),
         parts: part_names(all),
     }
 }

@@ -1,6 +1,6 @@
 //! Parses command lines, and shows the correct usage after a mistake.
 
-use std::{env, error::Error, fmt, time::Duration};
+use std::{env, error::Error, fmt, process, time::Duration};
 
 use clap::{
     Command, FromArgMatches,
@@ -9,11 +9,22 @@ use clap::{
 };
 use protocol::Clock;
 
+use crate::{exit::PASSED, output::print_note};
+
 /// Reads the command line, or ends the process with clap's message (help: 0, bad usage: 2).
 pub fn parse<T: FromArgMatches>(mut command: Command) -> T {
     let matches = command.try_get_matches_from_mut(env::args_os());
     let parsed = matches.and_then(|matches| T::from_arg_matches(&matches));
     parsed.unwrap_or_else(|error| with_usage(error, &mut command).exit())
+}
+
+/// Ends the process with status 0 if this is a [dry run](crate::is_dry_run). A command calls this
+/// once it has checked its arguments and selected its tests.
+pub fn exit_if_dry_run() {
+    if crate::is_dry_run() {
+        print_note("LAB_DRY_RUN is set: the command is valid, and nothing was run");
+        process::exit(PASSED.into());
+    }
 }
 
 /// Treats empty environment variables as unset, as users and CI files expect. clap would take them

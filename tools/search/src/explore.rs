@@ -23,6 +23,7 @@ pub(crate) async fn explore(args: &cli::ExploreArgs) -> io::Result<u8> {
         ));
         return Ok(NOTHING_MATCHED);
     }
+    runner::usage::exit_if_dry_run();
     let started = Instant::now();
     let options = SearchOptions {
         faults: args.faults,

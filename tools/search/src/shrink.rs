@@ -54,6 +54,7 @@ pub(crate) async fn shrink(args: &cli::ShrinkArgs) -> io::Result<u8> {
         ));
         return Ok(USAGE_ERROR);
     }
+    runner::usage::exit_if_dry_run();
     let (folder, started) = (tempfile::tempdir()?, Instant::now());
     let (recorded, events) = (folder.path().join("noted"), folder.path().join("events"));
     let recording = FaultSelection::Noted(recorded.clone());

@@ -49,6 +49,7 @@ fn watch(args: cli::WatchArgs) -> io::Result<u8> {
         print_note("error: there is no workspace of the labs in the current folder or above it");
         return Ok(USAGE_ERROR);
     };
+    runner::usage::exit_if_dry_run();
     Builder::new_current_thread().enable_all().build()?.block_on(watch_until_signal(args, root))
 }
 
@@ -138,6 +139,10 @@ impl WatchState {
             let name = format!("{} (seed {})", run.test, run.seed);
             if !self.memory.record_result(run, output.status.success()) {
                 print_line(&format!("FAIL  {name}\n{}", stdout_and_stderr(&output)))?;
+                if let Some(line) = programs::next_milestone(&self.root, folder, &self.args).await?
+                {
+                    print_status(&format!("next is {line}"));
+                }
                 return Ok(None);
             }
             if let Some(why) = programs::skip_reason(run, &output) {

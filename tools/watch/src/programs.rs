@@ -7,7 +7,7 @@ use std::{
 };
 
 use protocol::{Section, course};
-use runner::{exit::FAILED, suites, words::SINGLE_RUN_WARNING_HEADING};
+use runner::{exit::FAILED, suites, words::SINGLE_RUN_WARNING_HEADING, workspace::WorkspaceKind};
 use serde_json::Value;
 use tokio::process::Command;
 
@@ -87,6 +87,22 @@ pub(super) async fn explore(
     let output = command.current_dir(root).output().await?;
     let has_found = output.status.code() == Some(FAILED.into());
     Ok(has_found.then(|| String::from_utf8_lossy(&output.stdout).trim_end().to_owned()))
+}
+
+/// Returns a line that names the learner's next milestone, if a whole part is watched.
+pub(super) async fn next_milestone(
+    root: &Path,
+    folder: &Path,
+    args: &cli::WatchArgs,
+) -> io::Result<Option<String>> {
+    let kind = WorkspaceKind::of(root);
+    let [part] = &args.patterns[..] else { return Ok(None) };
+    if kind == WorkspaceKind::Reference || args.run.is_some() || kind.steps_named(part).is_empty() {
+        return Ok(None);
+    }
+    let mut command = lab_command_with_suites(folder)?;
+    let output = command.args(["next", "--brief", "--", part]).current_dir(root).output().await?;
+    Ok(String::from_utf8_lossy(&output.stdout).lines().next().map(str::to_owned))
 }
 
 /// Executes one run. Dropping the future kills it.

@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use course::Edition;
+use course::{Edition, Lab};
 use xtask::{
     labs,
     targets::{self, Target},
@@ -12,7 +12,7 @@ use xtask::{
 use crate::{build::replacement_examples, find_target, process::Result, request::MakeInvocation};
 
 const FOOTER: &str = "
-`make help TARGET=test-2A` explains one target and its variables.
+`make help TARGET=test-{first}` explains one target and its variables.
 When something fails, make exits with status 2 and prints the status of the command as `Error N`:
   1 a test failed, 2 wrong usage, 3 the build failed, 4 no test matched,
   5 a fault of the machine or the test framework, 130 interrupted by Ctrl-C
@@ -38,12 +38,15 @@ fn overview() -> String {
     let parts_of = |edition| {
         labs::part_names(labs::in_current_workspace().filter(|lab| lab.edition == edition))
     };
-    let [older, newer] = Edition::ALL.map(parts_of);
     if kind == WorkspaceKind::Reference {
-        text += &format!("PART is one of: {}\n", older.join(" "));
-        text += &format!("  or, for Spring 2026: {}\n", newer.join(" "));
+        let [default, others @ ..] = Edition::ALL;
+        text += &format!("PART is one of: {}\n", parts_of(default).join(" "));
+        for edition in others {
+            let (name, parts) = (edition.properties().name, parts_of(edition).join(" "));
+            text += &format!("  or, for {name}: {parts}\n");
+        }
     } else {
-        let parts = labs::names_in_own_edition([older, newer].concat());
+        let parts = labs::names_in_own_edition(Edition::ALL.map(parts_of).concat());
         text += &format!("PART is one of: {}\n", parts.join(" "));
     }
     for (heading, targets) in targets::groups_for(kind) {
@@ -66,18 +69,18 @@ fn overview() -> String {
     text + &with_own_examples(FOOTER)
 }
 
-/// Adapts the examples in a help text, which are written for Spring 2022, to this workspace.
+/// Fills in the placeholders of a help text. `{first}` is a step that the user can test,
+/// and a name such as `{2B}` is that step in the workspace's edition.
 pub(crate) fn with_own_examples(text: &str) -> String {
     let kind = WorkspaceKind::current();
-    let mut text = text.to_owned();
-    if kind.edition() == Edition::Spring2026 {
-        text = text.replace("2A", "3A").replace("2B", "3B");
-    }
-    if let WorkspaceKind::OneLab(lab) = kind
-        && let Some(step) = lab.steps().next()
-    {
-        let own = format!("test-{}", step.name);
-        text = text.replace("test-2A", &own).replace("test-3A", &own);
+    let first = match kind {
+        WorkspaceKind::OneLab(lab) => lab.steps().next().map(|step| step.name),
+        _ => None,
+    };
+    let mut text = text.replace("{first}", first.unwrap_or("{2A}"));
+    for step in Edition::default().labs().flat_map(Lab::steps) {
+        let own = step.in_edition(kind.edition()).unwrap_or(step);
+        text = text.replace(&format!("{{{}}}", step.name), own.name);
     }
     text
 }

@@ -16,3 +16,9 @@ pub mod progress;
 pub mod reuse;
 pub mod targets;
 pub mod workspace;
+
+/// Returns whether `LAB_DRY_RUN` is set. A command then only builds its programs, checks its
+/// arguments and selects its tests. This is how the commands on the manual's pages are tested.
+pub fn is_dry_run() -> bool {
+    std::env::var_os("LAB_DRY_RUN").is_some_and(|value| !value.is_empty() && value != "0")
+}

@@ -4,6 +4,7 @@ use std::{
     fmt::Display,
     io::{self, Write},
     os::unix::process::{CommandExt, ExitStatusExt},
+    path::Path,
     process::{Command, ExitCode, ExitStatus, Stdio},
 };
 
@@ -78,6 +79,13 @@ pub(crate) fn is_installed(program: &str) -> bool {
     Command::new(program).arg("--version").output().is_ok_and(|output| output.status.success())
 }
 
+/// Returns whether this is a dry run and the program is not `lab` or one of its subcommands, which
+/// stop by themselves.
+fn is_left_out_of_dry_run(command: &Command) -> bool {
+    let program = Path::new(command.get_program()).file_name().unwrap_or_default();
+    xtask::is_dry_run() && !program.to_string_lossy().starts_with("lab")
+}
+
 /// The ways in which the driver runs a command.
 pub(crate) trait CommandRunExt {
     /// Runs the command and waits for it.
@@ -90,10 +98,16 @@ pub(crate) trait CommandRunExt {
 
 impl CommandRunExt for Command {
     fn run(&mut self) -> Result {
+        if is_left_out_of_dry_run(self) {
+            return Ok(());
+        }
         require_success(self.status().map_err(|error| start_failure(self, &error))?)
     }
 
     fn replace_process(&mut self) -> Result {
+        if is_left_out_of_dry_run(self) {
+            return Ok(());
+        }
         let error = self.exec();
         Err(start_failure(self, &error))
     }

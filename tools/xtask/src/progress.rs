@@ -1,7 +1,9 @@
-//! The results that `lab test` saves for `make progress`.
+//! The results that `lab test` and `lab next` save for `make progress` and `make next`.
 //!
 //! Each test has one small file, so that concurrent commands need no lock. A result counts only as
 //! long as the code that produced it is unchanged, whatever the files' modification times.
+
+pub mod milestones;
 
 use std::{
     fs, io,
@@ -56,16 +58,12 @@ impl TestResult {
     /// # Errors
     /// Fails if the folder `target` cannot be written.
     pub fn save(self, root: &Path, step: &Step) -> io::Result<()> {
-        let folder = results_folder(root, step);
-        let file = folder.join(self.index.to_string());
-        let failure = Self::read(&file)
+        let name = self.index.to_string();
+        let failure = Self::read(&results_folder(root, step).join(&name))
             .filter(|old| old.code == self.code && !old.passed && old.replay != self.replay);
         let Self { code, index, tests_in_step, passed, replay } = failure.unwrap_or(self);
-        files::create_target_folder(&root.join("target"))?;
-        fs::create_dir_all(&folder)?;
-        let temporary = folder.join(format!(".{}", std::process::id()));
-        fs::write(&temporary, format!("{} {index} {tests_in_step} {passed} {replay}", code.0))?;
-        fs::rename(temporary, file)
+        let text = format!("{} {index} {tests_in_step} {passed} {replay}", code.0);
+        write_result(root, step, &name, &text)
     }
 
     fn read(file: &Path) -> Option<Self> {
@@ -135,6 +133,16 @@ pub fn lab_tested_last(root: &Path, labs: &[&'static Lab]) -> Option<&'static La
     };
     let times = labs.iter().flat_map(|lab| lab.steps()).filter_map(tested);
     times.max_by_key(|(time, _)| *time).map(|(_, lab)| lab)
+}
+
+/// Replaces one of the files with a step's results, so that no reader sees a part of it.
+fn write_result(root: &Path, step: &Step, name: &str, text: &str) -> io::Result<()> {
+    let folder = results_folder(root, step);
+    files::create_target_folder(&root.join("target"))?;
+    fs::create_dir_all(&folder)?;
+    let temporary = folder.join(format!(".{}", std::process::id()));
+    fs::write(&temporary, text)?;
+    fs::rename(temporary, folder.join(name))
 }
 
 /// Returns the folder with a step's results. It ignores cargo's settings, because several

@@ -69,11 +69,12 @@ impl MakeInvocation {
     pub(crate) fn check_paths(&self, names: &[&str]) -> Result {
         match names.iter().find(|name| self.get(name).is_some_and(|path| !Path::new(path).exists()))
         {
-            Some(name) => Err(Failure::usage_error(format!(
+            // The files in a page's examples need not exist.
+            Some(name) if !xtask::is_dry_run() => Err(Failure::usage_error(format!(
                 "{name}={}: there is no such file or folder",
                 self.variable_text(name)
             ))),
-            None => Ok(()),
+            _ => Ok(()),
         }
     }
 

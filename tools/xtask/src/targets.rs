@@ -2,8 +2,6 @@
 
 use std::{path::Path, sync::LazyLock};
 
-use course::Edition;
-
 use crate::workspace::WorkspaceKind;
 
 /// A target of `make`.
@@ -19,7 +17,8 @@ pub struct Target {
     pub needs: Option<&'static str>,
 }
 
-/// A target's variables, each as an example setting and its explanation.
+/// A target's variables, each as an example setting and its explanation. `make help` replaces a
+/// step in braces, such as `{2B}`, with its name in the workspace's edition.
 pub type VariableDescriptions = &'static [(&'static str, &'static str)];
 
 impl Target {
@@ -61,11 +60,11 @@ pub fn groups() -> [(&'static str, &'static [Target]); 5] {
 
 /// Returns the [`groups`] that concern the user of a workspace. The other targets work there too.
 pub fn groups_for(kind: WorkspaceKind) -> Vec<(&'static str, &'static [Target])> {
-    let [student, of_2026, debugging, ..] = groups();
-    match (kind, kind.edition()) {
-        (WorkspaceKind::Reference, _) => groups().into(),
-        (_, Edition::Spring2022) => vec![student, debugging],
-        (_, Edition::Spring2026) => vec![student, of_2026, debugging],
+    let [student, of_course, debugging, ..] = groups();
+    match kind {
+        WorkspaceKind::Reference => groups().into(),
+        _ if kind.edition().properties().has_course_makefile => vec![student, of_course, debugging],
+        _ => vec![student, debugging],
     }
 }
 
@@ -118,7 +117,7 @@ const CLASSIC_RAFT_FOLDER: &str = "tests/solutions/classic-raft";
 
 /// The variables of the targets that run tests.
 const TEST_TARGET_VARIABLES: VariableDescriptions = &[
-    ("TEST=TestBackup2B", "only the tests that match this name or regular expression"),
+    ("TEST=TestBackup{2B}", "only the tests that match this name or regular expression"),
     ("RUN=\"-run Backup\"", "only the official tests that `go test -run` would select"),
     ("SEED=12345", "replay this seed"),
     ("RUNS=100", "runs per test, with consecutive seeds"),
@@ -127,10 +126,7 @@ const TEST_TARGET_VARIABLES: VariableDescriptions = &[
     ("CHECK=1", "do every run twice and compare all events"),
     ("TRACE=file.jsonl", "write all events of one run to a file"),
     ("ARGS=--extra", "more options; see `lab test --help`"),
-    (
-        "ISOLATE=1",
-        "give every server and clerk its own process (Linux; Raft, and Labs 3 and 4 of 2022)",
-    ),
+    ("ISOLATE=1", "give every server and clerk its own process (Linux; all labs but MapReduce)"),
     ("DISK=1", "save to simulated disks (Raft, and Labs 3 and 4 of 2022; not in handouts)"),
     ("RAFT=folder", "test this crate instead of raft/; every other lab has such a variable too"),
     (
@@ -142,13 +138,20 @@ const TEST_TARGET_VARIABLES: VariableDescriptions = &[
 /// The targets that `make help` lists under "Do a lab".
 #[rustfmt::skip]
 const STUDENT_TARGETS: &[Target] = &[
-    Target::new("progress", "Show which parts pass, and what to read and run next"),
+    Target::new("next", "Check your milestones in order, and show the next task")
+        .with_variables(&[
+            ("LAB=3", "go to this lab (default: the one that you tested last)"),
+            ("SEED=4711", "check again, with this seed"),
+            ("JOBS=1", "how many test runs execute in parallel"),
+            ("ARGS=--all", "try every milestone before the official tests, and list the results"),
+        ]),
+    Target::new("progress", "Show which parts and milestones pass, without running anything"),
     Target::new("test-PART", "Run the official tests of a part, then the quick extra tests")
         .with_variables(TEST_TARGET_VARIABLES),
     Target::new("watch-PART", "Build and test whenever you save a file, starting with the last failure")
         .with_variables(&[
             ("SEED=4711", "the seed of the run"),
-            ("TEST=TestBackup2B", "watch only this test"),
+            ("TEST=TestBackup{2B}", "watch only this test"),
             ("CLOCK=real", "run in real time"),
             ("ARGS=--extra", "more options for `lab watch`"),
         ]),
@@ -164,11 +167,11 @@ const STUDENT_TARGETS: &[Target] = &[
     Target::new("figure2", "List the rules of the paper's Figure 2 that your Raft obeyed, violated or never exercised")
         .with_required_path("raft")
         .with_variables(&[
-            ("PART=2A", "one part of Raft (default: all)"),
+            ("PART={2A}", "one part of Raft (default: all)"),
             ("...", "the variables of test-PART"),
         ]),
     Target::new("help", "List the targets, or explain one of them")
-        .with_variables(&[("TARGET=test-2A", "the target to explain")]),
+        .with_variables(&[("TARGET=test-{first}", "the target to explain")]),
     Target::new("doctor", "Check this machine, and show how to install what is missing"),
     Target::new("wc", "Count words with a MapReduce coordinator and two workers")
         .with_required_path("mapreduce")
@@ -196,7 +199,7 @@ const STUDENT_TARGETS: &[Target] = &[
 const DEBUGGING_TARGETS: &[Target] = &[
     Target::new("hint", "Explain what a test checks and what is usually wrong, without showing code")
         .with_variables(&[
-            ("TEST=TestBackup2B", "the test (required)"),
+            ("TEST=TestBackup{2B}", "the test (required)"),
             ("LEVEL=2", "how much to reveal: 1, 2, 3 or all"),
         ]),
     Target::new("logs", "Print a trace as text, with a column for each server")
@@ -213,7 +216,7 @@ const DEBUGGING_TARGETS: &[Target] = &[
     Target::new("why", "Explain why a server is not the leader, or has not committed an entry")
         .with_variables(&[
             ("SERVER=2", "the server (required)"),
-            ("TEST=TestBackup2B", "the test to run, together with SEED"),
+            ("TEST=TestBackup{2B}", "the test to run, together with SEED"),
             ("SEED=4711", "the seed of the run"),
             ("FILE=trace.jsonl", "a trace, instead of TEST and SEED"),
             ("AT=3.2", "the time in seconds (default: the end of the run)"),
@@ -221,7 +224,7 @@ const DEBUGGING_TARGETS: &[Target] = &[
         ]),
     Target::new("shrink", "Reduce a failed run to the fewest faults that still make it fail")
         .with_variables(&[
-            ("TEST=TestBackup2B", "the test (required)"),
+            ("TEST=TestBackup{2B}", "the test (required)"),
             ("SEED=4711", "the seed of the failed run (required)"),
             ("SECONDS=30", "the time limit of the search"),
             ("JOBS=1", "how many test runs execute in parallel"),
@@ -236,13 +239,13 @@ const DEBUGGING_TARGETS: &[Target] = &[
     Target::new("play", "Replay the run of a test in the browser")
         .with_required_path("raft")
         .with_variables(&[
-            ("TEST=TestBackup2B", "the test (required)"),
+            ("TEST=TestBackup{2B}", "the test (required)"),
             ("SEED=4711", "the seed of the run"),
             ("SCHEDULE=file", "start from this schedule of faults"),
         ]),
     Target::new("debug", "Replay a run in rust-gdb or rust-lldb")
         .with_variables(&[
-            ("TEST=TestBackup2B", "the test (required)"),
+            ("TEST=TestBackup{2B}", "the test (required)"),
             ("SEED=4711", "the seed of the run"),
             ("ARGS=--build-only", "print the command instead of starting a debugger"),
         ]),

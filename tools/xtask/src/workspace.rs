@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use course::{Edition, Lab};
+use course::{Edition, Lab, Step};
 
 /// What a workspace is for. The handout generator records it in the root manifest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,6 +62,24 @@ impl WorkspaceKind {
         }
     }
 
+    /// Returns the steps that `name` selects, if it names a lab, a part or a step. In a handout,
+    /// only the learner's own labs count.
+    pub fn steps_named(self, name: &str) -> Vec<&'static Step> {
+        let labs = match self {
+            Self::Reference => course::LABS.iter().collect(),
+            _ => self.learners_labs(),
+        };
+        let in_own_edition = format!("{}-{name}", self.edition().year());
+        let is_selected = |step: &&Step| {
+            let lab = step.lab();
+            let mut named = [name, &in_own_edition].into_iter().flat_map(course::steps_selected_by);
+            lab.name.eq_ignore_ascii_case(name)
+                || step.parts.iter().any(|part| lab.name_selects_part(name, part))
+                || named.any(|named| named == *step)
+        };
+        labs.into_iter().flat_map(Lab::steps).filter(is_selected).collect()
+    }
+
     /// Translates the name of a step or lab of Spring 2026, such as `3A`, into the pattern that
     /// selects it, `2026-3A`. Returns `None` if `name` has no such meaning in this workspace.
     pub fn pattern_for(self, name: &str) -> Option<String> {
@@ -84,6 +102,21 @@ impl WorkspaceKind {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_name_selects_the_steps_of_the_workspaces_own_edition() {
+        let steps = |year, name| {
+            let kind = WorkspaceKind::Course(Edition::of_year(year).expect("an edition"));
+            let steps = kind.steps_named(name).into_iter();
+            steps.map(|step| format!("{} {}", step.lab().solution, step.name)).collect::<Vec<_>>()
+        };
+        assert_eq!(steps("2022", "3a"), ["kvraft 3A"]);
+        assert_eq!(steps("2026", "3a"), ["raft 3A"]);
+        assert_eq!(steps("2022", "4"), ["shardctrler 4A", "shardkv 4B"]);
+        assert_eq!(steps("2026", "2"), ["kvsrv1 kvsrv1", "kvsrv1 lock1"]);
+        assert_eq!(steps("2026", "raft1").len(), 4);
+        assert!(steps("2022", "raft1").is_empty() && steps("2026", "2A").is_empty());
+    }
 
     #[test]
     fn names_follow_the_edition_of_the_workspace() {

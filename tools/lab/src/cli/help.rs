@@ -28,6 +28,15 @@ Environment: LAB_SEED, LAB_RUNS, LAB_JOBS, LAB_CLOCK and LAB_TIME_LIMIT set defa
 corresponding options. An empty variable counts as unset.
 ";
 
+/// The end of `lab next --help`.
+pub(super) const NEXT_HELP: &str = "\
+`make next` chooses the lab, builds it, and runs this command. A check is repeated only after the
+code of the lab or of an earlier lab has changed. Milestones do not affect verdicts or points.
+
+Exit codes:
+  0    the lab is finished, or the next milestone is a task that you have not begun
+  1    your attempt at a milestone fails, or an earlier milestone fails again";
+
 /// The end of `lab logs --help`.
 pub(super) const LOGS_HELP: &str = "\
 Colours are turned off if the output is not a terminal, or if NO_COLOR=1 is set. To keep them in a

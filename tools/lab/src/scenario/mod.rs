@@ -44,6 +44,7 @@ pub(super) fn run_or_list_scenarios(question: &cli::ScenarioArgs) -> io::Result<
         print_note(&unknown_scenario_message(name, available_questions()));
         return Ok(NOTHING_MATCHED);
     };
+    runner::usage::exit_if_dry_run();
     let seed = question.seed.unwrap_or(found.seed);
     let base = question
         .out

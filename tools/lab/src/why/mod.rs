@@ -28,6 +28,7 @@ pub(super) fn answer_question(question: &cli::WhyArgs) -> io::Result<u8> {
     let file = match (&question.file, &question.test, question.seed) {
         (Some(file), ..) => file.clone(),
         (None, Some(test), Some(seed)) => match record_trace_of_test(test, seed)? {
+            Ok(_) if runner::is_dry_run() => return Ok(exit::PASSED),
             Ok(file) => file,
             Err(code) => return Ok(code),
         },

@@ -7,7 +7,7 @@ use xtask::{grading_warnings, labs, workspace::WorkspaceKind};
 
 use super::{playable_suite_and_extra_programs, suite_programs};
 use crate::{
-    build::{BuildConfiguration, BuiltPrograms, replacement_examples},
+    build::{BuildConfiguration, BuiltPrograms, refuse_replacements, replacement_examples},
     help::with_own_examples,
     process::{CommandRunExt, Failure, Result, print_to_stderr},
     request::MakeInvocation,
@@ -76,7 +76,7 @@ fn build_and_prepare_test_command(request: &MakeInvocation, part: &str) -> Resul
     // `lab test` uses this program to shrink a failed run.
     let more: &[&str] =
         if labs_selected_by(part).any(|lab| lab.simulated) { &["lab-search"] } else { &[] };
-    let lacks_disks = |lab: &Lab| lab.solution_folder.starts_with("spring-2026/");
+    let lacks_disks = |lab: &Lab| lab.simulated && !lab.supports_disks;
     if request.is_on("DISK") && labs_selected_by(part).any(lacks_disks) {
         return Err(Failure::usage_error(
             "DISK=1 works only with raft1 and with Labs 2 to 4 of 2022",
@@ -146,7 +146,7 @@ fn note_provided_solutions(request: &MakeInvocation, part: &str) {
     let ours: Vec<_> = tested.prerequisites().filter(|lab| !is_users(lab)).collect();
     if !ours.is_empty() {
         print_to_stderr(format_args!(
-            "note: your code runs on the provided {}; to test it on your own, give test-PART {}",
+            "note: your code runs on the provided {}; to test it on your own, add {}",
             ours.iter().map(|lab| lab.solution).collect::<Vec<_>>().join(", "),
             replacement_examples(ours.into_iter())
         ));
@@ -154,7 +154,7 @@ fn note_provided_solutions(request: &MakeInvocation, part: &str) {
 }
 
 /// Prints a line for each change that the tests of `part` use, but that grading refuses or ignores.
-fn warn_about_grading(part: &str) {
+pub(super) fn warn_about_grading(part: &str) {
     let used = || labs_selected_by(part).flat_map(|lab| lab.prerequisites().chain([lab]));
     let mut own = WorkspaceKind::current().learners_labs();
     own.retain(|own| used().any(|lab| lab.solution == own.solution));
@@ -180,7 +180,7 @@ fn unneeded_lab_on_replaced_crate(request: &MakeInvocation, part: &str) -> Optio
 
 /// Rejects a replacement such as `KVRAFT=folder` if the reference solution of `part` depends on the
 /// internals of the crate that would be replaced.
-fn check_replacements(request: &MakeInvocation, part: &str) -> Result {
+pub(super) fn check_replacements(request: &MakeInvocation, part: &str) -> Result {
     let is_replaced = |lab: &Lab| request.get(&lab.solution.to_uppercase()).is_some();
     for lab in labs_selected_by(part).filter(|lab| !is_replaced(lab)) {
         let mut used = lab.reference_uses.iter().copied().filter_map(course::lab_named);
@@ -229,9 +229,13 @@ pub(crate) fn test(request: &MakeInvocation, part: &str) -> Result {
     run_tests_with_default_pattern(request, part, part)
 }
 
-/// Implements `make all`, which tests every lab of Spring 2026 in this workspace.
-pub(crate) fn test_all_of_2026(request: &MakeInvocation) -> Result {
-    let year = Edition::Spring2026.year();
+/// Implements `make all`, which is a target of the course's own Makefile. It tests every lab of the
+/// workspace's edition, or else of the newest edition that has such a Makefile.
+pub(crate) fn test_whole_edition(request: &MakeInvocation) -> Result {
+    let own = WorkspaceKind::current().edition();
+    let mut editions = Edition::ALL.into_iter().chain([own]);
+    let edition = editions.rfind(|edition| edition.properties().has_course_makefile);
+    let year = edition.unwrap_or(own).year();
     let mut patterns = test_patterns(request, Some(year), None);
     if patterns.is_empty() {
         patterns = labs::part_names(labs_selected_by(year));
@@ -273,8 +277,11 @@ pub(crate) fn run_tests_many_times(request: &MakeInvocation, part: &str) -> Resu
 /// Implements `make figure2`, which reports on the rules in Figure 2 of the Raft paper.
 pub(crate) fn report_figure2_rules(request: &MakeInvocation) -> Result {
     let kind = WorkspaceKind::current();
-    let raft = if kind == WorkspaceKind::Course(Edition::Spring2026) { "3" } else { "2" };
-    let mut request = request.with_default("PART", raft);
+    let raft = match kind {
+        WorkspaceKind::Course(edition) => edition.lab_with_solution("raft"),
+        _ => course::lab_of_crate("raft"),
+    };
+    let mut request = request.with_default("PART", &raft.map(Lab::label).unwrap_or_default());
     request.args.splice(..0, ["--figure2".into(), "--extra".into()]);
     let part = request.variable_text("PART");
     let part = kind.pattern_for(&part).unwrap_or(part);
@@ -286,6 +293,9 @@ pub(crate) fn watch(request: &MakeInvocation, part: &str) -> Result {
     let run = request.with_go_test_flags_translated()?.variables_as_options(&["RUN"]);
     note_provided_solutions(request, part);
     warn_about_grading(part);
+    if xtask::is_dry_run() {
+        return refuse_replacements(request).and_then(|()| test(request, part));
+    }
     // `lab watch` rebuilds the workspace itself, so it would silently ignore a replaced crate.
     let mut lab = BuildConfiguration::without_replacements(request)?
         .build_programs(&["lab-watch", "lab-search", "lab"])?
@@ -321,15 +331,18 @@ pub(crate) fn play_part(request: &MakeInvocation, part: &str) -> Result {
 pub(crate) fn play(request: &MakeInvocation) -> Result {
     let test = request
         .require("TEST", "make play TEST=TestName SEED=4711 [SCHEDULE=file], or make play-PART")?;
-    if let Some(first) =
-        labs::needed_for_pattern(Path::new("."), &request.variable_text("TEST")).first()
-        && first.edition != Edition::default()
+    let needed = labs::needed_for_pattern(Path::new("."), &request.variable_text("TEST"));
+    if let Some(first) = needed.first()
+        && first.simulated
         && !first.is_playable()
     {
-        return Err(Failure::usage_error(
-            "of the labs of Spring 2026, `make play` shows only Raft; to study a failed run, use \
+        let playable = first.edition.labs().filter(|lab| lab.is_playable());
+        return Err(Failure::usage_error(format!(
+            "of the labs of {}, `make play` shows only {}; to study a failed run, use \
              `make shrink`, `make view` or `make logs`",
-        ));
+            first.edition.properties().name,
+            playable.map(|lab| lab.title).collect::<Vec<_>>().join(", ")
+        )));
     }
     let mut lab = BuildConfiguration::new(request)?
         .build_programs(&suites_for_test_and_extra_programs(request, &["lab", "lab-play"]))?
@@ -356,7 +369,7 @@ pub(crate) fn check_machine(request: &MakeInvocation) -> Result {
 
 /// Implements `make hint`.
 pub(crate) fn show_hint(request: &MakeInvocation) -> Result {
-    request.require("TEST", &with_own_examples("make hint TEST=TestBackup2B [LEVEL=2]"))?;
+    request.require("TEST", &with_own_examples("make hint TEST=TestBackup{2B} [LEVEL=2]"))?;
     let mut lab = BuildConfiguration::new(request)?.build_programs(&["lab"])?.lab_command("hint");
     lab.args(request.variables_as_options(&["LEVEL"]))
         .arg("--")
@@ -431,8 +444,14 @@ pub(crate) fn shrink(request: &MakeInvocation) -> Result {
 /// Implements `make debug`.
 pub(crate) fn debug(request: &MakeInvocation) -> Result {
     let test = request.require("TEST", "make debug TEST=TestName [SEED=1]")?;
+    // `lab debug` builds the suite itself, with other settings, except in a dry run.
+    let names = if xtask::is_dry_run() {
+        suites_for_test_and_extra_programs(request, &["lab"])
+    } else {
+        vec!["lab"]
+    };
     let mut lab = BuildConfiguration::without_replacements(request)?
-        .build_programs(&["lab"])?
+        .build_programs(&names)?
         .lab_command("debug");
     lab.args(request.variables_as_options(&["SEED"]))
         .args(&request.args)

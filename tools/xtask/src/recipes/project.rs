@@ -53,7 +53,9 @@ pub(crate) fn test(request: &MakeInvocation) -> Result {
     print_to_stderr("[1/3] Building the labs and their tests");
     let mut lab_tests = all_labs_command(&build, &request)?;
     print_to_stderr("[2/3] Building and running the unit tests of the labs and their libraries");
-    run_unit_tests_of_labs(&build)?;
+    if !xtask::is_dry_run() {
+        run_unit_tests_of_labs(&build)?;
+    }
     print_to_stderr("[3/3] Running the tests of the labs");
     lab_tests.replace_process()
 }

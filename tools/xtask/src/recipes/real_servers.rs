@@ -16,7 +16,7 @@ pub(super) const REAL_SERVER_CARGO_FEATURES: &str =
 /// injection and benchmarks.
 const TORTURE_FEATURES_FLAG: &str = "--features=torture/real,kvraft/read-index";
 /// The default of `BASE` for `check-compat`; see docs/src/compatibility.md.
-const LATEST_RELEASE_COMMIT: &str = "8f2d8de3";
+const LATEST_RELEASE_COMMIT: &str = "c17eba5b";
 
 /// Implements `make cluster`: starts real servers on this machine.
 pub(crate) fn start_cluster(request: &MakeInvocation) -> Result {

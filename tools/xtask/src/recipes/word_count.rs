@@ -19,6 +19,9 @@ pub(crate) fn run(request: &MakeInvocation) -> Result {
     request.check_paths(&["CORPUS"])?;
     let build = BuildConfiguration::new(request)?;
     let programs = build.build_programs(&["mrcoordinator", "mrsequential", "mrworker"])?;
+    if xtask::is_dry_run() {
+        return Ok(());
+    }
     let inputs = input_files(&find_or_generate_corpus(request, &build)?)?;
     let folder = build.target_dir.join("wc");
     fs::create_dir_all(&folder).map_err(|error| file_error(&folder, &error))?;
