@@ -32,7 +32,7 @@ async fn careless_code(sim: Sim) {
     sim.check(varied.len() > 10, format!("20 new hash maps had only {} different iteration orders, but more than 10 were expected", varied.len()));
     let drawn: HashSet<u64> = (0..20).map(|_| rand::random()).collect();
     sim.check(drawn.len() == 20, "20 random numbers from the system were not all different");
-    if cfg!(target_os = "linux") && sim.clock() == Clock::Virtual {
+    if sim.clock() == Clock::Virtual {
         check_standard_clocks(&sim).await;
     }
 }

@@ -321,7 +321,8 @@ impl Sim {
     /// one.
     pub(crate) fn note_violation(&self) {
         if let Some(broken) = self.shared.checks.take_violation() {
-            let message = match self.shared.checks.warning() {
+            let earlier = self.shared.checks.warning().filter(|text| *text != broken.message);
+            let message = match earlier {
                 Some(warning) => {
                     format!("{}\n{}{warning}", broken.message, Failure::EARLIER_WARNING_PREFIX)
                 }

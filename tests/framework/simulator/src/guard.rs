@@ -22,7 +22,7 @@ use crate::{
     progress::{CpuUsage, ProgressSample, Stall, StallDetector},
     record::report_run_once,
     recorder::{self, Recorder},
-    system::{asleep, cpu},
+    system::{asleep, clock, cpu, stuck},
     waits::{self, StallReport},
 };
 
@@ -42,6 +42,9 @@ const STACK_SAMPLE_COUNT: usize = 15;
 /// How much CPU time the run may use before a probe task that the watchdog has spawned must have
 /// run. If the probe has not run by then, the other tasks are not yielding.
 const PROBE_CPU_TIME_MAX: Duration = Duration::from_millis(500);
+/// The line that replaces the backtrace on systems other than Linux.
+const NO_BACKTRACE_NOTE: &str = "only on Linux can this report show the line that was running, and \
+    only there does a blocking call such as `recv_timeout` time out while virtual time has stopped";
 
 /// Starts the guard, a watchdog thread that ends the run when it stops making progress or exceeds
 /// its time limit.
@@ -70,7 +73,10 @@ pub(crate) fn spawn_watchdog(sim: &Sim, recorder: Option<Recorder>) -> std::io::
         report_run_once(&sim, recorder.as_ref());
         std::process::exit(0);
     };
-    std::thread::Builder::new().name("guard".into()).spawn(guard).map(drop)
+    std::thread::Builder::new()
+        .name("guard".into())
+        .spawn(|| clock::with_real_time(guard))
+        .map(drop)
 }
 
 /// Samples the run until it finds a problem, and returns the problem. Returns `None` if the run has
@@ -135,7 +141,7 @@ fn locate_test_thread(sim: &Sim, kind: FailureKind) -> StallReport {
         sim.run_output().send(&RunMessage::Alive);
         waits::current_source_line()
     };
-    match kind {
+    let mut report = match kind {
         FailureKind::Slow => {
             waits::most_sampled_line((0..STACK_SAMPLE_COUNT).filter_map(|_| look()))
         }
@@ -148,7 +154,11 @@ fn locate_test_thread(sim: &Sim, kind: FailureKind) -> StallReport {
                 .extend(blocking_tasks.into_iter().filter(|_| sim.clock() == Clock::Virtual));
             report
         }
+    };
+    if !stuck::IS_SUPPORTED && sim.clock() == Clock::Virtual {
+        report.places.push(NO_BACKTRACE_NOTE.to_owned());
     }
+    report
 }
 
 /// Returns the kind of failure and the message for a run that is stuck or too slow.

@@ -1,7 +1,13 @@
 //! Names the everyday habits of Rust programs that do not work in a run, for the report of a
 //! failure.
 
-use std::{backtrace::Backtrace, sync::OnceLock};
+use std::{
+    backtrace::Backtrace,
+    sync::{
+        OnceLock,
+        atomic::{AtomicBool, Ordering},
+    },
+};
 
 use protocol::FailureKind;
 
@@ -9,7 +15,11 @@ use crate::places;
 
 /// The stack of the first call whose caller had chosen a deadline in tarpc's context.
 static CALL_WITH_DEADLINE: OnceLock<Backtrace> = OnceLock::new();
+static ARE_STANDARD_CLOCKS_REAL: AtomicBool = AtomicBool::new(false);
 
+const REAL_CLOCKS_NOTE: &str = "on this machine, std::time shows real time although the test runs \
+    in virtual time; if your code uses std::time::Instant or SystemTime, this result is not \
+    reliable, so use tokio::time::Instant";
 const SECOND_SUBSCRIBER_NOTE: &str = "the tests install their own subscriber for `tracing`, which \
     prints your events of level debug and above; remove your `init()`, or use `try_init().ok()`";
 const SKIPPED_FIELD_NOTE: &str = "labgob stores no field names, so it cannot decode a type that \
@@ -21,6 +31,12 @@ const DEADLINE_NOTE: &str = "sets tarpc's `context.deadline`, which the simulate
 /// Records that the request that this thread is sending has a deadline of its caller's choice.
 pub(crate) fn record_call_with_deadline() {
     CALL_WITH_DEADLINE.get_or_init(Backtrace::force_capture);
+}
+
+/// Prints that `std::time` does not follow the virtual clock, and adds that to any later failure.
+pub(crate) fn warn_of_real_standard_clocks() {
+    eprintln!("warning: {REAL_CLOCKS_NOTE}");
+    ARE_STANDARD_CLOCKS_REAL.store(true, Ordering::Relaxed);
 }
 
 /// Returns a line for each habit that may be related to this failure.
@@ -35,7 +51,8 @@ pub(crate) fn notes_on_failure(kind: FailureKind, message: &str) -> impl Iterato
         }
     });
     let panic = note_on_panic(message).filter(|_| kind == FailureKind::Panic);
-    deadline.into_iter().chain(panic.map(str::to_owned))
+    let clocks = ARE_STANDARD_CLOCKS_REAL.load(Ordering::Relaxed).then_some(REAL_CLOCKS_NOTE);
+    deadline.into_iter().chain([panic, clocks].into_iter().flatten().map(str::to_owned))
 }
 
 /// Explains the panic of a library whose message does not name the habit.

@@ -33,7 +33,6 @@ use rand::{RngExt, rngs::SmallRng};
 use tokio::runtime::Handle;
 
 use crate::{
-    clock,
     context::Sim,
     lock::Lock,
     processes,
@@ -74,6 +73,9 @@ impl Sim {
     pub fn preemption(&self, locks: impl Fn() + Send + Sync + 'static) -> Preempter {
         if self.clock() == Clock::Real || processes::has_server_processes() {
             self.skip("this test preempts a thread, which needs the virtual clock and all servers in one process");
+        }
+        if !futex::IS_OBSERVABLE {
+            self.skip("this test preempts a thread, which needs 64-bit Linux with glibc");
         }
         let _own_work = self.begin_framework_work();
         let Some(mutex) = find_mutex(&locks) else {
@@ -136,11 +138,7 @@ impl Preempter {
         let ((turns, their_turns), (their_stops, stops)) = (channel(), channel());
         let (mutex, owner, runtime) = (self.mutex, self.owner.clone(), Handle::current());
         let (seed, server) = (self.rng.lock().random(), tasks::current());
-        let is_time_virtual = clock::is_virtual();
         let thread = thread::spawn(move || {
-            if is_time_virtual {
-                clock::follow_virtual_time();
-            }
             entropy::seed_this_thread(seed);
             let (_owner, _inside) = (owner, runtime.enter());
             let unlocks_left = Cell::new(nth);

@@ -14,7 +14,7 @@ use crate::{
     case::Case,
     checks::Checks,
     context::Sim,
-    guard,
+    guard, habits,
     idle::ClockJumps,
     places, processes,
     record::{report_run_once, report_start_failure},
@@ -66,18 +66,24 @@ fn build_runtime_and_run(case: Case, spec: RunSpec, wire: RunOutput) {
             entropy::seed_this_thread(entropy_seed(spec.seed));
             stuck::register_test_thread();
             clock::start_virtual_time(spec.seed);
+            if !clock::controls_standard_clocks() {
+                habits::warn_of_real_standard_clocks();
+            }
             let start = tokio::time::Instant::now();
             let jumps = jumps.clone();
             tokio::runtime::Builder::new_current_thread()
                 .enable_time()
                 .start_paused(true)
-                .on_thread_start(clock::follow_virtual_time)
                 // The paused clock advances only while the thread is parked.
-                .on_thread_unpark(move || clock::set_virtual_time(start.elapsed()))
+                .on_thread_unpark(move || {
+                    clock::set_idle(false);
+                    clock::set_virtual_time(start.elapsed());
+                })
                 .on_thread_park(move || {
                     if !processes::wake_task_waiting_for_idle() {
                         jumps.record_jump();
                     }
+                    clock::set_idle(true);
                 })
                 .build()
         }
@@ -241,7 +247,7 @@ fn failure_kind_of_panic_in(file: &str) -> FailureKind {
 
 #[cfg(test)]
 mod tests {
-    use std::{env, process::Command};
+    use std::{env, process::Command, thread, time::Instant};
 
     use super::*;
     use crate::case;
@@ -252,30 +258,107 @@ mod tests {
         panic!("this test panics on purpose");
     }
 
-    /// A test that panics fails even if the code under test has removed our panic hook. The run
-    /// gets its own process, because the hook is global.
-    #[test]
-    fn a_panic_that_no_hook_has_seen_fails_the_run() {
+    /// Performs a run of `case` in a process of its own, because the clock and the panic hook are
+    /// global, and returns its output. That process runs the calling test again.
+    fn output_of_run(case: Case, run: fn(Case, RunSpec, RunOutput)) -> String {
         /// The environment variable that marks the child process in which the run happens.
         const CHILD_PROCESS_VARIABLE: &str = "SIMULATOR_TEST_ALONE";
         if env::var_os(CHILD_PROCESS_VARIABLE).is_some() {
-            let case = case!("sim", Fixture, "TestOwnHook", replace_panic_hook_and_panic, "");
-            return run_on_new_thread(
-                case,
-                Sim::new_without_watchdog(1).shared.spec.clone(),
-                RunOutput::terminal(),
-            );
+            let mut spec = Sim::new_without_watchdog(1).shared.spec.clone();
+            // A limit starts the watchdog, which reports a run that hangs.
+            spec.wall_limit_seconds = 120.0;
+            run(case, spec, RunOutput::terminal());
+            std::process::exit(0);
         }
         let mut again = Command::new(env::current_exe().expect("this program has a name"));
         again
-            .args(["--nocapture", "a_panic_that_no_hook_has_seen_fails_the_run"])
+            .args(["--nocapture", "--exact", thread::current().name().expect("tests have names")])
             .env(CHILD_PROCESS_VARIABLE, "1");
-        let printed = again.output().expect("it can be started").stdout;
-        let printed = String::from_utf8_lossy(&printed);
+        let output = again.output().expect("it can be started");
+        String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+    }
+
+    fn assert_run_passes(case: Case) {
+        let printed = output_of_run(case, run_on_new_thread);
+        assert!(
+            printed.contains("passed (seed 1, ") && !printed.contains("std::time"),
+            "{printed}"
+        );
+    }
+
+    /// A test that panics fails even if the code under test has removed our panic hook.
+    #[test]
+    fn a_panic_that_no_hook_has_seen_fails_the_run() {
+        let case = case!("sim", Fixture, "TestOwnHook", replace_panic_hook_and_panic, "");
+        let printed = output_of_run(case, run_on_new_thread);
         assert!(
             printed.contains("failed (seed 1, ") && printed.contains("the test panicked"),
             "{printed}"
         );
+    }
+
+    /// Makes each kind of blocking call time out, and checks the time that the thread then sees.
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    fn time_out_in_blocking_calls() {
+        use std::sync::{Condvar, Mutex, mpsc};
+
+        const TIMEOUT: Duration = Duration::from_millis(10);
+        let (condition, lock, (_sender, receiver)) =
+            (Condvar::new(), Mutex::new(()), mpsc::channel::<()>());
+        let locked = || lock.lock().expect("no thread has panicked");
+        let calls: [&dyn Fn(); 4] = [
+            &|| thread::park_timeout(TIMEOUT),
+            &|| assert!(receiver.recv_timeout(TIMEOUT).is_err()),
+            &|| drop(condition.wait_timeout(locked(), TIMEOUT)),
+            &|| drop(condition.wait_timeout_while(locked(), TIMEOUT, |()| true)),
+        ];
+        for call in calls {
+            let (start, real_start) = (Instant::now(), clock::with_real_time(Instant::now));
+            call();
+            assert!(start.elapsed() >= TIMEOUT);
+            assert!(clock::with_real_time(|| real_start.elapsed()) >= TIMEOUT);
+        }
+    }
+
+    /// The machine's uptime does not matter. If the kernel got the virtual deadlines, the calls
+    /// would block for days on a new machine, and not at all on an old one.
+    #[test]
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    fn blocking_calls_time_out_on_every_thread() {
+        async fn body(_: Sim) {
+            time_out_in_blocking_calls();
+            thread::spawn(time_out_in_blocking_calls).join().expect("the calls time out");
+            tokio::task::spawn_blocking(time_out_in_blocking_calls).await.expect("they time out");
+        }
+        assert_run_passes(case!("sim", Fixture, "TestTimeouts", body, ""));
+    }
+
+    /// Threads can compare their instants, and no time passes while a blocking task runs.
+    #[test]
+    fn all_threads_read_the_same_clock() {
+        async fn body(_: Sim) {
+            const HOLD: Duration = Duration::from_secs(7);
+            let start = Instant::now();
+            tokio::time::sleep(HOLD).await;
+            assert_eq!(thread::spawn(move || start.elapsed()).join().ok(), Some(HOLD));
+            let slow = tokio::task::spawn_blocking(|| thread::sleep(Duration::from_millis(20)));
+            assert!(tokio::time::timeout(Duration::from_millis(1), slow).await.is_ok());
+            assert_eq!(start.elapsed(), HOLD);
+        }
+        assert_run_passes(case!("sim", Fixture, "TestThreads", body, ""));
+    }
+
+    /// Real time stands in for a system on which the replacement of the clock has no effect.
+    #[test]
+    fn a_run_says_so_if_the_standard_clocks_show_real_time() {
+        async fn body(sim: Sim) {
+            sim.check(false, "no leader");
+        }
+        let case = case!("sim", Fixture, "TestWrongClock", body, "");
+        let printed = output_of_run(case, |case, spec, wire| {
+            clock::with_real_time(|| build_runtime_and_run(case, spec, wire));
+        });
+        assert_eq!(printed.matches("std::time shows real time").count(), 2, "{printed}");
     }
 
     /// The system randomness that the code under test receives depends on every bit of the seed.

@@ -2,8 +2,9 @@
 //!
 //! A mutex is one word, and calls `futex(2)` only if it is contended: before it sleeps, and after
 //! it is unlocked by a thread that had to wait for it. This file defines the C function through
-//! which the standard library makes those calls. Every call still goes to the kernel, unchanged,
-//! except that a seeded thread's requests for random bytes go to `entropy`.
+//! which the standard library makes those calls. Every call still goes to the kernel, with two
+//! exceptions: a seeded thread's requests for random bytes go to `entropy`, and a deadline on the
+//! virtual clock becomes a timeout.
 
 #![allow(
     unsafe_code,
@@ -14,6 +15,13 @@ use std::{
     cell::Cell,
     sync::atomic::{AtomicU32, Ordering},
 };
+
+/// Whether this system lets a thread observe its futex calls.
+pub(crate) const IS_OBSERVABLE: bool = cfg!(all(
+    target_os = "linux",
+    target_env = "gnu",
+    any(target_arch = "x86_64", target_arch = "aarch64")
+));
 
 const UNLOCKED: u32 = 0;
 /// The state of a locked mutex whose owner must wake a waiter.
@@ -115,11 +123,12 @@ impl Drop for ForeignMutexGuard {
 mod glibc {
     use std::{
         ffi::{c_long, c_void},
+        io, ptr,
         sync::atomic::{AtomicPtr, Ordering},
     };
 
     use super::{FutexCall, OBSERVER};
-    use crate::system::entropy;
+    use crate::system::{clock::VirtualDeadline, entropy};
 
     /// The type of the C library's `syscall` function.
     type SyscallFn = unsafe extern "C" fn(c_long, ...) -> c_long;
@@ -140,7 +149,7 @@ mod glibc {
     ) -> c_long {
         if number == libc::SYS_getrandom
             && b > 0
-            && entropy::fill_from_seeded_stream(std::ptr::with_exposed_provenance_mut(a), b)
+            && entropy::fill_from_seeded_stream(ptr::with_exposed_provenance_mut(a), b)
         {
             return b as c_long;
         }
@@ -152,9 +161,37 @@ mod glibc {
                 libc::FUTEX_WAKE => notify_observer(FutexCall::Wake { address: a }),
                 _ => {}
             }
+            // This is how the standard library waits with a deadline on the monotonic clock.
+            if b as i32 == libc::FUTEX_WAIT_BITSET | libc::FUTEX_PRIVATE_FLAG
+                && f as u32 == u32::MAX
+                // SAFETY: the fourth argument of this operation is null or points to a `timespec`.
+                && let Some(time) = unsafe { ptr::with_exposed_provenance::<libc::timespec>(d).as_ref() }
+                && let Some(deadline) = VirtualDeadline::new(*time)
+            {
+                // SAFETY: the address and the expected value are passed on unchanged.
+                return unsafe { wait_until(a, c, deadline) };
+            }
         }
         // SAFETY: the arguments are passed on unchanged.
         unsafe { libc_syscall_function()(number, a, b, c, d, e, f) }
+    }
+
+    /// Sleeps while the word at `address` is `expected`, for the time that is left until `deadline`.
+    ///
+    /// # Safety
+    /// The requirements of `FUTEX_WAIT` apply.
+    unsafe fn wait_until(address: usize, expected: usize, deadline: VirtualDeadline) -> c_long {
+        let timeout = deadline.timeout();
+        let timeout = timeout.as_ref().map_or(ptr::null(), ptr::from_ref);
+        let operation = c_long::from(libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG);
+        // SAFETY: `timeout` is null or points to a local variable.
+        let result = unsafe {
+            libc_syscall_function()(libc::SYS_futex, address, operation, expected, timeout)
+        };
+        if result < 0 && io::Error::last_os_error().raw_os_error() == Some(libc::ETIMEDOUT) {
+            deadline.expire();
+        }
+        result
     }
 
     /// Passes a futex call to this thread's observer, if it has one.
@@ -169,7 +206,7 @@ mod glibc {
     /// Returns the C library's `syscall`. It is not cached in a `OnceLock`, which may itself call
     /// `syscall` to wait.
     fn libc_syscall_function() -> SyscallFn {
-        static ORIGINAL: AtomicPtr<c_void> = AtomicPtr::new(std::ptr::null_mut());
+        static ORIGINAL: AtomicPtr<c_void> = AtomicPtr::new(ptr::null_mut());
         let mut found = ORIGINAL.load(Ordering::Relaxed);
         if found.is_null() {
             // SAFETY: the name is NUL-terminated.

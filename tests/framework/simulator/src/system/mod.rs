@@ -4,8 +4,8 @@
 //! | file | what it does | guarded by |
 //! | --- | --- | --- |
 //! | `entropy` | defines `getrandom`: the run's thread gets bytes from the seed | its unit tests; `lab test --check-determinism` |
-//! | `clock` | defines `clock_gettime`: the run's thread reads virtual time | `TestCarelessCode` |
-//! | `futex` | defines `syscall`: a thread observes where it waits for a mutex and unlocks it | the unit tests of `preemption` |
+//! | `clock` | defines `clock_gettime`: the run's threads read virtual time | `TestCarelessCode`; the unit tests of `run` |
+//! | `futex` | defines `syscall`: a thread observes where it waits for a mutex and unlocks it, and virtual deadlines become timeouts | the unit tests of `preemption` and `run` |
 //! | `cpu` | reads CPU-time clocks | its unit test |
 //! | `asleep` | distinguishes a thread that sleeps from one that waits for a CPU | its unit test |
 //! | `stuck` | takes the stack of the test's thread in a signal handler | `cargo test -p lab --test limits --test hangs` |

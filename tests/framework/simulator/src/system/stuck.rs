@@ -8,6 +8,10 @@
 
 use std::backtrace::Backtrace;
 
+/// Whether this system supports capturing the backtrace of another thread.
+pub(crate) const IS_SUPPORTED: bool =
+    cfg!(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")));
+
 /// Returns the backtrace of the test's thread, if this system supports capturing it.
 pub(crate) fn test_thread_backtrace() -> Option<Backtrace> {
     signal::test_thread_backtrace()
