@@ -4,6 +4,7 @@ use std::{
     fmt,
     future::Future,
     ops::{Deref, DerefMut},
+    task::{Context, Poll},
 };
 
 use real::runtime::Handle;
@@ -57,13 +58,24 @@ where
     real::task::spawn_blocking(track_blocking_task(work))
 }
 
-/// A set of tasks that are awaited together. All other methods are tokio's own, through [`Deref`].
+/// A set of tasks that are awaited together, with the methods of [`real::task::JoinSet`]. For a
+/// library that takes tokio's own type, convert the set with `into()`.
 pub struct JoinSet<T>(real::task::JoinSet<T>);
 
 impl<T> JoinSet<T> {
     /// Creates an empty set.
     pub fn new() -> Self {
         Self(real::task::JoinSet::new())
+    }
+
+    /// Returns the number of tasks in this set.
+    pub fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Returns whether this set contains no tasks.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 }
 
@@ -116,6 +128,67 @@ impl<T: 'static> JoinSet<T> {
         self.0.spawn_blocking(track_blocking_task(work))
     }
 
+    /// Runs a function in this set, on a thread of the given runtime where it may block.
+    #[track_caller]
+    pub fn spawn_blocking_on<F>(&mut self, work: F, handle: &Handle) -> AbortHandle
+    where
+        F: FnOnce() -> T + Send + 'static,
+        T: Send,
+    {
+        self.0.spawn_blocking_on(track_blocking_task(work), handle)
+    }
+
+    /// Waits for any task to end and returns its result, or `None` if the set is empty.
+    pub async fn join_next(&mut self) -> Option<Result<T, JoinError>> {
+        self.0.join_next().await
+    }
+
+    /// Like [`Self::join_next`], but also returns the task's ID.
+    pub async fn join_next_with_id(&mut self) -> Option<Result<(Id, T), JoinError>> {
+        self.0.join_next_with_id().await
+    }
+
+    /// Returns the result of a task that has already ended, if there is one.
+    pub fn try_join_next(&mut self) -> Option<Result<T, JoinError>> {
+        self.0.try_join_next()
+    }
+
+    /// Like [`Self::try_join_next`], but also returns the task's ID.
+    pub fn try_join_next_with_id(&mut self) -> Option<Result<(Id, T), JoinError>> {
+        self.0.try_join_next_with_id()
+    }
+
+    /// Polls for any task to end.
+    pub fn poll_join_next(
+        &mut self,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<T, JoinError>>> {
+        self.0.poll_join_next(context)
+    }
+
+    /// Like [`Self::poll_join_next`], but also returns the task's ID.
+    pub fn poll_join_next_with_id(
+        &mut self,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<(Id, T), JoinError>>> {
+        self.0.poll_join_next_with_id(context)
+    }
+
+    /// Aborts all tasks and waits until they have ended.
+    pub async fn shutdown(&mut self) {
+        self.0.shutdown().await;
+    }
+
+    /// Aborts all tasks. They stay in the set until they are joined.
+    pub fn abort_all(&mut self) {
+        self.0.abort_all();
+    }
+
+    /// Removes all tasks from the set and lets them continue.
+    pub fn detach_all(&mut self) {
+        self.0.detach_all();
+    }
+
     /// Waits for all tasks and returns their outputs.
     ///
     /// # Panics
@@ -134,6 +207,12 @@ impl<T> Default for JoinSet<T> {
 impl<T> fmt::Debug for JoinSet<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
+    }
+}
+
+impl<T> From<JoinSet<T>> for real::task::JoinSet<T> {
+    fn from(set: JoinSet<T>) -> Self {
+        set.0
     }
 }
 
@@ -160,5 +239,35 @@ impl<T: Send + 'static, F: Future<Output = T> + Send + 'static> Extend<F> for Jo
 impl<T: Send + 'static, F: Future<Output = T> + Send + 'static> FromIterator<F> for JoinSet<T> {
     fn from_iter<I: IntoIterator<Item = F>>(tasks: I) -> Self {
         Self(tasks.into_iter().map(track_spawned_task).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::{pending, poll_fn};
+
+    use super::*;
+
+    /// A path such as `JoinSet::abort_all` does not find a method through `Deref`.
+    #[real::test(crate = "real")]
+    async fn the_methods_of_a_join_set_can_be_called_by_their_paths() {
+        let mut set: JoinSet<u8> = (0..3).map(|_| async { 7 }).collect();
+        assert_eq!(JoinSet::len(&set), 3);
+        assert!(matches!(JoinSet::join_next(&mut set).await, Some(Ok(7))));
+        assert!(matches!(JoinSet::join_next_with_id(&mut set).await, Some(Ok((_, 7)))));
+        assert!(matches!(poll_fn(|cx| JoinSet::poll_join_next(&mut set, cx)).await, Some(Ok(7))));
+        set.spawn(pending());
+        assert!(JoinSet::try_join_next(&mut set).is_none());
+        JoinSet::abort_all(&mut set);
+        let aborted = real::task::JoinSet::from(set).join_next().await;
+        assert!(matches!(aborted, Some(Err(error)) if error.is_cancelled()));
+    }
+
+    /// Grading ignores the features that a student's manifest asks for.
+    #[real::test(crate = "real")]
+    async fn files_and_standard_streams_need_no_feature() {
+        let manifest = crate::fs::read_to_string("Cargo.toml").await.expect("it is readable");
+        assert!(manifest.contains("known-tokio"));
+        crate::io::AsyncWriteExt::flush(&mut crate::io::stdout()).await.expect("it is open");
     }
 }
