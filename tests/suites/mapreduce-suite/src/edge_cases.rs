@@ -23,7 +23,7 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// The time limit for a job whose input is a few words. It allows for one task that times out after
 /// ten seconds.
-const JOB_TIME_MAX: Duration = Duration::from_secs(30);
+pub(super) const JOB_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// A job completes if files, map outputs or partitions are empty. The official tests' input never
 /// produces these cases.
@@ -62,11 +62,12 @@ async fn check_word_counts(rig: JobHarness, files: &[(&str, &str)], expected: &[
 }
 
 /// The application that stops its worker when one of the following two files exists.
-const STOPPING_APP_NAME: &str = "stop";
-const STOP_IN_MAP_FILE: &str = "mr-worker-stop-map";
-const STOP_IN_REDUCE_FILE: &str = "mr-worker-stop-reduce";
+pub(super) const STOPPING_APP_NAME: &str = "stop";
+pub(super) const STOP_IN_MAP_FILE: &str = "mr-worker-stop-map";
+pub(super) const STOP_IN_REDUCE_FILE: &str = "mr-worker-stop-reduce";
 /// The course's hash function sends at least one of these words to each of the ten partitions.
-const WORDS_FOR_ALL_PARTITIONS: &str = "a b c d e f g h i j k l m n o p q r s t u v w x y z";
+pub(super) const WORDS_FOR_ALL_PARTITIONS: &str =
+    "a b c d e f g h i j k l m n o p q r s t u v w x y z";
 /// How long to wait for the late worker to reach a reduce task. It may never be given a reduce
 /// task.
 const LATE_WORKER_TIME_MAX: Duration = Duration::from_secs(3);
@@ -84,14 +85,14 @@ enum StoppedWorkerFate {
     Dies,
 }
 
-/// A late report that a map task is done, arriving in the reduce phase, must not be counted as the
-/// completion of a reduce task.
+/// Goal: a late report that a map task is done must not count as the completion of a reduce task.
+/// Method: a worker is stopped in a map task, and resumes in the reduce phase. Then the workers are
+/// killed and replaced. The test may have to wait twice for your task timeout.
+/// Error: a report does not state the task's phase, or a hung worker keeps its task.
 async fn late_map_report(sim: Sim) {
     let rig = JobHarness::new(&sim, "late map report").ignoring_worker_panics();
     let files = [rig.write_input("letters", WORDS_FOR_ALL_PARTITIONS)];
-    if !rig.start(SEQUENTIAL, &[STOPPING_APP_NAME, &files[0]]).wait_for_exit().await.success() {
-        sim.skip("these programs do not have the application `stop`, which is in `src/given/apps`");
-    }
+    skip_unless_stopping_app_exists(&rig, &files[0]).await;
     let correct = rig.run_sequential_on_files(STOPPING_APP_NAME, &files).await;
     if let Err(problem) =
         run_with_slow_worker(&rig, &files, &correct, StoppedWorkerFate::ReportsLate).await
@@ -111,6 +112,16 @@ async fn late_map_report(sim: Sim) {
         ));
     }
     rig.report_passed();
+}
+
+/// Skips the test if the programs come from a handout that lacks the application `stop`. `file` is
+/// any input file.
+pub(super) async fn skip_unless_stopping_app_exists(rig: &JobHarness, file: &str) {
+    if !rig.start(SEQUENTIAL, &[STOPPING_APP_NAME, file]).wait_for_exit().await.success() {
+        rig.sim.skip(
+            "these programs do not have the application `stop`, which is in `src/given/apps`",
+        );
+    }
 }
 
 /// Runs a job in which one worker is too slow for the map task and another dies in a reduce task.
@@ -163,7 +174,7 @@ async fn run_with_slow_worker(
 
 /// Creates the file `request`, which makes the next worker that calls the corresponding function
 /// stop.
-fn create_stop_request_file(rig: &JobHarness, request: &str) {
+pub(super) fn create_stop_request_file(rig: &JobHarness, request: &str) {
     fs::write(rig.working_directory().join(request), "")
         .expect("the working directory can be written");
 }

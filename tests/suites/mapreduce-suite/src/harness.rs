@@ -26,7 +26,7 @@ use super::{
 /// In the course's script, workers start this long after the coordinator.
 const WORKER_START_DELAY: Duration = Duration::from_secs(1);
 /// The polling interval when waiting for another process to do something.
-const POLL_INTERVAL: Duration = Duration::from_millis(2);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// The seed of the generated input texts.
 const INPUT_TEXT_SEED: u64 = 6824;
 

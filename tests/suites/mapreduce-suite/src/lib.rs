@@ -21,6 +21,7 @@ mod harness;
 pub mod interface;
 #[cfg(feature = "inside")]
 mod limits;
+mod milestones;
 mod official;
 mod official_crash;
 #[cfg(feature = "inside")]
@@ -67,8 +68,9 @@ pub fn cases() -> Vec<Case> {
     let official = [official::CASES, official_crash::CASES, spring_2026::CASES].concat();
     let real = official.into_iter().chain(REFERENCE_ONLY_CASES.concat()).map(Case::on_real_clock);
     // These apply to any design, and are quick enough to follow every run of the official tests.
-    let after_green = elsewhere::CASES
+    let after_green = milestones::CASES
         .iter()
+        .chain(elsewhere::CASES)
         .chain(edge_cases::CASES)
         .map(|case| Case { about: TestCase { real_clock: true, ..case.about }, ..*case });
     real.chain(after_green).collect()

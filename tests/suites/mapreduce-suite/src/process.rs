@@ -10,7 +10,10 @@ use std::{
 };
 
 use nix::{
-    sys::signal::{Signal, kill},
+    sys::{
+        signal::{Signal, kill},
+        wait::{WaitPidFlag, WaitStatus, waitpid},
+    },
     unistd::Pid,
 };
 use tokio::{
@@ -20,6 +23,7 @@ use tokio::{
 };
 
 use super::{
+    harness::POLL_INTERVAL,
     panic_verdict::PanicReporter,
     panics::PanicDetector,
     started::{ProcessHandle, ProcessList},
@@ -96,6 +100,18 @@ impl Process {
     pub fn signal(&self, signal: Signal) {
         // The process may have just exited, but its PID is not reused until it has been waited for.
         kill(Pid::from_raw(self.pid), signal).expect("our own process can be signalled");
+    }
+
+    /// Waits until a signal has stopped the process. Returns false if it exits instead, and then
+    /// the process cannot be waited for again.
+    pub(super) async fn wait_until_stopped(&self) -> bool {
+        let flags = WaitPidFlag::WUNTRACED | WaitPidFlag::WNOHANG;
+        loop {
+            match waitpid(Pid::from_raw(self.pid), Some(flags)) {
+                Ok(WaitStatus::StillAlive) => tokio::time::sleep(POLL_INTERVAL).await,
+                status => return matches!(status, Ok(WaitStatus::Stopped(..))),
+            }
+        }
     }
 
     /// Kills the process as `kill -9` does, and waits until it is gone.

@@ -228,13 +228,13 @@ impl Config {
             .unwrap_or_else(never)
     }
 
-    /// Skips the test if the servers persist nothing yet, as before Lab 2C. This is for tests in
+    /// Skips the test if the servers persist nothing yet. This is for tests in
     /// which servers crash and must remember their votes. Call it once there is a leader, because
     /// by then its voters have saved something.
     pub fn skip_unless_state_is_persisted(&self) {
         if self.shared.cluster.persisters().iter().all(|persister| persister.raft_state_size() == 0)
         {
-            self.sim().skip("this test crashes servers, so it needs the persistence of Lab 2C");
+            self.sim().skip("this test crashes servers, so it needs a Raft that saves its state");
         }
     }
 

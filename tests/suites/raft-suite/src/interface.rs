@@ -1,4 +1,4 @@
-//! The interface that the tests of Lab 2 require: the course's, with Rust's names. The design is up
+//! The interface that the tests of Raft require: the course's, with Rust's names. The design is up
 //! to the solution.
 //!
 //! The crate `raft` provides these methods on its type `Raft`. It also defines `Index` and `Term`
@@ -27,7 +27,7 @@ pub trait Server: Clone + Send + Sync + 'static {
     /// whether the command was accepted. The first index is 1.
     fn start(&self, command: Bytes) -> (Index, Term, bool);
     /// `Snapshot`: tells Raft that `snapshot` covers everything up to and including `index`, so the
-    /// log can be discarded up to there (2D).
+    /// log can be discarded up to there.
     fn snapshot(&self, index: Index, snapshot: Bytes);
     /// `Kill`: stops the server. Its tasks should end, or they keep using CPU time.
     fn kill(&self);

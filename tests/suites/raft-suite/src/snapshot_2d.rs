@@ -7,7 +7,7 @@ use super::{config::Config, logs::Value};
 /// With snapshots every ten entries, the Raft state must stay below this many bytes. Legitimate
 /// states hold about a dozen entries of some twenty bytes; a log that is never trimmed reaches
 /// several thousand.
-const MAX_LOG_SIZE: usize = 2000;
+pub(super) const MAX_LOG_SIZE: usize = 2000;
 
 pub(super) const CASES: &[Case] = cases! {
     "2D" Official "TestSnapshotBasic2D" snapshot_basic_2d "Test (2D): snapshots basic";

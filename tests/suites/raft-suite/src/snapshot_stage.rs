@@ -81,7 +81,11 @@ impl Config {
     }
 
     /// Waits up to `limit` for `found` to hold, and returns whether it does.
-    async fn wait_for_condition_within(&self, limit: Duration, found: impl Fn() -> bool) -> bool {
+    pub(super) async fn wait_for_condition_within(
+        &self,
+        limit: Duration,
+        found: impl Fn() -> bool,
+    ) -> bool {
         let start = Instant::now();
         while !found() {
             if start.elapsed() > limit {

@@ -4,6 +4,7 @@
 mod busy_service;
 mod late_snapshots;
 pub(crate) mod later_years;
+mod milestones;
 mod preempted;
 mod quiet_leader;
 mod random_faults;
@@ -36,6 +37,7 @@ pub(super) fn cases() -> Vec<Case> {
         busy_service::CASES,
         preempted::CASES,
         random_faults::CASES,
+        milestones::CASES,
     ]
     .concat()
 }

@@ -37,7 +37,10 @@ async fn newer_term_in_append_reply_2a(sim: Sim) {
         let (_, term) = cfg.wait_for_leader_among(&others).await;
         others.iter().for_each(|&i| cfg.set_one_way_link_enabled(old, i, true));
         let start = Instant::now();
-        while let (now, true) = cfg.running_raft(old).get_state() {
+        // A leader whose election timer kept running may step down, stand again and win at once.
+        while let (now, true) = cfg.running_raft(old).get_state()
+            && now <= term
+        {
             let message = format!(
                 "server {old}, elected in term {old_term}, received replies with term {term}, but still says that it leads term {now}"
             );

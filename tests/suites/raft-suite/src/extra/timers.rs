@@ -86,12 +86,11 @@ async fn candidate_accepts_leader_of_same_term_2a(sim: Sim) {
         let (old, term) = cfg.wait_for_leader_among(&[0, 1, 2, 3, 4]).await;
         cfg.skip_unless_state_is_persisted();
         let alone = (old + 1) % 5;
-        let follows = || (cfg.running_raft(alone).get_state() == (term, false)).then_some(());
-        cfg.poll_until_some(
-            &format!("server {alone} has heard of the leader of term {term}"),
-            follows,
-        )
-        .await;
+        // The leader that the last round deposed may start another election when it returns.
+        let follows = || cfg.running_raft(alone).get_state() == (term, false);
+        if !cfg.wait_briefly_for_condition(follows).await {
+            continue;
+        }
         cfg.disconnect(alone);
         if !cfg.wait_for_election_after_term(alone, term).await {
             cfg.connect(alone);

@@ -4,7 +4,7 @@
 //! The module `given` provides the applications, the types that they use, and an optional journal
 //! for failure reports. The lab also provides a sequential program to compare with
 //! (`bin/mrsequential.rs`), and RPCs between processes (`rpc.rs`). You may delete, move or rename
-//! everything else, as long as the crate builds the programs that the lab page lists.
+//! everything else, as long as the crate builds the programs that `docs/src/lab-1.md` lists.
 
 // Doc comments are optional while you are still working out the design.
 #![allow(missing_docs)]
@@ -12,7 +12,7 @@
 mod given;
 pub mod rpc;
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
 
 pub use given::{
@@ -37,7 +37,7 @@ pub enum Task {
 /// A request that a worker sends to the coordinator. Add one variant for each of your RPCs.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Question {
-    /// An example.
+    /// An example. `rpc::serve` has one type for all replies, so an enum suits the replies too.
     IsAnybodyThere,
 }
 
@@ -51,7 +51,8 @@ pub fn coordinate(files: &[String], reduces: u32) -> Result<()> {
     rpc::serve(SOCKET, |question: Question| match question {
         Question::IsAnybodyThere => true,
     })?;
-    Ok(())
+    // `serve` answers in the background. Replace this line with one that waits for the job's end.
+    bail!("the coordinator hands out no tasks yet; `make next` shows the first step")
 }
 
 /// The program `mrworker`. Asks for tasks and runs them until the job is done.
@@ -60,7 +61,8 @@ pub fn coordinate(files: &[String], reduces: u32) -> Result<()> {
 /// Returns an error if a task cannot be completed.
 pub fn work(app: &dyn Application) -> Result<()> {
     let _ = app;
-    let _there: bool = rpc::call(SOCKET, &Question::IsAnybodyThere)?;
+    // A call fails once the coordinator has exited, and the worker should then exit too.
+    let _reply: Option<bool> = rpc::call(SOCKET, &Question::IsAnybodyThere).ok();
     Ok(())
 }
 

@@ -1,8 +1,8 @@
-//! Lab 2: Raft. This skeleton compiles but does nothing. The design and the code are up to you.
+//! Raft. This skeleton compiles but does nothing. The design and the code are up to you.
 //!
 //! The crate `raft-storage` provides the storage, the apply channel, and a type for status reports.
-//! You may delete, move or rename everything here, as long as this crate provides the interface on
-//! the lab page.
+//! You may delete, move or rename everything here, as long as this crate provides the interface in
+//! its `README.md`.
 
 #![warn(clippy::disallowed_methods)]
 // Doc comments are optional while you are still working out the design.
@@ -31,12 +31,12 @@ pub type RaftEnd = ClientEnd<RaftServiceRequest, RaftServiceResponse>;
 /// example `peer.request_vote(tarpc::context::current(), args).await`.
 pub type Peer = RaftServiceClient<RaftEnd>;
 
-/// The arguments of RequestVote. Your fields here (2A, 2B). If you name the fields of all messages
-/// as in Figures 2 and 13, a failed test can tell you which rule was broken.
+/// The arguments of RequestVote. Your fields here. If you name the fields of all messages as in
+/// Figures 2 and 13, a failed test can tell you which rule was broken.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RequestVoteArgs {}
 
-/// The reply to RequestVote. Your fields here (2A).
+/// The reply to RequestVote. Your fields here.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RequestVoteReply {}
 
@@ -54,7 +54,7 @@ pub struct Raft {
 }
 
 impl Raft {
-    /// Returns the current term, and whether this server believes that it is the leader (2A).
+    /// Returns the current term, and whether this server believes that it is the leader.
     pub fn get_state(&self) -> (Term, bool) {
         (0, false)
     }
@@ -72,7 +72,7 @@ impl Raft {
         Raft {}
     }
 
-    /// If this server is the leader, starts agreement on a command (2B). Returns immediately with
+    /// If this server is the leader, starts agreement on a command. Returns immediately with
     /// the index that the command will have if it is ever committed, the current term, and whether
     /// this server is the leader.
     pub fn start(&self, command: impl Into<Bytes>) -> (Index, Term, bool) {
@@ -82,7 +82,7 @@ impl Raft {
     }
 
     /// Tells Raft that `snapshot` covers everything up to and including `index`, so the log can be
-    /// discarded up to there (2D).
+    /// discarded up to there.
     pub fn snapshot(&self, index: Index, snapshot: impl Into<Bytes>) {
         let snapshot: Bytes = snapshot.into();
         let _ = (index, snapshot);
