@@ -70,6 +70,30 @@ fn the_hint_for_an_extra_test_states_the_goal_of_the_test() {
     );
 }
 
+#[test]
+fn the_hint_for_a_step_lists_its_extra_tests_under_the_names_of_its_edition() {
+    let hint = |pattern: &str| {
+        let mut command = LabRunner::new().command(&["hint", pattern]);
+        let output = command.current_dir(env!("CARGO_MANIFEST_DIR")).output();
+        output_to_string(&output.expect("lab can be started").stdout)
+    };
+    for (pattern, part, step) in [("2B", "2B", "2B"), ("2026-3B", "raft1", "3B")] {
+        let printed = hint(pattern);
+        let listed = printed.lines().filter_map(|line| line.strip_prefix("  Test"));
+        let cases = test_support::all_test_cases();
+        let extra = cases.iter().filter(|case| {
+            matches!(case.kind, TestKind::Extra | TestKind::Threaded)
+                && case.part == part
+                && case.name.ends_with(step)
+        });
+        let extra = extra.filter_map(|case| case.name.strip_prefix("Test"));
+        assert_eq!(listed.collect::<BTreeSet<_>>(), extra.collect(), "{printed}");
+        assert_contains_all(&printed, &["Goal: a request that arrives after a later one"]);
+    }
+    assert_contains_all(&hint("mr"), &["  TestLateMapReport\n"]);
+    assert!(!hint("TestRejoin2B").contains("extra tests"), "one test has no list");
+}
+
 /// Compares the hints with the suites' tests, part by part and function by function.
 #[test]
 fn hints_and_official_tests_correspond_one_to_one() {

@@ -5,19 +5,24 @@
 //! tests so that `lab hint 4B` works in a build without any lab, because a student who needs a hint
 //! may have code that does not compile.
 //!
-//! The headings of the hints for Spring 2026 name no function. A test with
-//! the same steps as one of 2022 shares that test's hint: `# mr TestWc = 1 wc`.
+//! In the files of later editions, the headings name no function, and a test with the same steps as
+//! an earlier one shares that test's hint: `# mr TestWc = 1 wc`. A shared hint therefore names no
+//! lab by its number, and writes `{step}` for the name of the test's step, as in `TestRejoin{step}`.
 
 mod ours;
 mod text;
 
 use std::{
+    collections::{HashMap, HashSet},
     io::{self, Write},
     slice,
     sync::LazyLock,
 };
 
-use protocol::{TestCase, TestKind, course};
+use protocol::{
+    TestCase, TestKind,
+    course::{self, STEPS, Step},
+};
 use runner::{
     exit::{NOTHING_MATCHED, PASSED, USAGE_ERROR},
     output::print_note,
@@ -69,21 +74,21 @@ const FILES_WITHOUT_FUNCTIONS: &[&str] = &[
 /// All hints, in the course's order.
 static HINTS: LazyLock<Vec<Hint>> = LazyLock::new(|| {
     let mut hints = Vec::new();
+    let mut shareable = HashMap::new();
     for (heading, paragraphs) in FILES_WITH_FUNCTIONS.iter().copied().flat_map(parse_hint_file) {
         // The names of Lab 1's tests contain spaces, so split the heading at its last space.
         let (test, function) = heading.rsplit_once(' ').expect("a heading ends with a function");
-        hints.push(Hint { function, ..Hint::new(test, paragraphs) });
+        hints.push(Hint { function, ..Hint::new(test, &paragraphs) });
+        shareable.insert(test, paragraphs);
     }
-    let entries_2026: Vec<_> =
-        FILES_WITHOUT_FUNCTIONS.iter().copied().flat_map(parse_hint_file).collect();
-    let shared: Vec<_> =
-        entries_2026.iter().filter_map(|(heading, _)| heading.split_once(" = ")).collect();
-    for (heading, paragraphs) in entries_2026 {
-        let hint = match heading.split_once(" = ") {
-            Some((test, original)) => Hint::adapted_from(test, original, &hints, &shared),
-            None => Hint::new(heading, paragraphs),
-        };
-        hints.push(hint);
+    for (heading, paragraphs) in FILES_WITHOUT_FUNCTIONS.iter().copied().flat_map(parse_hint_file) {
+        hints.push(match heading.split_once(" = ") {
+            Some((test, original)) => {
+                let shared = shareable.get(original);
+                Hint::new(test, shared.unwrap_or_else(|| panic!("{test} shares an unknown hint")))
+            }
+            None => Hint::new(heading, &paragraphs),
+        });
     }
     hints
 });
@@ -96,9 +101,9 @@ fn parse_hint_file(text: &'static str) -> impl Iterator<Item = (&'static str, Ve
     })
 }
 
-/// Splits `2A TestReElection2A` into the part and the name.
-fn part_and_name(test: &str) -> (&str, &str) {
-    test.split_once(' ').expect("a heading starts with a part")
+/// Returns the step that the test with this part and name belongs to, if there is one.
+fn step_of(part: &str, name: &str) -> Option<&'static Step> {
+    STEPS.iter().find(|step| step.contains_test(part, name))
 }
 
 /// Returns the official tests of the whole course, whether or not they are in this build. The
@@ -124,32 +129,13 @@ fn find_hint(case: &TestCase) -> Option<&'static Hint> {
 }
 
 impl Hint {
-    fn new(test: &'static str, paragraphs: Vec<String>) -> Self {
-        let (part, name) = part_and_name(test);
-        let levels = paragraphs.try_into().unwrap_or_else(|_| panic!("{test} needs three levels"));
+    /// Creates the hint for `test`, which is a part and a name such as `2A TestReElection2A`.
+    fn new(test: &'static str, paragraphs: &[String]) -> Self {
+        let (part, name) = test.split_once(' ').expect("a heading starts with a part");
+        let step = step_of(part, name).map_or(part, |step| step.name);
+        let levels: Vec<_> = paragraphs.iter().map(|text| text.replace("{step}", step)).collect();
+        let levels = levels.try_into().unwrap_or_else(|_| panic!("{test} needs three levels"));
         Self { part, name, function: name, levels }
-    }
-
-    /// Creates the hint for `test` from the hint of `original`, a test with the same steps in
-    /// another edition of the course. `shared` lists all such pairs of tests, so that test names in
-    /// the hint's text can be replaced too.
-    fn adapted_from(
-        test: &'static str,
-        original: &str,
-        hints: &[Hint],
-        shared: &[(&str, &str)],
-    ) -> Self {
-        let original = hints.iter().find(|hint| (hint.part, hint.name) == part_and_name(original));
-        let original = original.unwrap_or_else(|| panic!("{test} refers to an unknown hint"));
-        let page = |part| format!("Lab {} page", course::lab_of_part(part).number);
-        let names = shared.iter().map(|(new, old)| (part_and_name(new).1, part_and_name(old).1));
-        let adapt = |paragraph: &String| {
-            let text = paragraph.split_whitespace().collect::<Vec<_>>().join(" ");
-            let text = text.replace(&page(original.part), &page(part_and_name(test).0));
-            let renamed = names.clone().filter(|(_, old)| old.starts_with("Test"));
-            renamed.fold(text, |text, (new, old)| text.replace(old, new))
-        };
-        Self::new(test, original.levels.iter().map(adapt).collect())
     }
 
     /// Returns a `TestCase` with this hint's part, name and function, so that patterns can be
@@ -172,14 +158,15 @@ pub(super) fn show(args: &cli::HintArgs) -> io::Result<u8> {
     let found = match select_in_own_edition(&args.patterns) {
         Ok(found) => found,
         Err(unmatched) => {
-            let Some(goal) = extra_test_hint(&args.patterns) else {
+            let Some(hint) = extra_test_hint(&args.patterns) else {
                 return Ok(report_missing_hint(&unmatched));
             };
-            return io::stdout().write_all(goal.text().as_bytes()).map(|()| PASSED);
+            return io::stdout().write_all(hint.as_bytes()).map(|()| PASSED);
         }
     };
     let mut text: String =
         found.iter().filter_map(find_hint).map(|hint| format_hint(hint, args.level)).collect();
+    text += &list_extra_tests(&found);
     text += &text::suggest_next_command(&found, &args.patterns, args.level);
     match io::stdout().write_all(text.as_bytes()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error),
@@ -202,10 +189,40 @@ fn select_in_own_edition(patterns: &[String]) -> Result<Vec<TestCase>, Selection
     select(&all, &patterns.iter().map(own).collect::<Vec<_>>(), false)
 }
 
-/// Returns the hint of an extra test, if `patterns` is a single pattern that names one.
-fn extra_test_hint(patterns: &[String]) -> Option<ours::ExtraTestHint> {
-    let [pattern] = patterns else { return None };
-    ours::find(&workspace::find_root()?, pattern)
+/// Returns the hint of an extra test, if `patterns` is a single pattern that names one. A name that
+/// several editions use means the test of the workspace's edition.
+fn extra_test_hint(patterns: &[String]) -> Option<String> {
+    let ([pattern], root) = (patterns, workspace::find_root()?) else { return None };
+    let edition = WorkspaceKind::of(&root).edition();
+    let named = ours::all(&root).into_iter().filter(|test| test.is_named_by(pattern));
+    named.min_by_key(|test| course::edition_of(&test.part) != edition)?.hint(&root)
+}
+
+/// Lists the extra tests of each step or part whose official tests are all in `found`.
+fn list_extra_tests(found: &[TestCase]) -> String {
+    let group = |part: &str, name: &str| {
+        step_of(part, name).map_or((part.to_owned(), ""), |step| (step.parts[0].into(), step.name))
+    };
+    let mut complete: HashSet<_> = found.iter().map(|case| group(case.part, case.name)).collect();
+    for case in all_official_tests().iter().filter(|case| !found.contains(case)) {
+        complete.remove(&group(case.part, case.name));
+    }
+    let Some(root) = workspace::find_root().filter(|_| !complete.is_empty()) else {
+        return String::new();
+    };
+    let is_official =
+        |part: &str, name: &str| found.iter().any(|case| case.part == part && case.name == name);
+    let list: String = ours::all(&root)
+        .iter()
+        .filter(|test| complete.contains(&group(&test.part, &test.name)))
+        // A test that is extra in one edition may be official in another.
+        .filter(|test| !is_official(&test.part, &test.name))
+        .map(ours::ExtraTest::summary)
+        .collect();
+    if list.is_empty() {
+        return list;
+    }
+    format!("extra tests, which the course lacks (`make hint TEST=NAME` says more)\n{list}\n")
 }
 
 /// Formats the test's name and the requested levels of its hint.
@@ -277,10 +294,17 @@ mod tests {
     }
 
     #[test]
-    fn a_hint_adapted_from_another_edition_uses_the_new_test_and_lab_names() {
-        let hint = HINTS.iter().find(|hint| hint.name == "TestSnapshotInstallUnreliable3D");
-        let text = hint.expect("it has a hint").levels.join(" ");
-        assert!(text.contains("TestSnapshotInstall3D") && text.contains("Lab 3 page"), "{text}");
+    fn a_shared_hint_names_only_tests_of_its_own_edition_and_no_other_lab() {
+        let tests = all_official_tests();
+        for hint in HINTS.iter().filter(|hint| hint.part == "raft1") {
+            let text = hint.levels.join(" ");
+            let words: Vec<&str> = text.split(|c: char| !c.is_alphanumeric()).collect();
+            assert!(!words.windows(2).any(|pair| pair == ["Lab", "2"]), "{text}");
+            for word in words {
+                let is_foreign = |case: &TestCase| case.name == word && case.part != hint.part;
+                assert!(!word.starts_with("Test") || !tests.iter().any(is_foreign), "{text}");
+            }
+        }
     }
 
     #[test]

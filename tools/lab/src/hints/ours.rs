@@ -8,89 +8,129 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use regex_lite::{Regex, escape};
+use protocol::course::{self, Edition};
 use runner::workspace;
 
-/// The hint for an extra test.
-#[derive(Debug, PartialEq)]
-pub(super) struct ExtraTestHint {
-    part: String,
-    name: String,
+use super::{step_of, text::wrap_and_indent};
+
+/// The kinds of test in a table of `cases!` that have such a hint.
+const KINDS: [&str; 3] = ["Extra", "Threaded", "Scenario"];
+
+/// The labels that begin a paragraph of a test's doc comment, each with the label that is printed.
+const LABELS: [(&str, &str); 3] =
+    [("Goal:", "Goal:"), ("Method:", "Method:"), ("Error:", "One error that it detects:")];
+
+/// An extra test, as its suite lists it.
+#[derive(Clone, Debug)]
+pub(super) struct ExtraTest {
+    pub(super) part: String,
+    pub(super) name: String,
     function: String,
-    /// The test's file, relative to the workspace root.
-    file: PathBuf,
-    description: String,
+    /// The file that lists the test.
+    list: PathBuf,
 }
 
-impl ExtraTestHint {
-    /// Formats the hint for `lab hint`.
-    pub(super) fn text(&self) -> String {
-        let ExtraTestHint { part, name, function, file, description } = self;
-        let description = super::text::wrap_and_indent(
-            &description.replace(" Error: ", " One error that it detects: "),
-        );
-        format!(
-            "{part} {name} (an extra test, which has only this one hint)\n{description}  in {}, fn {function}\n",
-            file.display()
-        )
+impl ExtraTest {
+    /// Parses a row of `cases!`, such as `"2A" Extra "TestX2A" function "title";`.
+    fn from_row(row: &str, list: &Path) -> Option<Self> {
+        let ["", part, kind, name, function, ..] = row.trim().split('"').collect::<Vec<_>>()[..]
+        else {
+            return None;
+        };
+        KINDS.contains(&kind.split_whitespace().next()?).then(|| Self {
+            part: part.to_owned(),
+            name: name.to_owned(),
+            function: function.trim().to_owned(),
+            list: list.to_owned(),
+        })
+    }
+
+    /// Returns this test as `edition` names it. If editions share a step, its suite lists each test
+    /// whose name ends with the step's name only once, and runs it in all of them.
+    fn in_edition(&self, edition: Edition) -> Option<Self> {
+        let step = step_of(&self.part, &self.name)?;
+        let other = step.in_edition(edition).filter(|other| *other != step)?;
+        let name = format!("{}{}", self.name.strip_suffix(step.name)?, other.name);
+        Some(Self { part: other.parts[0].to_owned(), name, ..self.clone() })
+    }
+
+    /// Returns whether `pattern` is the test's name or function, with or without a prefix such as
+    /// `raft1/` that selects the test.
+    pub(super) fn is_named_by(&self, pattern: &str) -> bool {
+        let selects = |prefix: &str| {
+            course::name_selects_test(prefix, &self.part, &self.name)
+                || course::edition_of(&self.part).year() == prefix
+        };
+        let mut segments = pattern.rsplit('/');
+        let asked = segments.next().and_then(|last| last.rsplit(':').next()).unwrap_or_default();
+        (self.name == asked || self.function == asked) && segments.all(selects)
+    }
+
+    /// Formats the whole hint, or returns `None` if the test has no doc comment.
+    pub(super) fn hint(&self, root: &Path) -> Option<String> {
+        let Self { part, name, function, .. } = self;
+        let (file, paragraphs) = self.doc_comment()?;
+        let text: String = paragraphs.iter().map(|paragraph| wrap_and_indent(paragraph)).collect();
+        let file = file.strip_prefix(root).unwrap_or(&file).display();
+        Some(format!(
+            "{part} {name} (an extra test, which has only this one hint)\n{text}  in {file}, fn {function}\n"
+        ))
+    }
+
+    /// Formats the test's name and goal, for a list of tests.
+    pub(super) fn summary(&self) -> String {
+        let goal = self.doc_comment().map(|(_, paragraphs)| wrap_and_indent(&paragraphs[0]));
+        format!("  {}\n{}", self.name, goal.unwrap_or_default())
+    }
+
+    /// Returns the file of the test's function, and the paragraphs of its doc comment. The function
+    /// is usually in the file that lists the test, but may be in another file of the crate.
+    fn doc_comment(&self) -> Option<(PathBuf, Vec<String>)> {
+        let read = |file: PathBuf| {
+            let paragraphs =
+                function_doc_comment(&fs::read_to_string(&file).ok()?, &self.function)?;
+            Some((file, paragraphs))
+        };
+        read(self.list.clone()).or_else(|| {
+            let sources = self.list.ancestors().find(|folder| folder.ends_with("src"))?;
+            rust_files_below(sources).into_iter().find_map(read)
+        })
     }
 }
 
-/// Returns the hint of the extra test whose name or function is `pattern`, or `None` if the
-/// workspace at `root` has no such test.
-pub(super) fn find(root: &Path, pattern: &str) -> Option<ExtraTestHint> {
-    let asked = pattern.rsplit(['/', ':']).next()?;
-    find_in_sources(root, asked).filter(|_| !pattern.starts_with("raft1/")).or_else(|| {
-        // Raft's extra tests of 2026 are those of 2022, with 3A to 3D in place of 2A to 2D.
-        let (stem, letter) = asked.rsplit_once('3')?;
-        let hint = find_in_sources(root, &format!("{stem}2{letter}"))?;
-        Some(ExtraTestHint { part: "raft1".to_owned(), name: asked.to_owned(), ..hint })
-    })
-}
-
-fn find_in_sources(root: &Path, asked: &str) -> Option<ExtraTestHint> {
-    let name = escape(asked);
-    let case = format!(
-        r#""([^"]+)",?\s+(?:Threaded|Extra|Scenario)[\w\s]*,?\s+(?:"({name})",?\s+(\w+)|"([^"]+)",?\s+({name}))\b"#
-    );
-    let case = Regex::new(&case).ok()?;
-    let sources = rust_files_below(&root.join("tests"));
-    sources.iter().find_map(|list| {
-        let text = fs::read_to_string(list).ok()?;
-        // Skip files without a list of tests (nearly all files), because the regular expression is
-        // slow.
-        if !text.contains("CASE") || !text.contains(asked) {
-            return None;
+/// Returns the extra tests of all suites in the workspace at `root`, in every edition.
+pub(super) fn all(root: &Path) -> Vec<ExtraTest> {
+    let mut tests = Vec::new();
+    for list in rust_files_below(&root.join("tests/suites")) {
+        let text = fs::read_to_string(&list).unwrap_or_default();
+        if text.contains("cases!") {
+            tests.extend(text.lines().filter_map(|row| ExtraTest::from_row(row, &list)));
         }
-        let found = case.captures(&text)?;
-        let group = |one, other| {
-            found.get(one).or_else(|| found.get(other)).map(|group| group.as_str().to_owned())
-        };
-        let (name, function) = (group(2, 4)?, group(3, 5)?);
-        // A test's function is usually in the file that lists the test, but may be in another file
-        // of the crate.
-        let crate_sources = list.ancestors().find(|folder| folder.ends_with("src"));
-        let others = sources
-            .iter()
-            .filter(|file| crate_sources.is_some_and(|folder| file.starts_with(folder)));
-        let (file, description) = std::iter::once(list).chain(others).find_map(|file| {
-            let description = function_doc_comment(&fs::read_to_string(file).ok()?, &function)?;
-            Some((file.strip_prefix(root).unwrap_or(file).to_owned(), description))
-        })?;
-        Some(ExtraTestHint { part: found[1].to_owned(), name, function, file, description })
-    })
+    }
+    let shared = Edition::ALL.map(|edition| {
+        tests.iter().filter_map(|test| test.in_edition(edition)).collect::<Vec<_>>()
+    });
+    [tests, shared.concat()].concat()
 }
 
-/// Returns a function's doc comment as one paragraph.
-fn function_doc_comment(text: &str, function: &str) -> Option<String> {
+/// Returns the paragraphs of a function's doc comment, or `None` if it has none.
+fn function_doc_comment(text: &str, function: &str) -> Option<Vec<String>> {
     let above = &text[..text.find(&format!("async fn {function}("))?];
     let lines = above.lines().rev().skip_while(|line| !line.starts_with("///"));
-    let mut description: Vec<&str> =
-        lines.map_while(|line| line.strip_prefix("///")).map(str::trim).collect();
-    description.reverse();
-    // Remove backticks, because hints are printed as plain text.
-    Some(description.join(" ").replace('`', ""))
-        .filter(|description| !description.trim().is_empty())
+    let lines: Vec<&str> = lines.map_while(|line| line.strip_prefix("///")).collect();
+    let mut paragraphs: Vec<String> = Vec::new();
+    for line in lines.into_iter().rev() {
+        // Remove backticks, because hints are printed as plain text.
+        let line = line.trim().replace('`', "");
+        let labelled = LABELS
+            .iter()
+            .find_map(|(label, printed)| Some(format!("{printed}{}", line.strip_prefix(label)?)));
+        match (labelled, paragraphs.last_mut()) {
+            (None, Some(paragraph)) => *paragraph += &format!(" {line}"),
+            (labelled, _) => paragraphs.push(labelled.unwrap_or(line)),
+        }
+    }
+    Some(paragraphs).filter(|paragraphs| !paragraphs.is_empty())
 }
 
 /// Returns all Rust files below a folder, sorted by name.
