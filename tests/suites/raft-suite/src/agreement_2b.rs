@@ -1,4 +1,4 @@
-//! The official tests of part 2B, which replicates the log.
+//! The official tests of log replication.
 
 use raft::{Index, Term};
 use rand::{RngExt, seq::IndexedRandom};

@@ -15,7 +15,7 @@ use super::{
     logs::{DeliveredCommands, Value},
 };
 
-/// The snapshot interval (2D) and the delays of the service on top of one Raft server. Times are in
+/// The snapshot interval and the delays of the service on top of one Raft server. Times are in
 /// milliseconds.
 #[derive(Clone, Copy, Debug)]
 pub struct ServiceTiming {
@@ -66,7 +66,7 @@ impl InstanceChannel {
     }
 }
 
-/// Reads one server's apply channel in the tests of 2A, 2B and 2C, and records the commands.
+/// Reads one server's apply channel in the tests without snapshots, and records the commands.
 /// Ignores snapshots.
 pub(super) async fn record_applied_commands(config: Config, channel: InstanceChannel) {
     let server = channel.server;
@@ -110,9 +110,9 @@ fn record_command(
     logs.record_delivery(server, index, value)
 }
 
-/// Reads one server's apply channel in the tests of 2D. It requires entries in exact order, and
-/// calls `snapshot` from this same task, by default every ten entries. Unlike the official applier,
-/// it can be slowed down by `pace`.
+/// Reads one server's apply channel in the tests with snapshots. It requires entries in exact
+/// order, and calls `snapshot` from this same task, by default every ten entries. Unlike the
+/// official applier, it can be slowed down by `pace`.
 pub(super) async fn apply_and_snapshot(
     config: Config,
     raft: Raft,

@@ -1,4 +1,4 @@
-//! The Lab 2 harness: what the course calls the config.
+//! Raft's harness: what the course calls the config.
 
 use std::{
     sync::{

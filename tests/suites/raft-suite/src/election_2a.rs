@@ -1,4 +1,4 @@
-//! Part 2A: leader election.
+//! The official tests of leader election.
 
 use simulator::{Case, Sim, cases};
 

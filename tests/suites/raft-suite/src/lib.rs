@@ -1,5 +1,6 @@
-//! Lab 2 of 2022: the harness, the 25 official tests (one file per part), extra tests, and scenarios.
-//! Lab 3 of Spring 2026 is the same lab, and its 28 tests are in `spring_2026.rs`.
+//! The Raft lab: the harness, the official tests, extra tests, and scenarios. The 25 official tests
+//! of Spring 2022 have one file per part. `spring_2026.rs` lists the 28 of Spring 2026, most of
+//! which are the same functions under new names.
 //!
 //! To write your own test, use these types. The page *A test of your own* has an example.
 //!
@@ -52,7 +53,7 @@ pub use waits::ELECTION_TIME_LIMIT;
 
 use simulator::Case;
 
-/// The tests of Lab 2, in the course's order.
+/// The tests of Raft, in the course's order.
 pub fn cases() -> Vec<Case> {
     let parts = [
         election_2a::CASES,

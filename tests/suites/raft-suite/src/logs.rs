@@ -39,13 +39,13 @@ pub struct DeliveredCommands {
     /// The commands that each server has delivered, as `delivered[server][index]`. Index 0 is never
     /// used.
     delivered: Vec<Vec<Option<Value>>>,
-    /// The last index that each server delivered in order (2D). It is kept per server ID, not per
+    /// The last index that each server delivered in order. It is kept per server ID, not per
     /// instance.
     pub last_applied: Vec<Index>,
-    /// Whether any instance of each server has started with a snapshot in its storage (2D).
+    /// Whether any instance of each server has started with a snapshot in its storage.
     pub has_started_with_snapshot: Vec<bool>,
     /// Every snapshot that a service has taken or received, by index, with its term once that is
-    /// known (2D).
+    /// known.
     snapshots: BTreeMap<Index, (Bytes, Option<Term>)>,
     max_index: Index,
 }

@@ -1,4 +1,4 @@
-//! Part 2C: persistence, and the hard tests of Lab 2.
+//! The official tests of persistence, which are the hardest of the lab.
 
 use simulator::{Case, Sim, cases};
 

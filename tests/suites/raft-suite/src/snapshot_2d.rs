@@ -1,4 +1,4 @@
-//! Part 2D: log compaction.
+//! The official tests of snapshots.
 
 use simulator::{Case, Sim, cases};
 

@@ -1,6 +1,7 @@
 //! Lab 3 of Spring 2026, which is the same Raft. Tests with the same steps as in 2022 are imported
 //! under their new names. The four that differ are defined here.
 
+use protocol::course::{STEPS, edition_of};
 use simulator::{Case, Sim, TestCase, TestKind, cases};
 
 use crate::{
@@ -76,8 +77,11 @@ pub(super) fn renamed_extra_tests(all: &[Case]) -> Vec<Case> {
         let TestCase { part, name, title, kind, .. } = case.about;
         // Only the course's own tests count towards the result in 2026.
         let kind = if kind == TestKind::Threaded { TestKind::Extra } else { kind };
+        let step = STEPS.iter().find(|step| step.contains_test(part, name));
+        let step = step.and_then(|step| step.in_edition(edition_of(PART)));
+        let step = step.expect("both editions have every step of Raft");
         // A suite lists its tests once, and needs their names until it exits.
-        let rename = |text: &str| &*text.replace(part, &part.replace('2', "3")).leak();
+        let rename = |text: &str| &*text.replace(part, step.name).leak();
         let about =
             TestCase { part: PART, name: rename(name), title: rename(title), kind, ..case.about };
         Case { about, ..*case }

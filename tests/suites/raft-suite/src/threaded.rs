@@ -1,9 +1,9 @@
 //! Tests with truly concurrent calls, on several threads and the real clock.
 //!
 //! The virtual clock uses one thread, so a call that does not await returns before anything else
-//! runs. An official test such as TestConcurrentStarts2B, which looks for a race in `Start`, cannot
-//! find one there. These tests look for such races for about a second, as part of `make test-2B`
-//! and of the default grading policy. They check only safety, never how long a run takes.
+//! runs. The official test of concurrent calls of `Start` therefore cannot find a race there. These
+//! tests look for such races for about a second. In Spring 2022 they run with the official tests,
+//! and count in the default grading policy. They check only safety, never how long a run takes.
 
 #![allow(clippy::disallowed_methods, reason = "this test needs real threads on the real clock")]
 

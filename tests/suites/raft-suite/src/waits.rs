@@ -13,8 +13,7 @@ use tokio::{task::JoinHandle, time::Instant};
 
 use super::config::Config;
 
-/// The time within which a lost leader must be replaced, if a majority can communicate (lab page,
-/// 2A).
+/// The time within which a lost leader must be replaced, if a majority can communicate.
 pub const ELECTION_TIME_LIMIT: Duration = Duration::from_secs(5);
 
 impl Config {

@@ -92,7 +92,8 @@ async fn late_votes_2a(sim: Sim) {
 }
 
 /// Goal: a vote counts only in the term in which it was requested, and is saved.
-/// Method: the test runs like `TestLateVotes2A`, with a command before each election.
+/// Method: a command is committed before each election. Most replies are delayed, and all servers
+/// are cut off as soon as the election begins. None of them may then lead a later term.
 /// Error: the candidate counts a vote without checking the term of its request.
 async fn late_votes_2c(sim: Sim) {
     let servers = 5;

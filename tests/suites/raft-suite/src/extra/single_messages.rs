@@ -159,7 +159,8 @@ async fn old_acks_2b(sim: Sim) {
 }
 
 /// Goal: a leader ignores the replies to its requests of earlier terms (Figure 2, Leaders).
-/// Method: the test takes the steps of `TestOldAcks2B`, because this part first delays replies.
+/// Method: a leader is elected again after its entries were overwritten, and then receives the old
+/// acknowledgements. The test repeats that of the log, because this part first delays replies.
 /// Error: the leader uses a reply to AppendEntries without checking the term of its request.
 async fn old_acks_2c(sim: Sim) {
     old_acks_2b(sim).await;
@@ -189,7 +190,8 @@ async fn depose_others_until_elected(
 }
 
 /// Goal: a request that arrives after a later one removes no entries (Figure 2, AppendEntries 3).
-/// Method: the test takes the same steps as `TestLatePrefix2C`, because they need no persistence.
+/// Method: the requests that carry only the first of two commands are held back until the leader
+/// has committed both. The follower must still have both once that leader is gone.
 /// Error: the follower truncates its log after the last entry of a request.
 async fn late_append_removes_no_entries_2b(sim: Sim) {
     late_append_removes_no_entries_2c(sim).await;

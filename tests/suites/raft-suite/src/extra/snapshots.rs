@@ -92,7 +92,7 @@ async fn snapshot_counts_as_heartbeat_2d(sim: Sim) {
     cfg.end("");
 }
 
-/// A lower bound on election timeouts, because the lab page allows at most ten heartbeats per
+/// A lower bound on election timeouts, because the lab allows at most ten heartbeats per
 /// second.
 const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(100);
 

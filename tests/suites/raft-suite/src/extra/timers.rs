@@ -119,7 +119,7 @@ async fn candidate_accepts_leader_of_same_term_2a(sim: Sim) {
     cfg.end("");
 }
 
-/// A lower bound on election timeouts, because the lab page allows at most ten heartbeats per
+/// A lower bound on election timeouts, because the lab allows at most ten heartbeats per
 /// second.
 const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(100);
 
@@ -198,7 +198,7 @@ async fn refused_vote_keeps_election_timer_2a(sim: Sim) {
         (0..CANDIDATES).for_each(|i| cfg.set_one_way_link_enabled(i, voter, true));
         cfg.sleep_ms(50).await;
     }
-    // The candidates must not crash, because a Raft of Lab 2A does not save its term yet.
+    // The candidates must not crash, because the solution may not save its term yet.
     (1..CANDIDATES).for_each(|i| cfg.disconnect(i));
     let own = cfg.endpoint_name(voter, 0);
     net.keep_requests(&own, 0);
