@@ -25,6 +25,7 @@
 //! | `rules`, `archive` | add the course's rules, and let a student grade as the course will |
 //! | `manifest`, `framework_tests` | adapt Cargo's files, and remove the framework's own tests |
 //! | `pages`, `markers` | write the first pages, and adapt the others as their markers say |
+//! | `searches` | lets editors' searches and GitHub's diffs pass over the framework |
 //! | `references` | finds what a page mentions and the handout lacks |
 //! | [`update`] | brings a started handout up to date |
 
@@ -49,6 +50,7 @@ mod real_servers;
 mod references;
 mod rules;
 mod scope;
+mod searches;
 pub mod update;
 pub mod white_box;
 mod workspace;
@@ -256,6 +258,7 @@ impl Handout {
         let omitted = manifest::omitted_crates(&root, scope)
             .map_err(|error| Error::Invalid("Cargo.toml".into(), error.to_string()))?;
         self.edit_toml("Cargo.toml", |root| manifest::adapt_workspace(root, scope, &omitted))?;
+        searches::exclude_framework(&mut self.files);
         let lints = manifest::lints_for_labs(&self.files)?;
         for lab in Lab::ALL.into_iter().filter(|lab| scope.contains(*lab)) {
             let path = format!("{}/Cargo.toml", lab.folder());

@@ -4,9 +4,15 @@ use std::{path::Path, process::Stdio};
 
 use clap::ValueEnum;
 use protocol::course::Edition;
-use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, TableLike, TomlError, Value, value};
+use toml_edit::{
+    Array, Decor, DocumentMut, InlineTable, Item, Key, Table, TableLike, TomlError, Value, value,
+};
 
 use crate::{Error, Files, HandoutScope, HandoutStyle, KvraftKind, Lab};
+
+/// The tables of the workspace's manifest from which `cargo remove` deletes entries.
+pub(crate) const PRUNED_TABLES: [&[&str]; 2] =
+    [&["workspace", "dependencies"], &["profile", "dev", "package"]];
 
 /// Parses one of the files as TOML.
 pub(crate) fn parse(files: &Files, path: &Path) -> Result<DocumentMut, Error> {
@@ -65,6 +71,42 @@ pub(crate) fn adapt_workspace(
     // Limit `cargo test` to the student's labs, because all the rest takes minutes.
     workspace["default-members"] = value(scope.students_labs().map(Lab::folder).collect::<Array>());
     workspace["metadata"] = value(record_of(scope));
+    // Only `cargo package` needs the version of a crate that has a path.
+    let crates = workspace["dependencies"].as_table_like_mut().into_iter();
+    for (_, entry) in crates.flat_map(TableLike::iter_mut) {
+        if let Some(entry) = entry.as_table_like_mut().filter(|it| it.contains_key("path")) {
+            entry.remove("version");
+        }
+    }
+    protect_from_cargo_remove(manifest);
+}
+
+/// Turns the workspace's dependencies and the profiles of single crates into inline tables.
+///
+/// From other tables, `cargo remove` deletes every crate that no member names directly. However, a
+/// solution that is tested with `RAFT=folder` may inherit any dependency, and the profiles of
+/// indirect dependencies decide how fast the tests run.
+pub(crate) fn protect_from_cargo_remove(manifest: &mut DocumentMut) {
+    const REASON: &str = "# This is one line, because `cargo remove` would otherwise shorten it.\n";
+    for (name, parents) in PRUNED_TABLES.iter().filter_map(|path| path.split_last()) {
+        let root = manifest.as_table_mut();
+        let parent = parents.iter().try_fold(root, |table, key| table.get_mut(key)?.as_table_mut());
+        let Some(parent) = parent else { continue };
+        let Some(crates) = parent.remove(name) else { continue };
+        let key = Key::new(*name).with_leaf_decor(Decor::new(REASON, " "));
+        parent.insert_formatted(&key, Item::Value(on_one_line(&crates)));
+    }
+}
+
+/// Returns an item as a value without comments and line breaks.
+fn on_one_line(item: &Item) -> Value {
+    if let Some(table) = item.as_table_like() {
+        return table.iter().map(|(key, item)| (key, on_one_line(item))).collect();
+    }
+    let mut value = item.clone().into_value().unwrap_or_else(|_| InlineTable::new().into());
+    value.as_array_mut().into_iter().for_each(Array::fmt);
+    value.decor_mut().clear();
+    value
 }
 
 /// Returns the table `workspace.metadata`, from which [`recorded_scope`] restores the scope.

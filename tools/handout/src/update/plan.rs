@@ -115,8 +115,12 @@ impl Plan {
             return Ok(());
         }
         let is_students = if original.is_none() && ours.is_none() {
-            // Without an archive, the old framework can be recognised only by its place.
-            !started.original.is_empty() || !is_in_any(&FRAMEWORK_FOLDERS) || is_in_kept_crate
+            // What the archive does not record can be recognised only by its place.
+            let is_unrecorded = |folder: &str| {
+                path.starts_with(folder)
+                    && !started.original.keys().any(|it| it.starts_with(folder))
+            };
+            is_in_kept_crate || !FRAMEWORK_FOLDERS.into_iter().any(is_unrecorded)
         } else if PERSONAL_FILES.iter().any(|name| path.ends_with(name)) {
             is_edited && original.is_some()
         } else {

@@ -157,10 +157,11 @@ fn a_blank_handout_contains_no_code_from_our_solutions() {
         });
         let windows: HashMap<&[u32], &String> = windows.collect();
         let handout = handout_of(scope);
-        let page = handout.files().find_map(|(path, bytes)| {
-            (path == Path::new(&lab.task_page())).then(|| String::from_utf8_lossy(bytes))
-        });
-        let page = page.unwrap_or_else(|| panic!("{lab}: the task page is missing"));
+        let readme = Path::new(lab.folder()).join("README.md");
+        let pages = handout
+            .files()
+            .filter(|(path, _)| *path == readme || *path == Path::new(&lab.task_page()));
+        let page: String = pages.map(|(_, bytes)| String::from_utf8_lossy(bytes)).collect();
         let first =
             if lab == Lab::MAPREDUCE { "pub const COORDINATOR" } else { "pub trait Server" };
         assert!(!lab.has_guided_style() || page.contains(first), "{lab}: no interface");
@@ -194,12 +195,10 @@ fn a_blank_handout_contains_no_code_from_our_solutions() {
     }
 }
 
-/// The chapters of a blank handout mention only functions that are in its code, and link only to
-/// sections that still exist.
+/// The chapters of a blank handout mention only functions that are in its code.
 #[test]
-fn chapters_mention_only_functions_and_sections_in_the_handout() {
+fn chapters_mention_only_functions_in_the_handout() {
     let function = Regex::new(r"`([A-Z]\w+)::[a-z_]+").expect("a valid expression");
-    let section = Regex::new(r"\]\(#([^)]+)\)").expect("a valid expression");
     for lab in Lab::ALL {
         let handout = handout_of(HandoutScope::blank(lab));
         let texts = |kind: &'static str| {
@@ -214,15 +213,10 @@ fn chapters_mention_only_functions_and_sections_in_the_handout() {
         for (path, page) in texts("md").filter(|(path, _)| path.starts_with("docs")) {
             let place = format!("{}: {}", lab.folder(), path.display());
             // Other pages have examples with types of their own.
-            for found in function.captures_iter(&page).filter(|_| place.contains("/lab-")) {
+            let is_about_lab =
+                lab.course_table_entry().steps().any(|step| path == Path::new(step.page));
+            for found in function.captures_iter(&page).filter(|_| is_about_lab) {
                 assert!(code.contains(&found[1]), "{place}: {}", &found[0]);
-            }
-            let words =
-                |text: &str| text.to_lowercase().replace(|c: char| !c.is_alphanumeric(), "");
-            let headings: Vec<String> =
-                page.lines().filter(|line| line.starts_with('#')).map(words).collect();
-            for found in section.captures_iter(&page) {
-                assert!(headings.contains(&words(&found[1])), "{place}: {}", &found[0]);
             }
             assert!(lab.folder() == "shardkv" || !page.contains("Where was the shard?"), "{place}");
         }

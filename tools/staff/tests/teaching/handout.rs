@@ -1,7 +1,7 @@
 //! Checks what each handout contains, and what it must not contain.
 
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     ffi::OsStr,
     fs,
     path::Path,
@@ -12,8 +12,7 @@ use std::{
 use protocol::course::Edition;
 use regex_lite::Regex;
 use staff::handout::{
-    Handout, HandoutScope, HandoutStyle, KvraftKind, Lab, find_workspace_root, link_targets,
-    resolve_link_target,
+    Handout, HandoutScope, HandoutStyle, KvraftKind, Lab, find_workspace_root, recorded_scope,
 };
 use toml_edit::{DocumentMut, Item, TableLike};
 use xtask::workspace::WorkspaceKind;
@@ -22,8 +21,10 @@ use xtask::workspace::WorkspaceKind;
 const TRIVIAL_LINE_LENGTH_MAX: usize = 20;
 
 /// The files that may be in the top folder of a handout.
-const TOP_LEVEL_FILES: [&str; 11] = [
+const TOP_LEVEL_FILES: [&str; 13] = [
+    ".gitattributes",
     ".gitignore",
+    ".ignore",
     ".vscode/settings.json",
     "Cargo.lock",
     "Cargo.toml",
@@ -330,7 +331,7 @@ fn only_known_files_are_handed_out() {
                 let entry = path.strip_prefix(folder).ok().and_then(|path| path.iter().next());
                 match entry.and_then(OsStr::to_str) {
                     Some("Cargo.toml" | "README.md" | "benches" | "examples" | "src") => true,
-                    Some("STRUCTURE.md") => scope.style() == HandoutStyle::Blank,
+                    Some("STRUCTURE.md") => solutions.contains(folder),
                     Some("layers") => scope.kvraft_kind() == KvraftKind::Course,
                     Some("tests") => !TOOL_CRATES.contains(folder),
                     _ => false,
@@ -413,66 +414,43 @@ fn the_reference_has_the_dependencies_of_the_blank_handout() {
     }
 }
 
-/// No link is dead, and no page mentions a file or a part that the handout omits.
+/// Every marker is valid, and no page mentions anything that its handout lacks.
 #[test]
-fn pages_mention_no_omitted_files_or_parts() {
-    let workspace = find_workspace_root().expect("the tests run in the workspace");
-    let word = Regex::new(r"[`=' ]((?:\.\./|tests/|docs/)[^`'\s]+)").expect("a valid expression");
-    let target =
-        Regex::new(r"make [a-z]+-(\w+)|Test\w+([1-4][A-D])\b").expect("a valid expression");
+fn the_pages_fit_every_handout() {
+    let mut wrong = BTreeMap::<String, Vec<&str>>::new();
+    for (part, _, handout) in all_handouts() {
+        let Err(error) = handout.check_pages() else { continue };
+        for line in error.to_string().lines().skip(1) {
+            wrong.entry(line.to_owned()).or_default().push(part);
+        }
+    }
+    assert!(wrong.is_empty(), "these lines do not fit the handouts of these parts: {wrong:#?}");
+}
+
+/// The task page leads to the design questions, and every handout to the milestones.
+#[test]
+fn the_first_pages_lead_to_the_design_questions_and_to_make_next() {
     for (part, scope, handout) in all_handouts() {
         let texts = file_texts(handout);
-        let is_there = |named: &Path| texts.keys().any(|path| path.starts_with(named));
-        let mut links = 0;
-        for (path, text) in texts.iter().filter(|(path, _)| is_markdown_file(path)) {
-            let folder = path.parent().expect("a file has a folder");
-            for target in link_targets(text) {
-                links += 1;
-                assert!(
-                    is_there(&resolve_link_target(folder, target)),
-                    "{part}: {} links to {target}",
-                    path.display()
-                );
-            }
-            for found in word.captures_iter(text) {
-                let name = &found[1];
-                let places =
-                    [resolve_link_target(folder, name), resolve_link_target(Path::new(""), name)];
-                let is_file = places.iter().any(|place| workspace.join(place).exists());
-                assert!(!is_file || places.iter().any(|place| is_there(place)), "{part}: {name}");
-            }
-            let mut omitted = scope.omitted_test_target_suffixes();
-            // In a handout of Spring 2026, a name such as `3A` has that edition's meaning.
-            let kind = WorkspaceKind::OneLab(scope.lab().course_table_entry());
-            omitted.retain(|name| kind.pattern_for(name).is_none());
-            // In Spring 2026, a test's name does not end in its part.
-            let is_2022 = scope.lab().edition() == Edition::Spring2022;
-            for found in target.captures_iter(text) {
-                let name = found.get(1).or(found.get(2).filter(|_| is_2022));
-                let is_omitted = name.is_some_and(|name| omitted.contains(&name.as_str().into()));
-                assert!(!is_omitted, "{part}: {} says `{}`", path.display(), &found[0]);
-            }
+        let [readme, task] = ["README.md", "HANDOUT.md"].map(|name| &texts[Path::new(name)]);
+        assert!(readme.contains("make next") && task.contains("make next"), "{part}");
+        for lab in scope.students_labs().filter(|_| scope.style() == HandoutStyle::Blank) {
+            let link = format!("({}/STRUCTURE.md)", lab.folder());
+            assert!(readme.contains(&link) || task.contains(&link), "{part}: {link}");
         }
-        assert!(links > 3, "{part}: the pages must contain links, at least to the lab page");
     }
 }
 
-/// In a blank handout, the first chapter points to the design questions before it explains our
-/// solution.
+/// The generator and the build driver both read back what a handout was made for.
 #[test]
-fn design_questions_come_before_our_solution() {
-    for (part, scope, handout) in
-        all_handouts().filter(|(_, scope, _)| scope.lab().has_guided_style())
-    {
-        let chapter = format!("docs/src/lab-{}.md", scope.lab().parts()[0].to_lowercase());
-        let questions = format!("../../{}/STRUCTURE.md", scope.lab().folder());
-        let texts = file_texts(handout);
-        let before = texts[Path::new(&chapter)].split("## Idea").next().unwrap_or_default();
-        assert_eq!(
-            before.contains(&questions),
-            scope.style() == HandoutStyle::Blank,
-            "{part}: {before}"
-        );
+fn a_handout_records_its_scope() {
+    for (_, scope, handout) in all_handouts() {
+        let manifest = &file_texts(handout)[Path::new("Cargo.toml")];
+        assert_eq!(recorded_scope(manifest.as_bytes()), Some(*scope));
+        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        fs::write(folder.path().join("Cargo.toml"), manifest).expect("it can be written");
+        let labs: Vec<_> = scope.students_labs().map(Lab::course_table_entry).collect();
+        assert_eq!(WorkspaceKind::of(folder.path()).learners_labs(), labs);
     }
 }
 
@@ -535,13 +513,26 @@ fn a_course_is_ready_to_be_published() {
     }
 }
 
+/// A passage that compares the editions names the year 2022.
 #[test]
-fn raft_is_lab_3_in_the_course_of_2026() {
-    let old_name = Regex::new(r"Lab 2: Raft|[^/]2[A-D]\b").expect("a valid expression");
-    for (path, text) in file_texts(handout_of(HandoutScope::course(Edition::Spring2026))) {
-        if is_markdown_file(path) || path.starts_with("raft") {
-            let found = text.lines().find(|line| old_name.is_match(line) && !line.contains("2022"));
-            assert_eq!(found, None, "{}", path.display());
+fn raft_is_lab_3_in_the_handouts_of_2026() {
+    let old_name = r"Lab 2: Raft|Raft \(Lab 2\)|Lab 2 \(Raft\)|2[A-D]\b";
+    let (old_name, mut found) =
+        (Regex::new(old_name).expect("a valid expression"), BTreeSet::new());
+    for (_, scope, handout) in all_handouts() {
+        if scope.lab().edition() != Edition::Spring2026 {
+            continue;
+        }
+        let is_blank_raft = |path: &Path| {
+            path.starts_with("raft") && scope.students_labs().any(|it| it.folder() == "raft")
+        };
+        for (path, text) in file_texts(handout) {
+            if is_markdown_file(path) || is_blank_raft(path) {
+                let passages = text.split("\n\n").filter(|passage| !passage.contains("2022"));
+                let lines = passages.flat_map(str::lines).filter(|line| old_name.is_match(line));
+                found.extend(lines.map(|line| format!("{}: {line}", path.display())));
+            }
         }
     }
+    assert!(found.is_empty(), "{found:#?}");
 }

@@ -2,25 +2,41 @@
 
 use std::{fs, path::Path, process::Command};
 
-use staff::handout::{HandoutScope, Lab, ORIGINAL_FILES_ARCHIVE};
+use staff::handout::{HandoutScope, Lab, ORIGINAL_FILES_ARCHIVE, recorded_scope};
 use tempfile::TempDir;
 use test_support::{assert_contains_all, run_lab_expecting_code, run_lab_expecting_refusal};
+use toml_edit::{DocumentMut, Item};
 
 use super::handout::handout_of;
 
 /// Runs a script that must succeed, and returns its output.
 #[track_caller]
-fn shell(folder: &Path, script: &str) -> String {
+pub(super) fn shell(folder: &Path, script: &str) -> String {
     let output = Command::new("sh").args(["-exc", script]).current_dir(folder).output();
     let output = output.expect("there is a shell");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-/// Returns a blank handout from an imaginary release, which `script` derives from today's.
-fn earlier_handout(lab: Lab, script: &str) -> TempDir {
+/// Gives the root manifest the tables with headings that the releases had.
+fn expand_inline_tables(folder: &Path) {
+    let path = folder.join("Cargo.toml");
+    let text = fs::read_to_string(&path).expect("it can be read");
+    let mut manifest: DocumentMut = text.parse().expect("a valid manifest");
+    let expand = |parent: &mut Item, key: &str| {
+        let inline = parent.as_table_mut().and_then(|parent| parent.remove(key));
+        parent[key] = Item::Table(inline.expect("it exists").into_table().expect("a table"));
+    };
+    expand(&mut manifest["workspace"], "dependencies");
+    expand(&mut manifest["profile"]["dev"], "package");
+    fs::write(path, manifest.to_string()).expect("it can be written");
+}
+
+/// Returns a handout from an imaginary release, which `script` derives from today's.
+fn earlier_handout(scope: HandoutScope, script: &str) -> TempDir {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    handout_of(HandoutScope::blank(lab)).write(folder.path()).expect("it is empty");
+    handout_of(scope).write(folder.path()).expect("it is empty");
+    expand_inline_tables(folder.path());
     let pack = format!("tar -czf {ORIGINAL_FILES_ARCHIVE} $(git ls-files --others)");
     shell(folder.path(), &format!("rm {ORIGINAL_FILES_ARCHIVE}\n{script}\ngit init -q\n{pack}"));
     folder
@@ -33,7 +49,7 @@ fn arguments(folder: &Path) -> [&str; 3] {
 #[test]
 fn the_work_survives_an_update_that_stops_and_is_repeated() {
     let folder = earlier_handout(
-        Lab::KVRAFT,
+        HandoutScope::blank(Lab::KVRAFT),
         "for file in raft/src/lib.rs kvraft/src/lib.rs labrpc/src/lib.rs labrpc/src/gone.rs; do
             echo '// old' >> $file
         done
@@ -71,7 +87,8 @@ fn the_work_survives_an_update_that_stops_and_is_repeated() {
 
 #[test]
 fn a_handout_without_an_archive_keeps_its_raft_and_its_tests() {
-    let folder = earlier_handout(Lab::RAFT, "mv tests/suites/my-tests tests/own-suite");
+    let folder =
+        earlier_handout(HandoutScope::blank(Lab::RAFT), "mv tests/suites/my-tests tests/own-suite");
     let folder = folder.path();
     shell(
         folder,
@@ -92,4 +109,51 @@ fn a_handout_without_an_archive_keeps_its_raft_and_its_tests() {
         grep old before-update/raft/src/persister.rs
         grep '// mine' tests/suites/my-tests/src/lab_2.rs",
     );
+}
+
+/// Releases did not record the style and the first part. The second and third release kept their
+/// archive in another place, and no pages in it.
+#[test]
+fn a_started_guided_handout_keeps_its_part_and_loses_renamed_pages() {
+    let scope = HandoutScope::guided(Lab::RAFT, Some("2B")).expect("Lab 2 has that part");
+    let forget_scope = r#"sed 's/^metadata.*/metadata = { lab = "2" }/' Cargo.toml > manifest
+        mv manifest Cargo.toml"#;
+    let move_archive = format!(
+        "mkdir tests/teaching
+        tar -czf tests/teaching/given.tar.gz $(tar -tzf {ORIGINAL_FILES_ARCHIVE} | grep -v ^docs)
+        rm {ORIGINAL_FILES_ARCHIVE}"
+    );
+    // In the first case, the scope can come only from the manifest.
+    for (before, after) in
+        [("echo Outdated > HANDOUT.md", ""), (forget_scope, ""), (forget_scope, &move_archive)]
+    {
+        let script = format!("mv docs/src/raft-log.md docs/src/lab-2b.md\n{before}");
+        let folder = earlier_handout(scope, &script);
+        let folder = folder.path();
+        shell(folder, &format!("{after}\necho '// mine' >> raft/src/append_entries.rs"));
+        let work = shell(folder, "cat raft/src/*.rs");
+        assert_contains_all(&run_lab_expecting_code(0, &arguments(folder)), &["work in raft"]);
+
+        assert_eq!(shell(folder, "cat raft/src/*.rs"), work);
+        assert!(!folder.join("docs/src/lab-2b.md").exists(), "{after}");
+        let read = |path: &Path| fs::read(folder.join(path)).expect("it can be read");
+        for (path, bytes) in handout_of(scope).files() {
+            let is_page = path.extension().is_some_and(|extension| extension == "md");
+            assert!(!is_page || read(path) == bytes, "{}", path.display());
+        }
+        assert_eq!(recorded_scope(&read(Path::new("Cargo.toml"))), Some(scope));
+    }
+}
+
+#[test]
+fn an_update_restores_what_cargo_remove_has_deleted() {
+    let scope = HandoutScope::blank(Lab::RAFT);
+    let folder = earlier_handout(scope, "");
+    let folder = folder.path();
+    shell(folder, "cargo add --offline -p raft slab; cargo remove --offline -p raft slab");
+    shell(folder, "! grep -q chacha20 Cargo.toml");
+    run_lab_expecting_code(0, &arguments(folder));
+    let ours = handout_of(scope).files().find(|(path, _)| *path == Path::new("Cargo.toml"));
+    let ours = String::from_utf8_lossy(ours.expect("it has a manifest").1);
+    assert_eq!(shell(folder, "cat Cargo.toml"), ours);
 }
