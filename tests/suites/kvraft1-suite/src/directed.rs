@@ -44,12 +44,16 @@ async fn poll<T>(mut find: impl FnMut() -> Option<T>) -> Option<T> {
 }
 
 /// Returns a server that believes that it is the leader.
-async fn wait_for_leader(sim: &Sim, group: &Group<impl Server>) -> usize {
+pub(crate) async fn wait_for_leader(sim: &Sim, group: &Group<impl Server>) -> usize {
     poll(|| group.cluster.leader()).await.unwrap_or_else(|| sim.fail("no leader was elected"))
 }
 
 /// Waits until a server's counter has this value. The error is the value that it has instead.
-async fn wait_for_value(counters: &CounterCluster, server: usize, value: u64) -> Result<(), u64> {
+pub(crate) async fn wait_for_value(
+    counters: &CounterCluster,
+    server: usize,
+    value: u64,
+) -> Result<(), u64> {
     let replica = counters.group.cluster.replica(server).expect("the server is running");
     poll(|| (replica.value() == value).then_some(())).await.ok_or_else(|| replica.value())
 }

@@ -11,6 +11,7 @@ mod counter;
 mod directed;
 mod extra;
 mod group;
+mod milestones;
 mod rsm_tests;
 mod service;
 mod service_tests;
@@ -20,5 +21,6 @@ pub use group::{Group, Server};
 
 /// Returns the tests of Lab 4, in the course's order.
 pub fn cases() -> Vec<simulator::Case> {
-    [rsm_tests::CASES, service_tests::CASES, directed::CASES, extra::CASES].concat()
+    [rsm_tests::CASES, service_tests::CASES, directed::CASES, extra::CASES, milestones::CASES]
+        .concat()
 }

@@ -167,9 +167,14 @@ async fn restart_submit_4a(sim: Sim) {
 /// Checks that snapshots keep the Raft state small, and that the counter survives a restart.
 async fn snapshot_4c(sim: Sim) {
     const RAFT_STATE_BYTES_MAX: usize = 1000;
+    // In the course's sample runs, a command takes 17 ms or more and adds about 80 bytes to the
+    // log. Without this pause the log would grow five times as fast here, and could outgrow the
+    // limit between two checks of a server that looks at its size on a timer.
+    const PAUSE_AFTER_COMMAND: Duration = Duration::from_millis(5);
     let counters = CounterCluster::start(&sim, Some(RAFT_STATE_BYTES_MAX));
     for _ in 0..100 {
         counters.increment().await;
+        sleep(PAUSE_AFTER_COMMAND).await;
     }
     counters.wait_for_value_on_servers(100, SERVER_COUNT).await;
     let size = counters.group.largest_raft_state_bytes();

@@ -19,6 +19,7 @@ mod extra;
 mod lock_tests;
 mod lost_messages;
 mod memory;
+mod milestones;
 mod server_tests;
 mod tester;
 mod workload;
@@ -33,5 +34,6 @@ pub use workload::{PutCounts, numbered_keys, spawn_concurrent_writers};
 
 /// Returns the tests of Lab 2, in the course's order.
 pub fn cases() -> Vec<simulator::Case> {
-    [server_tests::CASES, lock_tests::CASES, lost_messages::CASES, extra::CASES].concat()
+    [server_tests::CASES, lock_tests::CASES, lost_messages::CASES, extra::CASES, milestones::CASES]
+        .concat()
 }

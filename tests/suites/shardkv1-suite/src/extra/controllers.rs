@@ -59,7 +59,7 @@ async fn lost_controller_replies_5a(sim: Sim) {
 }
 
 /// Pauses a change before `step`, and checks that a new controller completes it.
-async fn replace_controller_before(fixture: &mut Fixture, step: Step) -> Change {
+pub(super) async fn replace_controller_before(fixture: &mut Fixture, step: Step) -> Change {
     let change = fixture.pause_change_before(step).await;
     let was_published = fixture.observer.query().await == change.config;
     let (_, successor) = fixture.controller().await;
@@ -67,7 +67,7 @@ async fn replace_controller_before(fixture: &mut Fixture, step: Step) -> Change 
         format!("a controller stopped before {} and a new one was initialized", step.description());
     let cause = if was_published {
         EARLY_PUBLICATION_CAUSE
-    } else if !change.interceptor.has_reached(Step::Announce) {
+    } else if fixture.is_unannounced(&change) {
         "the first controller called a group without having stored the next configuration, so its \
          successor cannot know of the change."
     } else if !successor.has_reached(Step::Freeze) {
@@ -81,7 +81,8 @@ async fn replace_controller_before(fixture: &mut Fixture, step: Step) -> Change 
          until it is installed, and return it to every freeze with the same configuration number."
     } else {
         "a move cannot be repeated once its shard is installed. Repeated steps must count as \
-         successes, and a second install, which is empty after the delete, must change nothing."
+         successes. If the old group has deleted the shard, a repeated freeze returns no keys, and \
+         installing that empty result must not overwrite the shard at the new group."
     };
     if fixture.observer.query().await != change.config {
         let symptom = format!("after {event}, configuration {} is not current", change.config.num);
@@ -144,7 +145,9 @@ async fn competing_proposals_5c(sim: Sim) {
             (fixture.controller().await, fixture.toggled_configuration(3).await);
         let (first, rival) = if let Some(fault) = fault {
             let rival = fixture.propose(controller, config, Some((Step::Announce, fault)));
-            rival.interceptor.wait_for_pause().await;
+            if !rival.interceptor.wait_for_pause().await {
+                fixture.skip_without(Step::Announce);
+            }
             (fixture.pause_change_before(Step::Freeze).await, rival)
         } else {
             (
@@ -155,11 +158,14 @@ async fn competing_proposals_5c(sim: Sim) {
         rival.interceptor.resume();
         sleep(2 * SECOND).await;
         if fixture.observer.query().await.num > first.config.num {
-            sim.skip("the test needs a controller that drops a proposal that has lost");
+            sim.skip(
+                "the controller that lost has carried out its proposal under a higher number, and \
+                 this test can check only controllers that abandon such a proposal",
+            );
         }
         if rival.interceptor.requests().iter().any(|sent| sent.server.starts_with("server-3-")) {
             let cause = match fault {
-                _ if !first.interceptor.has_reached(Step::Announce) => {
+                _ if fixture.is_unannounced(&first) => {
                     "a controller moves shards without having stored the next configuration."
                 }
                 None => {

@@ -42,12 +42,25 @@ pub(super) struct Fixture {
     pub(super) moving: Vec<usize>,
     /// Whether new controllers call `init_controller`, which part 5A does not have yet.
     pub(super) initializes_controllers: bool,
+    /// Whether the interceptor has recognised a Put of a configuration in a change without faults.
+    /// If it has not, the absence of such a Put proves nothing.
+    pub(super) recognizes_configurations: bool,
 }
 
 impl Fixture {
     /// Lets group 2 join and leave without faults. If a check fails later, the fault before that
     /// check is therefore its cause.
     pub(super) async fn start(sim: &Sim, maxraftstate: Option<usize>) -> Fixture {
+        let mut fixture = Fixture::start_without_changes(sim, maxraftstate).await;
+        for _ in 0..2 {
+            let interceptor = fixture.change_and_write().await;
+            fixture.recognizes_configurations = interceptor.has_reached(Step::Publish);
+        }
+        fixture
+    }
+
+    /// Starts both groups, and writes a key in each shard of group 1. Group 2 has not joined yet.
+    pub(super) async fn start_without_changes(sim: &Sim, maxraftstate: Option<usize>) -> Fixture {
         let settings = TestSettings { maxraftstate, ..RELIABLE_SETTINGS };
         let (harness, observer) = Harness::start(sim, settings).await;
         harness.create_group(2).await;
@@ -58,13 +71,11 @@ impl Fixture {
             versions: [0; SHARDS],
             moving: Vec::new(),
             initializes_controllers: false,
+            recognizes_configurations: false,
         };
         let joined = fixture.toggled_configuration(2).await;
         fixture.moving = (0..SHARDS).filter(|&shard| joined.shards[shard] == 2).collect();
         fixture.write(0..SHARDS).await;
-        for _ in 0..2 {
-            fixture.change_and_write().await;
-        }
         fixture
     }
 
@@ -112,9 +123,19 @@ impl Fixture {
         let change = self.begin_change(Some((step, Fault::Pause))).await;
         if !change.interceptor.wait_for_pause().await {
             self.finish(change).await;
-            self.tester.sim().skip(format!("the test does not recognise {}", step.description()));
+            self.skip_without(step);
         }
         change
+    }
+
+    /// Skips the test, because it needs to stop a controller at a step that it has not recognised.
+    pub(super) fn skip_without(&self, step: Step) -> ! {
+        self.tester.sim().skip(format!("the test does not recognise {}", step.description()))
+    }
+
+    /// Returns whether a change has certainly begun without a Put of its configuration.
+    pub(super) fn is_unannounced(&self, change: &Change) -> bool {
+        self.recognizes_configurations && !change.interceptor.has_reached(Step::Announce)
     }
 
     /// Resumes a change, and checks that its configuration becomes current.

@@ -55,7 +55,8 @@ impl PutTiming {
     }
 }
 
-/// A Put must not be lost when its shard is frozen and the move stalls.
+/// A Put must not be lost when its shard is frozen and the move stalls. The Put arrives after the
+/// freeze, while the freeze is being committed, and after the group has restarted from a snapshot.
 async fn frozen_shard_5a(sim: Sim) {
     let mut fixture = Fixture::start(&sim, Some(1000)).await;
     let (tester, harness) = (fixture.tester.clone(), fixture.harness.clone());
@@ -156,11 +157,17 @@ async fn send_again(harness: &Harness, requests: &[SentRequest], kind: &str) {
 /// second controller works on the same change and is slow.
 ///
 /// The requests of a join are repeated after that join, after the leave, and after another join.
-/// Then the same happens with restarts from snapshots.
+/// Then the same happens with restarts from snapshots, which must contain each shard's number.
 async fn late_controller_requests_5c(sim: Sim) {
-    let mut fixture = Fixture::start(&sim, Some(1000)).await;
+    let rounds = [(0, false), (1, false), (2, false), (2, true), (3, true)];
+    check_late_requests(Fixture::start(&sim, Some(1000)).await, &rounds).await;
+}
+
+/// Repeats the requests of a join in several rounds, and ends the test. Each round has the number
+/// of changes that have followed the join, and whether the groups restart first.
+pub(super) async fn check_late_requests(mut fixture: Fixture, rounds: &[(usize, bool)]) {
     let mut requests = Vec::new();
-    for (round, has_restarted) in [(0, false), (1, false), (2, false), (2, true), (3, true)] {
+    for &(round, has_restarted) in rounds {
         if (round, has_restarted) == (2, true) {
             // The snapshot must cover the repeated requests, or the restart would apply them again.
             fixture.write(fixture.moving.clone()).await;
@@ -197,7 +204,7 @@ async fn late_controller_requests_5c(sim: Sim) {
                 .await;
         }
         let is_same = fixture.observer.query().await == expected;
-        sim.check(is_same, "old requests have changed the current configuration");
+        fixture.tester.sim().check(is_same, "old requests have changed the current configuration");
     }
     fixture.tester.end_section();
 }
