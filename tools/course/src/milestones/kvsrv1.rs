@@ -2,16 +2,70 @@
 
 use super::{Check, Milestone};
 
-pub(crate) const PUTS: &[Milestone] = &[Milestone {
-    title: "The official tests pass",
-    task: "Make the official tests of this part pass.",
-    section: "the-official-tests",
-    check: Check::Official,
-}];
+pub(crate) const PUTS: &[Milestone] = &[
+    Milestone {
+        title: "A key is created and read",
+        task: "Give the server a map, and let the clerk call it. A Put with version 0 creates a \
+               key, and a Get returns its value with version 1.",
+        section: "a-key-is-created-and-read",
+        check: Check::Tests(&["TestFirstPut"]),
+    },
+    Milestone {
+        title: "A Put needs the right version",
+        task: "Accept a Put only if it has the key's version, and then increment that version. \
+               Answer other Puts, and Gets of missing keys, with the errors in the page's table.",
+        section: "a-put-needs-the-right-version",
+        check: Check::Tests(&["TestPutRules", "TestReliablePut", "TestPreemptedPut"]),
+    },
+    Milestone {
+        title: "The clerk resends lost requests",
+        task: "When an RPC fails, let the clerk pause briefly and send the same request again, \
+               until it gets an answer.",
+        section: "the-clerk-resends-lost-requests",
+        check: Check::Tests(&["TestResentRequests"]),
+    },
+    Milestone {
+        title: "The clerk reports an uncertain Put",
+        task: "Return Error::Maybe if a resent Put is answered with Error::Version. The same \
+               answer to a first attempt stays Error::Version.",
+        section: "the-clerk-reports-an-uncertain-put",
+        check: Check::Tests(&["TestLostMessages"]),
+    },
+    Milestone {
+        title: "The server passes the official tests",
+        task: "Check that the server copes with ten racing clients, and that it keeps nothing per \
+               client or request.",
+        section: "the-server-passes-the-official-tests",
+        check: Check::Official,
+    },
+];
 
-pub(crate) const LOCK: &[Milestone] = &[Milestone {
-    title: "The official tests pass",
-    task: "Make the official tests of this part pass.",
-    section: "the-official-tests",
-    check: Check::Official,
-}];
+pub(crate) const LOCK: &[Milestone] = &[
+    Milestone {
+        title: "One client takes and frees locks",
+        task: "Keep each lock's state in a key of its own. Let acquire mark the lock as held, even \
+               if its key does not exist yet, and let release mark it as free.",
+        section: "one-client-takes-and-frees-locks",
+        check: Check::Tests(&["TestReliableBasic", "TestReliableNested"]),
+    },
+    Milestone {
+        title: "Clients take turns",
+        task: "Let acquire wait while another client holds the lock. If several clients see that \
+               the lock is free, only one of them may take it.",
+        section: "clients-take-turns",
+        check: Check::Tests(&["TestManyClientsReliable"]),
+    },
+    Milestone {
+        title: "The lock copes with uncertain Puts",
+        task: "When a Put returns Error::Maybe, let acquire find out whether it holds the lock. \
+               Make sure that release never frees a lock that another client has taken since.",
+        section: "the-lock-copes-with-uncertain-puts",
+        check: Check::Tests(&["TestLockLostReply", "TestLockLostRace", "TestLockLateRelease"]),
+    },
+    Milestone {
+        title: "The lock passes the official tests",
+        task: "Check that ten clients can share a lock while the network loses messages at random.",
+        section: "the-lock-passes-the-official-tests",
+        check: Check::Official,
+    },
+];
