@@ -76,7 +76,7 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
     if why.lines().any(|line| line.starts_with(Failure::CAUSE_PREFIX)) {
         return None;
     }
-    let is_versioned = crate::is_spring_2026(trace);
+    let is_versioned = crate::has_versioned_puts(trace);
     let end = Moment { event, micros: trace.events[event].micros() };
     let evidence = Evidence::new(trace, end);
     let headline = why.lines().next().unwrap_or_default();

@@ -35,16 +35,16 @@ mod tests;
 mod versioned;
 mod wrong_read;
 
-use protocol::course::{Edition, edition_of};
+use protocol::course::edition_of;
 use trace::{Event, EventKind, Name, Trace, gid_of, invariants::suspect};
 
 use calls::Call;
 pub use diagnose::{Diagnosis, diagnose};
 use shards::Shards;
 
-/// Returns whether the trace is of a test of Spring 2026.
-fn is_spring_2026(trace: &Trace) -> bool {
-    edition_of(&trace.header.part) == Edition::Spring2026
+/// Returns whether the trace is of an edition whose key/value services have versioned puts.
+fn has_versioned_puts(trace: &Trace) -> bool {
+    edition_of(&trace.header.part).properties().has_versioned_puts
 }
 
 /// A point in a run: the index of an event, and its time.

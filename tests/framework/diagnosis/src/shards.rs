@@ -51,7 +51,7 @@ impl<'a> Shards<'a> {
             configurations: BTreeMap::new(),
             heard: BTreeMap::new(),
             carried: Vec::new(),
-            hashes_keys: crate::is_spring_2026(trace),
+            hashes_keys: crate::has_versioned_puts(trace),
         };
         for (event, fields) in
             trace.events.iter().enumerate().filter(|(_, event)| event.topic() == "SHARD")

@@ -1,0 +1,1 @@
+../../../../spring-2026/kvsrv1/src/api.rs

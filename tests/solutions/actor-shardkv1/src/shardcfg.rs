@@ -1,0 +1,1 @@
+../../../../spring-2026/shardkv1/src/shardcfg.rs
