@@ -50,6 +50,7 @@ jobs:
           key: macos-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'rust-toolchain.toml') }}
       - run: rustup toolchain install
       - run: make doctor
+      - run: make test-2A RAFT=classic HABITS=standard-clocks CHECK=1
       - run: make test-1 test-2 test-3 test-4
       - run: make play-2A ARGS=--save=target/play.html
       - run: make hand-in LAB=2
@@ -66,7 +67,7 @@ jobs:
       id-token: write
     environment:
       name: github-pages
-      url: ${{ steps.published.outputs.page_url }}lab-2a.html
+      url: ${{ steps.published.outputs.page_url }}
     steps:
       - uses: actions/checkout@v5
       - run: rustup toolchain install

@@ -1,6 +1,9 @@
 # Runs the mutants with the oldest results again. The job fails if a bug is no longer detected, or
 # if a harmless change fails. The new results are pushed to the branch `mutant-results`; merge it,
 # so that the next run goes on with other mutants.
+#
+# GitHub turns the schedule off in a fork, and after 60 days without activity in a public
+# repository. Turn it on again, or start a run by hand, under Actions > mutants.
 name: mutants
 on:
   schedule:
