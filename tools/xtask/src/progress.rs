@@ -15,6 +15,10 @@ use course::{Lab, Step};
 
 use crate::{files, freshness::hash_of};
 
+/// The folder of all results. It is outside cargo's target folder, which `cargo clean` deletes and
+/// several workspaces may share.
+const RESULTS_FOLDER: &str = ".progress";
+
 /// Identifies one version of a lab's code and tests, and of the labs that it builds on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CodeVersion(u64);
@@ -56,7 +60,7 @@ impl TestResult {
     /// because a pass with another seed does not refute it.
     ///
     /// # Errors
-    /// Fails if the folder `target` cannot be written.
+    /// Fails if the workspace cannot be written.
     pub fn save(self, root: &Path, step: &Step) -> io::Result<()> {
         let name = self.index.to_string();
         let failure = Self::read(&results_folder(root, step).join(&name))
@@ -138,17 +142,18 @@ pub fn lab_tested_last(root: &Path, labs: &[&'static Lab]) -> Option<&'static La
 /// Replaces one of the files with a step's results, so that no reader sees a part of it.
 fn write_result(root: &Path, step: &Step, name: &str, text: &str) -> io::Result<()> {
     let folder = results_folder(root, step);
-    files::create_target_folder(&root.join("target"))?;
-    fs::create_dir_all(&folder)?;
+    if !folder.is_dir() {
+        fs::create_dir_all(&folder)?;
+        fs::write(root.join(RESULTS_FOLDER).join(".gitignore"), "*\n")?;
+    }
     let temporary = folder.join(format!(".{}", std::process::id()));
     fs::write(&temporary, text)?;
     fs::rename(temporary, folder.join(name))
 }
 
-/// Returns the folder with a step's results. It ignores cargo's settings, because several
-/// workspaces may share cargo's target folder.
+/// Returns the folder with a step's results.
 fn results_folder(root: &Path, step: &Step) -> PathBuf {
-    root.join("target/progress").join(format!("{}-{}", step.lab().edition.year(), step.name))
+    root.join(RESULTS_FOLDER).join(format!("{}-{}", step.lab().edition.year(), step.name))
 }
 
 #[cfg(test)]

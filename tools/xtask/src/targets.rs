@@ -184,7 +184,7 @@ const STUDENT_TARGETS: &[Target] = &[
         ]),
     Target::new("hand-in", "Create the archive to hand in, and show the points that it will get")
         .with_variables(&[
-            ("LAB=2", "the lab (default: the handout's lab, or the one that you tested last)"),
+            ("LAB=2", "the lab or part (default: the handout's lab, or the one that you tested last)"),
             ("POLICY=file.toml", "the course's points and rules"),
             ("OUT=folder", "where to write the archive"),
             ("JOBS=1", "how many test runs execute in parallel"),
@@ -283,7 +283,7 @@ const TEACHING_TARGETS: &[Target] = &[
         .with_variables(&[
             ("OUT=folder", "where to write the reports (required)"),
             ("SUBMISSION=folder", "the submission (default: this workspace)"),
-            ("LAB=2,3", "the labs to grade"),
+            ("LAB=2,3", "the labs or parts to grade"),
             ("POLICY=file.toml", "the course's points and rules"),
             ("JOBS=1", "how many test runs execute in parallel"),
         ]),
@@ -294,7 +294,7 @@ const TEACHING_TARGETS: &[Target] = &[
             ("OUT=folder", "where to write the reports (required)"),
             ("CLASS=list.csv", "the class list"),
             ("SHARD=1/4", "grade only the first quarter, to use several machines"),
-            ("LAB=2,3", "the labs to grade"),
+            ("LAB=2,3", "the labs or parts to grade"),
             ("POLICY=file.toml", "the course's points and rules"),
             ("JOBS=1", "how many test runs execute in parallel"),
         ]),

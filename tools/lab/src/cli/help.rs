@@ -87,8 +87,8 @@ Exit codes: 0 success, 2 wrong usage, 4 no official test matched.";
 /// The end of `lab doctor --help`.
 pub(super) const DOCTOR_HELP: &str = "\
 Each line starts with `ok`, `missing` (the labs need it) or `optional`. Every problem is followed
-by a command that fixes it. Two short test runs confirm that tests pass on this machine, and that
-a seed always gives the same run.
+by a command that fixes it. Short test runs confirm that tests pass on this machine, that std::time
+shows virtual time, and that a seed always gives the same run.
 
 Exit codes: 0 the machine is ready, 1 something is missing.";
 

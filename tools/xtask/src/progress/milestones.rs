@@ -65,7 +65,7 @@ impl MilestoneResult {
     /// Saves the result, which also makes the step's lab the one that was tested last.
     ///
     /// # Errors
-    /// Fails if the folder `target` cannot be written.
+    /// Fails if the workspace cannot be written.
     pub fn save(&self, root: &Path, step: &Step, milestone: &Milestone) -> io::Result<()> {
         let Self { outcome, code, seed, report } = self;
         let text = format!("{} {} {seed} {report}", outcome.keyword(), code.0);

@@ -146,12 +146,16 @@ const CLASSIC_STACK_SETTINGS: &[&str] = &[
     "SHARDKV1=classic",
 ];
 
+/// The variables that select the solutions that are written as actors.
+const ACTOR_STACK_SETTINGS: &[&str] =
+    &["RAFT=actor", "KVSRV1=actor", "KVRAFT1=actor", "SHARDKV1=actor"];
+
 /// Implements `make test-fixtures`. It checks that the tests need only a solution's interface, by
 /// running them on solutions that share nothing else with the reference. `RAFT=stand-in` is tested
 /// by `make check-handout`.
 pub(crate) fn test_alternative_solutions(request: &MakeInvocation) -> Result {
     let classic = request.with_settings(CLASSIC_STACK_SETTINGS);
-    classic.run_targets(&["lint-others"])?;
+    request.run_targets(&["lint-others"])?;
     classic.with_default("RUNS", "5").run_targets(&["test-2", "test-3", "test-4"])?;
     classic.with_settings(&["FAULTS=1"]).run_targets(&["explore-2", "explore-3", "explore-4"])?;
     // The tests in `verdicts` call make themselves and choose their own number of runs, so they
@@ -166,7 +170,9 @@ pub(crate) fn test_alternative_solutions(request: &MakeInvocation) -> Result {
 pub(crate) fn lint_alternative_solutions(request: &MakeInvocation) -> Result {
     let others = requested_crate_replacements(request)?;
     if others.is_empty() {
-        return lint_alternative_solutions(&request.with_settings(CLASSIC_STACK_SETTINGS));
+        return [CLASSIC_STACK_SETTINGS, ACTOR_STACK_SETTINGS]
+            .into_iter()
+            .try_for_each(|stack| request.with_settings(stack).run_targets(&["lint-others"]));
     }
     let packages: Vec<_> =
         others.iter().map(|other| format_option("package", other.name)).collect();
