@@ -82,17 +82,20 @@ pub(super) fn failed_run(job: &Job, run: &JobOutcome, outcome: Outcome) -> Strin
     let test = job.case.name;
     if let Some(failure) = run.record.failure.as_ref().filter(|_| outcome == Outcome::NotBegun) {
         return if is_todo_panic(failure) {
-            format!("So far, {test} stops at the `todo!` in {}:{}.\n\n", failure.file, failure.line)
+            format!(
+                "So far, the test `{test}` stops at the `todo!` in {}:{}.\n\n",
+                failure.file, failure.line
+            )
         } else {
             let message = failure.message.lines().next().unwrap_or_default();
             let message = trace::truncate_with_ellipsis(message, 3 * WIDTH_MAX);
-            format!("So far, {test} shows:\n{}\n", wrapped(&message))
+            format!("So far, the test `{test}` shows:\n{}\n", wrapped(&message))
         };
     }
     let report = build_and_save_report(job, run);
     let file = report.file.as_ref().map(|file| format!("report: {}\n", file.display()));
     format!(
-        "{test} shows instead:\n{}\n{}replay: {}\n",
+        "The test `{test}` shows instead:\n{}\n{}replay: {}\n",
         shortened_explanation(&report),
         file.unwrap_or_default(),
         replay_command_for_outcome(job, run)
