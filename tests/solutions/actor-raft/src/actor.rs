@@ -234,9 +234,7 @@ impl Actor {
                 entries: log.after(prev.index).to_vec(),
                 commit: self.commit,
             },
-            None => {
-                Request::Snapshot { last: log.base, data: self.persister.read_snapshot().into() }
-            }
+            None => Request::Snapshot { last: log.base, data: self.persister.read_snapshot() },
         };
         self.send(peer, request);
     }
