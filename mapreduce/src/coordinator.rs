@@ -21,8 +21,8 @@ use crate::{
 /// The longest time that a worker's request for a task goes unanswered.
 const WAIT_MAX: Duration = Duration::from_secs(5);
 
-/// The state shared by all worker connections. The lock is held only briefly, and never across an
-/// await.
+/// The state shared by all worker connections. The lock is held only briefly: never across an
+/// await, and never while waiting for the disk.
 pub(crate) struct Service {
     /// The job's ID, its input files and its number of reduce tasks.
     pub(crate) job: Job,
@@ -97,9 +97,10 @@ impl Service {
 
     // lab: 1
     /// Handles a worker's report, ignoring reports for other jobs. A report that is new to the
-    /// [`Scheduler`] is counted (`Statistics::count_task`), is saved (`Job::save`), and wakes the
-    /// waiting workers. When all tasks are done, the job ends (`Service::end`). A failed task also
-    /// ends the job, with the reason, unless another worker has already completed it.
+    /// [`Scheduler`] is counted (`Statistics::count_task`), is saved (`Job::save`, without the
+    /// lock), and wakes the waiting workers. When all tasks are done, the job ends
+    /// (`Service::end`). A failed task also ends the job, with the reason, unless another worker
+    /// has already completed it.
     pub(crate) fn take_report(&self, report: Report) {
         if report.job != self.job.number {
             return;
@@ -108,19 +109,22 @@ impl Service {
         let end = match report.result {
             Ok(bytes) if state.scheduler.report(report.task, self.start.elapsed()) => {
                 state.statistics.count_task(&self.job, report.task, bytes);
-                // Without `--checkpoint`, there is nothing to save.
-                match self.job.save(|| state.scheduler.done(), &self.place) {
-                    Ok(()) => state.scheduler.is_done().then_some(End::Done),
+                let is_done = state.scheduler.is_done();
+                // Saving waits for the disk, and other workers must be served meanwhile. Without
+                // `--checkpoint`, there is nothing to save.
+                drop(state);
+                match self.job.save(|| self.state().scheduler.done(), &self.place) {
+                    Ok(()) => is_done.then_some(End::Done),
                     Err(error) => Some(End::Failed(format!("{error:#}"))),
                 }
             }
             Err(reason) if !state.scheduler.done().contains(&report.task) => {
+                drop(state);
                 Some(End::Failed(reason))
             }
             // Another worker has already completed the task.
             _ => return,
         };
-        drop(state);
         match end {
             Some(end) => self.end(end),
             // If this was the last map task, the waiting workers can now get reduce tasks.

@@ -81,6 +81,42 @@ async fn a_late_failure_of_a_finished_task_is_ignored() {
     );
 }
 
+/// While one report waits for the disk, the coordinator still serves other workers. The test keeps
+/// a save in progress, behind which the report's own save has to wait.
+#[tokio::test]
+async fn workers_are_served_while_a_report_is_being_saved() {
+    let (server, _folder) = server();
+    let (saving, mut is_saving) = tokio::sync::mpsc::unbounded_channel();
+    let (finish, is_finished) = std::sync::mpsc::channel::<()>();
+    let saver = Arc::clone(&server);
+    let slow_save = std::thread::spawn(move || {
+        let wait = || {
+            saving.send(()).expect("the test is waiting");
+            is_finished.recv().ok();
+            Vec::new()
+        };
+        saver.service.job.save(wait, &saver.service.place)
+    });
+    is_saving.recv().await;
+    let service = &server.service;
+    run_worker_session(&server, async |client| {
+        let report = Report { job: service.job.number, task: MAP_TASK, result: Ok(3) };
+        let other_worker = async {
+            while service.state().scheduler.done().is_empty() {
+                tokio::task::yield_now().await;
+            }
+            let order = service.order(2).await;
+            assert!(matches!(order, Order::Run(order) if order.task == Task::Reduce(0)));
+            drop(finish);
+        };
+        let (reported, ()) =
+            tokio::join!(client.report(tarpc::context::current(), report), other_worker);
+        reported.expect("the report is answered once it is saved");
+    })
+    .await;
+    slow_save.join().expect("the thread does not panic").expect("the write succeeds");
+}
+
 /// Work done for a coordinator that was killed does not count towards this job.
 #[tokio::test]
 async fn a_report_for_another_job_is_ignored() {

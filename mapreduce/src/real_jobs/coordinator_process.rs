@@ -242,6 +242,15 @@ impl Coordinator for WorkerRpcHandler {
             Ok(_) => Event::Reported(report.task),
             Err(reason) => Event::Failed(report.task, reason.clone()),
         });
-        self.server.service.take_report(report);
+        if !self.server.service.job.has_checkpoint() {
+            return self.server.service.take_report(report);
+        }
+        // Only this worker waits for the disk. The runtime's thread serves the others.
+        let taken = tokio::task::spawn_blocking(move || self.server.service.take_report(report));
+        if let Err(error) = taken.await
+            && let Ok(panic) = error.try_into_panic()
+        {
+            std::panic::resume_unwind(panic);
+        }
     }
 }

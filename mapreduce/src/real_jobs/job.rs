@@ -35,7 +35,7 @@ pub(crate) struct Job {
     splits: Vec<(Split, u64)>,
     checkpoint: Option<Checkpoint>,
     saved: Option<Saved>,
-    /// The tasks whose files this process has flushed to disk.
+    /// The tasks that this process has flushed to disk and saved in the checkpoint.
     durable: Mutex<BTreeSet<Task>>,
 }
 
@@ -182,20 +182,29 @@ impl Job {
         TaskOrder { job, task, split, maps: self.maps(), reduces: self.plan.reduces }
     }
 
+    /// Returns whether [`Job::save`] writes to the disk.
+    pub(crate) fn has_checkpoint(&self) -> bool {
+        self.checkpoint.is_some()
+    }
+
     /// Saves the finished tasks to the checkpoint, if there is one. Their files reach the disk
-    /// first, so that the checkpoint is still true after a power failure.
+    /// first, so that the checkpoint is still true after a power failure. Concurrent calls take
+    /// turns and call `done` in their turn, so an older list never replaces a newer one.
     pub(crate) fn save(&self, done: impl FnOnce() -> Vec<Task>, place: &Workplace) -> Result<()> {
         let Some(checkpoint) = &self.checkpoint else { return Ok(()) };
-        let saved =
-            Saved { job: self.number, plan: self.plan.clone(), done: done(), has_folder: true };
         let mut durable = self.durable.lock().unwrap_or_else(PoisonError::into_inner);
-        for &task in &saved.done {
-            if !durable.contains(&task) {
-                self.flush_files(task, place)?;
-                durable.insert(task);
-            }
+        let done = done();
+        let new: Vec<Task> = done.iter().copied().filter(|task| !durable.contains(task)).collect();
+        // An earlier turn has saved these tasks. The job may have ended since and removed its
+        // checkpoint, which must not be written again.
+        if new.is_empty() && !done.is_empty() {
+            return Ok(());
         }
-        checkpoint.save(&saved, place)
+        new.iter().try_for_each(|&task| self.flush_files(task, place))?;
+        let saved = Saved { job: self.number, plan: self.plan.clone(), done, has_folder: true };
+        checkpoint.save(&saved, place)?;
+        durable.extend(new);
+        Ok(())
     }
 
     /// Flushes the files of a finished task to disk, and the directory that contains them.
