@@ -79,14 +79,16 @@ fn the_hint_for_a_step_lists_its_extra_tests_under_the_names_of_its_edition() {
     };
     for (pattern, part, step) in [("2B", "2B", "2B"), ("2026-3B", "raft1", "3B")] {
         let printed = hint(pattern);
-        let listed = printed.lines().filter_map(|line| line.strip_prefix("  Test"));
+        // The example of a user's own test is listed whether or not it has been built.
+        let is_ours = |name: &&str| !name.starts_with("Mine");
+        let listed = printed.lines().filter_map(|line| line.strip_prefix("  Test")).filter(is_ours);
         let cases = test_support::all_test_cases();
         let extra = cases.iter().filter(|case| {
             matches!(case.kind, TestKind::Extra | TestKind::Threaded)
                 && case.part == part
                 && case.name.ends_with(step)
         });
-        let extra = extra.filter_map(|case| case.name.strip_prefix("Test"));
+        let extra = extra.filter_map(|case| case.name.strip_prefix("Test")).filter(is_ours);
         assert_eq!(listed.collect::<BTreeSet<_>>(), extra.collect(), "{printed}");
         assert_contains_all(&printed, &["Goal: a request that arrives after a later one"]);
     }

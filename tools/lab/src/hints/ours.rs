@@ -31,24 +31,25 @@ pub(super) struct ExtraTest {
 }
 
 impl ExtraTest {
-    /// Parses a row of `cases!`, such as `"2A" Extra "TestX2A" function "title";`.
+    /// Parses a row of `cases!`, such as `"2A" Extra "TestX2A" function "title";`, or a call of
+    /// `case!`, which has commas between the same fields.
     fn from_row(row: &str, list: &Path) -> Option<Self> {
-        let ["", part, kind, name, function, ..] = row.trim().split('"').collect::<Vec<_>>()[..]
-        else {
-            return None;
-        };
-        KINDS.contains(&kind.split_whitespace().next()?).then(|| Self {
+        let fields: Vec<&str> =
+            row.split('"').map(|field| field.trim_matches([' ', ','])).collect();
+        let ["" | "case!(", part, kind, name, function, ..] = fields[..] else { return None };
+        KINDS.contains(&kind.split(' ').next()?).then(|| Self {
             part: part.to_owned(),
             name: name.to_owned(),
-            function: function.trim().to_owned(),
+            function: function.to_owned(),
             list: list.to_owned(),
         })
     }
 
     /// Returns this test as `edition` names it. If editions share a step, its suite lists each test
     /// whose name ends with the step's name only once, and runs it in all of them.
-    fn in_edition(&self, edition: Edition) -> Option<Self> {
-        let step = step_of(&self.part, &self.name)?;
+    fn in_edition(&self, edition: Edition, root: &Path) -> Option<Self> {
+        let step = step_of(&self.part, &self.name)
+            .filter(|step| self.list.starts_with(root.join(step.lab().suite_folder)))?;
         let other = step.in_edition(edition).filter(|other| *other != step)?;
         let name = format!("{}{}", self.name.strip_suffix(step.name)?, other.name);
         Some(Self { part: other.parts[0].to_owned(), name, ..self.clone() })
@@ -101,14 +102,14 @@ impl ExtraTest {
 /// Returns the extra tests of all suites in the workspace at `root`, in every edition.
 pub(super) fn all(root: &Path) -> Vec<ExtraTest> {
     let mut tests = Vec::new();
-    for list in rust_files_below(&root.join("tests/suites")) {
+    for list in rust_files_below(&root.join("tests")) {
         let text = fs::read_to_string(&list).unwrap_or_default();
-        if text.contains("cases!") {
+        if text.contains("CASE") {
             tests.extend(text.lines().filter_map(|row| ExtraTest::from_row(row, &list)));
         }
     }
     let shared = Edition::ALL.map(|edition| {
-        tests.iter().filter_map(|test| test.in_edition(edition)).collect::<Vec<_>>()
+        tests.iter().filter_map(|test| test.in_edition(edition, root)).collect::<Vec<_>>()
     });
     [tests, shared.concat()].concat()
 }
