@@ -6,7 +6,8 @@ pub(crate) const STATE_MACHINE: &[Milestone] = &[
     Milestone {
         title: "Every server applies a command",
         task: "In rsm.rs, write make, raft and kill, and apply each committed command to the state \
-               machine. Let submit pass its command to Raft. For now, it may then return NotLeader.",
+               machine. Let submit pass its command to Raft. For now, it may then return \
+               NotLeader.",
         section: "every-server-applies-a-command",
         check: Check::Tests(&["TestFirstCommand4A"]),
     },
@@ -15,7 +16,7 @@ pub(crate) const STATE_MACHINE: &[Milestone] = &[
         task: "Let submit wait until this server has applied its command, and return the output. \
                Many calls may wait at once. Return NotLeader if Raft refuses the command.",
         section: "the-caller-gets-its-output",
-        check: Check::Tests(&["TestBasic4A", "TestConcurrent4A", "TestPreemptedSubmit4A"]),
+        check: Check::Tests(&["TestOutputs4A", "TestPreemptedSubmit4A"]),
     },
     Milestone {
         title: "A leader notices that it has lost its entry",
