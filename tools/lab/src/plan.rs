@@ -10,7 +10,10 @@ use std::{
     time::Duration,
 };
 
-use protocol::{Clock, FaultSelection, RunSpec, TestCase, TestKind, TraceMode, schedule::Schedule};
+use protocol::{
+    Clock, FaultSelection, RunSpec, TestCase, TestKind, TraceMode, course::lab_of_part,
+    schedule::Schedule,
+};
 use runner::{
     exit::{NOTHING_MATCHED, USAGE_ERROR},
     order::new_run_spec,
@@ -188,7 +191,9 @@ impl Plan {
                 (&self.beyond, place % self.beyond.len() as u64, place / self.beyond.len() as u64)
             }
         };
-        if index >= asked && round >= extra_tests::SEEDS_PER_EXTRA_TEST {
+        // Further rounds in real time would only take CPU time from the requested tests.
+        let is_last = round > 0 && self.beyond.iter().all(|case| case.real_clock);
+        if index >= asked && (is_last || round >= extra_tests::SEEDS_PER_EXTRA_TEST) {
             return None;
         }
         let case = *cases.get(usize::try_from(place).ok()?)?;
@@ -211,8 +216,12 @@ impl Plan {
     /// the limit on parallel runs.
     pub(super) fn queue_of(&self, job: &Job) -> Option<Queue> {
         let may_overlap = self.jobs > NonZeroUsize::MIN && self.runs == NonZeroU64::MIN;
-        if may_overlap && job.case.kind == TestKind::Threaded {
-            // These tests wait for a second, and should not delay other runs.
+        // The official tests of real processes sleep for up to a minute, and their timing checks
+        // have whole seconds to spare. Some extra tests have less, so those stay in a queue.
+        let only_sleeps =
+            job.case.kind == TestKind::Official && !lab_of_part(job.case.part).programs.is_empty();
+        if may_overlap && (job.case.kind == TestKind::Threaded || only_sleeps) {
+            // These tests mostly wait, and should not delay other runs.
             None
         } else if may_overlap && job.case.real_clock {
             Some(Queue::MostlyAsleep)
