@@ -72,13 +72,7 @@ pub(super) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
         return Report { screen, heading, explanation, message: notes, ..Report::default() };
     };
     let file = outcome.trace.as_deref().filter(|_| !is_handout_todo_panic(failure));
-    let trace = file.and_then(|file| match Trace::read(file) {
-        Ok(trace) => Some((file, trace)),
-        Err(error) => {
-            notes += &format!("    no diagnosis, because the trace cannot be read: {error}\n");
-            None
-        }
-    });
+    let trace = file.and_then(|file| Some((file, read_trace(file, &mut notes)?)));
     let diagnosis = trace.as_ref().and_then(|(_, trace)| diagnose(trace));
     let whole = format_failure_report(job.case.name, failure) + &notes;
     let mut evidence = trace.as_ref().map_or_else(String::new, |(_, trace)| {
@@ -131,6 +125,12 @@ pub(super) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
     let unexplained = (needs_shrinking && is_short).then_some(*job);
     let (explanation, cause) = (screen[heading.len()..].to_owned(), cause.map(cause_text));
     Report { screen: screen + &ending, heading, message, explanation, file, cause, unexplained }
+}
+
+/// Reads the trace of a failed run, or adds the reason why that is impossible to `notes`.
+fn read_trace(file: &Path, notes: &mut String) -> Option<Trace> {
+    let note = |error| format!("    no diagnosis, because the trace cannot be read: {error}\n");
+    Trace::read(file).map_err(|error| *notes += &note(error)).ok()
 }
 
 /// Returns [`Report::heading`] and [`Report::message`] for a report that begins with `screen`.
