@@ -57,6 +57,7 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         check: Check::Tests(&[
             "TestSnapshot",
             "TestMissChange",
+            "TestWaitingClientsStrict4B",
             "TestCrashedHandOverStrict4B",
             "TestRepeatedTransferStrict4B",
             "TestSilentGroupStrict4B",
