@@ -74,6 +74,7 @@ fn every_check_prints_its_state_and_any_fix() {
         &text,
         &["rust  ", "make  ", "a test run    labgob and labrpc pass", "determinism"],
     );
+    assert_check_state_and_fix(&text, "ok", "clock", "");
     let missing = text.lines().any(|line| line.starts_with("missing "));
     assert_eq!(output.status.code(), Some(i32::from(missing)), "{text}");
     for (line, next) in text.lines().zip(text.lines().skip(1)) {

@@ -6,15 +6,11 @@ mod platform;
 mod programs;
 mod trial;
 
-use std::{
-    fs,
-    io::{self, Write},
-};
+use std::io::{self, Write};
 
-use protocol::course;
 use runner::{
     exit::{FAILED, PASSED},
-    workspace,
+    workspace::{self, WorkspaceKind},
 };
 
 /// The result of one check.
@@ -111,21 +107,10 @@ fn readiness_summary(missing: usize) -> String {
     }
 }
 
-/// Returns the `make` target that the user should run first. In a handout, this is the first test
-/// target that `HANDOUT.md` mentions.
-fn first_make_target() -> String {
-    let page =
-        workspace::find_root().and_then(|root| fs::read_to_string(root.join("HANDOUT.md")).ok());
-    let page = page.unwrap_or_default();
-    let mut targets =
-        page.lines().filter_map(|line| line.strip_prefix("make ")?.split_whitespace().next());
-    let of_lab = |target: &&str| {
-        let is_part = |part| {
-            course::STEPS.iter().any(|step| step.name == part)
-                || course::LABS.iter().any(|lab| lab.has_part_selected_by(part))
-        };
-        target.strip_prefix("test-").is_some_and(is_part)
-            || course::part_of_make_target(target).is_some()
-    };
-    targets.find(of_lab).unwrap_or("test-2A").to_owned()
+/// Returns the `make` target that the user should run first.
+fn first_make_target() -> &'static str {
+    match workspace::find_root().map(|root| WorkspaceKind::of(&root)) {
+        None | Some(WorkspaceKind::Reference) => "test-2A",
+        Some(_) => "next",
+    }
 }

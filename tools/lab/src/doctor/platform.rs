@@ -38,7 +38,8 @@ pub(super) fn check_platform() -> Vec<CheckResult> {
 
 /// Reports the features that are unavailable, if the system is not Linux.
 fn check_operating_system() -> Option<CheckResult> {
-    let limits = "these features require Linux: ISOLATE=1, stack traces of endless loops, and the preemption tests";
+    let limits = "these features require Linux: ISOLATE=1, stack traces of endless loops, the \
+        preemption tests, timeouts of blocking calls, and the sandbox of grading";
     (!cfg!(target_os = "linux")).then(|| {
         CheckResult::missing_optional(
             "system",

@@ -11,30 +11,37 @@ use runner::suites;
 
 use super::CheckResult;
 
-/// Checks that a few tests pass, and that a run is deterministic.
+/// Checks that a few tests pass, that they control the clock, and that a run is deterministic.
 pub(super) fn check_trial_runs() -> Vec<CheckResult> {
-    vec![check_provided_code_passes(), check_runs_are_deterministic()]
+    let checks = [check_clock(), check_runs_are_deterministic()];
+    check_provided_code_passes().into_iter().chain(checks).collect()
 }
 
 /// Runs tests of the codec and the network with one seed each, if they have been built.
-fn check_provided_code_passes() -> CheckResult {
+fn check_provided_code_passes() -> Option<CheckResult> {
     let started = Instant::now();
-    let is_built = suites::all().iter().any(|suite| suite.name == suites::crate_for_part("labrpc"));
+    suites::all().iter().find(|suite| suite.name == suites::crate_for_part("labrpc"))?;
     let trial = ["labgob/TestGOB", "labrpc/TestBasic", "labrpc/TestUnreliable", "--seed", "1"];
-    // If the suite of labgob and labrpc is not built, run `TestCarelessCode` instead. Every suite
-    // contains that test, and it needs only the simulator.
-    let (trial, what, fix) = if is_built {
-        (&trial[..], "labgob and labrpc pass", "make test-labrpc TEST=TestBasic SEED=1")
-    } else {
-        (
-            &["TestCarelessCode", "--seed", "1"][..],
-            "TestCarelessCode passes",
-            "make test-sim SEED=1",
-        )
-    };
-    match run_lab_test(trial) {
-        Ok(()) => CheckResult::ok("a test run", format!("{what} ({:.1?})", started.elapsed())),
+    let fix = "make test-labrpc TEST=TestBasic SEED=1";
+    Some(match run_lab_test(&trial) {
+        Ok(()) => CheckResult::ok(
+            "a test run",
+            format!("labgob and labrpc pass ({:.1?})", started.elapsed()),
+        ),
         Err(error) => CheckResult::missing_required("a test run", error.to_string(), fix),
+    })
+}
+
+/// Runs `TestCarelessCode`, which fails unless `std::time` shows virtual time. Every suite contains
+/// that test, and it needs only the simulator.
+fn check_clock() -> CheckResult {
+    match run_lab_test(&["TestCarelessCode", "--seed", "1"]) {
+        Ok(()) => CheckResult::ok("clock", "std::time shows the virtual time of a test"),
+        Err(error) => CheckResult::missing_required(
+            "clock",
+            format!("the test of std::time did not pass: {error}"),
+            "make test-sim TEST=TestCarelessCode SEED=1",
+        ),
     }
 }
 
