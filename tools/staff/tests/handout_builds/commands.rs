@@ -49,10 +49,7 @@ pub(super) fn check_commands_on_failed_test(
     make(2, &[&format!("soak-{part}"), &one, "RUNS=2"]);
     check_watch(workspace, part, &one);
     check_search(workspace, scope, &[&one, &seed]);
-    assert_contains_all(
-        &make(0, &["doctor"]),
-        &["this machine is ready", &format!("make test-{part}")],
-    );
+    assert_contains_all(&make(0, &["doctor"]), &["this machine is ready", "make next"]);
     make(0, &["hint", &one, "LEVEL=2"]);
     assert_contains_all(
         &make(0, &["hand-in", "ARGS=--only-archive"]),
@@ -170,7 +167,8 @@ fn assert_hinted_files_exist(workspace: &Workspace, hints: &str) {
 }
 
 /// Checks that `make watch-…` builds, reports the failed test, and then waits until Ctrl-C.
-pub(super) fn check_watch(workspace: &Workspace, part: &str, test: &str) {
+/// Returns what it has printed.
+pub(super) fn check_watch(workspace: &Workspace, part: &str, test: &str) -> String {
     let path = workspace.folder.join("target/watched");
     fs::create_dir_all(path.parent().expect("it is in a folder")).expect("it can be made");
     let output = File::create(&path).expect("it can be written");
@@ -185,6 +183,7 @@ pub(super) fn check_watch(workspace: &Workspace, part: &str, test: &str) {
     let printed = printed
         .unwrap_or_else(|printed| panic!("make watch-{part} {test} does not wait\n{printed}"));
     assert_contains_all(&printed, &["--- building", "FAIL  "]);
+    printed
 }
 
 /// Waits until a file contains `words`, and returns its text. On timeout the text is the error.

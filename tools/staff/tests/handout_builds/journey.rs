@@ -17,6 +17,7 @@ use test_support::{assert_contains_all, output_to_string};
 use crate::{
     Stopwatch,
     commands::{check_watch, run_make},
+    milestones, page_commands,
     play::{copy_solution_into_handout, read},
     results,
     workspace::Workspace,
@@ -32,13 +33,21 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
     workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
     run_shell(workspace, "git init --quiet");
     record_as_earlier_release(workspace, &handout);
+    let raft = scope.students_labs().find(|lab| lab.folder() == Lab::RAFT.folder());
+    let raft = raft.expect("every course has Raft");
+    let blank_raft = read(&workspace.folder.join("raft/src/lib.rs"));
+    // Each edit costs a build, so only one edition checks how `make next` follows edits.
+    let follows_edits = edition == Edition::default();
     for lab in scope.students_labs() {
         edit_library(workspace, lab, |text| text + BROKEN_LINE);
     }
     for lab in scope.students_labs() {
         check_blank_lab(workspace, lab);
+        if lab == raft && follows_edits {
+            milestones::check_failed_attempt(workspace, lab);
+        }
         paste_solution(workspace, lab);
-        if lab.folder() == Lab::RAFT.folder() {
+        if lab == raft {
             update(workspace);
         }
         run_shell(
@@ -51,10 +60,16 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
         assert_eq!(run_shell(workspace, "git status --short"), "", "{lab}");
         println!("{lab}: tested after {tested}, graded after {}", start.format_elapsed_times());
     }
-    edit_library(workspace, Lab::RAFT, |text| text + BROKEN_LINE);
+    // By now nearly all programs that the commands need have been built.
+    page_commands::check_commands_on_pages(workspace, &handout, &scope);
+    println!("{}: commands tried after {}", edition.year(), start.format_elapsed_times());
+    edit_library(workspace, raft, |text| text + BROKEN_LINE);
     let progress = run_make(workspace, 0, &["progress"]);
     let on_raft = scope.steps().into_iter().skip_while(|step| step.lab().solution != "raft");
     assert_eq!(progress.matches("passed, but not run").count(), on_raft.count(), "{progress}");
+    if follows_edits {
+        milestones::check_regression(workspace, raft, blank_raft);
+    }
 }
 
 /// Makes the workspace look as if it came from a release that had another page on debugging.
@@ -88,6 +103,7 @@ fn check_blank_lab(workspace: &Workspace, lab: Lab) {
     edit_library(workspace, lab, |text| text.replace(BROKEN_LINE, ""));
     let scope = HandoutScope::blank(lab);
     workspace.compile(&scope);
+    milestones::check_blank_lab(workspace, lab);
     let mut tested = lab.prerequisites().map(Lab::name).chain(["labrpc"]).collect();
     let failed = results::run_tests_and_check_results(workspace, &scope, &mut tested);
     assert_contains_all(&run_make(workspace, 0, &["progress"]), &["FAILED", "SEED="]);
@@ -125,6 +141,7 @@ fn pass_tests(workspace: &Workspace, lab: Lab) {
         run_make(workspace, 0, &[&target, "SEED=1"]);
     }
     assert_contains_all(&run_make(workspace, 0, &["progress"]), &["make hand-in"]);
+    milestones::check_solved_lab(workspace, lab);
     if lab.folder() == Lab::RAFT.folder() {
         let number = row.number;
         run_make(workspace, 0, &[&format!("soak-{number}A"), "SEED=1", "RUNS=2"]);
@@ -154,7 +171,7 @@ fn hand_in_and_grade(workspace: &Workspace, lab: Lab) {
     );
 }
 
-fn edit_library(workspace: &Workspace, lab: Lab, edit: impl FnOnce(String) -> String) {
+pub(super) fn edit_library(workspace: &Workspace, lab: Lab, edit: impl FnOnce(String) -> String) {
     let path = workspace.folder.join(lab.folder()).join("src/lib.rs");
     fs::write(&path, edit(read(&path))).expect("it can be written");
 }

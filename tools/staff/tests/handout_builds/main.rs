@@ -15,13 +15,17 @@
 //! | `results` | checks which tests fail, and with which messages |
 //! | `commands` | checks the other commands |
 //! | `journey` | does a whole course in one workspace, and grades each hand-in |
+//! | `milestones` | checks `make next` during that journey |
+//! | `page_commands` | tries every command on the pages of a whole course |
 //! | `play` | checks that `make play-2A` follows the student's edits |
 //! | `planted_bugs` | checks that the report of a failed test leads to its cause |
 //! | `released` | builds solutions that were written in the handouts of earlier releases |
 
 mod commands;
 mod journey;
+mod milestones;
 mod omitted;
+mod page_commands;
 mod planted_bugs;
 mod play;
 mod released;

@@ -74,11 +74,16 @@ impl Workspace {
     /// them.
     fn remove_omitted_suites(&self, scope: &HandoutScope) {
         for suite in scope.omitted_labs().map(Lab::suite_crate_name) {
-            let program = self.target.join("debug").join(suite);
+            let program = self.programs_folder().join(suite);
             if program.exists() {
                 fs::remove_file(program).expect("the file can be removed");
             }
         }
+    }
+
+    /// Returns the folder with the programs that were built in the handout.
+    pub(super) fn programs_folder(&self) -> PathBuf {
+        self.target.join("debug")
     }
 
     /// Builds the programs of `make test-…` and `make watch-…`. Returns how many third-party crates
@@ -161,7 +166,7 @@ impl Workspace {
 
     /// Runs the handout's own `lab`.
     pub(super) fn run_lab(&self, arguments: &[&str]) -> Output {
-        let program = self.target.join("debug/lab");
+        let program = self.programs_folder().join("lab");
         let mut command = self.command(program.to_str().expect("the path is UTF-8"));
         command.args(arguments).output().expect("lab can be started")
     }

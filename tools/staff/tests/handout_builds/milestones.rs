@@ -1,0 +1,54 @@
+//! Checks `make next` in a whole course, before and after a lab is written.
+
+use protocol::course::Check;
+use staff::handout::Lab;
+use test_support::assert_contains_all;
+
+use crate::{
+    commands::{check_watch, run_make},
+    journey::edit_library,
+    workspace::Workspace,
+};
+
+#[track_caller]
+fn make_next(workspace: &Workspace, lab: Lab, code: i32, settings: &[&str]) -> String {
+    let lab = format!("LAB={}", lab.course_table_entry().label());
+    run_make(workspace, code, &[&["next", &lab], settings].concat())
+}
+
+/// Checks that a blank lab gets its first task, and reaches no milestone although the labs that it
+/// builds on work.
+pub(super) fn check_blank_lab(workspace: &Workspace, lab: Lab) {
+    let step = lab.course_table_entry().steps().next().expect("every lab has a step");
+    let first = &step.milestones[0];
+    let (task, section) = (make_next(workspace, lab, 0, &[]), format!("#{}", first.section));
+    assert_contains_all(&task, &[first.title, "Milestone 1 is next.", step.page, &section]);
+    assert_eq!(make_next(workspace, lab, 0, &[]), task);
+    let mut expected = Vec::new();
+    for step in lab.course_table_entry().steps() {
+        let own = step.milestones.iter().filter(|milestone| milestone.check != Check::Official);
+        expected.extend(own.map(|milestone| format!("FAILED  {}  {}", step.name, milestone.title)));
+    }
+    let printed = make_next(workspace, lab, 2, &["ARGS=--all", "SEED=1"]);
+    assert_eq!(printed.lines().collect::<Vec<_>>(), expected);
+}
+
+/// Checks that the first task counts as a failed attempt once the code has changed.
+pub(super) fn check_failed_attempt(workspace: &Workspace, lab: Lab) {
+    edit_library(workspace, lab, |text| text + "// A first attempt.\n");
+    assert_contains_all(&make_next(workspace, lab, 2, &[]), &["not reached yet", "replay: make "]);
+    let step = lab.course_table_entry().steps().next().expect("every lab has a step");
+    let watched = check_watch(workspace, step.name, "SEED=1");
+    assert_contains_all(&watched, &["next is milestone 1 of", step.milestones[0].title]);
+}
+
+/// Checks that a solution whose official tests have passed reaches every milestone.
+pub(super) fn check_solved_lab(workspace: &Workspace, lab: Lab) {
+    assert_contains_all(&make_next(workspace, lab, 0, &[]), &["passes its official tests"]);
+}
+
+/// Checks what `make next` says when a solved lab's library is replaced with `blank`.
+pub(super) fn check_regression(workspace: &Workspace, lab: Lab, blank: String) {
+    edit_library(workspace, lab, |_| blank);
+    assert_contains_all(&make_next(workspace, lab, 2, &[]), &["has passed before"]);
+}
