@@ -112,4 +112,5 @@ The files are taken from the workspace that lab was built from.
 
 Exit codes:
   0    the handout was written
-  2    usage error: there is no such lab or part, DIR is not empty, or no workspace was found";
+  2    usage error: there is no such lab or part, DIR is not empty, no workspace was found,
+       or a page mentions something that the handout lacks";

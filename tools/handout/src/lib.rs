@@ -166,9 +166,7 @@ impl Handout {
         rules: Option<&PublicGradingRules>,
     ) -> Result<Handout, Error> {
         let mut handout = Handout::new(&find_workspace_root().ok_or(Error::NoWorkspace)?, scope)?;
-        if let Err(error) = handout.check_pages() {
-            runner::output::print_note(&format!("warning: {error}"));
-        }
+        handout.check_pages()?;
         rules.into_iter().for_each(|rules| handout.add_rules(rules));
         Ok(handout)
     }
