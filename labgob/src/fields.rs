@@ -44,12 +44,21 @@ pub trait Reader {
 pub trait Contents {
     /// Passes all fields to `reader`. The contents of an enum variant are named after the variant.
     fn read(&self, reader: &mut dyn Reader);
+
+    /// Returns the name of the crate that defines the value's type, if it is known.
+    fn crate_name(&self) -> Option<&'static str> {
+        None
+    }
 }
 
 impl<T: Serialize> Contents for T {
     fn read(&self, reader: &mut dyn Reader) {
         // Errors can be ignored, because a value that fails to serialize was never encoded or sent.
         self.serialize(FieldSerializer { reader, name: "" }).ok();
+    }
+
+    fn crate_name(&self) -> Option<&'static str> {
+        Some(std::any::type_name::<T>().trim_start_matches('&').split_once("::")?.0)
     }
 }
 
@@ -149,8 +158,9 @@ impl<'r> Serializer for FieldSerializer<'r> {
         self.emit_primitive(Value::Nothing)
     }
 
-    fn serialize_unit_struct(self, _: &'static str) -> Result<(), fmt::Error> {
-        self.emit_primitive(Value::Nothing)
+    fn serialize_unit_struct(self, name: &'static str) -> Result<(), fmt::Error> {
+        // The name is all that an error such as `NotLeader` says.
+        self.emit_primitive(if name == "PhantomData" { Value::Nothing } else { Value::Text(name) })
     }
 
     fn serialize_unit_variant(

@@ -125,6 +125,14 @@ mod tests {
         pair: (bool, char),
     }
 
+    #[test]
+    fn a_unit_struct_is_formatted_with_its_name() {
+        #[derive(Serialize)]
+        struct NotLeader;
+        assert_eq!(in_words(&Err::<(), _>(NotLeader)), "Err=\"NotLeader\"");
+        assert_eq!(in_words(&Ok::<(), NotLeader>(())), "Ok=-");
+    }
+
     /// Checks that a message is easy to read, using one with every kind of field and with lists
     /// that are too long to show.
     #[test]

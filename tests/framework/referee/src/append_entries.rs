@@ -130,6 +130,10 @@ pub(crate) fn check_reply(
         return None;
     }
     server.record_term(term, at);
+    // A follower may confirm less than the request carries, for example only its snapshot.
+    if reply.matched.is_some_and(|matched| Some(matched) < append.last_index()) {
+        return check_stale_leader(group, call, term, (before, reply));
+    }
     // If the follower accepted a heartbeat although its log does not match the heartbeat's previous
     // entry, its reply proves nothing about its log or its commit index.
     let is_unchecked = is_heartbeat && call.conflict.is_some();

@@ -1,7 +1,10 @@
 //! Tracks how much of a solution's messages the referee can read. Where it cannot, the absence of
 //! findings proves nothing, and the student must be told what to rename.
 
-use std::collections::BTreeSet;
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use labgob::fields::Contents;
 
@@ -13,8 +16,10 @@ use crate::{
 /// The phrase by which a report says that some or all of a solution's messages were unreadable.
 pub const RULES_NOT_CHECKED_PHRASE: &str = "of Figure 2 were not checked";
 
-/// The advice for a solution whose requests or fields have unrecognized names.
-const RENAME_FIELDS_ADVICE: &str = "Name the fields of requests, replies and entries as Figure 2 does, or rename them with an attribute such as #[serde(rename = \"prev_log_index\")]";
+/// The advice for a solution whose requests have unrecognized names.
+const RENAME_REQUESTS_ADVICE: &str = "Name the requests and their fields as Figure 2 does, or write \
+    an attribute such as #[serde(rename = \"AppendEntries\")] above a variant, or #[serde(rename = \
+    \"term\")] above a field";
 
 /// The advice for a solution that seems to send its replies as separate requests.
 const ONE_WAY_REPLIES_ADVICE: &str = "Send each reply as the return value of its RPC, not as a \
@@ -55,9 +60,10 @@ pub(crate) struct MessageCoverage {
     has_one_way_replies: bool,
     vote_replies: ReplyReadability,
     append_replies: ReplyReadability,
-    /// The fields of the paper that this solution seems to send under other names. Each pair is the
-    /// name of a message and the names of the fields that were not found in it.
-    unread: BTreeSet<(&'static str, &'static str)>,
+    /// The fields of the paper that this solution seems to send under other names. Each key is the
+    /// name of a message and the names of the fields that were not found in it. The value lists the
+    /// message's unrecognised names.
+    unread: BTreeMap<(&'static str, &'static str), BTreeSet<Cow<'static, str>>>,
 }
 
 impl MessageCoverage {
@@ -97,8 +103,12 @@ impl MessageCoverage {
                 Some(Request::Append { prev: Some(_), count: Some(count), .. }) => *count > 0,
                 _ => rest.has_position,
             };
-        self.unread.extend(absent.filter(|_| is_misnamed).map(|absent| (rest.method, absent)));
-        self.unread.extend(rest.lacks_entry_terms.then_some((rest.method, "term of an entry")));
+        if let Some(absent) = absent.filter(|_| is_misnamed) {
+            self.unread.entry((rest.method, absent)).or_default().extend(rest.unknown_names);
+        }
+        if rest.lacks_entry_terms {
+            self.unread.entry((rest.method, "term of an entry")).or_default();
+        }
     }
 
     /// Records the reply to a request, and how both were read.
@@ -115,7 +125,7 @@ impl MessageCoverage {
         };
         // A reply without any recognized field is taken to be an error value, for example from a
         // killed server, as long as other replies are readable.
-        let is_blank = reply == Reply::default();
+        let is_blank = Reply { matched: None, ..reply } == Reply::default();
         *replies = (*replies).max(if is_blank {
             ReplyReadability::Blank
         } else {
@@ -142,7 +152,8 @@ impl MessageCoverage {
             }
             _ => return,
         };
-        self.unread.insert((method, absent));
+        let rest = messages::unrecognized_parts(contents, names);
+        self.unread.entry((method, absent)).or_default().extend(rest.unknown_names);
     }
 
     /// Returns whether the solution may send RequestVote or AppendEntries, or the replies to them,
@@ -164,20 +175,46 @@ impl MessageCoverage {
         !self.may_have_unrecognized_messages() && self.unread.is_empty()
     }
 
+    /// Shows how to declare the meaning of the first field that was not found.
+    fn renaming_advice(&self) -> Option<String> {
+        let ((message, fields), names) = self.unread.first_key_value()?;
+        let field = fields.split([',', ' ']).next()?;
+        let names: Vec<_> =
+            names.iter().filter(|name| !name.is_empty()).map(|name| format!("`{name}`")).collect();
+        let candidates = if names.is_empty() {
+            String::new()
+        } else {
+            format!("The unknown names in {message} are {}. ", names.join(", "))
+        };
+        let other_form = match field {
+            "prev_log_index" => ", or \"prev\" for a struct with `term` and `index`",
+            "last_log_index" | "last_included_index" => {
+                ", or \"last\" for a struct with `term` and `index`"
+            }
+            "success" => ", or \"Success\" and \"Rejected\" for variants",
+            "vote_granted" => ", or \"Granted\" and \"Rejected\" for variants",
+            _ => "",
+        };
+        Some(format!(
+            "{candidates}To declare a meaning, write #[serde(rename = \"{field}\")] above your \
+             field{other_form}"
+        ))
+    }
+
     /// Describes what could not be read and what the student can do about it.
     pub(crate) fn advice(&self) -> Option<String> {
         let matters = self.may_have_unrecognized_messages() || self.has_lost_logs;
         let unknown =
             self.unknown.iter().filter(|_| matters).map(|method| format!("the request {method}"));
-        let unread = self.unread.iter().map(|(message, fields)| format!("{fields} in {message}"));
+        let unread = self.unread.keys().map(|(message, fields)| format!("{fields} in {message}"));
         let replies = [(self.vote_replies, "RequestVote"), (self.append_replies, "AppendEntries")];
         let blank = replies.iter().filter(|(replies, _)| *replies == ReplyReadability::Blank);
         let blank = blank.map(|(_, request)| format!("the reply to {request}"));
         let all = unknown.chain(blank).chain(unread).collect::<Vec<_>>().join("; ");
         let remedy = if self.may_have_unrecognized_replies() {
-            ONE_WAY_REPLIES_ADVICE
+            ONE_WAY_REPLIES_ADVICE.to_owned()
         } else {
-            RENAME_FIELDS_ADVICE
+            self.renaming_advice().unwrap_or_else(|| RENAME_REQUESTS_ADVICE.to_owned())
         };
         let rules = if self.may_have_unrecognized_messages() { "the rules" } else { "some rules" };
         (!all.is_empty())

@@ -40,7 +40,7 @@ mod timers;
 use std::{collections::VecDeque, fmt, time::Duration};
 
 use labgob::fields::Contents;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use append_entries::AppendEntriesFields;
 use coverage::MessageCoverage;
@@ -203,6 +203,10 @@ pub struct Referee {
     /// answered.
     sent: VecDeque<u64>,
     broken: Option<Rule>,
+    /// The crate that defines the first recognised request.
+    raft_crate: Option<&'static str>,
+    /// The IDs of requests that another crate defines. A service may send them through Raft's ends.
+    service_calls: FxHashSet<u64>,
 }
 
 /// The maximum number of calls that are remembered.
@@ -218,6 +222,8 @@ impl Referee {
             calls: FxHashMap::default(),
             sent: VecDeque::new(),
             broken: None,
+            raft_crate: None,
+            service_calls: FxHashSet::default(),
         }
     }
 
@@ -275,6 +281,7 @@ impl Referee {
             Observation::Arrives { call, to } => {
                 match self.calls.get(&call) {
                     Some(_) => self.record_request_arrival(call, at),
+                    None if self.service_calls.contains(&call) => {}
                     // The referee no longer remembers this call, so the request's effect on the
                     // receiver's log is unknown.
                     None => self.group.servers[to].record_unreadable_request(),
@@ -353,7 +360,13 @@ impl Referee {
         contents: &dyn Contents,
         at: Duration,
     ) -> Option<Violation> {
+        if self.raft_crate.is_some_and(|raft| contents.crate_name().is_some_and(|own| own != raft))
+        {
+            self.service_calls.insert(call);
+            return None;
+        }
         let request = messages::read_request(contents, &mut self.names);
+        self.raft_crate = self.raft_crate.or_else(|| request.as_ref().and(contents.crate_name()));
         let may_lead = self.group.servers[from].campaign.term > 0;
         self.coverage.note_request((request.as_ref(), may_lead), contents, &mut self.names);
         let sent = Call {

@@ -1,7 +1,13 @@
 //! Reads the messages of any Raft implementation by the names of their fields. A field that a
 //! message lacks stays unknown.
+//!
+//! The fields may be nested in envelopes, variants and newtypes. A variant may name the request, as
+//! in `Append { .. }`, or the verdict of a reply, as in `Stale`. A log position may be a struct, as
+//! in `prev: LogId { term, index }`. A form that could have two meanings stays unrecognised.
 
-use crate::names::{Field, FieldNameCache};
+use std::borrow::Cow;
+
+use crate::names::{Field, FieldNameCache, MessageKind, field_for_name, is_variant};
 use labgob::fields::{Contents, Reader, Value};
 
 /// The position of an entry. Positions are ordered by term and then by index, as logs are (§5.4.1).
@@ -54,6 +60,8 @@ pub(crate) struct Reply {
     /// Whether the reply has an empty conflict field. This means success if there is no `success`
     /// field.
     pub(crate) is_free_of_conflict: bool,
+    /// The index up to which the follower says that its log matches.
+    pub(crate) matched: Option<i64>,
 }
 
 /// Reads a request. Returns `None` if it resembles none in the paper.
@@ -68,22 +76,24 @@ pub(crate) fn read_request(contents: &dyn Contents, names: &mut FieldNameCache) 
     let last = place(Field::LastLogIndex, Field::LastLogTerm);
     let prev = place(Field::PrevLogIndex, Field::PrevLogTerm);
     let included = read.log_index_field(Field::LastIncludedIndex);
-    let is_called = |name: &str| read.method.to_ascii_lowercase().replace('_', "").contains(name);
-    if included.is_some() || is_called("snapshot") {
-        return Some(Request::Install {
-            term,
-            last: place(Field::LastIncludedIndex, Field::LastIncludedTerm),
-        });
+    if included.is_some() || read.kind == Some(MessageKind::Snapshot) {
+        let included = place(Field::LastIncludedIndex, Field::LastIncludedTerm);
+        return Some(Request::Install { term, last: included.or(last) });
     }
-    if prev.is_some() || is_called("append") || is_called("heartbeat") {
+    let etcd_position = place(Field::Index, Field::LogTerm);
+    let prev = prev.or_else(|| read.count.and(place(Field::BaseIndex, Field::BaseTerm)));
+    let prev = prev.or(etcd_position.filter(|_| read.kind == Some(MessageKind::Append)));
+    if prev.is_some() || matches!(read.kind, Some(MessageKind::Append | MessageKind::Heartbeat)) {
         let commit = read.log_index_field(Field::LeaderCommit);
         let count = read.count.map(|count| count + read.left_out);
         let entries = read.entries.filter(|_| read.left_out == 0);
         return Some(Request::Append { term, prev, entries, count, commit });
     }
-    let is_question = is_called("prevote") || read.is_marked;
-    let request = if is_question { Request::Question } else { Request::Vote { term, last } };
-    (last.is_some() || is_called("vote")).then_some(request)
+    // A request that has a last entry and carries data may be a snapshot.
+    let is_vote = read.kind.is_some() || (last.is_some() && !read.has_data);
+    let is_question = read.kind == Some(MessageKind::PreVote) || read.is_marked;
+    let last = last.or(etcd_position);
+    is_vote.then_some(if is_question { Request::Question } else { Request::Vote { term, last } })
 }
 
 /// A summary of the parts of a message that the referee did not recognise.
@@ -93,6 +103,8 @@ pub(crate) struct UnrecognizedParts {
     /// The number of integers, flags and lists with unrecognized names. The field for the sender's
     /// ID is never recognized, so it is included in this count.
     pub(crate) unknown: usize,
+    /// The names of the fields and variants that were not recognised.
+    pub(crate) unknown_names: Vec<Cow<'static, str>>,
     /// Whether the message has entries whose terms cannot be read.
     pub(crate) lacks_entry_terms: bool,
     /// Whether the message has a conflict field, which may replace `success`.
@@ -107,7 +119,9 @@ pub(crate) struct UnrecognizedParts {
 }
 
 /// The fields that describe a position in the log.
-const LOG_POSITION_FIELDS: [Field; 6] = [
+const LOG_POSITION_FIELDS: [Field; 8] = [
+    Field::PrevId,
+    Field::LastId,
     Field::LastLogIndex,
     Field::LastLogTerm,
     Field::PrevLogIndex,
@@ -124,11 +138,12 @@ pub(crate) fn unrecognized_parts(
     let read = MessageReader::read_message(contents, names);
     let is_reply = read.is_reply();
     let has_position = LOG_POSITION_FIELDS.iter().any(|field| read.field_value(*field).is_some());
-    let MessageReader { method, unknown, has_conflict, has_other_list, count, entries, .. } = read;
+    let MessageReader { method, unknown, has_conflict, has_other_list, count, .. } = read;
     UnrecognizedParts {
         method,
         unknown,
-        lacks_entry_terms: count.is_some() && entries.is_none(),
+        unknown_names: read.unknown_names,
+        lacks_entry_terms: count.is_some() && read.entries.is_none(),
         has_conflict,
         is_reply,
         has_position,
@@ -139,14 +154,16 @@ pub(crate) fn unrecognized_parts(
 /// Reads a reply.
 pub(crate) fn read_reply(contents: &dyn Contents, names: &mut FieldNameCache) -> Reply {
     let read = MessageReader::read_message(contents, names);
+    let verdict = |field| {
+        let is_rejected = read.bool_field(Field::Rejected);
+        read.bool_field(field).or(is_rejected.map(|is_rejected| !is_rejected))
+    };
     Reply {
         term: read.unsigned_field(Field::Term),
-        vote: read.bool_field(Field::VoteGranted),
-        success: read.bool_field(Field::Success),
-        is_free_of_conflict: matches!(
-            read.values[Field::Conflict as usize],
-            Some((_, FieldValue::Nothing))
-        ),
+        vote: verdict(Field::VoteGranted).or(read.verdict_of_variant(Field::VoteGranted)),
+        success: verdict(Field::Success).or(read.verdict_of_variant(Field::Success)),
+        is_free_of_conflict: matches!(read.field_value(Field::Conflict), Some(FieldValue::Nothing)),
+        matched: read.log_index_field(Field::MatchIndex).or(read.log_index_field(Field::Success)),
     }
 }
 
@@ -165,8 +182,18 @@ pub(crate) const OMITTED_COUNT_NAME: &str = "…";
 /// A message that is being read.
 struct MessageReader<'n> {
     names: &'n mut FieldNameCache,
-    /// The name of the outermost struct or variant.
+    /// The name of the method, or of the variant that tells the kind of message.
     method: &'static str,
+    kind: Option<MessageKind>,
+    /// The meaning of the variant that gives a reply's verdict.
+    verdict: Option<Field>,
+    /// Whether the message has a flag or a second variant that may contradict `verdict`.
+    is_verdict_doubtful: bool,
+    /// The struct that is being read, until a struct or a list begins inside it.
+    leaf: Option<LeafStruct>,
+    /// Whether the message contains bytes or a list.
+    has_data: bool,
+    unknown_names: Vec<Cow<'static, str>>,
     depth: usize,
     /// The recognised values with their nesting depths. The outermost value wins, because deeper
     /// ones belong to a part of the message.
@@ -192,6 +219,18 @@ struct MessageReader<'n> {
     entry: EntryReader,
 }
 
+/// A struct with only primitive fields. If it is a log ID, its term is not the message's term.
+struct LeafStruct {
+    name: &'static str,
+    /// The message's term, and the counts of its unknown values and names, before this struct.
+    before: (Option<(usize, FieldValue)>, usize, usize),
+    term: Option<FieldValue>,
+    index: Option<FieldValue>,
+    /// Whether it has a field such as `conflict_term` in addition to `term`.
+    has_second_term: bool,
+    fields: usize,
+}
+
 /// The parts of one log entry that have been read so far.
 #[derive(Default)]
 struct EntryReader {
@@ -209,6 +248,12 @@ impl<'n> MessageReader<'n> {
         let mut reading = MessageReader {
             names,
             method: "",
+            kind: None,
+            verdict: None,
+            is_verdict_doubtful: false,
+            leaf: None,
+            has_data: false,
+            unknown_names: Vec::new(),
             depth: 0,
             values: [None; Field::COUNT],
             is_marked: false,
@@ -228,15 +273,128 @@ impl<'n> MessageReader<'n> {
 
     /// Returns whether the message looks like a reply, by its fields or by the name of its method.
     fn is_reply(&self) -> bool {
-        let ends_with = |ending: &&str| {
-            let start = self.method.len().checked_sub(ending.len());
-            start
-                .and_then(|start| self.method.get(start..))
-                .is_some_and(|end| end.eq_ignore_ascii_case(ending))
+        let flag = self.bool_field(Field::VoteGranted).or(self.bool_field(Field::Success));
+        flag.is_some() || self.verdict.is_some() || self.kind == Some(MessageKind::Reply)
+    }
+
+    /// Returns the value of the flag `field` for which the reply's variant stands.
+    fn verdict_of_variant(&self, field: Field) -> Option<bool> {
+        match self.verdict.filter(|_| !self.is_verdict_doubtful)? {
+            Field::Conflict | Field::Rejected | Field::Refusal => Some(false),
+            verdict => (verdict == field).then_some(true),
+        }
+    }
+
+    /// Reads the name of a method or a variant, and returns whether it has a meaning.
+    fn read_variant(&mut self, name: &str, field: Option<Field>) -> bool {
+        let is_verdict = match field {
+            // `Ok` may only mean that the handler ran, and `Vote` names a request or its reply.
+            Some(Field::Success) => !name.eq_ignore_ascii_case("ok"),
+            Some(Field::VoteGranted) => name.ends_with("Granted"),
+            Some(Field::Conflict | Field::Rejected | Field::Refusal) => true,
+            _ => false,
         };
-        let has_verdict =
-            self.bool_field(Field::VoteGranted).or(self.bool_field(Field::Success)).is_some();
-        has_verdict || ["reply", "response", "resp", "result", "ack"].iter().any(ends_with)
+        if is_verdict {
+            self.is_verdict_doubtful |= self.verdict.is_some() && self.verdict != field;
+            self.verdict = field;
+            return true;
+        }
+        let Some(kind) = MessageKind::from_name(name) else { return false };
+        if !matches!(self.kind, Some(MessageKind::Reply | MessageKind::PreVote)) {
+            self.kind = Some(kind);
+        }
+        true
+    }
+
+    /// Reads a primitive value that is not inside a list.
+    fn read_field(&mut self, name: &'static str, value: Value<'_>) {
+        let field = self.names.look_up(name);
+        if matches!((field, value), (Some(Field::Entries), Value::Nothing)) {
+            (self.entries, self.count) = (Some(Vec::new()), Some(0));
+        }
+        self.has_conflict |= field == Some(Field::Conflict);
+        self.has_data |= matches!(value, Value::Bytes(_));
+        let known = match value {
+            // `Conflict(None)` may be a rejection without a hint, or an empty field.
+            Value::Nothing if field == Some(Field::Conflict) && is_variant(name) => return,
+            Value::Nothing => FieldValue::Nothing,
+            Value::Flag(flag) => FieldValue::Flag(flag),
+            Value::Number(number) => FieldValue::Number(number.into()),
+            Value::Negative(number) => FieldValue::Number(number.into()),
+            Value::Text(text) => return self.read_text(text, field),
+            _ => return,
+        };
+        if let Some(leaf) = &mut self.leaf {
+            leaf.fields += 1;
+            match field {
+                Some(Field::Term) => leaf.term = Some(known),
+                Some(Field::Index) => leaf.index = Some(known),
+                _ => leaf.has_second_term |= name.ends_with("_term"),
+            }
+        }
+        let is_flag = matches!(known, FieldValue::Flag(_));
+        let is_understood = match field {
+            Some(Field::Rejected) if is_flag => true,
+            // This is a variant with a number, such as `Matched(7)`.
+            Some(Field::Success | Field::Conflict | Field::Rejected | Field::Refusal)
+                if is_variant(name) && matches!(known, FieldValue::Number(_)) =>
+            {
+                self.read_variant(name, field)
+            }
+            field => field.is_some_and(Field::is_understood_alone),
+        };
+        self.is_marked |= matches!(known, FieldValue::Flag(true))
+            && (!is_understood || field == Some(Field::PreVote));
+        self.is_verdict_doubtful |= is_flag;
+        if let Some(field) = field {
+            self.store_outermost_value(field, known);
+        }
+        if !is_understood {
+            self.note_unknown(name.into());
+        }
+    }
+
+    /// Reads a string, or the name of a variant without fields.
+    fn read_text(&mut self, text: &str, field: Option<Field>) {
+        if is_variant(text) && self.read_variant(text, field_for_name(text)) {
+            return;
+        }
+        self.is_marked |= !field.is_some_and(Field::is_understood_alone);
+        if is_variant(text) {
+            self.note_unknown(text.to_owned().into());
+        }
+    }
+
+    fn note_unknown(&mut self, name: Cow<'static, str>) {
+        self.unknown += 1;
+        self.unknown_names.push(name);
+    }
+
+    /// Finishes a struct with only primitive fields, which may be a log ID.
+    fn end_leaf(&mut self, leaf: &LeafStruct) {
+        let field = self.names.look_up(leaf.name);
+        let parts = field.and_then(Field::parts_of_log_id);
+        let is_log_id = leaf.fields == 2 && leaf.index.is_some() && leaf.term.is_some();
+        let (term, unknown, unknown_names) = leaf.before;
+        if parts.is_some()
+            || (is_log_id && self.depth > 1 && !is_variant(leaf.name))
+            || (field == Some(Field::Conflict) && !leaf.has_second_term)
+        {
+            self.values[Field::Term as usize] = term;
+        }
+        if let (Some((index_field, term_field)), Some(index), Some(term)) =
+            (parts, leaf.index, leaf.term)
+        {
+            self.store_outermost_value(index_field, index);
+            term_field.into_iter().for_each(|field| self.store_outermost_value(field, term));
+            self.unknown = unknown;
+            self.unknown_names.truncate(unknown_names);
+        } else if is_log_id && !is_variant(leaf.name) {
+            self.unknown_names.truncate(unknown_names);
+            self.unknown_names.push(leaf.name.into());
+        } else if let (Some(Field::Success), Some(index)) = (field, leaf.index) {
+            self.store_outermost_value(Field::MatchIndex, index);
+        }
     }
 
     /// Returns the value of `field`, or `None` if the message lacks that field.
@@ -372,47 +530,40 @@ impl Reader for MessageReader<'_> {
             Some(list) if self.depth == list => self.end_entry(),
             Some(_) => self.read_value_in_entry(name, value),
             None if self.other_list.is_some() => {}
-            None => {
-                let field = self.names.look_up(name);
-                if matches!((field, value), (Some(Field::Entries), Value::Nothing)) {
-                    (self.entries, self.count) = (Some(Vec::new()), Some(0));
-                }
-                self.has_conflict |= field == Some(Field::Conflict);
-                let known = match value {
-                    Value::Nothing => FieldValue::Nothing,
-                    Value::Flag(flag) => FieldValue::Flag(flag),
-                    Value::Number(number) => FieldValue::Number(number.into()),
-                    Value::Negative(number) => FieldValue::Number(number.into()),
-                    Value::Text(_) if field.is_none() => {
-                        self.is_marked = true;
-                        return;
-                    }
-                    _ => return,
-                };
-                self.is_marked |= matches!(known, FieldValue::Flag(true))
-                    && matches!(field, None | Some(Field::PreVote));
-                match field {
-                    Some(field) => self.store_outermost_value(field, known),
-                    None => self.unknown += 1,
-                }
-            }
+            None => self.read_field(name, value),
         }
     }
 
     /// Starts a compound field of the message, such as a struct or the list of entries.
     fn begin(&mut self, name: &'static str, is_list: bool) {
-        if self.method.is_empty() {
-            self.method = name;
-        }
         let field = self.names.look_up(name);
+        let is_outside_lists = self.list.is_none() && self.other_list.is_none();
+        let is_outer_list = is_list && is_outside_lists;
         self.has_conflict |= field == Some(Field::Conflict);
-        let is_outer_list = is_list && self.list.is_none() && self.other_list.is_none();
+        self.has_data |= is_list;
+        self.leaf = (is_outside_lists && !is_list).then(|| LeafStruct {
+            name,
+            before: (self.values[Field::Term as usize], self.unknown, self.unknown_names.len()),
+            term: None,
+            index: None,
+            has_second_term: false,
+            fields: 0,
+        });
+        if self.leaf.is_some() && (self.depth == 0 || is_variant(name)) {
+            let kind_before = self.kind;
+            if !self.read_variant(name, field) && self.depth > 0 {
+                self.unknown_names.push(name.into());
+            }
+            if kind_before.is_none() || self.kind != kind_before {
+                self.method = name;
+            }
+        }
         if is_outer_list && field == Some(Field::Entries) {
             (self.entries, self.count) = (Some(Vec::new()), Some(0));
             self.list = Some(self.depth + 1);
         } else if is_outer_list {
             (self.other_list, self.has_other_list) = (Some(self.depth), true);
-            self.unknown += 1;
+            self.note_unknown(name.into());
         } else if self.list.is_some_and(|list| self.depth > list)
             && field == Some(Field::Command)
             && self.entry.inside.is_none()
@@ -424,6 +575,9 @@ impl Reader for MessageReader<'_> {
 
     /// Ends the compound field that was started last.
     fn end(&mut self) {
+        if let Some(leaf) = self.leaf.take() {
+            self.end_leaf(&leaf);
+        }
         self.depth -= 1;
         if self.entry.inside == Some(self.depth) {
             self.entry.inside = None;

@@ -101,7 +101,9 @@ fn check_entries_persisted(
         );
         return Some(Violation::new(Rule::UpToDate, why));
     }
-    let late = if last.term < known.term { Rule::Conflict } else { Rule::KeepEntries };
+    // A log that ends with an entry that it must have is too short, but has kept no conflict.
+    let is_prefix = last.term == known.term || server.log.term(last.index) == Some(last.term);
+    let late = if is_prefix { Rule::KeepEntries } else { Rule::Conflict };
     let (rule, since) = cause_of_lost_entries(server).unwrap_or((late, ""));
     if let Some(request) =
         server.shorter.filter(|request| (request.rule, request.last) == (rule, last.index))

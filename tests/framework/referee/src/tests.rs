@@ -5,6 +5,7 @@ mod designs;
 mod other_names;
 mod reading;
 mod runs;
+mod rust_style;
 mod suspicions;
 mod twice;
 
