@@ -280,7 +280,9 @@ impl<'n> MessageReader<'n> {
     /// Returns the value of the flag `field` for which the reply's variant stands.
     fn verdict_of_variant(&self, field: Field) -> Option<bool> {
         match self.verdict.filter(|_| !self.is_verdict_doubtful)? {
-            Field::Conflict | Field::Rejected | Field::Refusal => Some(false),
+            Field::Conflict => Some(false),
+            // Without a term, this may be an error value, for example of a killed server.
+            Field::Rejected | Field::Refusal => self.field_value(Field::Term).map(|_| false),
             verdict => (verdict == field).then_some(true),
         }
     }

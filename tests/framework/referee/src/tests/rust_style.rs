@@ -131,6 +131,7 @@ fn ambiguous_forms_stay_unrecognized() {
     assert_eq!(request("vote", "term=3 last(2 7)"), Some(Request::Vote { term: 3, last: None }));
     for text in [
         "term=3 Ok=7",
+        "Err=\"Refused\"",
         "term=3 Accepted(in_full=false)",
         "term=3 Matched=-",
         "term=3 stale=false",
