@@ -5,6 +5,7 @@
 
 mod ordinary;
 mod spring_2026;
+mod stacks;
 
 use std::{
     fs,

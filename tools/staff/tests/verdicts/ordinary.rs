@@ -6,8 +6,8 @@ use test_support::assert_contains_all;
 use crate::Solution;
 
 /// The variables that select the classic solution of every lab except Raft.
-const CLASSIC_SERVICES: &str = "KVRAFT=classic SHARDCTRLER=classic SHARDKV=classic \
-                                KVSRV1=classic KVRAFT1=classic SHARDKV1=classic";
+pub(crate) const CLASSIC_SERVICES: &str = "KVRAFT=classic SHARDCTRLER=classic SHARDKV=classic \
+                                           KVSRV1=classic KVRAFT1=classic SHARDKV1=classic";
 
 /// Runs `make` on the classic solutions, asserts that it has nothing to say against them, and returns
 /// its output.
@@ -15,12 +15,18 @@ const CLASSIC_SERVICES: &str = "KVRAFT=classic SHARDCTRLER=classic SHARDKV=class
 fn assert_stack_is_accepted(arguments: &str) -> String {
     let output =
         Solution::named("classic").assert_make_passes(&format!("{arguments} {CLASSIC_SERVICES}"));
+    assert_no_remarks(arguments, &output);
+    output
+}
+
+/// Asserts that the output of `make` has no failed extra test, no warning and no note.
+#[track_caller]
+pub(crate) fn assert_no_remarks(arguments: &str, output: &str) {
     for line in output.lines().map(str::trim_start) {
         let has_extra_failed = line.starts_with("beyond the course") && line.contains("fail");
         let is_remark = line.starts_with("warning") || line.starts_with("note");
         assert!(!has_extra_failed && !is_remark, "make {arguments}\n{output}");
     }
-    output
 }
 
 #[test]

@@ -1,0 +1,63 @@
+//! Checks that the tests and the milestones accept every correct design that we have.
+
+use protocol::course::{Check, LABS, Lab, lab_of_crate};
+use test_support::assert_contains_all;
+
+use crate::{
+    Solution,
+    ordinary::{CLASSIC_SERVICES, assert_no_remarks},
+};
+
+/// The variables that select the actor solution of every lab except Raft.
+const ACTOR_SERVICES: &str = "KVSRV1=actor KVRAFT1=actor SHARDKV1=actor";
+
+/// Returns the simulated labs of the edition for which the actor stack was written.
+fn labs_of_actor_stack() -> impl Iterator<Item = &'static Lab> {
+    let edition = lab_of_crate("shardkv1").expect("this lab exists").edition;
+    edition.labs().filter(|lab| lab.simulated)
+}
+
+/// Asserts that a lab reaches all milestones that have checks of their own. `services` has the
+/// variables that replace other crates than Raft.
+#[track_caller]
+fn assert_milestones_are_reached(raft: &Solution, services: &str, lab: &Lab) {
+    let arguments = format!("next LAB={} ARGS=--all SEED=1 {services}", lab.name);
+    let output = raft.assert_make_passes(arguments.trim_end());
+    for step in lab.steps() {
+        for milestone in step.milestones.iter().filter(|it| it.check != Check::Official) {
+            assert_contains_all(&output, &[&format!("passed  {}  {}", step.name, milestone.title)]);
+        }
+    }
+}
+
+#[test]
+fn the_actor_stack_passes_without_a_remark() {
+    let raft = Solution::named("actor");
+    for part in labs_of_actor_stack().flat_map(|lab| lab.parts) {
+        let arguments = format!("test-{part} SEED=1 {ACTOR_SERVICES}");
+        assert_no_remarks(&arguments, &raft.assert_make_passes(&arguments));
+    }
+    // Without notes, all rules of Figure 2 are checked. Here a warning fails a run.
+    raft.assert_make_passes(&format!("test-raft1 SEED=2 RUNS=4 ARGS=--strict {ACTOR_SERVICES}"));
+}
+
+#[test]
+fn the_actor_stack_reaches_every_milestone() {
+    let raft = Solution::named("actor");
+    labs_of_actor_stack().for_each(|lab| assert_milestones_are_reached(&raft, ACTOR_SERVICES, lab));
+}
+
+#[test]
+fn the_classic_stack_reaches_every_milestone() {
+    let raft = Solution::named("classic");
+    for lab in LABS.iter().filter(|lab| lab.simulated) {
+        assert_milestones_are_reached(&raft, CLASSIC_SERVICES, lab);
+    }
+}
+
+#[test]
+fn the_reference_reaches_every_milestone() {
+    // An empty `RAFT=` replaces nothing.
+    let reference = Solution::named("");
+    LABS.iter().for_each(|lab| assert_milestones_are_reached(&reference, "", lab));
+}
