@@ -181,7 +181,7 @@ fn a_server_without_a_status_method_is_reported_as_unknown_not_busy() {
     assert_contains_all(
         &text,
         &[
-            "    server 0: state unknown because Raft lacks the optional method status() [disconnected]\n",
+            "    server 0: state unknown because Raft reports nothing through the optional method status() [disconnected]\n",
         ],
     );
     assert!(!text.contains("busy"), "{text}");

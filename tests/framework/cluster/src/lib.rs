@@ -438,7 +438,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                     Some(status) => format!("{status}{net}"),
                     None if !living.has_status => {
                         format!(
-                            "server {}: state unknown because Raft lacks the optional method status(){net}",
+                            "server {}: state unknown because Raft reports nothing through the optional method status(){net}",
                             self.name(i)
                         )
                     }
