@@ -7,6 +7,10 @@ on:
   - workflow_dispatch
 permissions:
   contents: read
+env:
+  # The lab or part to grade, such as "3A". If it is empty, the handout's lab is graded, or in a
+  # workspace for the whole course, what its policy.toml names.
+  LAB: ""
 jobs:
   grade:
     runs-on: ubuntu-24.04
@@ -24,7 +28,7 @@ jobs:
             target
           key: ${{ steps.version.outputs.key }}
       - name: Grade
-        run: make hand-in
+        run: make hand-in LAB="$LAB"
       # Run this step even if the submission did not get full marks.
       - uses: actions/cache/save@v5
         if: always() && steps.cache.outputs.cache-hit != 'true'
@@ -34,7 +38,7 @@ jobs:
             target
           key: ${{ steps.version.outputs.key }}
       - name: Summary
-        if: always()
+        if: always() && hashFiles('hand-in/reports/summary.md') != ''
         run: cat hand-in/reports/summary.md >> "$GITHUB_STEP_SUMMARY"
       - uses: actions/upload-artifact@v6
         if: always()

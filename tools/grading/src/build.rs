@@ -6,6 +6,7 @@
 //! sandboxed and limited like a run, and starts from an empty environment.
 
 use std::{
+    collections::HashSet,
     fs, io,
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
@@ -21,6 +22,9 @@ use tokio::{
 };
 
 use super::{
+    cargo_settings::{
+        CargoSettings, NEUTRAL_WORKING_DIRECTORY, registry_env_vars, user_cargo_home,
+    },
     sandbox::{
         Capabilities, ISOLATION_NOTE_PREFIX, Limits, Sandbox, env_var_entry, inherited_env_vars,
     },
@@ -60,7 +64,23 @@ const LIMIT_SIGNAL_EXPLANATIONS: [(&str, &str); 4] = [
     ("SIGKILL", "the compiler was killed, most likely because memory ran out"),
 ];
 /// The environment variables passed on to a build.
-const INHERITED_ENV_VARS: [&str; 5] = ["LANG", "LC_ALL", "CC", "LD_LIBRARY_PATH", "TZ"];
+const INHERITED_ENV_VARS: [&str; 4] = ["LANG", "LC_ALL", "LD_LIBRARY_PATH", "TZ"];
+/// The settings of the profile `dev` that are passed on. A student's compiled crates can be reused
+/// only with the same values, and none of them changes what a program does.
+const INHERITED_DEV_PROFILE_ENV_VARS: [&str; 4] = [
+    "CARGO_INCREMENTAL",
+    "CARGO_PROFILE_DEV_CODEGEN_UNITS",
+    "CARGO_PROFILE_DEV_DEBUG",
+    "CARGO_PROFILE_DEV_OPT_LEVEL",
+];
+/// Cargo's messages about a failure before or beside the compilation of any crate.
+const TOOL_FAILURE_MESSAGES: [&str; 3] = [
+    "error: failed to run custom build command",
+    "error: failed to run `rustc`",
+    "error: could not execute process",
+];
+/// What a C compiler prints if it cannot start the linker, or if a system library is missing.
+const BROKEN_LINKER_MESSAGES: [&str; 3] = ["cannot find", "unable to find", "cannot execute"];
 
 /// Why a build failed.
 pub(super) enum BuildError {
@@ -82,6 +102,8 @@ pub(super) enum BuildResource {
     /// The third-party crates, which must already be downloaded because a build has no network.
     Crates,
     Linker,
+    /// Tools that can build the course's own code and the third-party crates.
+    Toolchain,
 }
 
 impl BuildResource {
@@ -97,8 +119,14 @@ impl BuildResource {
                 "third-party crates",
                 format!(
                     "run `CARGO_HOME={} cargo fetch` in the workspace of the tests",
-                    cargo_home().display()
+                    user_cargo_home().display()
                 ),
+            ),
+            BuildResource::Toolchain => (
+                "a working toolchain",
+                "the code that fails is not the submission's, so check Rust and the C compiler \
+                 with `make doctor`, and any [crates] in the policy"
+                    .to_owned(),
             ),
             BuildResource::Linker => {
                 ("a linker", "install a C compiler, for example with `apt install gcc`".to_owned())
@@ -125,6 +153,9 @@ pub(super) struct Builder<'a> {
     pub(super) workspace: &'a Path,
     pub(super) capabilities: &'a Capabilities,
     pub(super) profile: Profile,
+    pub(super) settings: &'a CargoSettings,
+    /// The crates whose compilation the submission can break.
+    pub(super) affected_crates: HashSet<String>,
     /// The folder for the compiler's temporary files.
     pub(super) folder: PathBuf,
     /// The CPU time limit of each process, which stops a compiler that never finishes.
@@ -158,7 +189,9 @@ impl Builder<'_> {
         let (toolchain, mut errors) = (self.find_toolchain_folder()?, String::new());
         for arguments in [&["update", "--workspace", "--offline"][..], &["fetch"]] {
             let mut cargo = Command::new(cargo_path_in_toolchain(&toolchain));
-            cargo.args(arguments).arg("--color=never").current_dir(self.workspace);
+            cargo.args(arguments).args(&self.settings.arguments).arg("--color=never");
+            cargo.arg("--manifest-path").arg(self.workspace.join("Cargo.toml"));
+            cargo.current_dir(NEUTRAL_WORKING_DIRECTORY);
             cargo.env("RUSTC", toolchain.join("bin/rustc")).stdin(Stdio::null());
             let output = cargo.kill_on_drop(true).output().await?;
             if output.status.success() {
@@ -176,7 +209,8 @@ impl Builder<'_> {
     /// Runs Cargo and returns the paths of the executables, or the build error.
     async fn run_cargo(&self, programs: &[&str]) -> io::Result<Result<Vec<PathBuf>, BuildError>> {
         let mut command = self.command()?;
-        command.args(build::cargo_build_arguments(programs));
+        command.args(build::cargo_build_arguments(programs)).args(&self.settings.arguments);
+        command.arg("--manifest-path").arg(self.workspace.join("Cargo.toml"));
         command.args((self.profile == Profile::Grade).then_some("--profile=grade"));
         command.args(["--offline", "--quiet"]);
         if !self.builds_tests_without_submission() {
@@ -195,7 +229,14 @@ impl Builder<'_> {
         Ok(if status?.success() {
             Ok(built_executable_paths(&messages))
         } else {
-            Err(classify_build_failure(&messages, &errors_text?))
+            let stderr = errors_text?;
+            let ours = failure_of_our_code(&messages, &stderr, &self.affected_crates);
+            Err(match (classify_build_failure(&messages, &stderr), ours) {
+                (BuildError::Broken(_), Some(line)) => {
+                    BuildError::Lacking(BuildResource::Toolchain, line)
+                }
+                (error, _) => error,
+            })
         })
     }
 
@@ -216,7 +257,6 @@ impl Builder<'_> {
     /// Returns a sandboxed Cargo command.
     fn command(&self) -> io::Result<Command> {
         let toolchain = self.find_toolchain_folder()?;
-        let cargo_home = cargo_home();
         let path = std::env::join_paths(
             std::iter::once(toolchain.join("bin"))
                 .chain(std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default())),
@@ -226,19 +266,15 @@ impl Builder<'_> {
             env_var_entry("PATH", path.unwrap_or_default()),
             env_var_entry("HOME", &self.folder),
             env_var_entry("TMPDIR", &self.folder),
-            env_var_entry("CARGO_HOME", &cargo_home),
+            env_var_entry("CARGO_HOME", &self.settings.home),
             env_var_entry("CARGO_TARGET_DIR", self.executables_folder()),
             // The submission's workspace and the tests' workspace share intermediate artifacts,
             // because most of them are the same.
             env_var_entry("CARGO_BUILD_BUILD_DIR", &self.scratch.target),
         ]);
+        environment.extend(registry_env_vars());
         if self.profile == Profile::Dev {
-            // The student's crates can be reused only with the settings that they were built with.
-            let settings = std::env::vars_os().filter_map(|(name, value)| {
-                let name = name.into_string().ok().filter(|name| is_dev_profile_setting(name))?;
-                Some(env_var_entry(&name, value))
-            });
-            environment.extend(settings);
+            environment.extend(inherited_env_vars(&INHERITED_DEV_PROFILE_ENV_VARS));
         }
         let mut sandbox = self.sandbox(&toolchain);
         sandbox.disable_landlock_if_broken()?;
@@ -246,13 +282,10 @@ impl Builder<'_> {
     }
 
     fn sandbox(&self, toolchain: &Path) -> Sandbox {
-        // Allow only these parts of Cargo's home folder, because it also holds registry
-        // credentials.
-        let cargos = ["registry", "git", "config.toml"].map(|name| cargo_home().join(name));
         Sandbox::new(self.capabilities, &self.folder)
-            .with_working_directory(self.workspace)
+            .with_working_directory(NEUTRAL_WORKING_DIRECTORY.as_ref())
             .allow_reading([toolchain, self.workspace])
-            .allow_reading(cargos)
+            .allow_reading(&self.settings.readable)
             .allow_writing([&self.scratch.target, self.executables_folder()])
             // Cargo writes the lock file of the tests' workspace.
             .allow_writing(self.builds_tests_without_submission().then_some(self.workspace))
@@ -286,7 +319,7 @@ impl Builder<'_> {
     /// outside the build's sandbox.
     fn find_toolchain_folder(&self) -> io::Result<PathBuf> {
         // Cluster jobs and nightly jobs often run with a PATH that lacks `rustc`.
-        let usual = cargo_home().join("bin/rustc");
+        let usual = user_cargo_home().join("bin/rustc");
         let output = self
             .query_sysroot("rustc".as_ref())
             .or_else(|_| self.query_sysroot(&usual))
@@ -322,21 +355,10 @@ impl Builder<'_> {
     }
 }
 
-/// Returns whether the environment variable with this name changes Cargo's profile `dev`.
-fn is_dev_profile_setting(name: &str) -> bool {
-    name == "CARGO_INCREMENTAL" || name.starts_with("CARGO_PROFILE_DEV_")
-}
-
 /// Returns the path of the toolchain's own `cargo`, or plain `cargo` if the toolchain has none.
 fn cargo_path_in_toolchain(toolchain: &Path) -> PathBuf {
     let own = toolchain.join("bin/cargo");
     if own.exists() { own } else { "cargo".into() }
-}
-
-fn cargo_home() -> PathBuf {
-    let named = std::env::var_os("CARGO_HOME").filter(|home| !home.is_empty()).map(PathBuf::from);
-    // Like Cargo, look up the user's home folder even if HOME is unset, as in some nightly jobs.
-    named.unwrap_or_else(|| std::env::home_dir().unwrap_or_default().join(".cargo"))
 }
 
 /// Collects Cargo's JSON messages, and shows the number of compiled crates on a terminal.
@@ -406,6 +428,30 @@ fn classify_build_failure(messages: &[Value], stderr: &str) -> BuildError {
         beyond.map_or_else(String::new, |(_, why)| format!("{why}\n\n"))
             + &truncate_compiler_output(stderr),
     )
+}
+
+/// Returns the line that reports the failure, if nothing in the submission can have caused it.
+/// `affected` are the submitted crates and those that depend on them.
+fn failure_of_our_code(
+    messages: &[Value],
+    stderr: &str,
+    affected: &HashSet<String>,
+) -> Option<String> {
+    let mut failed = stderr.lines().filter_map(|line| {
+        Some((line, line.strip_prefix("error: could not compile `")?.split('`').next()?))
+    });
+    let is_of_tool = |line: &&str| TOOL_FAILURE_MESSAGES.iter().any(|text| line.starts_with(text));
+    let has_no_span =
+        |message: &&Value| message["message"]["spans"].as_array().is_some_and(Vec::is_empty);
+    let general = compiler_errors(messages.iter().filter(has_no_span));
+    let is_of_linker = |line: &&str| {
+        general.starts_with("error: linking with")
+            && BROKEN_LINKER_MESSAGES.iter().any(|text| line.contains(text))
+    };
+    let line = (stderr.lines().find(is_of_tool))
+        .or_else(|| general.lines().find(is_of_linker))
+        .or_else(|| failed.find(|(_, name)| !affected.contains(*name)).map(|(line, _)| line));
+    line.map(|line| shorten(line.trim(), PartToKeep::Start(LINE_BYTES_MAX)))
 }
 
 /// Returns the compiler's errors. Warnings are omitted, because they would flood the report.
@@ -503,6 +549,27 @@ mod tests {
             ),
             BuildError::Broken(_)
         ));
+    }
+
+    #[test]
+    fn a_failure_outside_the_submission_is_the_fault_of_the_machine() {
+        let affected = HashSet::from(["raft".to_owned(), "raft-suite".to_owned()]);
+        let linker = "error: linking with `cc` failed\n  = note: collect2: cannot find 'ld'\n";
+        let error = |spans: Value| serde_json::json!({ "message": { "level": "error", "rendered": linker, "spans": spans } });
+        let suite = "error: could not compile `raft-suite` (bin) due to 1 previous error";
+        for (messages, stderr, is_ours) in [
+            (vec![], "error: could not compile `libc` (build script)", true),
+            (vec![], "error: could not compile `trace` (lib)", true),
+            (vec![], "error: failed to run custom build command for `serde v1.0.0`", true),
+            (vec![error(serde_json::json!([]))], suite, true),
+            // The submission can put any text into an error that points to its code.
+            (vec![error(serde_json::json!([{}]))], suite, false),
+            (vec![], "error: could not compile `raft` (lib)", false),
+            (vec![], "error: no bin target named `mrworker`", false),
+        ] {
+            let found = failure_of_our_code(&messages, stderr, &affected);
+            assert_eq!(found.is_some(), is_ours, "{stderr}");
+        }
     }
 
     #[test]

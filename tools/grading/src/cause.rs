@@ -1,5 +1,5 @@
-//! Finds the smallest cause of a lost point: `lab shrink` reduces the first failed run to as few
-//! faults as it can.
+//! Explains a lost point. The first failed run is repeated with a trace, which is diagnosed as on
+//! the student's terminal. Then `lab shrink` reduces the run to as few faults as it can.
 //!
 //! The points are final by then, and nothing here can change them. Shrinking replays the run many
 //! times inside one sandbox like that of a run. Its output is as untrusted as a run's, so it is
@@ -10,8 +10,8 @@
 use std::{cell::RefCell, fs, io, path::Path, process::Stdio, time::Duration};
 
 use futures::{StreamExt, stream};
-use protocol::{Clock, Failure, FailureKind, TestKind, TraceMode, course};
-use runner::{child, family, order::new_run_spec, suites};
+use protocol::{Clock, Failure, FailureKind, RunSpec, TestKind, TraceMode, course};
+use runner::{child, failure::is_handout_todo_panic, family, suites};
 use serde_json::Value;
 use tokio::{
     io::AsyncReadExt,
@@ -21,9 +21,9 @@ use tokio::{
 use trace::Trace;
 
 use super::{
-    grader::Grader,
+    grader::{Grader, build_run_spec},
     isolation::RunMode,
-    policy::PlannedTest,
+    policy::{PlannedTest, Seed},
     score_sheet::ScoreSheet,
     submission::file_in,
     text::{PartToKeep, shorten},
@@ -42,25 +42,30 @@ const LINE_BYTES_MAX: usize = 1 << 10;
 const CAUSE_LINES_MAX: usize = 50;
 /// The size limit of the shrinking program's output.
 const SHRINKER_OUTPUT_BYTES_MAX: u64 = 1 << 20;
-/// The size limit of the shrunk run's trace. Most traces are smaller than a hundredth of this
-/// limit.
-const TRACE_BYTES_MAX: u64 = 16 << 20;
+/// The size limit of a trace. Most traces are smaller than a hundredth of this limit.
+const TRACE_BYTES_MAX: u64 = 64 << 20;
 
 impl Grader {
-    /// Shrinks the failure of every test that has lost points, as time permits, and records the
-    /// remaining faults and events as the test's smallest cause.
+    /// Records the diagnosis and the smallest cause of every test that has lost points, as time
+    /// permits.
     pub(super) async fn add_failure_causes(&self, sheet: &RefCell<ScoreSheet>, deadline: Instant) {
+        let failed = failures_to_explain(&sheet.borrow());
+        let written = failed.iter().filter(|run| !is_handout_todo_panic(&run.failure));
+        let diagnoses = stream::iter(written).for_each_concurrent(self.jobs, async |run| {
+            let lines = self.diagnose(run).await.unwrap_or_default();
+            sheet.borrow_mut().grade.tests[run.index].diagnosis = lines;
+        });
+        timeout_at(deadline, diagnoses).await.ok();
         let program = self.submission_programs_folder().join(SHRINKER_PROGRAM);
         let built = std::env::current_exe().map(|program| program.with_file_name(SHRINKER_PROGRAM));
         if built.and_then(|built| fs::copy(built, &program)).is_err() {
             return;
         }
-        let failed = failures_to_explain(&sheet.borrow());
-        let causes = stream::iter(failed).for_each_concurrent(self.jobs, async |(index, seed)| {
-            let planned = sheet.borrow().planned_test(index);
-            if let Ok((lines, page)) = self.find_failure_cause(&program, &planned, seed).await {
+        let quick = failed.iter().filter(|run| !is_wait(&run.failure));
+        let causes = stream::iter(quick).for_each_concurrent(self.jobs, async |run| {
+            if let Ok((lines, page)) = self.find_smallest_cause(&program, run).await {
                 // Failing to write the page does not affect the points.
-                sheet.borrow_mut().add_shrunk_failure(index, lines, page).ok();
+                sheet.borrow_mut().add_shrunk_failure(run.index, lines, page).ok();
             }
         });
         let until =
@@ -68,66 +73,66 @@ impl Grader {
         timeout_at(until, causes).await.ok();
     }
 
-    /// Finds the cause of a test's failure with this seed. Returns it as lines of text, and as an
-    /// HTML diagram if one can be drawn.
-    async fn find_failure_cause(
+    /// Shrinks a failed run. Returns what remains as lines of text, and as an HTML diagram if one
+    /// can be drawn.
+    async fn find_smallest_cause(
         &self,
         program: &Path,
-        planned: &PlannedTest,
-        (seed, is_waiting): (u64, bool),
+        FailedRun { planned, seed, .. }: &FailedRun,
     ) -> io::Result<(Vec<String>, Option<String>)> {
         let own = self.create_run_folder()?;
         let slot = self.take_run_slot();
-        let found = if is_waiting {
-            self.explain_hang(own.path(), planned, seed, slot).await
-        } else {
-            let shrunk = async {
-                shrink(
-                    self.sandboxed_command(own.path(), planned, slot, program)?,
-                    &self.submission_programs_folder(),
-                    planned,
-                    seed,
-                )
-                .await
-            };
-            shrunk.await.map(|output| cause_lines_from_shrinker_output(&output))
+        let shrunk = async {
+            let command = self.sandboxed_command(own.path(), planned, slot, program)?;
+            shrink(command, &self.submission_programs_folder(), planned, *seed).await
         };
+        let output = shrunk.await;
         self.release_run_slot(slot);
         self.kill_leftover_processes();
-        let page = render_shrunk_trace(own.path(), planned, seed);
+        let page = render_shrunk_trace(own.path(), planned, *seed);
         own.close().ok();
-        Ok((found?, page))
+        Ok((cause_lines_from_shrinker_output(&output?), page))
     }
 
-    /// Repeats a stuck run with tracing, and reports which server was waiting for which.
-    async fn explain_hang(
+    /// Repeats a failed run with tracing, and returns the lines of its diagnosis.
+    async fn diagnose(
         &self,
-        own: &Path,
-        planned: &PlannedTest,
-        seed: u64,
-        slot: usize,
+        FailedRun { planned, seed, .. }: &FailedRun,
     ) -> io::Result<Vec<String>> {
-        let name = Path::new("waited.jsonl");
-        let spec = new_run_spec(
-            &planned.case,
-            seed,
-            planned.clock,
-            TraceMode::File(own.join(name)),
-            Some(planned.wall),
-        );
-        child::run(self.command_for_run(own, planned, slot, RunMode::Shared)?, &spec, None).await;
+        let (own, name) = (self.create_run_folder()?, Path::new("failed.jsonl"));
+        let file = own.path().join(name);
+        let spec = build_run_spec(planned, Seed { value: *seed, hidden: false }, 0, own.path());
+        let spec = RunSpec { trace: TraceMode::File(file.clone()), ..spec };
+        let slot = self.take_run_slot();
+        let repeated = async {
+            let command = self.command_for_run(own.path(), planned, slot, RunMode::Shared)?;
+            io::Result::Ok(child::run(command, &spec, None).await.record.failure.is_some())
+        };
+        let has_failed = repeated.await;
+        self.release_run_slot(slot);
+        self.kill_leftover_processes();
         // Check the file first, because the code under test can write to this folder.
-        if file_in(own, name, TRACE_BYTES_MAX).is_none() {
+        if !has_failed? || file_in(own.path(), name, TRACE_BYTES_MAX).is_none() {
             return Ok(Vec::new());
         }
-        let cause =
-            diagnosis::diagnosis_text(&Trace::read(&own.join(name)).map_err(io::Error::other)?);
-        Ok(cause
-            .lines()
-            .map(|line| shorten(line, PartToKeep::Start(LINE_BYTES_MAX)))
-            .take(CAUSE_LINES_MAX)
-            .collect())
+        let text = diagnosis::diagnosis_text(&Trace::read(&file).map_err(io::Error::other)?);
+        let lines = text.lines().map(|line| shorten(line, PartToKeep::Start(LINE_BYTES_MAX)));
+        Ok(lines.take(CAUSE_LINES_MAX).collect())
     }
+}
+
+/// A failed run that students may see and repeat.
+struct FailedRun {
+    /// The index of the test on the score sheet.
+    index: usize,
+    planned: PlannedTest,
+    seed: u64,
+    failure: Failure,
+}
+
+/// Returns whether the run was stuck waiting. Such a run takes too long to be shrunk.
+fn is_wait(failure: &Failure) -> bool {
+    matches!(failure.kind, FailureKind::TimeLimit | FailureKind::Deadlock)
 }
 
 /// Renders the trace of the shrunk run as `lab view` does, or returns `None` if there is no usable
@@ -141,17 +146,14 @@ fn render_shrunk_trace(own: &Path, planned: &PlannedTest, seed: u64) -> Option<S
     trace::diagram::render_page(&Trace::read(&own.join(file)).ok()?, None).ok()
 }
 
-/// Returns the tests that lost points in a run that students may see, each with the run's seed and
-/// whether the run was stuck waiting.
-fn failures_to_explain(sheet: &ScoreSheet) -> Vec<(usize, (u64, bool))> {
+/// Returns the first failed run of each test that lost points in a run that students may see.
+fn failures_to_explain(sheet: &ScoreSheet) -> Vec<FailedRun> {
     let tests = sheet.grade.tests.iter().enumerate();
     let lost =
         tests.filter(|(_, test)| test.points < test.points_max && test.clock == Clock::Virtual);
-    let waits =
-        |failure: &Failure| matches!(failure.kind, FailureKind::TimeLimit | FailureKind::Deadlock);
     let can_be =
         |kind| matches!(kind, FailureKind::Check | FailureKind::Panic | FailureKind::Apply);
-    let is_shown = |failure: &Failure| can_be(failure.kind) || waits(failure);
+    let is_shown = |failure: &Failure| can_be(failure.kind) || is_wait(failure);
     lost.filter(|(index, _)| {
         let case = sheet.planned_test(*index).case;
         case.kind != TestKind::World && !case.real_clock && course::lab_of_part(case.part).simulated
@@ -159,7 +161,8 @@ fn failures_to_explain(sheet: &ScoreSheet) -> Vec<(usize, (u64, bool))> {
     .filter_map(|(index, test)| {
         let (run, failure) =
             test.failures().find(|(run, failure)| is_shown(failure) && !run.hidden)?;
-        Some((index, (run.seed, waits(failure))))
+        let planned = sheet.planned_test(index);
+        Some(FailedRun { index, planned, seed: run.seed, failure: failure.clone() })
     })
     .collect()
 }

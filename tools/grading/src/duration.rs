@@ -61,7 +61,7 @@ pub(super) fn format_time_estimates(workspace: &Path, policy: &Policy) -> String
     let text = fs::read_to_string(workspace.join(TIMING_LOG_FILE)).unwrap_or_default();
     let taken: Vec<Timing> =
         text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
-    let wanted = policy.labs.as_deref().map(join_lab_names);
+    let wanted = Some(join_lab_names(&policy.scope.labs())).filter(|labs| !labs.is_empty());
     let mut known = taken.iter().map(|one| one.labs.as_str()).sorted().dedup().collect_vec();
     known.retain(|labs| wanted.as_ref().is_none_or(|wanted| wanted == labs));
     if known.is_empty() {
@@ -134,7 +134,8 @@ mod tests {
         let policy = |text: &str| {
             let file = workspace.path().join("policy.toml");
             fs::write(&file, text).expect("written");
-            Policy::read(Some(&file), None, &[], &[]).expect("it is good")
+            let source = crate::policy::PolicySource::read(Some(&file), None).expect("it exists");
+            source.plan(&[], &[], &[]).expect("it is good")
         };
         let (lab_2, lab_3) = (policy("labs = [\"2\"]\n"), policy("labs = [\"3\"]\n"));
         assert!(

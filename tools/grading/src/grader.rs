@@ -2,13 +2,14 @@
 
 use std::{
     cell::{Cell, RefCell},
+    collections::VecDeque,
     fs, io,
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
     time::Duration,
 };
 
-use futures::{TryStreamExt, stream};
+use futures::future::try_join_all;
 use nix::sys::{
     resource::{UsageWho, getrusage},
     time::TimeValLike,
@@ -24,12 +25,12 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{
     isolation::{self, Isolation, RunMode},
-    policy::{PlannedTest, Seed},
-    result::RunGrade,
+    policy::{NO_DEADLINE, PlannedTest, Seed},
+    result::{RunGrade, Status, TestGrade},
     sandbox::{Capabilities, ReservedUids, Sandbox, env_var_entry, inherited_env_vars},
     score_sheet::{ScoreSheet, run_that_could_not_start, to_run_grade},
     strays,
-    submission::{BuildRisk, Files},
+    submission::{BuildRisk, Files, ReplacedLab},
     text::format_points,
 };
 use handout::Lab;
@@ -40,9 +41,6 @@ const INHERITED_ENV_VARS: [&str; 5] = ["PATH", "LANG", "LC_ALL", "LD_LIBRARY_PAT
 /// The finding that a submission's servers start threads. It is reported once per submission, not
 /// once per run.
 const THREADS_PREVENT_ISOLATION_NOTE: &str = "the submission's servers start threads, so its runs were not isolated: all servers of a run share one process and its memory";
-
-/// A duration of one year, which is used when there is no deadline.
-const NO_DEADLINE: Duration = Duration::from_secs(365 * 24 * 3600);
 
 /// The extra time that a search of schedules gets after its time limit, to finish its current
 /// schedule.
@@ -58,6 +56,10 @@ pub(super) struct Grader {
     pub(super) has_further_crates: bool,
     /// The possible explanations if the submission does not compile.
     pub(super) build_risks: Vec<BuildRisk>,
+    /// The earlier labs for which `files` has our solution in place of the student's.
+    pub(super) replaced_labs: Vec<ReplacedLab>,
+    /// The folder whose Cargo configuration says where crates come from.
+    pub(super) settings_folder: PathBuf,
     /// Present if some runs give each of the submission's servers its own process.
     pub(super) isolation: Option<Isolation>,
     /// The workspace of the student who runs `lab hand-in`, whose compiled crates are reused.
@@ -70,6 +72,9 @@ pub(super) struct Grader {
     /// If true, no outside timeout will kill the grader. The submission's time limit is then
     /// measured in CPU time, so that it does not depend on the machine's load.
     pub(super) has_no_deadline: bool,
+    /// If true, `total_limit` stands for a platform's timeout, so there will be no second attempt.
+    /// The tests then take turns, and each is scored on the runs that it gets.
+    pub(super) has_platform_timeout: bool,
     /// Whether this grading took a typical time: something was built, but it was not the machine's
     /// first build.
     pub(super) is_typical: Cell<bool>,
@@ -110,6 +115,8 @@ impl Grader {
             files,
             has_further_crates: false,
             build_risks: Vec::new(),
+            replaced_labs: Vec::new(),
+            settings_folder: PathBuf::new(),
             isolation: None,
             student_workspace: None,
             labs,
@@ -117,6 +124,7 @@ impl Grader {
             build_limit: Duration::MAX,
             total_limit: Duration::MAX,
             has_no_deadline: false,
+            has_platform_timeout: false,
             is_typical: Cell::new(false),
             has_threads: Cell::new(false),
             started_at: Cell::new((Instant::now(), cpu_time_of_exited_children()?)),
@@ -135,20 +143,14 @@ impl Grader {
         }
         let deadline = self.started_at.get().0
             + if self.has_no_deadline { NO_DEADLINE } else { self.total_limit };
-        let count = sheet.borrow().grade.tests.len();
-        let (bar, done) = (Bar::with_length(count as u64, "tests"), Cell::new(0));
-        let tests = stream::iter((0..count).map(Ok::<usize, io::Error>));
-        let all = tests.try_for_each_concurrent(self.jobs, async |index| {
-            self.grade_test(index, sheet).await?;
-            done.set(done.get() + 1);
-            bar.set_progress(
-                done.get(),
-                format!("{} points", format_points(sheet.borrow().grade.totals().points)),
-            );
-            Ok(())
-        });
-        // Tests that have not finished by the deadline must be run again later.
-        timeout_at(deadline, all).await.unwrap_or(Ok(()))?;
+        let planned = sheet.borrow().grade.tests.iter().map(|test| test.planned).sum();
+        let bar = Bar::with_length(planned, "runs");
+        let waiting = RefCell::new((0..sheet.borrow().grade.tests.len()).collect());
+        let workers = (0..self.jobs).map(|_| self.run_waiting_tests(&waiting, sheet, &bar));
+        timeout_at(deadline, try_join_all(workers)).await.unwrap_or(Ok(Vec::new()))?;
+        if self.has_platform_timeout {
+            sheet.borrow_mut().score_unfinished_tests();
+        }
         sheet.borrow_mut().grade.processor_seconds = self.cpu_time_used().as_secs_f64();
         bar.clear();
         self.kill_leftover_processes();
@@ -199,23 +201,40 @@ impl Grader {
         self.folder.path().join("tests")
     }
 
-    /// Runs a test with one seed after another, until further runs cannot change its points.
-    async fn grade_test(&self, index: usize, sheet: &RefCell<ScoreSheet>) -> io::Result<()> {
-        let planned = sheet.borrow().planned_test(index);
-        let slot = self.take_run_slot();
-        let mut needs_shared_memory = false;
-        for seed_index in 0..planned.seeds.len() {
-            if self.has_exceeded_time(self.total_limit) {
-                break;
+    /// Performs one run after another of the tests whose indexes are in `waiting`. A test leaves the
+    /// queue when further runs cannot change its points.
+    async fn run_waiting_tests(
+        &self,
+        waiting: &RefCell<VecDeque<usize>>,
+        sheet: &RefCell<ScoreSheet>,
+        bar: &Bar,
+    ) -> io::Result<()> {
+        while !self.has_exceeded_time(self.total_limit) {
+            let Some(index) = waiting.borrow_mut().pop_front() else { break };
+            let planned = sheet.borrow().planned_test(index);
+            let (done, needs_shared_memory) = {
+                let runs = &sheet.borrow().grade.tests[index].runs;
+                (runs.len(), runs.iter().any(|run| run.isolated && run.failure.is_some()))
+            };
+            let slot = self.take_run_slot();
+            let run = self.run_all_modes(&planned, done, needs_shared_memory, slot).await;
+            self.release_run_slot(slot);
+            let mut sheet = sheet.borrow_mut();
+            if sheet.record_run(index, run) {
+                sheet.write_reports()?;
+            } else if self.has_platform_timeout {
+                waiting.borrow_mut().push_back(index);
+            } else {
+                waiting.borrow_mut().push_front(index);
             }
-            let run = self.run_all_modes(&planned, seed_index, needs_shared_memory, slot).await;
-            needs_shared_memory |= run.isolated && run.failure.is_some();
-            if sheet.borrow_mut().record_run(index, run) {
-                break;
-            }
+            let settled_runs = |test: &TestGrade| match test.status {
+                Status::NotRun => test.runs.len() as u64,
+                _ => test.planned,
+            };
+            let points = format!("{} points", format_points(sheet.grade.totals().points));
+            bar.set_progress(sheet.grade.tests.iter().map(settled_runs).sum(), points);
         }
-        self.release_run_slot(slot);
-        sheet.borrow_mut().write_reports()
+        Ok(())
     }
 
     /// Takes a slot number that no concurrent run is using. It selects the run's UID.
@@ -405,7 +424,12 @@ fn failed_to_start_thread(run: &RunGrade) -> bool {
 }
 
 /// Builds the specification of a run.
-fn build_run_spec(planned: &PlannedTest, seed: Seed, faults: usize, own: &Path) -> RunSpec {
+pub(super) fn build_run_spec(
+    planned: &PlannedTest,
+    seed: Seed,
+    faults: usize,
+    own: &Path,
+) -> RunSpec {
     if planned.case.kind != TestKind::World {
         let usual = new_run_spec(
             &planned.case,

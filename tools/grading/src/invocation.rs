@@ -28,19 +28,26 @@ use crate::{
     options::{IsolationSetting, Options},
     overlay::overlay,
     own_lines,
-    policy::Policy,
-    report,
+    policy::{Policy, PolicySource},
+    print_warnings, report,
     result::{BuildOutcome, Grade, GradingVersion},
     sandbox::ISOLATION_NOTE_PREFIX,
     score_sheet::ScoreSheet,
     scratch,
     student_files::{StudentFileRules, source_folder},
-    submission::{self, Files, Submission, archive},
+    submission::{
+        self, Files, ReplacedLab, Submission,
+        archive::{self, Support},
+    },
 };
 
 /// The exit code if the parent process has exited. Shells report the same code for a command that
 /// lost its terminal.
 const PARENT_GONE_EXIT_CODE: u8 = 129;
+
+/// The warning about a penalty for late days, if nothing says who was late.
+pub(super) const LATE_PENALTY_UNUSED: &str = "the policy's penalty for late days is not applied, \
+    because only `lab grade-all --class` knows the late days";
 
 /// The validated options of `lab grade`, with the policy, the submission and the folders that they
 /// refer to.
@@ -70,15 +77,16 @@ impl SubmittedFolderOrArchive {
     fn open(given: &Path) -> Result<Self> {
         let place = given.canonicalize().unwrap_or_else(|_| given.to_owned());
         let file = place.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let (name, unpacked) = match (given.is_file(), archive::strip_supported_extension(&file)) {
-            (true, Some(stem)) => (stem, archive::unpack(given).map(Some)),
-            (true, None) if archive::strip_any_archive_extension(&file).is_some() => {
-                bail!(
-                    "this archive format is not supported; ask the student for a zip or tar.gz archive"
-                );
+        let (name, unpacked) = match given.is_file().then(|| archive::support_for(given)) {
+            Some(Support::Readable) => {
+                let stem = archive::strip_any_archive_extension(&file).unwrap_or(&file);
+                (stem, archive::unpack(given).map(Some))
             }
-            (true, None) => return Err(anyhow!("neither a folder nor a zip or tar archive")),
-            (false, _) => {
+            Some(Support::Unreadable) => bail!(
+                "this archive format is not supported; ask the student for a zip or tar.gz archive"
+            ),
+            Some(Support::NoArchive) => bail!("neither a folder nor a zip or tar archive"),
+            None => {
                 fs::read_dir(given)?;
                 // Learning platforms export a folder for each student with the uploaded archives.
                 (&*file, submission::unpack_inner_archive(given))
@@ -128,15 +136,12 @@ impl<'a> Invocation<'a> {
         let upload = SubmittedFolderOrArchive::open(given)
             .map_err(|why| anyhow!("--submission {}: {why}", given.display()))?;
         let found = Submission::find(&upload.dir).default_labs();
-        let likely = if options.lab.is_empty() { &found } else { &options.lab };
+        let source = PolicySource::read(options.policy.as_deref(), hidden_seeds_from_env()?)?;
+        let labs = source.scope(&options.lab, &found)?.labs();
         // A student's later labs may not compile, so `lab hand-in` does not need their suites.
-        let needed = if options.student_workspace.is_some() { &likely[..] } else { &Lab::ALL };
-        let (file, cases) = (options.policy.as_deref(), all_test_cases(&workspace, needed)?);
-        let policy = Policy::read(file, hidden_seeds_from_env()?, &cases, likely)?;
+        let needed = if options.student_workspace.is_some() { &labs[..] } else { &Lab::ALL };
+        let policy = source.plan(&all_test_cases(&workspace, needed)?, &options.lab, &found)?;
         student_files.crates = policy.crates.clone();
-        // Take the labs from the command line, or else the policy, or else the submission.
-        let chosen = policy.labs.as_ref().filter(|_| options.lab.is_empty()).unwrap_or(likely);
-        let labs: Vec<Lab> = Lab::ALL.into_iter().filter(|lab| chosen.contains(lab)).collect();
         let out = options.out.clone().unwrap_or_default();
         prepare_output_folder(&out).map_err(|why| anyhow!("--out {}: {why}", out.display()))?;
         Ok(Self { options, policy, labs, workspace, out, upload, student_files })
@@ -145,9 +150,15 @@ impl<'a> Invocation<'a> {
     /// Grades, writes the reports, and returns the exit code.
     pub(super) fn run(&self) -> io::Result<u8> {
         let Self { options, labs, workspace, student_files, .. } = self;
+        // `lab grade-all` prints the warnings itself, and a student cannot act on them.
+        if !options.tied && options.student_workspace.is_none() {
+            let has_penalty = self.policy.late_percent > 0.0;
+            print_warnings(&self.policy.warnings);
+            print_warnings(&Vec::from_iter(has_penalty.then(|| LATE_PENALTY_UNUSED.to_owned())));
+        }
         let pristine = scratch::read_original_files(workspace)?;
         let mut submission = Submission::find(&self.upload.dir);
-        let mut sheet = self.new_score_sheet(labs, &pristine);
+        let mut sheet = self.new_score_sheet(&pristine);
         let taken = match &self.upload.unpacked {
             Some(Err(reason)) => Err(anyhow!("{reason:#}")),
             _ => submission.read_graded_files(labs, student_files, &pristine, workspace),
@@ -188,6 +199,8 @@ impl<'a> Invocation<'a> {
         grade.notes.extend(
             missing.iter().map(|&lab| format!("{}: {absent}", source_folder(lab).display())),
         );
+        let missing = submission.replaced_labs.iter().filter(|one| one.is_missing);
+        grade.notes.extend(missing.map(ReplacedLab::note));
         sheet.write_reports()?;
         let grader = self.create_grader(there, &submission, &pristine, &mut sheet.grade)?;
         let sheet = RefCell::new(sheet);
@@ -202,8 +215,8 @@ impl<'a> Invocation<'a> {
         self.print_result(&grade)
     }
 
-    /// Creates the score sheet, with the policy's tests for these labs, none of which has run yet.
-    fn new_score_sheet(&self, labs: &[Lab], pristine: &Files) -> ScoreSheet {
+    /// Creates the score sheet, with the policy's tests, none of which has run yet.
+    fn new_score_sheet(&self, pristine: &Files) -> ScoreSheet {
         let isolate = format!("{:?}", self.options.isolate);
         let version = GradingVersion {
             tests: files::version_hash(
@@ -214,13 +227,7 @@ impl<'a> Invocation<'a> {
                 ("--isolate", &isolate),
             ]),
         };
-        // If the submission contains no lab, list all tests of the policy, with zero points.
-        let wanted = |part: &str| {
-            labs.is_empty() || Lab::of_part(part).is_some_and(|lab| labs.contains(&lab))
-        };
-        let tests =
-            self.policy.tests.iter().filter(|test| wanted(test.case.part)).cloned().collect();
-        ScoreSheet::new(self.upload.name.clone(), version, &self.policy, tests, &self.out)
+        ScoreSheet::new(self.upload.name.clone(), version, &self.policy, &self.out)
     }
 
     /// Creates the grader for a submission. Adds a note to `grade` if its code may keep
@@ -243,7 +250,12 @@ impl<'a> Invocation<'a> {
             labs,
             options.jobs.map_or_else(cpu_core_count, NonZero::get),
         )?;
-        (grader.build_limit, grader.total_limit) = (self.policy.build, self.policy.total);
+        (grader.build_limit, grader.total_limit) = (self.policy.build, self.policy.time_limit());
+        grader.has_platform_timeout = self.policy.total.is_some() && !options.tied;
+        grader.replaced_labs.clone_from(&submission.replaced_labs);
+        grader
+            .settings_folder
+            .clone_from(options.student_workspace.as_ref().unwrap_or(&self.workspace));
         grader.has_further_crates = !self.policy.crates.is_empty();
         grader.build_risks.clone_from(&submission.build_risks);
         grader.has_no_deadline = options.tied;
@@ -276,9 +288,15 @@ impl<'a> Invocation<'a> {
         }
         match &grade.build {
             BuildOutcome::Refused(reason) => print_note(&format!("refused: {reason}")),
+            BuildOutcome::Failed(_) if grade.lacks_sources() => {
+                print_note(
+                    "the submission does not compile with our solutions of the earlier labs",
+                );
+            }
             BuildOutcome::Failed(_) => print_note("the submission does not compile"),
             BuildOutcome::Unfinished | BuildOutcome::Done => {}
         }
+        grade.describe_missing_runs().iter().for_each(|note| print_note(note));
         let totals = grade.totals();
         let (points, most, percent) =
             (totals.points, totals.points_max, totals.share_of_points() * 100.0);

@@ -7,6 +7,7 @@
 //! | `student_files`, `submission` | which files are the student's, and notes about the others |
 //! | `overlay` | combines the student's files with ours, also for older handouts |
 //! | `scratch`, `programs`, `build` | build the submission without running any of its code |
+//! | `cargo_settings` | what a build takes from the user's Cargo configuration |
 //! | `isolation` | builds the tests without the submission, so that each server can be a process |
 //! | `sandbox`, `strays` | keep a build or a run from doing harm |
 //! | `grader`, `score_sheet` | run the tests, and fill in the grade |
@@ -24,6 +25,7 @@
 
 mod batch;
 mod build;
+mod cargo_settings;
 mod cause;
 mod compare;
 mod duration;
@@ -56,7 +58,7 @@ mod tokens;
 
 use std::{env, ffi::OsString, io, num::NonZero, path::Path, thread};
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result, anyhow, bail};
 pub use batch::{
     ACCEPT_HELP, AcceptOptions, HELP as BATCH_HELP, Options as BatchOptions, grade_all,
     record_manual_points,
@@ -77,7 +79,7 @@ use runner::{
 use tokio::runtime::{Builder, Runtime};
 
 use invocation::Invocation;
-use policy::{HIDDEN_SEEDS_ENV_VAR, Policy};
+use policy::{HIDDEN_SEEDS_ENV_VAR, PolicySource};
 use sandbox::{INNER_HELPER_ARGUMENT, OUTER_HELPER_ARGUMENT};
 use student_files::StudentFileRules;
 use submission::Submission;
@@ -107,8 +109,10 @@ pub fn grade(options: &Options) -> io::Result<u8> {
         return Invocation::new(options).map_or_else(report_usage_error, |order| order.run());
     };
     let policy = hidden_seeds_from_env()
-        .and_then(|hidden| Policy::read(Some(file), hidden, &suites::cases(), &[]));
+        .and_then(|hidden| PolicySource::read(Some(file), hidden))
+        .and_then(|source| source.plan(&suites::cases(), &options.lab, &[]));
     policy.map_or_else(report_usage_error, |policy| {
+        print_warnings(&policy.warnings);
         let duration = duration::format_time_estimates(
             &handout::find_workspace_root().unwrap_or_default(),
             &policy,
@@ -144,6 +148,10 @@ pub fn prepare(submission: &Path, workspace: &Path) -> io::Result<PreparedSubmis
 fn report_usage_error(problem: anyhow::Error) -> io::Result<u8> {
     print_note(&format!("error: {problem:#}"));
     Ok(USAGE_ERROR)
+}
+
+fn print_warnings(warnings: &[String]) {
+    warnings.iter().for_each(|warning| print_note(&format!("warning: {warning}")));
 }
 
 /// Creates a single-threaded runtime, because a sandbox helper is killed when the thread that
@@ -186,8 +194,14 @@ fn public_rules(policy: &Path, labs: &[Lab]) -> Result<PublicGradingRules> {
     let workspace = handout::find_workspace_root()
         .context("no workspace was found; run this command inside the workspace")?;
     let all = all_test_cases(&workspace, &Lab::ALL)?;
-    let policy = Policy::read(Some(policy), hidden_seeds_from_env()?, &all, labs)?;
-    Ok(policy.rules_for_handout(labs, &all))
+    let names: Vec<String> = labs.iter().map(|lab| lab.name().to_owned()).collect();
+    let policy = PolicySource::read(Some(policy), hidden_seeds_from_env()?)?;
+    let policy = policy.plan(&all, &names, &[])?;
+    if policy.scope.labs() != labs {
+        bail!("the policy is for {}, but the handout is not", policy.scope.naming.edition().year());
+    }
+    print_warnings(&policy.warnings);
+    Ok(policy.rules_for_handout(&all))
 }
 
 /// Returns the tests of all suites that are built. Fails if the workspace contains the suite of one

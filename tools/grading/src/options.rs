@@ -5,8 +5,6 @@ use std::{num::NonZeroUsize, path::PathBuf};
 use anyhow::{Result, anyhow};
 use clap::{Args, ValueEnum};
 
-use handout::Lab;
-
 /// Help text shown below the options.
 pub const HELP: &str = "\
 Only the Rust files in the src folders of the graded labs are taken from a submission. The tests,
@@ -34,9 +32,10 @@ pub struct Options {
     /// The folder or archive to grade [default: this workspace]
     #[arg(long, value_name = "DIR")]
     pub(super) submission: Option<PathBuf>,
-    /// The labs to grade [default: those in the policy, or else those in the submission]
-    #[arg(long, value_enum, ignore_case = true, value_name = "LAB", value_delimiter = ',')]
-    pub(super) lab: Vec<Lab>,
+    /// The labs or parts to grade, such as 3 or 3A, in the policy's edition [default: those in the
+    /// policy, or else the labs in the submission]
+    #[arg(long, value_name = "LAB", value_delimiter = ',')]
+    pub(super) lab: Vec<String>,
     /// The grading policy, of at most 1 MB [default: the one that --print-policy prints]
     #[arg(long, value_name = "FILE")]
     pub(super) policy: Option<PathBuf>,

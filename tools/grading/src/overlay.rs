@@ -6,7 +6,6 @@ use std::{
 };
 
 use handout::{HandoutScope, Lab, remove_examples, white_box};
-use protocol::course::Edition;
 use toml_edit::{DocumentMut, Item, Table, value};
 use xtask::old_layouts;
 
@@ -74,11 +73,11 @@ pub(super) fn overlay(
     Ok(files)
 }
 
-/// Returns `labs` and the labs of the default edition that come before one of them. The staff's own
+/// Returns `labs` and the labs that come before one of them in its edition. The staff's own
 /// tests may use the suite of any earlier lab, even one that the graded lab does not build on.
 fn with_earlier_labs(labs: &[Lab]) -> Vec<Lab> {
-    let is_default = |lab: &Lab| lab.edition() == Edition::default();
-    let is_earlier = |other: &Lab| labs.iter().any(|lab| is_default(lab) && other < lab);
+    let is_earlier =
+        |other: &Lab| labs.iter().any(|lab| other.edition() == lab.edition() && other < lab);
     Lab::ALL.into_iter().filter(|lab| labs.contains(lab) || is_earlier(lab)).collect()
 }
 

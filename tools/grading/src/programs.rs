@@ -1,19 +1,21 @@
 //! Builds the programs with the submission, and the tests without it, using Cargo in the [scratch
 //! workspace](super::scratch).
 
-use std::{cell::RefCell, io, path::Path, time::Duration};
+use std::{cell::RefCell, collections::HashSet, io, path::Path, time::Duration};
 
+use handout::Lab;
 use protocol::course::MY_TESTS_SUITE;
 use runner::{build, output::print_note};
 
 use super::{
     build::{BuildError, Builder, Profile, first_error},
+    cargo_settings::CargoSettings,
     grader::Grader,
     isolation,
     result::BuildOutcome,
     score_sheet::ScoreSheet,
-    scratch::ScratchWorkspace,
-    submission::{REFERENCE_USED_NOTE, explain_failed_build},
+    scratch::{ScratchWorkspace, parse_toml_file},
+    submission::{Files, blame_replaced_labs, explain_failed_build, explain_replaced_labs},
 };
 
 /// The wall time limit of a build that has no outside deadline. The first build on a machine
@@ -35,7 +37,8 @@ impl Grader {
         if let Some(isolation) = &self.isolation {
             scratch.sync_test_workspace(&isolation.files)?;
         }
-        let builder = self.builder(&scratch, &scratch.workspace);
+        let settings = CargoSettings::read(&self.settings_folder, &scratch.spare_cargo_home)?;
+        let builder = self.builder(&scratch, &settings, &scratch.workspace);
         if self.has_further_crates
             && let Some(problem) = builder.fetch_further_crates().await?
         {
@@ -56,10 +59,10 @@ impl Grader {
         sheet.borrow_mut().grade.notes.extend(builder.missing_landlock_note()?);
         let mut built = builder.build(&wanted, &self.submission_programs_folder()).await?;
         if built.is_ok() {
-            built = self.build_tests(&scratch).await?;
+            built = self.build_tests(&scratch, &settings).await?;
         }
         if built.is_ok() && sheet.borrow().has_custom_tests() {
-            self.build_custom_tests(&scratch, sheet).await?;
+            self.build_custom_tests(&builder, sheet).await?;
         }
         let mut sheet = sheet.borrow_mut();
         let errors = match built {
@@ -87,22 +90,29 @@ impl Grader {
                     .map(|()| false);
             }
         };
-        let ours = describe_replaced_labs(&sheet.grade.notes);
-        sheet.grade.build = explain_failed_build(&self.build_risks, &(ours + &errors));
-        sheet.finish().map(|()| false)
+        self.record_compile_errors(&errors, &mut sheet).map(|()| false)
+    }
+
+    /// Records that the submission does not compile. It gets no score, rather than zero points, if
+    /// our choice of its earlier labs may be the reason.
+    fn record_compile_errors(&self, errors: &str, sheet: &mut ScoreSheet) -> io::Result<()> {
+        let explained = explain_replaced_labs(&self.replaced_labs) + errors;
+        sheet.grade.build = explain_failed_build(&self.build_risks, &explained);
+        if let Some(finding) = blame_replaced_labs(&self.replaced_labs, errors) {
+            sheet.grade.has_sources = Some(false);
+            sheet.grade.findings.push(finding);
+        }
+        sheet.finish()
     }
 
     /// Builds the separate program with the staff's own tests. If it does not compile with this
     /// submission, those tests are ungraded.
     async fn build_custom_tests(
         &self,
-        scratch: &ScratchWorkspace,
+        builder: &Builder<'_>,
         sheet: &RefCell<ScoreSheet>,
     ) -> io::Result<()> {
-        let built = self
-            .builder(scratch, &scratch.workspace)
-            .build(&[MY_TESTS_SUITE], &self.submission_programs_folder())
-            .await?;
+        let built = builder.build(&[MY_TESTS_SUITE], &self.submission_programs_folder()).await?;
         if let Err(BuildError::Broken(errors)) = built {
             let first = first_error(&errors);
             let note = format!(
@@ -113,7 +123,12 @@ impl Grader {
         Ok(())
     }
 
-    fn builder<'a>(&'a self, scratch: &'a ScratchWorkspace, workspace: &'a Path) -> Builder<'a> {
+    fn builder<'a>(
+        &'a self,
+        scratch: &'a ScratchWorkspace,
+        settings: &'a CargoSettings,
+        workspace: &'a Path,
+    ) -> Builder<'a> {
         let cpu_time = self.build_limit;
         let has_no_deadline = self.has_no_deadline || scratch.is_new();
         let wall = if has_no_deadline {
@@ -124,18 +139,37 @@ impl Grader {
         let folder = self.folder.path().join("build");
         let profile = if self.student_workspace.is_some() { Profile::Dev } else { Profile::Grade };
         let capabilities = &self.capabilities;
-        Builder { scratch, workspace, capabilities, profile, folder, cpu_time, wall }
+        let affected_crates = if workspace == scratch.judge {
+            HashSet::new()
+        } else {
+            crates_that_use_labs(&self.files)
+        };
+        Builder {
+            scratch,
+            workspace,
+            capabilities,
+            profile,
+            settings,
+            affected_crates,
+            folder,
+            cpu_time,
+            wall,
+        }
     }
 
     /// Builds the tests without the submission, if isolation needs them. They contain only our
     /// code, so a failure is not the submission's fault.
-    async fn build_tests(&self, scratch: &ScratchWorkspace) -> io::Result<Result<(), BuildError>> {
+    async fn build_tests(
+        &self,
+        scratch: &ScratchWorkspace,
+        settings: &CargoSettings,
+    ) -> io::Result<Result<(), BuildError>> {
         let tests = isolation::isolated_test_programs(&self.labs);
         if self.isolation.is_none() || tests.is_empty() {
             return Ok(Ok(()));
         }
         match self
-            .builder(scratch, &scratch.judge)
+            .builder(scratch, settings, &scratch.judge)
             .build(&tests, &self.test_programs_folder())
             .await?
         {
@@ -147,10 +181,41 @@ impl Grader {
     }
 }
 
-/// Returns a line for each earlier lab in which our solution has replaced the student's. These lines
-/// precede the compiler's errors, because our solution may lack items that the submission uses.
-fn describe_replaced_labs(notes: &[String]) -> String {
-    let ours = notes.iter().filter(|note| note.ends_with(REFERENCE_USED_NOTE));
-    let consequence = "which may lack functions or types that your own solution has";
-    ours.map(|note| format!("note: {note}, {consequence}\n")).collect()
+/// Returns the labs' crates, and all crates that depend on them according to the lock file.
+fn crates_that_use_labs(files: &Files) -> HashSet<String> {
+    let mut found = HashSet::from(Lab::ALL.map(|lab| lab.solution_crate_name().to_owned()));
+    let lock = parse_toml_file(files, Path::new("Cargo.lock")).unwrap_or_default();
+    let packages = lock.get("package").and_then(|all| all.as_array_of_tables());
+    loop {
+        let count = found.len();
+        for package in packages.into_iter().flatten() {
+            let needed = package.get("dependencies").and_then(|all| all.as_array());
+            // An entry is a name, which may be followed by a version.
+            let mut names =
+                needed.into_iter().flatten().filter_map(|one| one.as_str()?.split(' ').next());
+            if names.any(|name| found.contains(name)) {
+                found.extend(package.get("name").and_then(|name| name.as_str()).map(str::to_owned));
+            }
+        }
+        if found.len() == count {
+            return found;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_submission_can_break_the_suites_but_not_the_third_party_crates() {
+        let root = handout::find_workspace_root().expect("the tests run in the workspace");
+        let files = crate::scratch::read_original_files(&root).expect("it is readable");
+        let affected = crates_that_use_labs(&files);
+        for lab in Lab::ALL.map(Lab::course_table_entry) {
+            let mut programs = lab.server_programs.iter().chain([&lab.suite, &MY_TESTS_SUITE]);
+            assert!(programs.all(|name| affected.contains(*name)), "{}: {affected:?}", lab.name);
+        }
+        assert!(!affected.contains("tokio") && !affected.contains("course"), "{affected:?}");
+    }
 }

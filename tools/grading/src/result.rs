@@ -7,7 +7,7 @@
 use protocol::{Clock, Failure, FailureKind, Section};
 use serde::{Deserialize, Serialize};
 
-use crate::summary::{self, Part, ScoredTest, Totals};
+use crate::summary::{self, Part, ScoredTest, Step, Totals};
 
 /// A submission with its points.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -19,7 +19,8 @@ pub(super) struct Grade {
     pub(super) version: GradingVersion,
     /// The outcome of the build.
     pub(super) build: BuildOutcome,
-    /// Whether the sources to grade were found and read. Earlier versions did not record this.
+    /// Whether the sources to grade, and the earlier labs that they need, were found and read.
+    /// Earlier versions did not record this.
     #[serde(default)]
     pub(super) has_sources: Option<bool>,
     /// Notes for the reader, for example about ignored edits to protected files, or links that were
@@ -33,6 +34,9 @@ pub(super) struct Grade {
     /// threads, and copied work.
     #[serde(default, rename = "additional")]
     pub(super) findings: Vec<String>,
+    /// Messages for staff about settings of the policy that have no effect.
+    #[serde(default)]
+    pub(super) policy_warnings: Vec<String>,
     /// A hash of each line that the student wrote, which lets staff look for copied work.
     #[serde(default)]
     pub(super) own_lines: Vec<u64>,
@@ -102,6 +106,13 @@ pub(super) struct TestGrade {
     pub(super) planned: u64,
     /// The completed runs, in the order of their seeds.
     pub(super) runs: Vec<RunGrade>,
+    /// What the trace of the first failed run that students may see shows, as the terminal prints
+    /// it. Empty if there is no diagnosis.
+    #[serde(default)]
+    pub(super) diagnosis: Vec<String>,
+    /// Whether the test was scored on too few runs, because the time limit was reached.
+    #[serde(default)]
+    pub(super) is_cut_short: bool,
     /// The faults that remain after shrinking the first failed run that students may see, and the
     /// events that follow them. Empty if no cause is known.
     #[serde(default)]
@@ -200,6 +211,25 @@ impl Grade {
         summary::parts(&self.tests)
     }
 
+    /// Returns the steps of the course, each with its tests and their totals.
+    pub(super) fn steps(&self) -> impl Iterator<Item = Step<'_, TestGrade>> {
+        summary::steps(&self.tests)
+    }
+
+    /// Says how many runs were made, if the time limit has cut some tests short.
+    pub(super) fn describe_missing_runs(&self) -> Option<String> {
+        let tests = || self.tests.iter().filter(|test| test.is_cut_short);
+        let made: usize = tests().map(|test| test.runs.len()).sum();
+        let planned: u64 = tests().map(|test| test.planned).sum();
+        (made > 0).then(|| {
+            format!(
+                "the time limit was reached, so {} of the tests were scored on {made} of their \
+                 {planned} runs",
+                tests().count()
+            )
+        })
+    }
+
     /// Returns the maximum points of the tests that are ungraded because of a problem with the
     /// grader or the machine, and the message of the first problem. Returns `None` if no test is
     /// ungraded.
@@ -238,6 +268,10 @@ impl BuildOutcome {
 impl ScoredTest for TestGrade {
     fn part(&self) -> &str {
         &self.part
+    }
+
+    fn name(&self) -> &str {
+        &self.name
     }
 
     fn score(&self) -> (Status, f64, f64) {

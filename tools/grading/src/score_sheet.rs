@@ -45,11 +45,18 @@ impl ScoreSheet {
         submission: String,
         version: GradingVersion,
         policy: &Policy,
-        tests: Vec<PlannedTest>,
         out: &Path,
     ) -> Self {
+        let (tests, policy_warnings) = (policy.tests.clone(), policy.warnings.clone());
         let (all, visibility) = (tests.iter().map(initial_test_grade).collect(), policy.visibility);
-        let grade = Grade { submission, version, tests: all, visibility, ..Grade::default() };
+        let grade = Grade {
+            submission,
+            version,
+            tests: all,
+            visibility,
+            policy_warnings,
+            ..Grade::default()
+        };
         Self {
             grade,
             tests,
@@ -90,11 +97,26 @@ impl ScoreSheet {
         let done = test.runs.len() as u64;
         let over = done == planned || rule.is_settled(passed, done - passed, planned);
         if over {
-            let share = rule.share_of_points(passed, planned);
-            test.points = test.points_max * share;
-            test.status = if share == 1.0 { Status::Passed } else { Status::Failed };
+            award_points(test, rule.share_of_points(passed, planned));
         }
         over
+    }
+
+    /// Scores each unfinished test by the runs that it has had, and notes how many those were.
+    pub(super) fn score_unfinished_tests(&mut self) {
+        for (test, planned) in self.grade.tests.iter_mut().zip(&self.tests) {
+            let done = test.runs.len() as u64;
+            let passed = done - test.failures().count() as u64;
+            if test.status == Status::NotRun
+                && let Some(share) = planned.rule.share_after_fewer_runs(passed, done, test.planned)
+            {
+                award_points(test, share);
+                test.is_cut_short = true;
+            }
+        }
+        if let Some(note) = self.grade.describe_missing_runs() {
+            self.add_note_for_student_and_staff(note);
+        }
     }
 
     /// Records the run's warning as a finding, if it is the test's first warning from a run that
@@ -162,11 +184,19 @@ impl ScoreSheet {
         self.grade.look_at = plausible::implausible_traffic_notes(&self.grade.tests);
         self.grade.look_at.extend(self.grade.findings.iter().cloned());
         let complete = self.grade.tests.iter().all(|test| test.status == Status::Passed);
+        // Fewer runs send fewer messages, which must not improve a rank.
+        let complete = complete && self.grade.describe_missing_runs().is_none();
         if self.leaderboard && complete && !self.grade.tests.is_empty() {
             self.grade.leaderboard = leaderboard_entries(&self.grade);
         }
         self.write_reports()
     }
+}
+
+/// Gives a test a share of its points, from 0 to 1, and its verdict.
+fn award_points(test: &mut TestGrade, share: f64) {
+    test.points = test.points_max * share;
+    test.status = if share == 1.0 { Status::Passed } else { Status::Failed };
 }
 
 /// Returns the initial grade of a test, which has no runs and no points yet.
@@ -188,6 +218,8 @@ fn initial_test_grade(test: &PlannedTest) -> TestGrade {
         rule: test.rule.to_policy_text(planned),
         planned,
         runs: Vec::new(),
+        diagnosis: Vec::new(),
+        is_cut_short: false,
         cause: Vec::new(),
         picture: String::new(),
         visibility: test.visibility,
@@ -257,4 +289,49 @@ fn leaderboard_entries(grade: &Grade) -> Vec<LeaderboardEntry> {
         leader("RPCs", sections().map(|section| section.rpcs).sum()),
         leader("bytes", sections().map(|section| section.bytes).sum()),
     ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::policy::PolicySource;
+
+    /// The runs are given as text, in which `+` passes and `-` fails.
+    #[test]
+    fn a_test_that_is_cut_short_is_scored_on_its_runs() {
+        let (folder, all) =
+            (tempfile::tempdir().expect("a folder"), test_support::all_test_cases());
+        for (rule, runs, points) in [
+            ("all", "++", Some(1.0)),
+            ("all", "", None),
+            ("fraction", "+-++", Some(0.75)),
+            ("18 of 20", "+++", Some(1.0)),
+            ("18 of 20", "+-", None),
+        ] {
+            let file = folder.path().join("policy.toml");
+            std::fs::write(&file, format!("labs = ['2A']\ndefaults.rule = '{rule}'"))
+                .expect("written");
+            let source = PolicySource::read(Some(&file), None).expect("it exists");
+            let policy = source.plan(&all, &[], &[]).expect("it is good");
+            let mut sheet =
+                ScoreSheet::new("ada".into(), GradingVersion::default(), &policy, folder.path());
+            for run in runs.chars() {
+                let failure =
+                    (run == '-').then(|| Failure::new(FailureKind::Check, "no".into(), 0.0));
+                sheet.record_run(0, RunGrade { failure, ..RunGrade::default() });
+            }
+            sheet.score_unfinished_tests();
+            sheet.abort_grading("no time is left").expect("the reports can be written");
+            let test = &sheet.grade.tests[0];
+            assert_eq!(
+                (test.status != Status::Ungraded).then_some(test.points),
+                points,
+                "{rule} {runs}"
+            );
+            let note = format!("scored on {} of their 20 runs", runs.len());
+            for notes in [&sheet.grade.notes, &sheet.grade.look_at] {
+                assert_eq!(notes.concat().contains(&note), points.is_some(), "{notes:?}");
+            }
+        }
+    }
 }

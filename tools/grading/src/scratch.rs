@@ -32,6 +32,8 @@ pub(super) struct ScratchWorkspace {
     /// The target folder for the executables that are built in the workspace `judge`.
     pub(super) tests: PathBuf,
     pub(super) target: PathBuf,
+    /// The folder that becomes Cargo's home if the user's own cannot be used.
+    pub(super) spare_cargo_home: PathBuf,
     _lock: Lock,
 }
 
@@ -54,8 +56,8 @@ impl ScratchWorkspace {
         let folders = ["workspace", "judge", "tests", TARGET_FOLDER].map(|name| cache.join(name));
         folders.iter().try_for_each(fs::create_dir_all)?;
         let [workspace, judge, tests, target] = folders;
-        let scratch = Self { workspace, judge, tests, target, _lock: lock };
-        Ok(scratch)
+        let spare_cargo_home = cache.join("cargo-home");
+        Ok(Self { workspace, judge, tests, target, spare_cargo_home, _lock: lock })
     }
 
     /// Returns true if no build has completed here yet. The first build takes minutes, whatever the

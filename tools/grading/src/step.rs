@@ -82,8 +82,9 @@ fn read_part_result(out: &Path, name: &str) -> Result<Part> {
     let file = out.join(CLASSROOM_JSON);
     let classroom: ClassroomReport =
         read_report(&file, &format!("; run `lab grade … --out {}` first", shell::quote_path(out)))?;
-    let names: Vec<String> = classroom.parts.iter().map(|part| part.part.clone()).collect();
-    let found = classroom.parts.into_iter().find(|part| part.part == name);
+    let all: Vec<Part> = classroom.parts.into_iter().chain(classroom.steps).collect();
+    let names: Vec<String> = all.iter().map(|part| part.part.clone()).collect();
+    let found = all.into_iter().find(|part| part.part.eq_ignore_ascii_case(name));
     found.ok_or_else(|| {
         anyhow!("{} has no part {name}; its parts are {}", file.display(), names.join(" "))
     })

@@ -1,5 +1,7 @@
 //! Sums points and verdicts by part and in total. Every report, table and page uses these sums.
 
+use itertools::Itertools;
+use protocol::course::STEPS;
 use serde::Serialize;
 
 use crate::result::Status;
@@ -8,6 +10,8 @@ use crate::result::Status;
 pub(crate) trait ScoredTest {
     /// Returns the test's part of the course, such as `2A`.
     fn part(&self) -> &str;
+    /// Returns the test's name.
+    fn name(&self) -> &str;
     /// Returns the test's status, the points earned, and the maximum points.
     fn score(&self) -> (Status, f64, f64);
 }
@@ -59,6 +63,29 @@ pub(crate) struct Part<'a, T> {
 pub(crate) fn parts<T: ScoredTest>(tests: &[T]) -> impl Iterator<Item = Part<'_, T>> {
     let parts = tests.chunk_by(|one, next| one.part() == next.part());
     parts.map(|tests| Part { name: tests[0].part(), tests, totals: Totals::sum_tests(tests) })
+}
+
+/// A step of the course, such as `3A`, with its tests. People know the steps as the parts of a lab,
+/// whereas a [`Part`] may be one of the course's Go packages.
+pub(crate) struct Step<'a, T> {
+    pub(crate) name: &'a str,
+    pub(crate) tests: Vec<&'a T>,
+    pub(crate) totals: Totals,
+}
+
+/// Groups tests by step, in the course's order. A test of no step is listed under its part.
+pub(crate) fn steps<T: ScoredTest>(tests: &[T]) -> impl Iterator<Item = Step<'_, T>> {
+    let groups = tests.iter().into_group_map_by(|&test| {
+        match STEPS.iter().position(|step| step.contains_test(test.part(), test.name())) {
+            Some(index) => (index, STEPS[index].name),
+            None => (STEPS.len(), test.part()),
+        }
+    });
+    groups.into_iter().sorted_by_key(|(key, _)| *key).map(|((_, name), tests)| Step {
+        name,
+        totals: Totals::sum_tests(tests.iter().copied()),
+        tests,
+    })
 }
 
 /// Rounds to a millionth, so that twenty points shared by six tests add up to twenty again.

@@ -115,8 +115,8 @@ const STATISTICS_HELP: &str = "\
 Runs the official tests of Labs 2 to 4 on the virtual clock. The course's published figures, and the
 reasons why ours differ, are in tools/staff/src/statistics/course.toml.
 
-  lab statistics                                    print both figures, one line per test
-  lab statistics --markdown docs/src/statistics.md  also write the documentation page
+  lab statistics                           print both figures, one line per test
+  lab statistics --markdown statistics.md  also write tables with explanations
 
 Exit codes:
   0    every difference of more than half has a recorded reason

@@ -26,7 +26,9 @@ pub fn main() -> ExitCode {
     // If this process was started as the sandbox helper, run the helper before any other setup.
     grading::run_sandbox_helper_if_requested();
     machine::install_resource_shortage_panic_hook();
-    let code = match cli::parse() {
+    let command = cli::parse();
+    runner::usage::exit_if_dry_run();
+    let code = match command {
         cli::Command::Handout(options) => hand_out::create_handout(&options),
         cli::Command::Zoo(options) => zoo::run(options),
         cli::Command::Statistics(options) => statistics::run(&options),

@@ -3,6 +3,7 @@
 //! The Makefile passes every target to the program in `main.rs`. This crate uses only the standard
 //! library, so it compiles in seconds, even if a student's code does not compile.
 
+pub mod assignment;
 pub mod build_settings;
 pub mod cargo;
 pub mod copy;

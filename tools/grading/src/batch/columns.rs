@@ -64,9 +64,9 @@ enum Column {
     Parts(&'static str, &'static str),
 }
 
-/// Returns a cell with points, which is empty if there was nothing to grade.
+/// Returns a cell with points, which is empty if there was nothing to grade, or no report.
 fn points_cell(row: &SubmissionRow, points: f64) -> Cell {
-    if row.grade.lacks_sources() { Empty } else { Points(points) }
+    if row.grade.lacks_sources() || row.build.is_empty() { Empty } else { Points(points) }
 }
 
 /// Builds the table that has one row per student.
@@ -87,12 +87,11 @@ pub(super) fn submission_table(rows: &[SubmissionRow], is_page: bool) -> Table {
             ("", _) => {}
             (heading, One(.., cell)) => table.add_column(heading, rows.iter().map(cell)),
             (heading, Parts(..)) => {
-                for name in
-                    rows.iter().flat_map(|row| row.grade.parts()).map(|part| part.name).unique()
-                {
-                    let cells = rows.iter().map(|row| {
-                        let part = row.grade.parts().find(|part| part.name == name);
-                        part.map_or(Empty, |part| points_cell(row, part.totals.points))
+                let all = rows.iter().map(|row| points_by_part(row, is_page)).collect_vec();
+                for name in all.iter().flatten().map(|(name, _)| *name).unique() {
+                    let cells = rows.iter().zip(&all).map(|(row, parts)| {
+                        let part = parts.iter().find(|(other, _)| *other == name);
+                        part.map_or(Empty, |(_, points)| points_cell(row, *points))
                     });
                     table.add_column(&heading.replace("PART", name), cells);
                 }
@@ -100,4 +99,10 @@ pub(super) fn submission_table(rows: &[SubmissionRow], is_page: bool) -> Table {
         }
     }
     table
+}
+
+/// Returns the points of each step, such as `3A`. The table for programs has the parts first.
+fn points_by_part(row: &SubmissionRow, is_page: bool) -> Vec<(&str, f64)> {
+    let parts = row.grade.parts().filter(|_| !is_page).map(|part| (part.name, part.totals.points));
+    parts.chain(row.grade.steps().map(|step| (step.name, step.totals.points))).collect()
 }

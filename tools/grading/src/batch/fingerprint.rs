@@ -56,10 +56,9 @@ fn read_if_allowed(file: &Path) -> io::Result<Vec<u8>> {
 }
 
 /// Returns whether a file is a source file, a manifest, or an archive that may contain them.
-fn affects_grade(name: &str) -> bool {
-    name.ends_with(".rs")
-        || name.ends_with(".toml")
-        || archive::strip_supported_extension(name).is_some()
+fn affects_grade(file: &Path) -> bool {
+    file.extension().is_some_and(|extension| extension == "rs" || extension == "toml")
+        || archive::support_for(file) == archive::Support::Readable
 }
 
 /// Adds the source files, manifests and archives below `folder` to `files`. Hidden folders and
@@ -76,7 +75,7 @@ fn collect_relevant_files(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result
         // Symbolic links are not followed, because they could lead anywhere or form a cycle.
         if kind.is_dir() && name != "target" && !name.as_encoded_bytes().starts_with(b".") {
             collect_relevant_files(&path, files)?;
-        } else if kind.is_file() && affects_grade(&name.to_string_lossy()) {
+        } else if kind.is_file() && affects_grade(&path) {
             files.push(path);
         }
     }

@@ -23,12 +23,11 @@ use crate::{
     files::read_report,
     lock::Lock,
     options::IsolationSetting,
-    policy::HIDDEN_SEEDS_ENV_VAR,
+    policy::{HIDDEN_SEEDS_ENV_VAR, PolicySource},
     report::GRADE_JSON,
     result::{BuildOutcome, Grade},
     submission::archive,
 };
-use handout::Lab;
 use runner::output::print_note;
 
 /// Help text shown below the options.
@@ -66,14 +65,15 @@ pub struct Options {
     /// The grading policy, as for `lab grade`
     #[arg(long, value_name = "FILE")]
     pub(super) policy: Option<PathBuf>,
-    /// The labs to grade, as for `lab grade`
-    #[arg(long, value_enum, ignore_case = true, value_name = "LAB", value_delimiter = ',')]
-    pub(super) lab: Vec<Lab>,
+    /// The labs or parts to grade, as for `lab grade`
+    #[arg(long, value_name = "LAB", value_delimiter = ',')]
+    pub(super) lab: Vec<String>,
     /// The number of submissions to grade in parallel [default: the number of cores]
     #[arg(long, value_name = "N")]
     pub(super) jobs: Option<NonZeroUsize>,
     /// The class list as CSV. It needs a column with the heading name, number or e-mail, and may
-    /// have the columns submission, late days, extension, points and reason
+    /// have the columns submission, late days, extension, points and reason. A heading such as
+    /// `late days (3A)` ties a column to one assignment
     #[arg(long, value_name = "FILE")]
     pub(super) class: Option<PathBuf>,
     /// Grade only every K-th submission, starting with the I-th
@@ -152,6 +152,8 @@ pub(super) struct Batch {
     pub(super) arguments: Vec<String>,
     /// The text of the policy and the hidden seeds. Empty if there are none.
     pub(super) rules: Vec<u8>,
+    /// The penalty per late day, as a percentage of the points.
+    pub(super) late_percent: f64,
     /// The students, if staff have given their list.
     pub(super) class: Option<Class>,
     /// The folder that contains the workers' build folders, which are called [slots](super::slot).
@@ -175,6 +177,9 @@ impl Batch {
             bail!("--merge {}: nothing was graded there", other.display());
         }
         let (rules, late_percent) = read_policy_and_late_penalty(options.policy.as_deref())?;
+        // Leave an invalid policy to `lab grade`, which knows the tests.
+        let source = PolicySource::read(options.policy.as_deref(), None)?;
+        let scope = source.scope_even_if_malformed(&options.lab)?;
         let out = create_out_folder(&folder, &options.out)?;
         let submissions = find_submissions(&folder, &out, options.shard)?;
         let names: Vec<&str> =
@@ -182,7 +187,9 @@ impl Batch {
         let class = options
             .class
             .as_ref()
-            .map(|file| Class::read(file, &names, late_percent))
+            .map(|file| {
+                Class::read(file, &names, late_percent, &|name| scope.is_assignment_called(name))
+            })
             .transpose()?;
         let shard = format!("{}-of-{}", options.shard.index, options.shard.of);
         let lock = lock_batch_share(&out.join(format!(".lock-{shard}")))?;
@@ -192,7 +199,17 @@ impl Batch {
         let cache = options.cache.clone().unwrap_or_else(|| out.join(".cache").join(shard));
         let cache = std::path::absolute(&cache).map_err(|error| path_error(&cache, &error))?;
         let arguments = lab_grade_arguments(options, (cpu_core_count() / jobs).max(1))?;
-        Ok(Self { submissions, out, jobs, arguments, rules, class, cache, _lock: lock })
+        Ok(Self {
+            submissions,
+            out,
+            jobs,
+            arguments,
+            rules,
+            late_percent,
+            class,
+            cache,
+            _lock: lock,
+        })
     }
 }
 
@@ -277,8 +294,14 @@ fn find_submissions(folder: &Path, out: &Path, shard: BatchShare) -> Result<Vec<
         let Some(file) = path.file_name().map(|name| name.to_string_lossy().into_owned()) else {
             continue;
         };
-        let name =
-            if path.is_dir() { Some(&*file) } else { archive::strip_any_archive_extension(&file) };
+        let name = if path.is_dir() {
+            Some(&*file)
+        } else {
+            let is_archive =
+                path.is_file() && archive::support_for(&path) != archive::Support::NoArchive;
+            let stem = archive::strip_any_archive_extension(&file);
+            stem.or(is_archive.then_some(&*file))
+        };
         match name {
             _ if file.starts_with('.') || file == archive::MACOS_METADATA => {}
             None => drop(other_files.insert(file, path)),
@@ -368,8 +391,8 @@ fn lab_grade_arguments(options: &Options, jobs: usize) -> Result<Vec<String>> {
     let word = |value: Option<PossibleValue>| {
         value.map(|value| value.get_name().to_owned()).unwrap_or_default()
     };
-    arguments
-        .extend(options.lab.iter().map(|lab| format!("--lab={}", word(lab.to_possible_value()))));
+    // The arguments are hashed, so their letter case must not vary.
+    arguments.extend(options.lab.iter().map(|lab| format!("--lab={}", lab.to_lowercase())));
     arguments.extend(
         options.isolate.map(|runs| format!("--isolate={}", word(runs.to_possible_value()))),
     );

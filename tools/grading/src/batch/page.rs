@@ -16,7 +16,11 @@ use crate::text::strip_control_characters;
 const HISTOGRAM_BARS: usize = 10;
 
 /// Renders the page.
-pub(super) fn render_class_page(rows: &[SubmissionRow], class: Option<&Class>) -> String {
+pub(super) fn render_class_page(
+    rows: &[SubmissionRow],
+    class: Option<&Class>,
+    warnings: &[String],
+) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -25,6 +29,7 @@ pub(super) fn render_class_page(rows: &[SubmissionRow], class: Option<&Class>) -
                 h1 { "Grades" }
                 p { (describe_progress(rows)) ", " (count_in_state(rows, NOT_YET_GRADED)) " not yet" }
                 p { (mixed_versions_warning(rows).unwrap_or_default()) }
+                @if !warnings.is_empty() { h2 { "Warnings" } (render_list(warnings)) }
                 @if let Some(class) = class { (render_class_notices(class, rows)) }
                 (columns::submission_table(rows, true).html(|index| Some(rows[index].state.replace(' ', "-"))))
                 @if let Some(class) = class { (render_matches(class, rows)) }

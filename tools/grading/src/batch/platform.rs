@@ -4,6 +4,7 @@
 //! | --- | --- |
 //! | Canvas | `lastfirst_USER_FILE_original`, with `_LATE` before the user's ID if it was late |
 //! | Moodle | `First Last_PARTICIPANT_assignsubmission_file`, and possibly `_original` |
+//! | Blackboard | `Assignment_USERNAME_attempt_DATE_original` |
 //! | Gradescope | `submission_ID` |
 //!
 //! Canvas has one such name for each uploaded file, and appends `-1`, `-2` and so on to the
@@ -74,4 +75,18 @@ fn parse_moodle(text: &str) -> Option<(Uploader<'_>, &str)> {
 /// Returns the submission ID in a name from Gradescope.
 pub(super) fn parse_gradescope(name: &str) -> Option<&str> {
     name.strip_prefix("submission_").filter(|id| is_digits(id))
+}
+
+/// Returns whether Canvas has marked an upload as late.
+pub(super) fn is_marked_late(name: &str) -> bool {
+    let is_mark =
+        |rest: &str| ["LATE_", "_LATE_", "_late_"].iter().any(|mark| rest.starts_with(mark));
+    let user = uploader_of(name).filter(|user| user.platform == Platform::Canvas);
+    user.and_then(|user| name.strip_prefix(user.name)).is_some_and(is_mark)
+}
+
+/// Returns the start of a name from Blackboard, which ends with the username.
+pub(super) fn parse_blackboard(name: &str) -> Option<&str> {
+    let (start, rest) = name.split_once("_attempt_")?;
+    rest.split('-').next().is_some_and(is_digits).then_some(start)
 }

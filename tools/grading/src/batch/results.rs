@@ -2,6 +2,7 @@
 
 use std::io;
 
+use itertools::Itertools;
 use runner::output::{print_line, print_note};
 
 use super::{
@@ -9,10 +10,13 @@ use super::{
     columns,
     options::Batch,
     page,
+    platform::is_marked_late,
     row::{GRADED, GRADING_FAILED, NOTHING_TO_GRADE, SubmissionRow, count_in_state},
 };
 use crate::{
     files::replace,
+    invocation::LATE_PENALTY_UNUSED,
+    print_warnings,
     report::{STUDENT_PAGE_PATH, write_page},
 };
 
@@ -29,6 +33,20 @@ pub(super) fn describe_progress(rows: &[SubmissionRow]) -> String {
     )
 }
 
+/// Returns the warnings about settings that have no effect, and about scores that were withheld.
+fn warnings_for_staff(batch: &Batch, rows: &[SubmissionRow]) -> Vec<String> {
+    let mut warnings =
+        rows.iter().flat_map(|row| &row.grade.policy_warnings).unique().cloned().collect_vec();
+    if batch.class.is_none() && batch.late_percent > 0.0 {
+        let late = rows.iter().map(|row| &row.name).filter(|name| is_marked_late(name)).join(", ");
+        let late = if late.is_empty() { late } else { format!("; marked as late: {late}") };
+        warnings.push(format!("{LATE_PENALTY_UNUSED}{late}"));
+    }
+    let withheld = rows.iter().filter(|row| row.state == NOTHING_TO_GRADE && row.build == "failed");
+    warnings.extend(withheld.map(|row| format!("{}: {}", row.name, row.findings_for_staff())));
+    warnings
+}
+
 /// Writes the tables and `index.html`.
 pub(super) fn write(batch: &Batch, rows: &[SubmissionRow]) -> io::Result<()> {
     replace(&batch.out.join("summary.csv"), &columns::submission_table(rows, false).csv()?)?;
@@ -40,7 +58,8 @@ pub(super) fn write(batch: &Batch, rows: &[SubmissionRow]) -> io::Result<()> {
     }
     replace(
         &batch.out.join("index.html"),
-        page::render_class_page(rows, batch.class.as_ref()).as_bytes(),
+        page::render_class_page(rows, batch.class.as_ref(), &warnings_for_staff(batch, rows))
+            .as_bytes(),
     )
 }
 
@@ -64,6 +83,7 @@ pub(super) fn write_final_summary(
             write_page(&grade, &standings.unwrap_or_default(), &submission.out)?;
         }
     }
+    print_warnings(&warnings_for_staff(batch, rows));
     let warnings = batch.class.iter().flat_map(|class| class.warnings(rows));
     warnings.chain(page::mixed_versions_warning(rows)).for_each(|warning| print_note(&warning));
     let ours = batch.submissions.iter().filter(|submission| submission.ours).count();

@@ -90,7 +90,7 @@ impl Fixture {
             submissions: self.path("in"),
             out: self.path("out"),
             policy: Some(self.path("policy.toml")),
-            lab: vec![handout::Lab::RAFT],
+            lab: vec!["2".to_owned()],
             jobs: std::num::NonZeroUsize::new(3),
             class: None,
             shard: shard.parse().expect("a shard"),
@@ -190,7 +190,7 @@ fn a_failed_grading_is_reported_and_the_next_invocation_retries_it() {
     for row in [
         "ada,graded,done,",
         "half,not graded,done,",
-        "killed,not graded,,0,0,",
+        "killed,not graded,,,0,",
         "`lab grade` exited with signal: 9 (SIGKILL)",
         ",no such lab,",
         "`lab grade` left no complete grade.json",

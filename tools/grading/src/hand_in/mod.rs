@@ -14,21 +14,21 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use anyhow::{Result, anyhow};
+use anyhow::{Result, anyhow, bail};
 use clap::Args;
-use handout::Lab;
 use runner::{
     exit::{FAILED, PASSED},
     output::{print_line, print_note},
     suites,
 };
+use xtask::{assignment::Assignment, workspace::WorkspaceKind};
 use zip::{ZipWriter, write::SimpleFileOptions};
 
 use super::{
     files::{read_report, replace},
     invocation::Invocation,
     options,
-    policy::{AllowedCrates, Policy},
+    policy::{AllowedCrates, PolicySource, Scope},
     report::{GRADE_JSON, STUDENT_PAGE_PATH},
     report_usage_error, scratch,
     student_files::StudentFileRules,
@@ -42,6 +42,7 @@ const BUILD_CACHE: &str = "target/hand-in";
 /// Help text shown below the options.
 pub const HELP: &str = "\
   lab hand-in                    create the archive, list its files, and grade it
+  lab hand-in --lab 3A           the same for one part of a lab
   lab hand-in --only-archive     create the archive without running any test
 
 Grading uses the handout's original tests and manifests, even if you have changed them. It follows
@@ -59,9 +60,10 @@ Exit codes:
 /// The options of `lab hand-in`.
 #[derive(Args)]
 pub struct Options {
-    /// The labs to hand in [default: those in the policy, or else the lab of this handout]
-    #[arg(long, value_enum, ignore_case = true, value_name = "LAB", value_delimiter = ',')]
-    lab: Vec<Lab>,
+    /// The labs or parts to hand in, such as 3 or 3A [default: those in the policy, or else the lab
+    /// of this handout]
+    #[arg(long, value_name = "LAB", value_delimiter = ',')]
+    lab: Vec<String>,
     /// The grading policy [default: policy.toml, if the workspace has one]
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
@@ -87,18 +89,20 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
             "no workspace was found; run this command inside the workspace"
         ));
     };
-    let given = OriginalWorkspace::open(&workspace)?;
     let mut student_files = StudentFileRules::load();
     let mut submission = Submission::find(&workspace);
     let policy = options
         .policy
         .clone()
         .or_else(|| Some(workspace.join(handout::POLICY_FILE)).filter(|file| file.is_file()));
-    let labs;
-    (labs, student_files.crates) = match labs_and_crates(options, policy.as_deref(), &submission) {
-        Ok(found) => found,
-        Err(problem) => return report_usage_error(problem),
-    };
+    let (scope, crates) =
+        match scope_and_crates(options, policy.as_deref(), &workspace, &submission) {
+            Ok(found) => found,
+            Err(problem) => return report_usage_error(problem),
+        };
+    runner::usage::exit_if_dry_run();
+    let (labs, given) = (scope.labs(), OriginalWorkspace::open(&workspace)?);
+    student_files.crates = crates;
     let pristine = scratch::read_original_files(given.folder())?;
     let taken = submission.read_graded_files(&labs, &student_files, &pristine, given.folder());
     let unreadable = submission
@@ -109,7 +113,7 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         print_note(&format!("the course would refuse this submission: {why}"));
         return Ok(FAILED);
     }
-    let archive = options.out.join(format!("{}.zip", archive_name(&labs)));
+    let archive = options.out.join(format!("lab-{}.zip", scope.assignment.join_names("-")));
     fs::create_dir_all(&options.out)?;
     if submission.course_labs.is_some() {
         submission.files.extend([course::label(&labs)]);
@@ -129,7 +133,7 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     // Grade the archive with the `lab grade` call that the course will make.
     let call = options::Options {
         submission: Some(archive),
-        lab: labs,
+        lab: scope.assignment.unambiguous_names(),
         policy,
         out: Some(options.out.join("reports")),
         jobs: options.jobs,
@@ -161,41 +165,39 @@ fn grade_archive(call: &options::Options, risks: Option<&str>) -> io::Result<u8>
     Ok(code)
 }
 
-/// Returns the labs to hand in: those on the command line, or else those in the policy, or else the
-/// lab that this workspace was made for. Also returns the crates that the policy allows.
-fn labs_and_crates(
+/// Returns the labs and parts to hand in: those on the command line, or else those in the policy, or
+/// else the lab that this workspace was made for. Also returns the crates that the policy allows.
+fn scope_and_crates(
     options: &Options,
     policy: Option<&Path>,
+    workspace: &Path,
     submission: &Submission,
-) -> Result<(Vec<Lab>, AllowedCrates)> {
+) -> Result<(Scope, AllowedCrates)> {
+    // A name means what it means in this workspace, even without a policy.
+    let kind = WorkspaceKind::of(workspace);
+    let in_workspace = |name: &String| kind.pattern_for(name).unwrap_or_else(|| name.clone());
+    let names: Vec<String> = options.lab.iter().map(in_workspace).collect();
+    let (source, own) = (PolicySource::read(policy, None)?, Vec::from_iter(submission.main_lab()));
+    let (scope, crates) = match policy {
+        Some(_) => {
+            source.plan(&suites::cases(), &names, &own).map(|one| (one.scope, one.crates))?
+        }
+        None => (source.scope(&names, &own)?, AllowedCrates::default()),
+    };
+    let is_chosen = !names.is_empty() || scope.listed.is_some();
     if let Some(course) = &submission.course_labs
-        && (options.lab.is_empty() || options.lab.iter().any(|lab| !course.contains(lab)))
+        && (!is_chosen || scope.labs().iter().any(|lab| !course.contains(lab)))
     {
-        let names: Vec<_> = course.iter().map(|lab| lab.name()).collect();
-        return Err(anyhow!(
-            "choose one of this workspace's labs with --lab: {}",
-            names.join(", ")
-        ));
+        let all = Assignment::of_labs(course.iter().map(|lab| lab.course_table_entry()));
+        bail!("choose one of this workspace's labs with --lab: {}", all.join_names(", "));
     }
-    let likely = [&options.lab[..], &submission.default_labs()].concat();
-    let read = |file| Policy::read(Some(file), None, &suites::cases(), &likely);
-    let policy = policy.map(read).transpose()?;
-    let crates = policy.as_ref().map(|policy| policy.crates.clone()).unwrap_or_default();
-    let output = Some(options.lab.clone()).filter(|labs| !labs.is_empty());
-    let labs = output.or(policy.and_then(|policy| policy.labs));
-    let labs = labs.unwrap_or_else(|| submission.main_lab().into_iter().collect());
-    match labs.iter().find(|lab| !submission.present.contains(lab)) {
+    match scope.labs().iter().find(|lab| !submission.present.contains(lab)) {
         Some(absent) => Err(anyhow!(
             "{absent} is not in this workspace: there is no folder {}/src",
             absent.folder()
         )),
-        None => Ok((labs, crates)),
+        None => Ok((scope, crates)),
     }
-}
-
-/// Returns the name of the archive.
-fn archive_name(labs: &[Lab]) -> String {
-    labs.iter().fold("lab".to_owned(), |name, lab| format!("{name}-{}", lab.name()))
 }
 
 /// Packs the files reproducibly, so the same files always give the same bytes.

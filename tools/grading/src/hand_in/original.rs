@@ -9,7 +9,7 @@ use std::{
 use handout::ORIGINAL_FILES_ARCHIVE;
 use tempfile::TempDir;
 
-use crate::submission::archive;
+use crate::{cargo_settings::CargoSettings, submission::archive};
 
 /// A workspace with the course's original tests, manifests and earlier labs.
 pub(super) enum OriginalWorkspace {
@@ -33,7 +33,10 @@ impl OriginalWorkspace {
         let folder = archive::unpack(&packed).map_err(|error| broken(format!("{error:#}")))?;
         // A handout's lock file lists crates that only the omitted labs need. Graded builds may not
         // change the lock file, so update it here.
+        let spare_home = tempfile::tempdir()?;
+        let settings = CargoSettings::read(workspace, spare_home.path())?;
         let mut cargo = Command::new("cargo");
+        cargo.args(settings.arguments).env("CARGO_HOME", settings.home);
         cargo.args(["update", "--workspace", "--offline", "--quiet"]).current_dir(folder.path());
         let output = cargo.stdin(Stdio::null()).output()?;
         if !output.status.success() {

@@ -47,7 +47,7 @@ pub(super) fn describe_points(grade: &Grade) -> String {
         return strip_control_characters(why);
     }
     let mut lines = Vec::new();
-    for part in grade.parts() {
+    for part in grade.steps() {
         let (got, most) =
             (text::format_points(part.totals.points), text::format_points(part.totals.points_max));
         lines.push(format!("{:<8} {got} of {most}", part.name));

@@ -31,7 +31,7 @@ pub(crate) struct AllowedCrates(BTreeMap<String, InlineTable>);
 
 impl AllowedCrates {
     pub(super) fn new(
-        source: &PolicySource<'_>,
+        source: &PolicySource,
         entries: &BTreeMap<Spanned<String>, CrateEntry>,
     ) -> Result<Self> {
         let mut crates = BTreeMap::new();

@@ -1,6 +1,6 @@
 //! The structure of a policy file. Every key is optional, and unknown keys are errors.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, ops::Range};
 
 use protocol::Clock;
 use serde::Deserialize;
@@ -10,11 +10,13 @@ use super::crates::CrateEntry;
 use crate::result::Visibility;
 
 /// A whole policy file, as parsed from TOML.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct PolicyFile {
+    /// The year, as a number or as text.
+    pub(super) edition: Option<Spanned<toml::Value>>,
     pub(super) labs: Option<Vec<Spanned<String>>>,
-    pub(super) extra: Option<bool>,
+    pub(super) extra: Option<Spanned<bool>>,
     pub(super) visibility: Option<Visibility>,
     pub(super) leaderboard: Option<bool>,
     #[serde(default)]
@@ -41,10 +43,10 @@ pub(super) struct PolicyFile {
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct SeedsSection {
-    pub(super) first: Option<u64>,
+    pub(super) first: Option<Spanned<u64>>,
     pub(super) public: Option<Spanned<Vec<u64>>>,
     pub(super) hidden_file: Option<Spanned<String>>,
-    pub(super) reveal_hidden: Option<bool>,
+    pub(super) reveal_hidden: Option<Spanned<bool>>,
 }
 
 /// The `[limits]` section of a policy file.
@@ -72,37 +74,32 @@ pub(super) struct TestSettings {
     pub(super) hidden_runs: Option<Spanned<u64>>,
     pub(super) rule: Option<Spanned<String>>,
     pub(super) points: Option<Spanned<f64>>,
-    pub(super) clock: Option<Clock>,
+    pub(super) clock: Option<Spanned<Clock>>,
     pub(super) wall_seconds: Option<Spanned<f64>>,
     pub(super) cpu_seconds: Option<Spanned<f64>>,
     pub(super) memory_mb: Option<Spanned<u64>>,
-    pub(super) visibility: Option<Visibility>,
-    pub(super) skip: Option<bool>,
-    pub(super) strict: Option<bool>,
+    pub(super) visibility: Option<Spanned<Visibility>>,
+    pub(super) skip: Option<Spanned<bool>>,
+    pub(super) strict: Option<Spanned<bool>>,
     /// The maximum number of faults in a schedule. It may be set only for bounded scenarios, the
     /// tests that try every schedule with a few faults.
     pub(super) faults: Option<Spanned<u64>>,
 }
 
 impl TestSettings {
-    /// Returns these settings, with missing ones taken from `general`. Points are not inherited,
-    /// because a part's points are not those of each test.
-    pub(super) fn with_defaults_from(&self, general: &Self) -> Self {
-        macro_rules! first {
-            ($($key:ident),*) => { Self { points: None, $($key: self.$key.clone().or_else(|| general.$key.clone())),* } };
+    /// Returns the key of each setting that is present, and the place of its value in the file.
+    pub(super) fn spans(&self) -> impl Iterator<Item = (&'static str, Range<usize>)> {
+        // The pattern fails to compile if a field is missing from the list.
+        macro_rules! spans {
+            ($($key:ident)*) => {{
+                let Self { $($key),* } = self;
+                [$($key.as_ref().map(|value| (stringify!($key), value.span()))),*]
+            }};
         }
-        first!(
-            runs,
-            hidden_runs,
-            rule,
-            clock,
-            wall_seconds,
-            cpu_seconds,
-            memory_mb,
-            visibility,
-            skip,
-            strict,
-            faults
-        )
+        let all = spans! {
+            runs hidden_runs rule points clock wall_seconds cpu_seconds memory_mb visibility skip
+            strict faults
+        };
+        all.into_iter().flatten()
     }
 }

@@ -1,28 +1,21 @@
 //! Summarizes a policy for `lab grade --check-policy FILE`.
 
-use handout::Lab;
-
 use super::{PlannedTest, Policy};
 use crate::{
     result::Visibility,
-    summary::{Totals, parts},
+    summary::{Totals, steps},
 };
 
 impl Policy {
     /// Returns a table of the points, tests, runs, hidden runs and hidden tests, by part and in
     /// total.
     pub(crate) fn overview(&self) -> String {
-        let mut tests = self.tests.clone();
-        if let Some(labs) = &self.labs {
-            tests
-                .retain(|test| Lab::of_part(test.case.part).is_some_and(|lab| labs.contains(&lab)));
-        }
         let mut text =
             format_table_line("part", ["points", "tests", "runs", "hidden runs", "hidden tests"]);
         text.extend(
-            parts(&tests)
-                .map(|part| format_totals_row(part.name, part.tests))
-                .chain([format_totals_row("all", &tests)]),
+            steps(&self.tests)
+                .map(|step| format_totals_row(step.name, &step.tests))
+                .chain([format_totals_row("all", &Vec::from_iter(&self.tests))]),
         );
         if self.late_percent > 0.0 {
             text +=
@@ -33,7 +26,7 @@ impl Policy {
 }
 
 /// Formats the table row that sums up these tests.
-fn format_totals_row(name: &str, tests: &[PlannedTest]) -> String {
+fn format_totals_row(name: &str, tests: &[&PlannedTest]) -> String {
     let seeds = || tests.iter().flat_map(|test| &test.seeds);
     let hidden_runs = seeds().filter(|seed| seed.hidden).count();
     let hidden_tests = tests.iter().filter(|test| test.visibility != Visibility::Visible).count();
@@ -41,7 +34,13 @@ fn format_totals_row(name: &str, tests: &[PlannedTest]) -> String {
         [tests.len(), seeds().count(), hidden_runs, hidden_tests].map(|n| n as f64);
     format_table_line(
         name,
-        [Totals::sum_tests(tests).points_max, count, runs, hidden_runs, hidden_tests],
+        [
+            Totals::sum_tests(tests.iter().copied()).points_max,
+            count,
+            runs,
+            hidden_runs,
+            hidden_tests,
+        ],
     )
 }
 

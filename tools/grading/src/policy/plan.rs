@@ -1,20 +1,18 @@
 //! Turns the settings of a policy file into a plan for each test.
 
-use std::time::Duration;
+use std::{collections::HashSet, time::Duration};
 
 use anyhow::{Result, anyhow};
 use itertools::Itertools;
-use protocol::{
-    Clock, TestCase, TestKind,
-    course::{Edition, MY_TESTS_SUITE, edition_of, is_my_test},
-};
-use runner::select::most_similar_name;
+use protocol::{Clock, TestCase, TestKind, course::is_my_test};
 use toml::Spanned;
 
 use super::{
-    AllowedCrates, DEFAULT_POLICY_TOML, Policy, PolicySource, ScoringRule,
-    file::{PolicyFile, TestSettings},
+    AllowedCrates, DEFAULT_POLICY_TOML, Policy, PolicySource, Scope, ScoringRule,
+    file::PolicyFile,
+    sections::{Layers, Sections, full_name},
     seeds::Seeds,
+    unused,
 };
 use crate::{
     result::{Status, Visibility},
@@ -36,9 +34,6 @@ const RESOURCE_LIMIT_MAX: u64 = 1 << 24;
 /// first.
 const CPU_TIME_FOR_HANG_REPORT: Duration = Duration::from_secs(20);
 
-/// The advice for an unknown test name, if the tests of Spring 2026 were not considered.
-const OTHER_EDITION_HINT: &str = "\nfor a test of Spring 2026, name its lab in the policy's `labs`";
-
 /// A seed, and whether students may know it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Seed {
@@ -54,6 +49,8 @@ pub(crate) struct PlannedTest {
     pub(crate) rule: ScoringRule,
     /// One seed per run, with the public seeds first.
     pub(crate) seeds: Vec<Seed>,
+    /// The number of seeds that come from the public list, rather than from the hidden one.
+    pub(crate) public_runs: usize,
     pub(crate) clock: Clock,
     /// The wall time limit of a run.
     pub(crate) wall: Duration,
@@ -72,65 +69,84 @@ impl ScoredTest for PlannedTest {
         self.case.part
     }
 
+    fn name(&self) -> &str {
+        self.case.name
+    }
+
     fn score(&self) -> (Status, f64, f64) {
         (Status::NotRun, 0.0, self.points)
     }
 }
 
-/// Parses a policy, and decides the seeds, limits and points of each test. The tests of a later
-/// edition of the course are included only if the policy's labs or `also` contain a lab of that
-/// edition, so that they cannot make an existing policy invalid.
-pub(super) fn parse_and_plan_policy(
-    source: &PolicySource<'_>,
+/// Decides the seeds, limits and points of each graded test among `all`.
+pub(super) fn plan_policy(
+    source: &PolicySource,
+    file: &PolicyFile,
+    scope: Scope,
     all: &[TestCase],
-    also: &[Lab],
 ) -> Result<Policy> {
-    let mut file: PolicyFile = toml::from_str(&source.text).map_err(|error| {
-        anyhow!("{}: {}", source.name, without_type_names(error.to_string().trim_end()))
-    })?;
-    file.test.retain(|name, _| !is_test_of_unbuilt_suite(name.get_ref(), all));
-    let default_policy: PolicyFile =
+    let shipped: PolicyFile =
         toml::from_str(DEFAULT_POLICY_TOML).map_err(|error| anyhow!("default policy: {error}"))?;
     let planner = Planner {
         source,
+        file,
         seeds: Seeds::read(source, &file.seeds)?,
-        file: &file,
-        default_policy: &default_policy,
+        sections: Sections::new(source, (file, &shipped), scope.naming, all)?,
     };
-    let labs = file.labs.as_ref().map(|labs| planner.parse_lab_names(labs)).transpose()?;
-    let is_used = |edition| {
-        edition == Edition::default()
-            || labs.iter().flatten().chain(also).any(|lab| lab.edition() == edition)
+    // Reports have a section for each part.
+    let position = |part| Lab::ALL.iter().flat_map(|lab| lab.parts()).position(|p| *p == part);
+    let can_be_graded = |case: &&TestCase| {
+        position(case.part).is_some()
+            && !matches!(case.kind, TestKind::Fixture | TestKind::Scenario)
     };
-    let all = all.iter().filter(|case| is_used(edition_of(case.part))).copied().collect_vec();
-    planner.check_names(&all, is_used)?;
-    let (limits, default) = (&file.limits, &default_policy.limits);
+    let mut cases = all.iter().filter(can_be_graded).copied().collect_vec();
+    cases.sort_by_key(|case| position(case.part));
+    // A part's points are shared among all its tests, even if only some of them are graded.
+    let counted =
+        cases.iter().filter(|case| planner.is_graded(case, &planner.sections.layers(case)));
+    let sharers = counted.filter_map(|case| planner.shared_points(case)).counts_by(offset_of);
+    cases.retain(|case| scope.contains_test(case.part, case.name));
+    let (mut tests, mut used) = (Vec::new(), HashSet::new());
+    for case in &cases {
+        let layers = planner.sections.layers(case);
+        if planner.is_graded(case, &layers) {
+            let setting = planner.points_setting(case);
+            used.extend(setting.map(offset_of));
+            let count = setting.and_then(|points| sharers.get(&offset_of(points))).unwrap_or(&1);
+            let points = setting.map_or(Ok(1.0), |points| planner.validate_points(points))?;
+            tests.push(planner.plan_test(case, &layers, points / *count as f64)?);
+        }
+        used.extend(layers.used.take());
+    }
+    let has_hidden_runs = tests.iter().any(|test| test.seeds.len() > test.public_runs);
+    let warnings = [
+        unused::test_setting_warnings(source, &planner.sections, &cases, &used),
+        unused::general_setting_warnings(source, &planner.sections, &tests, has_hidden_runs),
+    ];
+    let build = setting_or_default(&file.limits.build_seconds, &shipped.limits.build_seconds);
+    let total = file.limits.total_seconds.as_ref();
     Ok(Policy {
         text: source.text.clone(),
-        labs,
+        scope,
+        warnings: warnings.concat(),
         crates: AllowedCrates::new(source, &file.crates)?,
-        tests: planner.plan_tests(&all)?,
-        total: planner.validate_seconds(
-            "total_seconds",
-            setting_or_default(&limits.total_seconds, &default.total_seconds),
-        )?,
-        build: planner.validate_seconds(
-            "build_seconds",
-            setting_or_default(&limits.build_seconds, &default.build_seconds),
-        )?,
+        tests,
+        total: total.map(|total| planner.validate_seconds("total_seconds", total)).transpose()?,
+        build: planner.validate_seconds("build_seconds", build)?,
         visibility: file.visibility.unwrap_or_default(),
         late_percent: planner.late_penalty_percent()?,
         leaderboard: file.leaderboard.unwrap_or(false),
     })
 }
 
-/// Returns whether a name such as `4B/TestStaticShards` belongs to a part that has no tests in
-/// `all`. The policy of a whole course names tests of labs that a student has not built yet.
-fn is_test_of_unbuilt_suite(name: &str, all: &[TestCase]) -> bool {
-    name.split_once('/').is_some_and(|(part, _)| {
-        let is_built = |case: &TestCase| case.part == part && case.kind == TestKind::Official;
-        Lab::of_part(part).is_some() && !all.iter().any(is_built)
-    })
+/// Returns the offset of a value in the file, which identifies the setting.
+fn offset_of(value: &Spanned<f64>) -> usize {
+    value.span().start
+}
+
+/// Returns the value of a setting, or the type's default if it is not set.
+fn value_or_default<T: Copy + Default>(setting: Option<&Spanned<T>>) -> T {
+    setting.map(|value| *value.get_ref()).unwrap_or_default()
 }
 
 /// Returns the policy's own setting, or else that of the default policy.
@@ -138,67 +154,15 @@ fn setting_or_default<'a, T>(own: &'a Option<T>, default: &'a Option<T>) -> &'a 
     own.as_ref().or(default.as_ref()).expect("the default policy has every limit")
 }
 
-/// Replaces Rust type names in an error message with plain words.
-fn without_type_names(complaint: &str) -> String {
-    complaint
-        .replace("expected u64", "expected a whole number, 0 or more")
-        .replace("expected f64", "expected a number")
-}
-
 /// Combines a policy file with the default policy into the settings of each test.
 struct Planner<'a> {
-    source: &'a PolicySource<'a>,
+    source: &'a PolicySource,
     file: &'a PolicyFile,
-    /// The default policy, which supplies missing settings.
-    default_policy: &'a PolicyFile,
+    sections: Sections<'a>,
     seeds: Seeds,
 }
 
-/// Returns the error message for an unknown test name.
-fn unknown_test_message(all: &[TestCase], name: &str) -> String {
-    let named = all.iter().filter(|case| Lab::of_part(case.part).is_some()).map(|case| case.name);
-    let hint = most_similar_name(named, name)
-        .map_or_else(String::new, |nearest| format!("; did you mean {nearest}?"));
-    if is_my_test(name) && !all.iter().any(|case| is_my_test(case.name)) {
-        return format!(
-            "there is no test {name}: {MY_TESTS_SUITE} is not built (cargo build --workspace --bin {MY_TESTS_SUITE})"
-        );
-    }
-    format!("there is no test {name}{hint} (`lab list --extra` lists them all)")
-}
-
-impl Planner<'_> {
-    /// Rejects unknown names of parts and tests, because a misspelled name would silently be
-    /// ignored.
-    fn check_names(&self, all: &[TestCase], is_used: impl Fn(Edition) -> bool) -> Result<()> {
-        for name in self.file.part.keys() {
-            if Lab::of_part(name.get_ref()).is_none() {
-                let known = Lab::ALL.iter().flat_map(|lab| lab.parts()).join(", ");
-                return Err(self.error_at_value(
-                    name,
-                    &format!("there is no part {name}; the parts are {known}"),
-                ));
-            }
-        }
-        for name in self.file.test.keys() {
-            let found: Vec<&TestCase> =
-                all.iter().filter(|case| matches_test_name(case, name.get_ref())).collect();
-            let message = match found.as_slice() {
-                [_] => continue,
-                [] if Edition::ALL.into_iter().all(&is_used) => {
-                    unknown_test_message(all, name.get_ref())
-                }
-                [] => unknown_test_message(all, name.get_ref()) + OTHER_EDITION_HINT,
-                several => format!(
-                    "several tests are called {name}; include the part in the name: {}",
-                    several.iter().copied().map(full_name).join(" or ")
-                ),
-            };
-            return Err(self.error_at_value(name, &message));
-        }
-        Ok(())
-    }
-
+impl<'a> Planner<'a> {
     /// Returns the validated late penalty in percent, or 0 if the policy sets none.
     fn late_penalty_percent(&self) -> Result<f64> {
         let Some(percent) = &self.file.late.percent else { return Ok(0.0) };
@@ -209,163 +173,91 @@ impl Planner<'_> {
         )
     }
 
-    fn parse_lab_names(&self, names: &[Spanned<String>]) -> Result<Vec<Lab>> {
-        let one = |name: &Spanned<String>| {
-            Lab::named(name.get_ref()).ok_or_else(|| {
-                let known = Lab::ALL.map(Lab::name).join(", ");
-                self.error_at_value(name, &format!("there is no lab {name}; the labs are {known}"))
-            })
-        };
-        names.iter().map(one).collect()
+    /// Returns whether the policy grades this test if it belongs to the assignment.
+    fn is_graded(&self, case: &TestCase, layers: &Layers<'_>) -> bool {
+        let has_extra_tests = value_or_default(self.file.extra.as_ref());
+        let is_included = matches!(case.kind, TestKind::Official | TestKind::Threaded)
+            || case.kind == TestKind::Extra && has_extra_tests && !is_my_test(case.name)
+            || self.sections.of_test(case).is_some();
+        is_included && !value_or_default(layers.get(|section| &section.skip))
     }
 
-    /// Selects the tests that the policy grades, and returns their settings in the course's order.
-    fn plan_tests(&self, all: &[TestCase]) -> Result<Vec<PlannedTest>> {
-        let extra = self.file.extra.unwrap_or(false);
-        let wanted = |case: &&TestCase| {
-            Lab::of_part(case.part).is_some()
-                && (matches!(case.kind, TestKind::Official | TestKind::Threaded)
-                    || case.kind == TestKind::Extra && extra && !is_my_test(case.name)
-                    || matches!(case.kind, TestKind::Extra | TestKind::World)
-                        && self.section_for_test(case).is_some())
-                && !self.merged_settings(case).skip.unwrap_or(false)
-        };
-        // Reports have a section for each part.
-        let position = |part| Lab::ALL.iter().flat_map(|lab| lab.parts()).position(|p| *p == part);
-        let cases = all.iter().filter(wanted).sorted_by_key(|c| position(c.part)).collect_vec();
-        let test_count = cases
-            .iter()
-            .filter(|case| self.points_from_test_section(case).is_none())
-            .counts_by(|case| case.part);
-        cases
-            .iter()
-            .map(|case| self.plan_test(case, test_count.get(case.part).copied().unwrap_or(1)))
-            .collect()
+    /// Returns the points of the part that this test shares with others, unless it has its own.
+    fn shared_points(&self, case: &TestCase) -> Option<&'a Spanned<f64>> {
+        let has_own = self.sections.of_test(case).is_some_and(|test| test.points.is_some());
+        self.sections.of_parts(case).find_map(|part| part.points.as_ref()).filter(|_| !has_own)
     }
 
-    /// Returns the policy's `[test.NAME]` section for this test, if there is one.
-    fn section_for_test(&self, case: &TestCase) -> Option<&TestSettings> {
-        self.file
-            .test
-            .iter()
-            .find(|(name, _)| matches_test_name(case, name.get_ref()))
-            .map(|(_, entry)| entry)
+    /// Returns the setting that gives this test its points.
+    fn points_setting(&self, case: &TestCase) -> Option<&'a Spanned<f64>> {
+        let own = self.sections.of_test(case).and_then(|test| test.points.as_ref());
+        own.or(self.shared_points(case)).or(self.file.defaults.points.as_ref())
     }
 
-    /// Returns the points from the policy's `[test.NAME]` section for this test, if they are set.
-    fn points_from_test_section(&self, case: &TestCase) -> Option<&Spanned<f64>> {
-        self.section_for_test(case).and_then(|entry| entry.points.as_ref())
-    }
-
-    /// Merges all settings that apply to this test. The most specific setting wins.
-    fn merged_settings(&self, case: &TestCase) -> TestSettings {
-        let nothing = TestSettings::default();
-        let part = self.file.part.get(case.part).unwrap_or(&nothing);
-        let shipped = self.default_policy.part.get(case.part).unwrap_or(&nothing);
-        let entry = self
-            .section_for_test(case)
-            .unwrap_or(&nothing)
-            .with_defaults_from(part)
-            .with_defaults_from(&self.file.defaults);
-        let of_kind = match case.kind {
-            TestKind::Threaded => Some((&self.file.threaded, &self.default_policy.threaded)),
-            TestKind::World => Some((&self.file.worlds, &self.default_policy.worlds)),
-            _ => None,
-        };
-        if let Some((here, shipped)) = of_kind {
-            // Do not inherit the part's rule. A rule such as `18 of 20` is meant for the part's
-            // other tests, which have a different number of runs.
-            let part = TestSettings { rule: None, ..part.clone() };
-            let own = self
-                .section_for_test(case)
-                .unwrap_or(&nothing)
-                .with_defaults_from(here)
-                .with_defaults_from(&part);
-            return own
-                .with_defaults_from(shipped)
-                .with_defaults_from(&entry)
-                .with_defaults_from(&self.default_policy.defaults);
-        }
-        // Lab 1, which runs on the real clock, is inherently slow. The default policy's settings
-        // for its part therefore override the user's `[defaults]`, which take precedence for other
-        // labs.
-        if case.real_clock {
-            let own = self.section_for_test(case).unwrap_or(&nothing).with_defaults_from(part);
-            return own
-                .with_defaults_from(shipped)
-                .with_defaults_from(&entry)
-                .with_defaults_from(&self.default_policy.defaults);
-        }
-        entry.with_defaults_from(&self.default_policy.defaults)
-    }
-
-    /// Returns the seeds, limits and points of one test. `test_count` is the number of tests that
-    /// share the points of its part.
-    fn plan_test(&self, case: &TestCase, test_count: usize) -> Result<PlannedTest> {
-        let entry = self.merged_settings(case);
-        let runs = entry.runs.as_ref().map_or(Ok(1), |runs| self.validate_count("runs", runs))?;
-        let public = self
-            .seeds
-            .first_public_seeds(self.source, runs)?
-            .into_iter()
-            .map(|value| Seed { value, hidden: false });
-        let hidden = self
-            .hidden_seeds(&entry)?
-            .iter()
-            .map(|&value| Seed { value, hidden: !self.seeds.reveal });
-        let seeds = public.chain(hidden).collect_vec();
+    /// Returns the seeds and limits of one test.
+    fn plan_test(&self, case: &TestCase, layers: &Layers<'_>, points: f64) -> Result<PlannedTest> {
+        let runs = layers.get(|section| &section.runs);
+        let runs = runs.map_or(Ok(1), |runs| self.validate_count("runs", runs))?;
+        let public = self.seeds.first_public_seeds(self.source, runs)?;
+        let hidden = self.hidden_seeds(layers)?;
+        let seeds = (public.iter().map(|&value| Seed { value, hidden: false }))
+            .chain(hidden.iter().map(|&value| Seed { value, hidden: !self.seeds.reveal }))
+            .collect_vec();
         if seeds.is_empty() {
             let message =
                 format!("{} has no runs; to leave it out, set `skip = true`", full_name(case));
             return Err(self.source.error_at(0, &message));
         }
-        let rule = entry.rule.as_ref().map_or(Ok(ScoringRule::All), |rule| {
+        let rule = layers.rule().map_or(Ok(ScoringRule::All), |rule| {
             let read = ScoringRule::parse(rule.get_ref(), seeds.len() as u64);
             read.map_err(|message| {
                 self.error_at_value(rule, &format!("{}: {message}", full_name(case)))
             })
         })?;
+        let wall = layers.get(|section| &section.wall_seconds);
         let wall =
-            self.validate_seconds("wall_seconds", setting_or_default(&entry.wall_seconds, &None))?;
-        let (limits, default) = (&self.file.limits, &self.default_policy.limits);
-        let cpu = entry
-            .cpu_seconds
-            .as_ref()
-            .map(|cpu| self.validate_seconds("cpu_seconds", cpu))
-            .transpose()?;
+            self.validate_seconds("wall_seconds", wall.expect("the default policy has it"))?;
+        // Some tests have their own clock or are always strict, so they do not use those settings.
+        let has_own_clock = case.real_clock || case.kind == TestKind::World;
+        let clock = (!has_own_clock).then(|| layers.get(|section| &section.clock)).flatten();
         Ok(PlannedTest {
             case: *case,
-            points: self.points_for_test(case, test_count)?,
+            points,
             rule,
             seeds,
-            clock: case.effective_clock(entry.clock.unwrap_or(Clock::Virtual)),
+            public_runs: public.len(),
+            clock: case.effective_clock(clock.map_or(Clock::Virtual, |clock| *clock.get_ref())),
             wall,
-            limits: Limits {
-                cpu_seconds: cpu.unwrap_or(wall * 4 + CPU_TIME_FOR_HANG_REPORT).as_secs_f64().ceil()
-                    as u64,
-                memory_mb: entry
-                    .memory_mb
-                    .as_ref()
-                    .map_or(Ok(512), |mb| self.validate_size("memory_mb", mb))?,
-                file_mb: self.validate_size(
-                    "file_mb",
-                    setting_or_default(&limits.file_mb, &default.file_mb),
-                )?,
-                processes: self.validate_size(
-                    "processes",
-                    setting_or_default(&limits.processes, &default.processes),
-                )?,
-            },
-            visibility: entry.visibility.unwrap_or_default(),
-            faults: self.faults_setting(case, &entry)?,
-            strict: entry.strict.unwrap_or(false),
+            limits: self.run_limits(layers, wall)?,
+            visibility: value_or_default(layers.get(|section| &section.visibility)),
+            faults: self.faults_setting(case, layers)?,
+            strict: !case.kind.is_strict() && value_or_default(layers.get(|one| &one.strict)),
+        })
+    }
+
+    /// Returns the resource limits of a run whose time limit is `wall`.
+    fn run_limits(&self, layers: &Layers<'_>, wall: Duration) -> Result<Limits> {
+        let (own, default) = (&self.file.limits, &self.sections.shipped.limits);
+        let cpu = layers.get(|section| &section.cpu_seconds);
+        let cpu = cpu.map(|cpu| self.validate_seconds("cpu_seconds", cpu)).transpose()?;
+        let cpu = cpu.unwrap_or(wall * 4 + CPU_TIME_FOR_HANG_REPORT);
+        let memory = layers.get(|section| &section.memory_mb).expect("the default policy has it");
+        let (file_mb, processes) = (
+            setting_or_default(&own.file_mb, &default.file_mb),
+            setting_or_default(&own.processes, &default.processes),
+        );
+        Ok(Limits {
+            cpu_seconds: cpu.as_secs_f64().ceil() as u64,
+            memory_mb: self.validate_size("memory_mb", memory)?,
+            file_mb: self.validate_size("file_mb", file_mb)?,
+            processes: self.validate_size("processes", processes)?,
         })
     }
 
     /// Returns the `faults` setting. Setting it is an error unless the test is a bounded scenario
     /// (a search of schedules), because it has no effect on other tests.
-    fn faults_setting(&self, case: &TestCase, entry: &TestSettings) -> Result<usize> {
-        match &entry.faults {
+    fn faults_setting(&self, case: &TestCase, layers: &Layers<'_>) -> Result<usize> {
+        match layers.get(|section| &section.faults) {
             None => Ok(0),
             Some(faults) if case.kind == TestKind::World => {
                 Ok(self.validate_count("faults", faults)? as usize)
@@ -381,9 +273,9 @@ impl Planner<'_> {
     }
 
     /// Returns the hidden seeds of a test with these settings.
-    fn hidden_seeds(&self, entry: &TestSettings) -> Result<&[u64]> {
+    fn hidden_seeds(&self, layers: &Layers<'_>) -> Result<&[u64]> {
         let there = self.seeds.hidden.as_slice();
-        let Some(wanted) = &entry.hidden_runs else { return Ok(there) };
+        let Some(wanted) = layers.get(|section| &section.hidden_runs) else { return Ok(there) };
         let count = self.validate_count("hidden_runs", wanted)?;
         usize::try_from(count).ok().and_then(|count| there.get(..count)).ok_or_else(|| {
             let message = format!(
@@ -394,26 +286,9 @@ impl Planner<'_> {
         })
     }
 
-    /// Returns a test's points: its own setting, or else its part's points divided by `test_count`,
-    /// or else the default.
-    fn points_for_test(&self, case: &TestCase, test_count: usize) -> Result<f64> {
-        let check = |points: &Spanned<f64>| {
-            self.validate_setting(
-                points,
-                |value| value.is_finite() && value >= 0.0,
-                &format!("points must be 0 or more, not {points}"),
-            )
-        };
-        if let Some(points) = self.points_from_test_section(case) {
-            return check(points);
-        }
-        let of_part = self.file.part.get(case.part).and_then(|entry| entry.points.as_ref());
-        let of_all = self.file.defaults.points.as_ref();
-        match (of_part, of_all) {
-            (Some(points), _) => Ok(check(points)? / test_count as f64),
-            (None, Some(points)) => check(points),
-            (None, None) => Ok(1.0),
-        }
+    fn validate_points(&self, points: &Spanned<f64>) -> Result<f64> {
+        let rule = format!("points must be 0 or more, not {points}");
+        self.validate_setting(points, |value| value.is_finite() && value >= 0.0, &rule)
     }
 
     /// Returns an error with the line number of `value` in the policy file.
@@ -456,18 +331,4 @@ impl Planner<'_> {
         self.validate_setting(value, |seconds| seconds > 0.0 && seconds <= SECONDS_MAX, &rule)
             .map(Duration::from_secs_f64)
     }
-}
-
-/// Returns a test's unique name, which includes its part.
-pub(crate) fn full_name(case: &TestCase) -> String {
-    format!("{}/{}", case.part, case.name)
-}
-
-/// Returns whether `name`, such as `TestBasic` or `4A/TestBasic`, refers to this test.
-fn matches_test_name(case: &TestCase, name: &str) -> bool {
-    Lab::of_part(case.part).is_some()
-        && case.kind != TestKind::Fixture
-        && name.split_once('/').map_or(case.name == name, |(part, test)| {
-            case.part.eq_ignore_ascii_case(part) && case.name == test
-        })
 }

@@ -46,6 +46,21 @@ impl ScoringRule {
         }
     }
 
+    /// Returns the share of the points if time ran out after `done` of the `planned` runs, and
+    /// before the rule was settled. Returns `None` if those runs do not suggest a verdict.
+    pub(crate) fn share_after_fewer_runs(
+        self,
+        passed: u64,
+        done: u64,
+        planned: u64,
+    ) -> Option<f64> {
+        match self {
+            _ if done == 0 => None,
+            Self::AtLeast(needed) => (passed * planned >= needed * done).then_some(1.0),
+            Self::All | Self::Fraction => Some(self.share_of_points(passed, done)),
+        }
+    }
+
     /// Returns whether the points are already certain, whatever the results of the remaining runs.
     pub(crate) fn is_settled(self, passed: u64, failed: u64, planned: u64) -> bool {
         match self {

@@ -20,11 +20,8 @@ pub(super) struct Seeds {
 
 impl Seeds {
     /// Reads hidden seeds from the environment, or else from their file.
-    pub(super) fn read(source: &PolicySource<'_>, seeds: &file::SeedsSection) -> Result<Self> {
-        let hidden = match (
-            source.hidden.as_deref().filter(|text| !text.trim().is_empty()),
-            &seeds.hidden_file,
-        ) {
+    pub(super) fn read(source: &PolicySource, seeds: &file::SeedsSection) -> Result<Self> {
+        let hidden = match (&source.hidden, &seeds.hidden_file) {
             (Some(text), _) => {
                 parse_seeds(text).map_err(|why| anyhow!("{HIDDEN_SEEDS_ENV_VAR}: {why}"))?
             }
@@ -37,16 +34,13 @@ impl Seeds {
             (None, None) => Vec::new(),
         };
         let listed = seeds.public.as_ref().map(|list| (list.span().start, list.get_ref().clone()));
-        let (first, reveal) = (seeds.first.unwrap_or(1), seeds.reveal_hidden.unwrap_or(false));
+        let first = seeds.first.as_ref().map_or(1, |first| *first.get_ref());
+        let reveal = seeds.reveal_hidden.as_ref().is_some_and(|reveal| *reveal.get_ref());
         Ok(Self { first, listed, hidden, reveal })
     }
 
     /// Returns the first `count` public seeds.
-    pub(super) fn first_public_seeds(
-        &self,
-        source: &PolicySource<'_>,
-        count: u64,
-    ) -> Result<Vec<u64>> {
+    pub(super) fn first_public_seeds(&self, source: &PolicySource, count: u64) -> Result<Vec<u64>> {
         let Some((at, listed)) = &self.listed else {
             return Ok((0..count).map(|index| self.first.wrapping_add(index)).collect());
         };

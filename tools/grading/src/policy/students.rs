@@ -4,55 +4,60 @@
 //! replace the hidden ones, so a test has as many runs at home as in the course, and its rule means
 //! the same.
 
-use handout::{Lab, PublicGradingRules};
+use handout::PublicGradingRules;
 use itertools::Itertools;
-use protocol::{TestCase, TestKind, course::is_my_test};
+use protocol::{Clock, TestCase, TestKind, course::is_my_test};
+use xtask::assignment::Assignment;
 
-use super::{PlannedTest, Policy, ScoringRule, plan::full_name};
+use super::{PlannedTest, Policy, ScoringRule, sections::full_name};
 use crate::{
     result::Visibility,
-    summary::{Totals, parts},
+    summary::{Totals, steps},
     text::format_points,
 };
 
-/// The time limits in a handout's policy. They are generous, because students who grade their own
-/// work are in no hurry, and a first build is slow.
-const HANDOUT_LIMITS_TOML: &str = "[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n";
+/// The time limit in a handout's policy. It is generous, because a student's computer may be slow.
+const HANDOUT_LIMITS_TOML: &str = "[limits]\nbuild_seconds = 3600\n";
 
 impl Policy {
-    /// Returns the rules for a handout of these labs. `all` lists every existing test.
-    pub(crate) fn rules_for_handout(&self, labs: &[Lab], all: &[TestCase]) -> PublicGradingRules {
-        let is_its =
-            |case: &TestCase| Lab::of_part(case.part).is_some_and(|lab| labs.contains(&lab));
-        let tests = self.tests.iter().filter(|test| is_its(&test.case));
-        let (shown, hidden): (Vec<_>, Vec<_>) = tests.cloned().partition(is_visible_to_students);
+    /// Returns the rules for a handout of the graded labs. `all` lists every existing test.
+    pub(crate) fn rules_for_handout(&self, all: &[TestCase]) -> PublicGradingRules {
+        let (shown, hidden): (Vec<_>, Vec<_>) =
+            self.tests.iter().cloned().partition(is_visible_to_students);
         let is_left_out = |case: &&TestCase| {
-            is_its(case)
+            self.scope.contains_test(case.part, case.name)
                 && matches!(case.kind, TestKind::Official | TestKind::Threaded)
                 && !shown.iter().any(|test| test.case == **case)
         };
         let left_out: Vec<String> = all.iter().filter(is_left_out).map(full_name).collect();
         PublicGradingRules {
-            policy: self.policy_text(labs, &shown, &left_out),
+            policy: self.policy_text(&shown, &left_out),
             description: self.describe_points_and_runs(&shown, &hidden),
         }
     }
 
     /// Returns the `policy.toml` of a handout. It grades the tests in `shown`, and skips those in
     /// `left_out`.
-    fn policy_text(&self, labs: &[Lab], shown: &[PlannedTest], left_out: &[String]) -> String {
+    fn policy_text(&self, shown: &[PlannedTest], left_out: &[String]) -> String {
+        // Keep the course's choice of labs and parts, as far as the handout has them.
+        let whole = &self.scope.assignment;
+        let listed = self.scope.listed.iter().flat_map(Assignment::portions);
+        let listed = listed.filter(|portion| whole.labs().contains(&portion.lab()));
+        let labs = Some(listed.map(|portion| portion.unambiguous_name()).collect_vec());
         let mut text = format!(
             "# The rules of your course, as `make hand-in` reads them.\n\
              # If the course also grades with hidden seeds, this file lists other seeds in their place.\n\
-             labs = {:?}\n\n[seeds]\npublic = {:?}\n\n{HANDOUT_LIMITS_TOML}\n[late]\npercent = {}\n\n# The settings for all other tests.\n[defaults]\nruns = 1\n",
-            labs.iter().map(|lab| lab.name()).collect_vec(),
+             edition = {}\nlabs = {:?}\n\n[seeds]\npublic = {:?}\n\n{HANDOUT_LIMITS_TOML}\n[late]\npercent = {}\n\n# The settings for all other tests.\n[defaults]\nruns = 1\n",
+            whole.labs().next().map(|lab| lab.edition).unwrap_or_default().year(),
+            labs.filter(|labs| !labs.is_empty()).unwrap_or_else(|| whole.unambiguous_names()),
             public_seeds_for_handout(shown),
             self.late_percent
         );
         if !self.crates.is_empty() {
             text += &format!("\n[crates]\n{}", self.crates.to_toml());
         }
-        for PlannedTest { case, points, seeds, rule, wall, limits, faults, strict, .. } in shown {
+        for test in shown {
+            let PlannedTest { case, points, seeds, rule, wall, limits, faults, strict, .. } = test;
             let (name, runs, rule) =
                 (full_name(case), seeds.len(), rule.to_policy_text(seeds.len() as u64));
             text += &format!(
@@ -63,6 +68,8 @@ impl Policy {
                 wall.as_secs_f64(),
                 limits.memory_mb
             );
+            let chose_real_clock = test.clock == Clock::Real && !case.real_clock;
+            text.extend(chose_real_clock.then_some("clock = \"real\"\n"));
             text.extend(strict.then_some("strict = true\n"));
             text.extend((case.kind == TestKind::World).then(|| format!("faults = {faults}\n")));
         }
@@ -75,15 +82,15 @@ impl Policy {
     fn describe_points_and_runs(&self, shown: &[PlannedTest], hidden: &[PlannedTest]) -> String {
         let total = |tests: &[PlannedTest]| format_points(Totals::sum_tests(tests).points_max);
         let mut text = "| part | points | tests |\n| --- | --- | --- |\n".to_owned();
-        for part in parts(shown) {
+        for part in steps(shown) {
             text += &format!(
                 "| {} | {} | {} |\n",
                 part.name,
-                total(part.tests),
-                describe_required_runs(part.tests)
+                format_points(part.totals.points_max),
+                describe_required_runs(&part.tests)
             );
         }
-        if parts(shown).count() > 1 {
+        if steps(shown).count() > 1 {
             text += &format!("| all | {} | |\n", total(shown));
         }
         if !hidden.is_empty() {
@@ -130,8 +137,8 @@ fn public_seeds_for_handout(shown: &[PlannedTest]) -> Vec<u64> {
 }
 
 /// Describes how often the tests run, and how many runs must pass.
-fn describe_required_runs(tests: &[PlannedTest]) -> String {
-    let words = |test: &PlannedTest| match (test.seeds.len(), test.rule) {
+fn describe_required_runs(tests: &[&PlannedTest]) -> String {
+    let words = |test: &&PlannedTest| match (test.seeds.len(), test.rule) {
         (1, _) => "1 run".to_owned(),
         (runs, ScoringRule::All) => format!("{runs} runs, all of which must pass"),
         (runs, ScoringRule::AtLeast(needed)) => format!("{runs} runs, {needed} of which must pass"),

@@ -7,15 +7,22 @@ use protocol::{
 
 use super::*;
 
+mod effects;
+
 /// Parses a policy. `hidden` is the text of the hidden seeds.
 fn parse_policy(text: &str, hidden: Option<&str>) -> Result<Policy> {
+    plan_with(text, hidden, &[], &test_support::all_test_cases())
+}
+
+/// Plans the tests among `all` that the labs and parts in `names` select.
+fn plan_with(text: &str, hidden: Option<&str>, names: &[&str], all: &[TestCase]) -> Result<Policy> {
     let source = PolicySource {
         name: "p.toml".into(),
         text: text.into(),
-        folder: Path::new("/nowhere"),
+        folder: "/nowhere".into(),
         hidden: hidden.map(str::to_owned),
     };
-    plan::parse_and_plan_policy(&source, &test_support::all_test_cases(), &[])
+    source.plan(all, &names.iter().map(|&name| name.to_owned()).collect::<Vec<_>>(), &[])
 }
 
 /// Returns the tests that a valid policy grades.
@@ -77,6 +84,45 @@ fn a_part_divides_its_points_among_tests_without_their_own_points() {
     let skipped =
         planned_tests("[part.2A]\npoints = 20\n[test.TestReElection2A]\nskip = true\n", None);
     assert_eq!(points_of_tests_in_part(&skipped, "2A"), [10.0; 2]);
+}
+
+#[test]
+fn every_part_of_2026_can_be_weighted_and_graded_alone() {
+    let all = test_support::all_test_cases();
+    let total = |text: &str, names: &[&str]| {
+        let tests = plan_with(text, None, names, &all).expect(text).tests;
+        (crate::summary::Totals::sum_tests(&tests).points_max, tests.len())
+    };
+    let (_, count) = total("", &["raft1"]);
+    for text in ["labs = ['raft1']\n[part.3A]", "labs = ['raft1']\n[part.2026-3a]"] {
+        assert_eq!(total(&format!("{text}\npoints = 20"), &[]), ((count + 17) as f64, count));
+    }
+    let mut counted = 0;
+    for step in Edition::Spring2026.labs().flat_map(protocol::course::Lab::steps) {
+        let text = format!("edition = '2026'\n[part.{}]\npoints = 12", step.name);
+        let (points, count) = total(&text, &[&format!("2026-{}", step.name)]);
+        assert_eq!(points, 12.0, "{}", step.name);
+        counted += count;
+    }
+    assert_eq!(counted, total("edition = 2026", &[]).1, "each test is in exactly one step");
+    // A lab's points go to its tests that have none from a part, even if only some are graded.
+    let text = format!(
+        "edition = 2026\n[part.3]\npoints = {}\n[part.3B]\npoints = 1",
+        2 * (count - total("", &["2026-3B"]).1)
+    );
+    assert_eq!(total(&text, &["3A"]), (6.0, 3));
+    for text in ["edition = 2025", "edition = 2026\n[part.2A]", "edition = 2026\nlabs = ['2A']"] {
+        assert!(parse_policy(text, None).is_err_and(|why| why.to_string().starts_with("p.toml:")));
+    }
+}
+
+#[test]
+fn the_default_time_limit_lets_every_run_use_its_own_limit() {
+    let limit = |text: &str| parse_policy(text, None).expect(text).time_limit().as_secs();
+    let election = "labs = ['2A']\n[defaults]\nwall_seconds = 10\n";
+    assert_eq!(limit(election), 480 + 3 * 21 * 10);
+    assert_eq!(limit(&format!("{election}runs = 99")), 480 + 3 * 100 * 10);
+    assert_eq!(limit(&format!("{election}[limits]\ntotal_seconds = 7")), 7);
 }
 
 #[test]
@@ -201,12 +247,11 @@ fn the_overview_has_points_and_runs_by_part() {
 fn the_policy_of_a_whole_course_needs_only_the_suite_of_the_graded_lab() {
     let mut cases = test_support::all_test_cases();
     let labs: Vec<_> = Lab::of_edition(Edition::Spring2022).collect();
-    let policy = parse_policy("[part.2A]\npoints = 6", None).expect("it is good");
-    let text = policy.rules_for_handout(&labs, &cases).policy;
+    let policy = parse_policy("labs = ['1', '2', '3', '4']\n[part.2A]\npoints = 6", None);
+    let text = policy.expect("it is good").rules_for_handout(&cases).policy;
     cases.retain(|case| Lab::of_part(case.part) == Some(Lab::RAFT));
-    let source = PolicySource { name: "p.toml".into(), text, folder: Path::new("."), hidden: None };
-    let public = plan::parse_and_plan_policy(&source, &cases, &[]).expect("it is good");
-    assert_eq!(public.labs, Some(labs));
+    let public = plan_with(&text, None, &[], &cases).expect("it is good");
+    assert_eq!(public.scope.labs(), labs);
     assert_eq!(points_of_tests_in_part(&public.tests, "2A"), [2.0; 3]);
 }
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::{describe, to_indented_json};
 use crate::{
     result::{BuildOutcome, Grade, Status, TestGrade},
-    summary::{self, Totals},
+    summary::Totals,
     text::{PartToKeep, shorten},
 };
 
@@ -21,6 +21,9 @@ const BYTES_MAX: usize = 2000;
 #[derive(Serialize, Deserialize)]
 pub(crate) struct ClassroomReport {
     pub(crate) parts: Vec<Part>,
+    /// The same tests by step, such as `3A`. Steps that have the name of a part are left out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) steps: Vec<Part>,
 }
 
 /// The result of one part of the lab. Its status and points can be read without decoding `result`.
@@ -75,19 +78,23 @@ pub(crate) enum Outcome {
 
 /// Renders the file. `grade` must already be redacted for students.
 pub(super) fn render(grade: &Grade) -> Vec<u8> {
-    to_indented_json(&ClassroomReport {
-        parts: grade.parts().map(|one| to_classroom_part(grade, &one)).collect(),
-    })
+    let parts = grade.parts().map(|one| to_classroom_part(grade, one.name, one.tests.iter()));
+    let steps = grade.steps().filter(|step| grade.parts().all(|part| part.name != step.name));
+    let steps = steps.map(|step| to_classroom_part(grade, step.name, step.tests.iter().copied()));
+    to_indented_json(&ClassroomReport { parts: parts.collect(), steps: steps.collect() })
 }
 
-fn to_classroom_part(grade: &Grade, part: &summary::Part<'_, TestGrade>) -> Part {
-    let Totals { points: score, points_max: max_score, .. } = part.totals;
-    let tests: Vec<StepTestResult> =
-        part.tests.iter().map(|test| to_step_test(grade, test)).collect();
+fn to_classroom_part<'a>(
+    grade: &Grade,
+    name: &str,
+    tests: impl Iterator<Item = &'a TestGrade> + Clone,
+) -> Part {
+    let Totals { points: score, points_max: max_score, .. } = Totals::sum_tests(tests.clone());
+    let tests: Vec<StepTestResult> = tests.map(|test| to_step_test(grade, test)).collect();
     let status = tests.iter().map(|test| test.status).max().unwrap_or(Outcome::Error);
     let result = StepResult { version: 1, status, max_score, tests };
     let result = serde_json::to_vec(&result).expect("all JSON keys are strings");
-    Part { part: part.name.to_owned(), status, score, max_score, result: STANDARD.encode(result) }
+    Part { part: name.to_owned(), status, score, max_score, result: STANDARD.encode(result) }
 }
 
 fn to_step_test(grade: &Grade, test: &TestGrade) -> StepTestResult {

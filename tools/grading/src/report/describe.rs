@@ -6,7 +6,7 @@ use runner::{failure, output::indented, select, suites};
 use super::redact::HIDDEN_SEED_PLACEHOLDER;
 use crate::{
     result::{RunGrade, Status, TestGrade},
-    text::first_line,
+    text::{PartToKeep, first_line, shorten},
 };
 
 /// The number of a test's failed runs that are shown in full. Further runs probably fail in the
@@ -24,7 +24,12 @@ pub(super) fn verdict_line(test: &TestGrade) -> String {
     };
     let fault = first_line(test.ungraded_reason().unwrap_or_default());
     match test.status {
+        Status::NotRun if done > 0 => format!("not finished after {done} of {} runs", test.planned),
         Status::NotRun => "not run".to_owned(),
+        // The last run of an ungraded test is the one without a result.
+        Status::Ungraded if done > 1 => {
+            format!("ungraded: {fault}; it has to be run again ({} runs were made)", done - 1)
+        }
         Status::Ungraded => format!("ungraded: {fault}; it has to be run again"),
         Status::Passed => {
             format!("passed: {failed} of {done} runs failed{planned} (rule: {})", test.rule)
@@ -35,15 +40,24 @@ pub(super) fn verdict_line(test: &TestGrade) -> String {
     }
 }
 
-/// Describes a test completely: the verdict, the first failures in full, and the smallest cause.
+/// Describes a test completely: the verdict, the first failures in full, the diagnosis, and the
+/// smallest cause.
 pub(super) fn test_report(test: &TestGrade) -> String {
-    verdict_and_failed_runs(test) + &describe_shrunk_failure(test, usize::MAX)
+    shortened_test_report(test, usize::MAX)
+}
+
+/// Like [`test_report`], but with about `lines_max` lines for each failed run and for the smallest
+/// cause. The diagnosis and the replay commands are never cut.
+pub(super) fn shortened_test_report(test: &TestGrade, lines_max: usize) -> String {
+    verdict_and_failed_runs(test, lines_max)
+        + &indented(&test.diagnosis.join("\n"), 4)
+        + &describe_shrunk_failure(test, lines_max)
 }
 
 /// Describes the faults and events that remain after shrinking the test's first failed run. Reports
 /// call them the smallest cause. If there are more than `lines_max` lines, the first ones are
 /// omitted, because the failure is at the end.
-pub(super) fn describe_shrunk_failure(test: &TestGrade, lines_max: usize) -> String {
+fn describe_shrunk_failure(test: &TestGrade, lines_max: usize) -> String {
     let more = test.cause.len().saturating_sub(lines_max);
     let left_out = if more > 0 {
         format!("        [{more} earlier lines not shown]\n")
@@ -57,7 +71,7 @@ pub(super) fn describe_shrunk_failure(test: &TestGrade, lines_max: usize) -> Str
 }
 
 /// Returns the verdict and the first failures in full, or the suggested fix if there is no verdict.
-pub(super) fn verdict_and_failed_runs(test: &TestGrade) -> String {
+fn verdict_and_failed_runs(test: &TestGrade, lines_max: usize) -> String {
     let mut text = verdict_line(test) + "\n";
     if let Some((_, fix)) = test.ungraded_reason().and_then(|fault| fault.split_once('\n')) {
         return text + &indented(fix, 4);
@@ -65,7 +79,7 @@ pub(super) fn verdict_and_failed_runs(test: &TestGrade) -> String {
     text.extend(
         test.failures()
             .take(SHOWN_RUNS_MAX)
-            .map(|(one, failure)| failed_run_report(test, one, failure)),
+            .map(|(one, failure)| shortened_run_report(test, one, failure, lines_max)),
     );
     match test.failures().skip(SHOWN_RUNS_MAX).count() {
         0 => text,
@@ -75,11 +89,21 @@ pub(super) fn verdict_and_failed_runs(test: &TestGrade) -> String {
 
 /// Describes a failed run.
 pub(super) fn failed_run_report(test: &TestGrade, run: &RunGrade, failure: &Failure) -> String {
+    shortened_run_report(test, run, failure, usize::MAX)
+}
+
+fn shortened_run_report(
+    test: &TestGrade,
+    run: &RunGrade,
+    failure: &Failure,
+    lines_max: usize,
+) -> String {
     let mut text = failure::format_failure_report(&test.name, failure);
     if !run.output.is_empty() {
         text += &format!("    printed:\n{}", indented(&run.output, 8));
     }
-    text + &format!("    replay: {}\n", replay_command(test, run))
+    shorten(&text, PartToKeep::Lines(lines_max))
+        + &format!("    replay: {}\n", replay_command(test, run))
 }
 
 /// Returns the command with which a student can replay the run, or `hidden seed` if its seed is

@@ -4,10 +4,10 @@ use super::describe;
 use crate::{
     result::{BuildOutcome, Grade, GradingVersion, Status, TestGrade},
     summary::Totals,
-    text::{PartToKeep, format_points, shorten},
+    text::format_points,
 };
 
-/// The maximum number of lines shown for a test's failures.
+/// The maximum number of lines shown for a failed run.
 const LINES_MAX: usize = 20;
 /// Characters that must be escaped in Markdown.
 const CHARACTERS_TO_ESCAPE: [char; 14] =
@@ -17,7 +17,9 @@ const CHARACTERS_TO_ESCAPE: [char; 14] =
 pub(super) fn render(grade: &Grade) -> Vec<u8> {
     let totals = grade.totals();
     let (got, of) = (format_points(totals.points), format_points(totals.points_max));
-    let mut text = format!("# {}: {got} of {of} points\n\n", escape_markdown(&grade.submission));
+    let score =
+        if grade.lacks_sources() { "not graded".into() } else { format!("{got} of {of} points") };
+    let mut text = format!("# {}: {score}\n\n", escape_markdown(&grade.submission));
     if !grade.finished {
         text += "Not finished: the tests without a result have not been run yet, or must be run again.\n\n";
     }
@@ -36,7 +38,7 @@ pub(super) fn render(grade: &Grade) -> Vec<u8> {
     text += "| part | points | maximum | passed | failed | not run |\n| --- | --- | --- | --- | --- | --- |\n";
     text.extend(
         grade
-            .parts()
+            .steps()
             .map(|part| format_totals_row(part.name, part.totals))
             .chain([format_totals_row("all", totals)]),
     );
@@ -63,9 +65,7 @@ fn format_totals_row(
 
 fn format_failed_test(test: &TestGrade) -> String {
     let (got, of) = (format_points(test.points), format_points(test.points_max));
-    let runs = shorten(&describe::verdict_and_failed_runs(test), PartToKeep::Lines(LINES_MAX));
-    let text =
-        format!("{}\n{}", runs.trim_end(), describe::describe_shrunk_failure(test, LINES_MAX));
+    let text = describe::shortened_test_report(test, LINES_MAX);
     format!(
         "\n## {} ({}): {got} of {of} points\n\n{}",
         escape_markdown(&test.name),

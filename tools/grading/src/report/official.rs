@@ -2,7 +2,7 @@
 //! grade. A test with several runs is represented by its first failed run if the test failed, and
 //! otherwise by its first passing run.
 
-use protocol::course::{Edition, edition_of};
+use protocol::course::edition_of;
 use runner::words::{
     package_summary_lines, pass_line, passed_line, run_line, title_line, untitled_test_pass_line,
 };
@@ -38,8 +38,7 @@ fn format_go_test(test: &TestGrade) -> String {
     };
     let sections =
         run.sections.iter().map(|section| title_line(&section.title) + &passed_line(section));
-    // The Makefile of Spring 2026 runs `go test -v`.
-    let is_verbose = edition_of(&test.part) == Edition::Spring2026;
+    let is_verbose = edition_of(&test.part).properties().is_verbose_by_default;
     let end = match &run.failure {
         Some(failure) => describe::failed_run_report(test, run, failure),
         None if is_verbose => pass_line(&test.name, run.seconds),

@@ -27,6 +27,7 @@ pub(super) fn without_hidden_seeds(grade: &Grade) -> Grade {
     shown.submission = clean(&grade.submission);
     shown.look_at.clear();
     shown.findings.clear();
+    shown.policy_warnings.clear();
     shown.own_lines.clear();
     // Remove the notes about gaps in the sandbox, because they would invite students to exploit
     // those gaps.
@@ -45,7 +46,7 @@ pub(super) fn without_hidden_seeds(grade: &Grade) -> Grade {
     };
     for test in &mut shown.tests {
         test.runs.iter_mut().for_each(|run| redact_run(run, &clean));
-        test.cause.iter_mut().for_each(|line| *line = clean(line));
+        test.cause.iter_mut().chain(&mut test.diagnosis).for_each(|line| *line = clean(line));
     }
     shown
 }
@@ -115,6 +116,7 @@ pub(super) fn without_restricted_output(shown: &Grade) -> Grade {
 
 /// Removes the seeds, output and failure details from a test that the policy hides from students.
 fn redact_hidden_test(test: &mut TestGrade) {
+    test.diagnosis.clear();
     test.cause.clear();
     test.picture.clear();
     for run in &mut test.runs {

@@ -18,6 +18,14 @@ const UNSUPPORTED_EXTENSIONS: [&str; 12] = [
     ".rar", ".7z", ".tar.xz", ".txz", ".xz", ".tar.bz2", ".tbz2", ".bz2", ".tar.zst", ".zst",
     ".gz", ".z",
 ];
+/// The extensions of documents and programs that are zip archives inside.
+const DOCUMENT_EXTENSIONS: [&str; 11] = [
+    ".docx", ".pptx", ".xlsx", ".odt", ".odp", ".ods", ".pages", ".key", ".numbers", ".epub",
+    ".jar",
+];
+/// The first bytes of unsupported archives: rar, 7z, xz, bzip2 and Zstandard.
+const UNSUPPORTED_SIGNATURES: [&[u8]; 5] =
+    [b"Rar!\x1a\x07", b"7z\xbc\xaf\x27\x1c", b"\xfd7zXZ\0", b"BZh91AY", b"\x28\xb5\x2f\xfd"];
 /// The maximum number of files in an archive.
 const FILES_MAX: usize = 20_000;
 /// The limit on the total size of an archive's files after unpacking.
@@ -27,15 +35,67 @@ const TAR_BYTES_MAX: u64 = 8 << 30;
 /// The folder of metadata that macOS adds to archives.
 pub(crate) const MACOS_METADATA: &str = "__MACOSX";
 
-/// Returns the name without its extension, if it is the name of an archive.
-pub(crate) fn strip_supported_extension(name: &str) -> Option<&str> {
-    strip_any_suffix(&SUPPORTED_EXTENSIONS, name)
+/// Whether a file is an archive, and whether it can be unpacked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Support {
+    /// A zip, tar or tar.gz archive, which may still be damaged.
+    Readable,
+    /// An archive in another format.
+    Unreadable,
+    NoArchive,
 }
 
-/// Like `strip_supported_extension`, but also accepts unsupported archive formats, so that a
-/// student who hands in such an archive is not overlooked.
+/// The formats that can be unpacked.
+#[derive(Clone, Copy)]
+enum Format {
+    Zip,
+    Tar,
+    CompressedTar,
+}
+
+/// Recognises an archive by its contents, because platforms rename files and students choose wrong
+/// extensions. The name decides only if the contents do not, so that damaged archives are reported.
+pub(crate) fn support_for(file: &Path) -> Support {
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    let has_extension = |all: &[&str]| strip_any_suffix(all, &name).is_some();
+    let start = first_block(File::open(file));
+    if has_extension(&DOCUMENT_EXTENSIONS) {
+        Support::NoArchive
+    } else if format_of(file).is_some() {
+        Support::Readable
+    } else if UNSUPPORTED_SIGNATURES.iter().any(|signature| start.starts_with(signature)) {
+        Support::Unreadable
+    } else if has_extension(&SUPPORTED_EXTENSIONS) {
+        Support::Readable
+    } else if has_extension(&UNSUPPORTED_EXTENSIONS) {
+        Support::Unreadable
+    } else {
+        Support::NoArchive
+    }
+}
+
+/// Returns the format that the first bytes of a file show.
+fn format_of(file: &Path) -> Option<Format> {
+    let is_tar = |block: &[u8]| block.get(257..262) == Some(b"ustar");
+    match first_block(File::open(file)) {
+        start if start.starts_with(b"PK\x03\x04") => Some(Format::Zip),
+        start if is_tar(&start) => Some(Format::Tar),
+        _ => is_tar(&first_block(File::open(file).map(GzDecoder::new)))
+            .then_some(Format::CompressedTar),
+    }
+}
+
+/// Returns the first 512 bytes, or as many of them as can be read.
+fn first_block(reader: io::Result<impl Read>) -> Vec<u8> {
+    let mut block = Vec::new();
+    reader.and_then(|reader| reader.take(512).read_to_end(&mut block)).ok();
+    block
+}
+
+/// Returns the name without its extension, if that is the extension of an archive in any format.
 pub(crate) fn strip_any_archive_extension(name: &str) -> Option<&str> {
-    strip_supported_extension(name).or_else(|| strip_any_suffix(&UNSUPPORTED_EXTENSIONS, name))
+    strip_any_suffix(&SUPPORTED_EXTENSIONS, name)
+        .or_else(|| strip_any_suffix(&UNSUPPORTED_EXTENSIONS, name))
 }
 
 /// Returns `name` without the first of `endings` that it ends with, ignoring case. Returns `None`
@@ -57,15 +117,16 @@ pub(crate) fn unpack(archive: &Path) -> Result<TempDir> {
     let mut unpacked = Extractor { folder: folder.path(), files: 0, bytes: 0 };
     let name = archive.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
     let mut file = BufReader::new(File::open(archive)?);
-    // The contents decide before the extension does, because `tar -cf lab.tar.gz` is a common slip.
-    let start = file.fill_buf()?;
-    let is_tar = start.get(257..262) == Some(b"ustar");
-    let result = if start.starts_with(b"\x1f\x8b") {
-        unpacked.extract_tar(GzDecoder::new(file))
-    } else if start.starts_with(b"PK\x03\x04") || name.ends_with(".zip") && !is_tar {
-        unpacked.extract_zip(file.into_inner())
-    } else {
-        unpacked.extract_tar(file)
+    // An old tar archive has no signature, and a damaged archive may have lost its own.
+    let likely = match file.fill_buf()? {
+        [0x1f, 0x8b, ..] => Format::CompressedTar,
+        _ if name.ends_with(".zip") => Format::Zip,
+        _ => Format::Tar,
+    };
+    let result = match format_of(archive).unwrap_or(likely) {
+        Format::Zip => unpacked.extract_zip(file.into_inner()),
+        Format::Tar => unpacked.extract_tar(file),
+        Format::CompressedTar => unpacked.extract_tar(GzDecoder::new(file)),
     };
     result.map_err(|error| anyhow!("the archive cannot be unpacked: {error}"))?;
     Ok(folder)
@@ -263,16 +324,38 @@ mod tests {
     }
 
     #[test]
-    fn archives_are_recognized_by_their_extensions() {
-        assert_eq!(strip_supported_extension("Ada Lovelace.ZIP"), Some("Ada Lovelace"));
-        assert_eq!(strip_supported_extension("ada.v2.tar.gz"), Some("ada.v2"));
-        assert_eq!(
-            (strip_supported_extension("ada.rar"), strip_supported_extension(".zip")),
-            (None, None)
-        );
-        assert_eq!(
-            (strip_any_archive_extension("ada.tar.xz"), strip_any_archive_extension("notes.txt")),
-            (Some("ada"), None)
-        );
+    fn archives_are_recognized_by_their_contents() {
+        let gzip = |bytes: &[u8]| {
+            let mut packed = GzEncoder::new(Vec::new(), Compression::fast());
+            packed.write_all(bytes).expect("memory");
+            packed.finish().expect("memory")
+        };
+        let entries = [("lib.rs", &b"fn"[..])];
+        let folder = tempfile::tempdir().expect("a folder");
+        for (name, bytes, expected) in [
+            // Canvas numbers a second upload before the last extension.
+            ("archerada_501_9001_lab.tar-1.gz", gzip(&build_tar(&entries)), Support::Readable),
+            ("lab.tar (1).gz", build_tar(&entries), Support::Readable),
+            ("lab.zip.txt", build_zip(&entries), Support::Readable),
+            ("lab.rar", build_zip(&entries), Support::Readable),
+            ("lab", gzip(&build_tar(&entries)), Support::Readable),
+            ("lab.zip", b"Rar!\x1a\x07\x01\0".to_vec(), Support::Unreadable),
+            ("log.txt.gz", gzip(b"text"), Support::Unreadable),
+            ("report.docx", build_zip(&entries), Support::NoArchive),
+            ("notes.txt", b"PK".to_vec(), Support::NoArchive),
+        ] {
+            fs::write(folder.path().join(name), &bytes).expect("written");
+            assert_eq!(support_for(&folder.path().join(name)), expected, "{name}");
+            if expected == Support::Readable {
+                assert_eq!(unpack_and_list_files(name, &bytes).expect(name), ["lib.rs"]);
+            }
+        }
+    }
+
+    #[test]
+    fn a_submission_is_named_without_the_extension_of_its_archive() {
+        let names = ["Ada L.ZIP", "ada.v2.tar.gz", "ada.tar.xz", ".zip", "notes.txt"];
+        let expected = [Some("Ada L"), Some("ada.v2"), Some("ada"), None, None];
+        assert_eq!(names.map(strip_any_archive_extension), expected);
     }
 }

@@ -87,9 +87,9 @@ pub(crate) fn unpack_inner_archive(dir: &Path) -> Result<Option<TempDir>> {
         walk::walk(dir, Path::new(""), SEARCHED_ENTRIES_MAX).unwrap_or_default().files;
     archives.retain(|(path, _)| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        archive::strip_supported_extension(&name).is_some()
-            && !name.starts_with("._")
+        !name.starts_with("._")
             && path.components().count() <= WORKSPACE_SEARCH_DEPTH_MAX + 1
+            && archive::support_for(&dir.join(path)) == archive::Support::Readable
     });
     if archives.len() > INNER_ARCHIVES_MAX {
         return Ok(None);

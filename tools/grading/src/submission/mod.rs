@@ -9,6 +9,7 @@ pub(super) mod course;
 mod dependencies;
 mod locate;
 mod protected;
+mod replaced;
 mod walk;
 
 use std::{
@@ -23,8 +24,8 @@ use handout::{HandoutScope, Lab};
 use itertools::Itertools;
 pub(super) use locate::unpack_inner_archive;
 use locate::{LooseSources, find_loose_sources, find_workspaces, labs_present_in};
-pub(super) use protected::REFERENCE_USED_NOTE;
 use protocol::course::Edition;
+pub(super) use replaced::{ReplacedLab, blame_replaced_labs, explain_replaced_labs};
 pub(super) use walk::read_regular_file as file_in;
 use xtask::old_layouts;
 
@@ -57,6 +58,8 @@ pub(super) struct Submission {
     pub(super) given: Vec<PathBuf>,
     /// The reasons why the files may not compile with our manifests.
     pub(super) build_risks: Vec<BuildRisk>,
+    /// The earlier labs for which our solution takes the place of the student's.
+    pub(super) replaced_labs: Vec<ReplacedLab>,
     /// Notes for the report.
     pub(super) notes: Vec<String>,
 }
@@ -81,6 +84,7 @@ impl Submission {
             unreadable: Vec::new(),
             given: Vec::new(),
             build_risks: Vec::new(),
+            replaced_labs: Vec::new(),
             notes: note.into_iter().collect(),
         };
         found.present = found.labs_with_sources();
@@ -120,17 +124,15 @@ impl Submission {
         let manifest =
             walk::read_regular_file(&self.root, Path::new("Cargo.toml"), MANIFEST_BYTES_MAX);
         let named = manifest.and_then(|manifest| handout::lab_of_handout(&manifest));
-        // The editions share some folders. A submission belongs to Spring 2026 only if it has a lab
-        // that is new in that edition, and no folder that the edition does not use.
-        let used: Vec<&str> = Lab::of_edition(Edition::Spring2026)
-            .flat_map(|lab| HandoutScope::blank(lab).folders())
-            .collect();
-        let is_2026 = self
-            .present
-            .iter()
-            .any(|lab| lab.first_lab_with_same_solution().edition() == Edition::Spring2026)
-            && self.present.iter().all(|lab| used.contains(&lab.folder()));
-        let edition = if is_2026 { Edition::Spring2026 } else { Edition::default() };
+        // The editions share some folders. A submission belongs to a later edition only if it has a
+        // lab that is new in that edition, and no folder that the edition does not use.
+        let fits = |edition: &Edition| {
+            let labs = Lab::of_edition(*edition);
+            let used = labs.flat_map(|lab| HandoutScope::blank(lab).folders()).collect_vec();
+            self.present.iter().any(|lab| lab.first_lab_with_same_solution().edition() == *edition)
+                && self.present.iter().all(|lab| used.contains(&lab.folder()))
+        };
+        let edition = Edition::ALL.into_iter().rfind(fits).unwrap_or_default();
         let last = self.present.iter().copied().rfind(|lab| lab.edition() == edition);
         named.filter(|lab| self.present.contains(lab)).or(last)
     }
@@ -188,6 +190,7 @@ impl Submission {
             }
         }
         self.has_sources = true;
+        self.replaced_labs = self.find_replaced_labs(&labs, student_files, pristine);
         let mut crates = Vec::new();
         for &lab in &labs {
             let mut submitted = without_real_servers(&self.files, lab);
@@ -336,7 +339,7 @@ impl Submission {
                 .ok()
                 .filter(|_| is_doubled)
                 .map(|inner| folder.join(inner));
-            self.files.insert(place.unwrap_or(path), bytes);
+            self.files.insert(place.unwrap_or(path), with_unix_encoding(bytes));
         }
         if lab.first_lab_with_same_solution() == Lab::RAFT {
             self.drop_old_provided_files(folder);
@@ -360,6 +363,13 @@ impl Submission {
     }
 }
 
+/// Converts a source file to UTF-8 with line feeds, so that it compares equal to ours whichever
+/// editor saved it. A file that is not text is left for the compiler to report.
+fn with_unix_encoding(bytes: Vec<u8>) -> Vec<u8> {
+    let text = plain_text::decode(&bytes).map(|text| text.replace("\r\n", "\n"));
+    text.map_or(bytes, String::into_bytes)
+}
+
 /// Returns the files of `lab` without the code that runs its servers on a real network and disk.
 /// Handouts omit that code, and grading does not build it.
 fn without_real_servers(files: &Files, lab: Lab) -> Files {
@@ -377,10 +387,15 @@ fn without_real_servers(files: &Files, lab: Lab) -> Files {
 /// unpacked.
 fn explain_unused_archives(root: &Path) -> Option<String> {
     let found = walk::walk(root, Path::new(""), SEARCHED_ENTRIES_MAX).ok()?;
-    let names = found.files.iter().filter_map(|(path, _)| path.file_name()?.to_str());
-    let (known, foreign): (Vec<&str>, Vec<&str>) = names
-        .filter(|name| archive::strip_any_archive_extension(name).is_some())
-        .partition(|name| archive::strip_supported_extension(name).is_some());
+    let names_with = |support| {
+        let files = found
+            .files
+            .iter()
+            .filter(|(path, _)| archive::support_for(&root.join(path)) == support);
+        files.filter_map(|(path, _)| path.file_name()?.to_str()).collect_vec()
+    };
+    let [known, foreign] =
+        [archive::Support::Readable, archive::Support::Unreadable].map(names_with);
     match (known.as_slice(), foreign.as_slice()) {
         ([], []) => None,
         ([], [name, ..]) => {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use handout::{Handout, HandoutScope, Lab};
 use itertools::Itertools;
 
-use super::{Files, Submission, labs_present_in, walk, without_real_servers};
+use super::{Files, ReplacedLab, Submission, labs_present_in, walk, without_real_servers};
 use crate::student_files::{StudentFileRules, source_folder};
 
 /// The maximum number of files that are named individually.
@@ -17,9 +17,6 @@ const FILE_BYTES_MAX: u64 = 4 << 20;
 /// Files that would affect the build.
 const BUILD_FILES: [&str; 4] =
     [".cargo/config.toml", ".cargo/config", "rust-toolchain", "build.rs"];
-
-/// The end of the note about a lab that the student has changed, but that is not graded.
-pub(crate) const REFERENCE_USED_NOTE: &str = "not graded, so our solution is used";
 
 /// The note that replaces the notes about edited files if the submission comes from an older
 /// handout, whose original files we do not have.
@@ -63,7 +60,10 @@ impl Submission {
             self.edited_file_notes(rules, pristine, workspace)
         };
         if self.course_labs.is_none() {
-            notes.extend(self.ungraded_lab_notes(labs, rules, pristine));
+            let changed = self.changed_ungraded_labs(labs, rules, pristine);
+            notes.extend(
+                changed.into_iter().map(|lab| ReplacedLab { lab, is_missing: false }.note()),
+            );
         }
         let scripts = labs.iter().map(|lab| Path::new(lab.folder()).join("build.rs"));
         for path in BUILD_FILES.iter().map(PathBuf::from).chain(scripts) {
@@ -102,11 +102,13 @@ impl Submission {
             .map(|(path, _)| path.as_path())
             .collect();
         // A handout differs from the workspace that it was made from, and those differences are not
-        // edits. It does not matter which part the handout starts at, because that affects only the
-        // student's files.
-        let scopes = |lab: Lab| match self.course_labs {
-            Some(_) => vec![HandoutScope::course(lab.edition())],
-            None => HandoutScope::all_kinds(lab).collect(),
+        // edits. A released handout of one lab does not record its kind, so all kinds are tried.
+        let manifest = walk::read_regular_file(&self.root, "Cargo.toml".as_ref(), FILE_BYTES_MAX);
+        let recorded = || handout::recorded_scope(manifest.as_deref()?);
+        let scopes = |lab: Lab| match (recorded(), &self.course_labs) {
+            (Some(scope), _) => vec![scope],
+            (None, Some(_)) => vec![HandoutScope::course(lab.edition())],
+            (None, None) => HandoutScope::all_kinds(lab).collect(),
         };
         for scope in self.main_lab().into_iter().flat_map(scopes) {
             if !paths.is_empty() {
@@ -126,13 +128,30 @@ impl Submission {
         notes
     }
 
-    /// Returns a note for each lab that differs from our solution but is not graded.
-    fn ungraded_lab_notes(
+    /// Returns the labs that `built` build on, and for which the submission lacks the sources or has
+    /// its own, unused ones.
+    pub(super) fn find_replaced_labs(
+        &self,
+        built: &[Lab],
+        rules: &StudentFileRules,
+        pristine: &Files,
+    ) -> Vec<ReplacedLab> {
+        let has = |all: &[Lab], lab: Lab| all.iter().any(|one| one.folder() == lab.folder());
+        let changed = self.changed_ungraded_labs(built, rules, pristine);
+        let earlier = built.iter().flat_map(|lab| lab.prerequisites()).unique();
+        earlier
+            .map(|lab| ReplacedLab { lab, is_missing: !has(&self.present, lab) })
+            .filter(|one| one.is_missing || has(&changed, one.lab))
+            .collect()
+    }
+
+    /// Returns the labs that differ from our solution but are not among `labs`.
+    fn changed_ungraded_labs(
         &self,
         labs: &[Lab],
         rules: &StudentFileRules,
         pristine: &Files,
-    ) -> Vec<String> {
+    ) -> Vec<Lab> {
         let is_graded = |lab: &Lab| labs.iter().any(|graded| graded.folder() == lab.folder());
         let others = self.present.iter().copied().filter(|lab| !is_graded(lab));
         let is_ours = |&lab: &Lab| {
@@ -144,10 +163,7 @@ impl Submission {
             // version also counts as unchanged.
             has_all(&ours) || has_all(&without_real_servers(&ours, lab))
         };
-        let changed = others.unique_by(|lab| lab.folder()).filter(|lab| !is_ours(lab));
-        changed
-            .map(|lab| format!("{}: {REFERENCE_USED_NOTE}", source_folder(lab).display()))
-            .collect()
+        others.unique_by(|lab| lab.folder()).filter(|lab| !is_ours(lab)).collect()
     }
 
     /// Returns whether the submission has this file with this text. Line endings and byte order

@@ -431,7 +431,42 @@ fn a_submission_from_a_whole_course_is_built_on_its_earlier_labs() {
         let (rules, pristine) = (StudentFileRules::load(), example_original_files());
         found.read_graded_files(&[Lab::KVRAFT], &rules, &pristine, dir.path()).expect("good");
         assert_eq!(found.files.keys().filter_map(|path| path.to_str()).collect_vec(), built);
-        let uses_our_raft = found.notes.iter().any(|note| note.ends_with(REFERENCE_USED_NOTE));
+        let uses_our_raft =
+            found.notes.iter().any(|note| note.ends_with("so our solution is used"));
         assert_eq!(uses_our_raft, built.len() == 1, "{:?}", found.notes);
+    }
+}
+
+/// The same files are built however an editor or Git has saved them.
+#[test]
+fn line_endings_and_encodings_do_not_change_the_graded_files() {
+    let wide = "\u{feff}mod a;\r\nmod b;\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let narrow = ["mod a;\r\nmod b;\r\n", "\u{feff}mod a;\r\nmod b;\n"].map(Vec::from);
+    for bytes in narrow.into_iter().chain([wide]) {
+        let label = ("hand-in.toml", "# A comment\r\nlabs = [\"raft1\"]\r\n");
+        let dir = folder(&[("raft/src/lib.rs", ""), label]);
+        fs::write(dir.path().join("raft/src/lib.rs"), bytes).expect("written");
+        let found = read_submission(dir.path()).expect("it is good");
+        assert_eq!(found.files[Path::new("raft/src/lib.rs")], b"mod a;\nmod b;\n");
+        assert_eq!(found.default_labs().into_iter().map(Lab::name).collect_vec(), ["raft1"]);
+    }
+}
+
+#[test]
+fn earlier_labs_that_are_missing_or_unused_count_as_replaced() {
+    let (rules, pristine) = (StudentFileRules::load(), example_original_files());
+    let course = ("Cargo.toml", "[workspace]\nmetadata = { course = \"2022\" }");
+    let missing = "raft/src: not in the submission, so our solution is used";
+    for (others, expected) in [
+        (&[][..], missing),
+        (&[course], missing),
+        (&[("raft/src/lib.rs", "mine")], "raft/src: not graded, so our solution is used"),
+        (&[("raft/src/lib.rs", "reference")], ""),
+        (&[("raft/src/lib.rs", "mine"), course], ""),
+    ] {
+        let dir = folder(&[&[("kvraft/src/lib.rs", "mine")], others].concat());
+        let mut found = Submission::find(dir.path());
+        found.read_graded_files(&[Lab::KVRAFT], &rules, &pristine, dir.path()).expect("good");
+        assert_eq!(found.replaced_labs.iter().map(ReplacedLab::note).join("\n"), expected);
     }
 }

@@ -94,7 +94,7 @@ const EXPECTED_GRADES: [(&str, f64, &str); 17] = [
 ];
 
 /// The submissions that have no score, because there is nothing to grade in them.
-const WITHOUT_SCORE: [&str; 6] = ["Ida", "Lea", "Max", "Nia", "Oda", "Pia"];
+const WITHOUT_SCORE: [&str; 7] = ["Ida", "Jon", "Lea", "Max", "Nia", "Oda", "Pia"];
 
 /// Writes the correct solution into a folder.
 fn write_correct_solution(folder: &Path) {

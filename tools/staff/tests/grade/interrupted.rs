@@ -21,10 +21,11 @@ use crate::fixture::{
 
 /// Returns a submission that passes the first test and hangs in the second. `word` identifies its
 /// processes.
-fn hanging_submission(word: &str) -> GradingFixture {
+fn hanging_submission(word: &str, runs: u32) -> GradingFixture {
     // Use the real clock, because on the virtual clock a hung run is stopped after ten seconds.
     let policy =
-        DEFAULT_POLICY.replace("= 60", "= 600") + "[test.TestManyElections2A]\nclock = \"real\"\n";
+        DEFAULT_POLICY.replace("= 60", "= 600").replace("runs = 2", &format!("runs = {runs}"))
+            + "[test.TestManyElections2A]\nclock = \"real\"\n";
     GradingFixture::misbehaving_with_argument("sleep later", word).with_policy(&policy)
 }
 
@@ -62,7 +63,7 @@ pub(crate) fn send_signal(signal: Signal, child: &Child) {
 
 /// Interrupts grading with this signal. Returns the exit code and the grade that was written.
 fn interrupt_grading(word: &str, signal: Signal) -> (Option<i32>, Value) {
-    let rig = hanging_submission(word);
+    let rig = hanging_submission(word, 1);
     let mut child = start_grading_until_hang(&rig, word);
     send_signal(signal, &child);
     let status = child.wait().expect("the test owns it");
@@ -152,6 +153,24 @@ fn a_signal_sets_the_exit_code() {
             "{signal}"
         );
     }
+}
+
+/// The policy sets `total_seconds`, which stands for a platform's timeout.
+#[test]
+fn every_test_gets_a_run_before_any_gets_a_second() {
+    let word = unique_process_marker(9);
+    let rig = hanging_submission(&word, 20);
+    let mut command = rig.command();
+    let mut child =
+        command.arg("--jobs=1").stderr(Stdio::null()).spawn().expect("lab can be started");
+    while !is_process_running(&word) {
+        assert!(child.try_wait().expect("the test owns it").is_none(), "it ended by itself");
+        thread::sleep(Duration::from_millis(20));
+    }
+    send_signal(Signal::SIGTERM, &child);
+    child.wait().expect("the test owns it");
+    let results = fs::read_to_string(rig.reports_folder().join("results.json")).expect("a report");
+    assert!(results.contains("not finished after 1 of 20 runs"), "{results}");
 }
 
 #[test]

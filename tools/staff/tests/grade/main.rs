@@ -29,3 +29,4 @@ mod reasons;
 mod refused;
 #[cfg(target_os = "linux")]
 mod spring_2026;
+mod term;

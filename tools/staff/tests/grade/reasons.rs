@@ -122,6 +122,7 @@ fn each_failed_test_is_reported_with_the_violated_rule() {
         assert!(status == "failed" && message.contains(rule), "{name}: {status}, {message}");
         assert!(page.contains(rule), "{name}: {page}");
     }
+    assert!(page.contains("<h4>What happened</h4>") && page.contains("\ncause: "), "{page}");
 }
 
 /// A service that calls a function which only the student's own Raft has does not compile with
@@ -146,6 +147,17 @@ fn the_report_explains_a_call_to_a_function_missing_from_our_raft() {
          that your own solution has"
     );
     assert!(errors.starts_with("error[E0599]: no method named `lead_by_all_means`"), "{said}");
+    // The student packs the lab's folder alone, and so our Raft is used again.
+    fs::remove_dir_all(rig.submission_folder().join("raft")).expect("it was copied");
+    rig.write_submission_file("kvraft/src/crates.rs", "use raft::OwnTimer;\n");
+    for grade in [grade, rig.grade()] {
+        let finding = "no score, because the submission may need the student's own raft";
+        assert!(grade["look_at"].to_string().contains(finding), "{grade:#}");
+    }
+    let summary = fs::read_to_string(rig.reports_folder().join("summary.md")).expect("a report");
+    for part in ["# ada: not graded", "raft/src: not in the submission", "`make hand-in` packs"] {
+        assert!(summary.contains(part), "`{part}` is missing in\n{summary}");
+    }
 }
 
 /// The course's `TestBasicAgree2B` does not notice that the leader commits without a majority.

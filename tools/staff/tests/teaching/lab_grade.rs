@@ -181,3 +181,31 @@ fn clicking_a_column_heading_sorts_the_table() {
     let expected = "<title>ada bob cleo, cleo ada bob, bob ada cleo, ada bob cleo</title>";
     assert!(dom.contains(expected), "{dom}\n{log}");
 }
+
+/// The policies that each release shipped still give the points that they gave then.
+#[test]
+fn released_policies_keep_their_points() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let folder = tempfile::tempdir().expect("a folder");
+    for (commit, default_folder) in [
+        ("d9b76f1", "tests/policy"),
+        ("c895a2b", "tests/teaching/policy"),
+        ("1494174", "tests/teaching/policy"),
+        ("8f2d8de3", "tools/grading/policy"),
+        ("c17eba5b", "tools/grading/policy"),
+    ] {
+        let default = format!("{default_folder}/default.toml");
+        for (file, points) in [(&*default, "73"), ("docs/examples/gradescope/policy.toml", "100")] {
+            let mut git = Command::new("git");
+            let shown = git.args(["show", &format!("{commit}:{file}")]).current_dir(&root).output();
+            let Some(shown) = shown.ok().filter(|shown| shown.status.success()) else {
+                return test_support::skip("this copy lacks the history of the releases");
+            };
+            fs::write(folder.path().join("policy.toml"), shown.stdout).expect("written");
+            let (_, table) = run_lab_in(folder.path(), &["grade", "--check-policy=policy.toml"]);
+            let total = table.lines().find_map(|line| line.strip_prefix("all "));
+            let total = total.and_then(|cells| cells.split_whitespace().next());
+            assert_eq!(total, Some(points), "{commit}:{file}\n{table}");
+        }
+    }
+}

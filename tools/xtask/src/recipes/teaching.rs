@@ -1,9 +1,13 @@
 //! The targets for handing out, handing in and grading.
 
-use std::{ffi::OsStr, path::Path, process::Command};
+use std::{ffi::OsStr, fs, path::Path, process::Command};
 
-use course::{Edition, Lab, MY_TESTS_SUITE};
-use xtask::{labs, progress, workspace::WorkspaceKind};
+use course::{Edition, MY_TESTS_SUITE};
+use xtask::{
+    assignment::{Assignment, Naming},
+    labs, progress,
+    workspace::WorkspaceKind,
+};
 
 use super::{all_suite_and_extra_programs, suite_programs};
 use crate::{
@@ -18,12 +22,12 @@ pub(crate) fn hand_in(request: &MakeInvocation) -> Result {
     request.check_paths(&["POLICY"])?;
     let (mut request, mut needed) = (request.clone(), Vec::new());
     if let WorkspaceKind::Course(edition) = WorkspaceKind::current() {
-        let chosen = labs_to_hand_in(&request, edition)?;
-        let names: Vec<_> = chosen.iter().map(|lab| lab.name).collect();
-        request = request.with_settings(&[&format!("LAB={}", names.join(","))]);
+        let chosen = assignment_to_hand_in(&request, edition)?;
+        request =
+            request.with_settings(&[&format!("LAB={}", chosen.unambiguous_names().join(","))]);
         // Build no other lab, because it may not compile.
         needed.push(&course::FOUNDATION);
-        needed.extend(chosen.into_iter().flat_map(|lab| lab.prerequisites().chain([lab])));
+        needed.extend(chosen.labs().flat_map(|lab| lab.prerequisites().chain([lab])));
     } else {
         needed.extend(labs::in_current_workspace());
     }
@@ -44,33 +48,52 @@ pub(crate) fn hand_in(request: &MakeInvocation) -> Result {
     command.args(&request.args).replace_process()
 }
 
-/// Returns the labs of a course workspace that `LAB` names, or else the lab that was tested last.
-fn labs_to_hand_in(request: &MakeInvocation, edition: Edition) -> Result<Vec<&'static Lab>> {
+/// Returns what `LAB` names in a course workspace, or else the lab that was tested last, or else
+/// what the policy names. A fresh clone, such as that of a workflow, has no record of tests.
+fn assignment_to_hand_in(request: &MakeInvocation, edition: Edition) -> Result<Assignment> {
     let all: Vec<_> = edition.labs().collect();
-    let choices = all.iter().map(|lab| lab.label()).collect::<Vec<_>>().join(", ");
-    let refusal =
-        |problem: String| Failure::usage_error(format!("{problem}; the labs are {choices}"));
-    if request.get("LAB").is_none() {
-        let lab = progress::lab_tested_last(Path::new("."), &all).ok_or_else(|| {
-            refusal("no lab has been tested here, so name one, as in `make hand-in LAB=1`".into())
-        })?;
+    let resolve = |names: &[&str]| {
+        let found = Naming::Stated(edition).assignment(names);
+        found.map_err(|error| Failure::usage_error(error.to_string()))
+    };
+    if request.get("LAB").is_some() {
+        return resolve(&request.variable_text("LAB").split(',').collect::<Vec<_>>());
+    }
+    if let Some(lab) = progress::lab_tested_last(Path::new("."), &all) {
         print_to_stderr(format_args!(
-            "Handing in Lab {} ({}), which you tested last. LAB= selects another lab.",
+            "Handing in Lab {} ({}), which you tested last. LAB= selects another lab, or one part.",
             lab.label(),
             lab.title
         ));
-        return Ok(vec![lab]);
+        return Ok(Assignment::of_labs([lab]));
     }
-    let selects = |name: &str, lab: &Lab| {
-        lab.has_part_selected_by(name)
-            || lab.has_part_selected_by(&format!("{}-{name}", edition.year()))
-    };
-    let text = request.variable_text("LAB");
-    let names = || text.split(',').map(str::trim);
-    match names().find(|name| !all.iter().any(|lab| selects(name, lab))) {
-        Some(unknown) => Err(refusal(format!("there is no lab `{unknown}`"))),
-        None => Ok(all.into_iter().filter(|lab| names().any(|name| selects(name, lab))).collect()),
+    let policy = fs::read(request.get("POLICY").unwrap_or("policy.toml".as_ref()));
+    let policy = String::from_utf8_lossy(&policy.unwrap_or_default()).into_owned();
+    match &labs_of_policy(&policy)[..] {
+        // A learner who follows the pages has tested a lab by now.
+        [] if xtask::is_dry_run() => Ok(Assignment::of_labs([all[0]])),
+        [] => Err(Failure::usage_error(format!(
+            "no lab has been tested here, so name one, as in `make hand-in LAB=1`; the labs are {}",
+            all.iter().map(|lab| lab.label()).collect::<Vec<_>>().join(", ")
+        ))),
+        names => {
+            let listed = resolve(names)?;
+            print_to_stderr(format_args!(
+                "Handing in what the policy names: {}. LAB= selects another lab or part.",
+                listed.join_names(", ")
+            ));
+            Ok(listed)
+        }
     }
+}
+
+/// Returns the names in the line `labs = […]` of a policy. The driver has no TOML parser.
+fn labs_of_policy(policy: &str) -> Vec<&str> {
+    let list = policy.lines().find_map(|line| {
+        let (key, value) = line.split_once('=')?;
+        value.split(']').next().filter(|_| key.trim() == "labs")
+    });
+    list.unwrap_or_default().split(['"', '\'']).skip(1).step_by(2).collect()
 }
 
 /// Implements `make handout`: creates a workspace in which students write all labs, or one.

@@ -7,7 +7,9 @@ use anyhow::{Result, anyhow, bail};
 use clap::Args;
 use itertools::Itertools;
 use plain_text::Encoding;
+use protocol::course::Edition;
 use runner::{exit::PASSED, output::print_line, select::most_similar_name};
+use xtask::assignment::Naming;
 
 use super::{
     Student, join,
@@ -23,8 +25,9 @@ use crate::{
 pub const HELP: &str = "\
 Writes the points and the reason into the student's row. Nothing else in the list changes.
 
-  lab grade-accept --class list.csv 'Ada Lovelace' 28 'test 2C accepted at home'
+  lab grade-accept --class list.csv --lab 3A 'Ada Lovelace' 18 'accepted at home'
 
+This fills the columns `points (3A)` and `reason (3A)`, which count only when 3A is graded.
 Then run `lab grade-all` again. It updates the tables and the student's page without regrading.
 
 Exit codes:
@@ -38,6 +41,10 @@ pub struct Options {
     /// The class list, as for `lab grade-all`
     #[arg(long, value_name = "FILE")]
     class: PathBuf,
+    /// The labs or parts that the points are for, as for `lab grade-all`. Without it, the points
+    /// count in every assignment that is graded with this list
+    #[arg(long, value_name = "LAB")]
+    lab: Option<String>,
     /// The student's full name, number or e-mail address, as in the list
     student: String,
     /// The points that replace those from the tests
@@ -58,7 +65,16 @@ pub fn record_manual_points(options: &Options) -> io::Result<u8> {
 
 /// Updates the class list and returns the message to print.
 fn write_points_to_class_list(options: &Options) -> Result<String> {
-    let Options { class, student, points: given, reason } = options;
+    let Options { class, lab, student, points: given, reason } = options;
+    let lab = lab.as_deref();
+    // The edition is in the policy, so a name of any edition is accepted here.
+    let is_known = |names: &&str| {
+        let names = names.split(',').collect_vec();
+        Edition::ALL.into_iter().any(|one| Naming::Inferred(one).assignment(&names).is_ok())
+    };
+    if let Some(unknown) = lab.filter(|names| !is_known(names)) {
+        bail!("--lab: there is no lab or part {unknown}");
+    }
     let reason = reason.trim();
     if reason.is_empty() {
         bail!("points that are set manually need a reason");
@@ -70,9 +86,10 @@ fn write_points_to_class_list(options: &Options) -> Result<String> {
     plain_text::read(class, BYTES_MAX).map_err(|error| wrong(&error))?;
     let bytes = fs::read(class).map_err(|error| wrong(&error))?;
     let text = plain_text::decode(&bytes).map_err(|error| wrong(&error))?;
-    let list = list::parse(&text).map_err(|why| wrong(&why))?;
+    let is_assignment = |name: &str| lab.is_some_and(|lab| lab.eq_ignore_ascii_case(name));
+    let list = list::parse(&text, &is_assignment).map_err(|why| wrong(&why))?;
     let index = find_unique_student(&text, &list, student).map_err(|why| wrong(&why))?;
-    let changed = with_points_and_reason(&text, &list, index, *given, reason);
+    let changed = with_points_and_reason(&text, &list, index, lab, *given, reason);
     let (encoding, mark) = Encoding::of(&bytes);
     let changed = match encoding {
         Encoding::Utf8 => changed.into_bytes(),
@@ -85,8 +102,9 @@ fn write_points_to_class_list(options: &Options) -> Result<String> {
     let before = student.corrected.as_ref().map_or_else(String::new, |(before, reason)| {
         format!(" (instead of {}: {reason})", format_points(*before))
     });
+    let scope = lab.unwrap_or("every assignment, because --lab names none");
     Ok(format!(
-        "{}: {} points: {reason}{before}\n\
+        "{}: {} points for {scope}: {reason}{before}\n\
          run `lab grade-all` again to update the tables and the student's page",
         student.display_name(),
         format_points(*given)
@@ -125,6 +143,7 @@ fn with_points_and_reason(
     text: &str,
     list: &ClassList,
     student: usize,
+    lab: Option<&str>,
     points: f64,
     reason: &str,
 ) -> String {
@@ -135,10 +154,14 @@ fn with_points_and_reason(
     for (column, heading, value) in
         [(Column::Points, "points", points), (Column::Reason, "reason", escape_formula(reason))]
     {
-        let index = list.column_index(column).unwrap_or_else(|| {
+        let (index, heading) = match lab {
+            Some(lab) => (list.assignment_column_index(column), format!("{heading} ({lab})")),
+            None => (list.column_index(column), heading.to_owned()),
+        };
+        let index = index.unwrap_or_else(|| {
             let width = rows.iter().map(Vec::len).max().unwrap_or_default();
             rows.iter_mut().for_each(|cells| cells.resize(width + 1, String::new()));
-            rows[0][width] = heading.to_owned();
+            rows[0][width] = to_csv_cell(&heading, list.separator);
             width
         });
         let cells = &mut rows[student + 1];
@@ -187,8 +210,13 @@ mod tests {
         let class = folder.path().join("list.csv");
         fs::write(&class, list).expect("written");
         let (student, reason) = (student.to_owned(), reason.to_owned());
-        let printed =
-            write_points_to_class_list(&Options { class: class.clone(), student, points, reason });
+        let printed = write_points_to_class_list(&Options {
+            class: class.clone(),
+            lab: None,
+            student,
+            points,
+            reason,
+        });
         (printed, fs::read(class).expect("it is there"))
     }
 
@@ -229,7 +257,7 @@ mod tests {
         ] {
             let (printed, changed) = run_grade_accept(list.as_bytes(), "bob", 1.5, "ill");
             assert_eq!(String::from_utf8_lossy(&changed), expected, "{printed:?}");
-            let list = list::parse(expected).expect("a list");
+            let list = list::parse(expected, &|_| false).expect("a list");
             let bob =
                 list.students.iter().find(|student| student.name == "Bob").expect("he is there");
             assert_eq!(bob.corrected, Some((1.5, "ill".to_owned())));

@@ -1,5 +1,5 @@
-//! Matches repositories to students. GitHub Classroom calls a repository `ASSIGNMENT-USERNAME`, and
-//! appends `-1`, `-2` and so on if that name is taken.
+//! Matches repositories to students. A repository is called `ASSIGNMENT-USERNAME`, and some
+//! platforms append `-1`, `-2` and so on if that name is taken.
 
 use itertools::Itertools;
 
@@ -12,13 +12,19 @@ pub(super) struct Repositories {
     names: Vec<String>,
     /// The possible values of `ASSIGNMENT-`. Empty if the submissions are not repositories.
     prefixes: Vec<String>,
+    /// Whether the usernames are known to be GitHub's. Otherwise other names may have the prefix.
+    is_github: bool,
 }
 
 impl Repositories {
     /// Determines the assignment's name. Both it and a username may contain hyphens, so it is the
     /// prefix that most usernames follow. One repository suffices only for a prefix like `lab2-`.
     pub(super) fn new(students: &[Student], submissions: &[&str]) -> Self {
-        let usernames = students.iter().map(|one| one.ids.github.to_lowercase()).collect_vec();
+        let is_github = students.iter().any(|one| !one.ids.github.is_empty());
+        let usernames = students.iter().map(|Student { ids, .. }| {
+            if is_github { ids.github.to_lowercase() } else { ids.username.to_lowercase() }
+        });
+        let usernames = usernames.collect_vec();
         let names = submissions.iter().map(|name| name.to_lowercase()).collect_vec();
         let counts = names
             .iter()
@@ -31,7 +37,7 @@ impl Repositories {
             .filter(|(prefix, count)| *count > 1 || personal_words(prefix).is_empty())
             .max_set_by_key(|(_, count)| *count);
         let prefixes = prefixes.into_iter().map(|(prefix, _)| prefix.to_owned()).collect();
-        Self { usernames, names, prefixes }
+        Self { usernames, names, prefixes, is_github }
     }
 
     /// Matches a submission by its username. Returns `None` if it is not one of the repositories.
@@ -41,7 +47,7 @@ impl Repositories {
         let username = match readings.collect_vec()[..] {
             [] => return None,
             [only] => only,
-            _ => return Some(Match::nobody("it is unclear where the GitHub username begins")),
+            _ => return Some(Match::nobody("it is unclear where the username begins")),
         };
         let users = self.students_with_username(username);
         let original = strip_copy_suffix(&name).filter(|one| self.names.iter().any(|n| n == one));
@@ -54,10 +60,10 @@ impl Repositories {
                 Match { reason: format!("{}, with the suffix of a copy", first.reason), ..first }
             }
             (_, Some(shorter), _) => {
-                Match::nobody(format!("the GitHub username could be {username} or {shorter}"))
+                Match::nobody(format!("the username could be {username} or {shorter}"))
             }
-            ([], ..) if username == name => return None,
-            _ => Match::by_unique_id(users, &format!("GitHub username {username}")),
+            ([], ..) if username == name || !self.is_github => return None,
+            _ => Match::by_unique_id(users, &format!("username {username}")),
         })
     }
 

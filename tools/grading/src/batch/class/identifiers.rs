@@ -21,11 +21,12 @@ pub(super) struct StudentIdentifiers {
     name: Vec<String>,
     /// The name joined into one word, once with each of its words first.
     joined_names: Vec<String>,
-    /// The student number, with and without thousands separators.
+    /// The student number, with and without thousands separators, and the ID in Canvas.
     numbers: Vec<Vec<String>>,
     email: Vec<String>,
     /// The part of the e-mail address before the `@`.
     account: Vec<String>,
+    username: Vec<String>,
 }
 
 impl StudentIdentifiers {
@@ -36,11 +37,13 @@ impl StudentIdentifiers {
         let name = normalized_words(name);
         let joined = |first: usize| [&name[first..], &name[..first]].concat().concat();
         let ungrouped = number::strip_thousands_separators(&student.number).unwrap_or_default();
-        let numbers = [&*student.number, &ungrouped, other_number].map(normalized_words);
+        let numbers =
+            [&*student.number, &ungrouped, other_number, &student.ids.canvas].map(normalized_words);
         Self {
             joined_names: (0..name.len()).map(joined).collect(),
             name,
             numbers: numbers.into_iter().filter(|number| !number.is_empty()).collect(),
+            username: normalized_words(&student.ids.username),
             email: normalized_words(&student.email),
             account: normalized_words(student.email.split('@').next().unwrap_or_default()),
         }
@@ -56,10 +59,11 @@ impl StudentIdentifiers {
         self.numbers.iter().any(|number| number == words)
     }
 
-    /// Returns whether `words` are exactly the number, the e-mail address or its account.
+    /// Returns whether `words` are exactly the number, the e-mail address, its account or the username.
     pub(super) fn has_number_or_account(&self, words: &[String]) -> bool {
         self.has_number(words)
-            || !words.is_empty() && (self.email == words || self.account == words)
+            || !words.is_empty()
+                && [&self.email, &self.account, &self.username].iter().any(|one| *one == words)
     }
 
     /// Returns whether `words` are exactly one of the student's identifiers.

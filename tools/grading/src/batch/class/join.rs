@@ -108,6 +108,7 @@ impl Matcher<'_> {
             return Match { students, reason: "the class list's column `submission`".to_owned() };
         }
         let found = found
+            .or_else(|| self.match_attempt(name))
             .or_else(|| self.match_upload(name))
             .or_else(|| self.repositories.match_repository(name))
             .unwrap_or_else(|| self.match_free_text(name));
@@ -132,6 +133,18 @@ impl Matcher<'_> {
         let team = students().positions(|one| one.ids.gradescope == id).collect();
         (has_ids || id.len() >= GRADESCOPE_ID_DIGITS_MIN)
             .then(|| Match::by_shared_id(team, &format!("Gradescope submission ID {id}")))
+    }
+
+    /// Matches a download from Blackboard, if the list has usernames. Both the assignment's name and
+    /// a username may contain underscores, so several usernames may fit.
+    fn match_attempt(&self, name: &str) -> Option<Match> {
+        let start = platform::parse_blackboard(name)?.to_lowercase();
+        let usernames =
+            self.students.iter().map(|one| one.ids.username.to_lowercase()).collect_vec();
+        let fits = |one: &String| !one.is_empty() && start.ends_with(&format!("_{one}"));
+        let candidates = usernames.iter().positions(fits).collect();
+        (usernames.iter().any(|one| !one.is_empty()))
+            .then(|| self.sole_candidate(candidates, "the username from Blackboard"))
     }
 
     /// Matches a download from Canvas or Moodle. Returns `None` for any other submission.

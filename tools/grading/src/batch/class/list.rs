@@ -1,5 +1,6 @@
 //! Reads the class list as a spreadsheet or the registrar's office saves it. Columns are found by
-//! their headings.
+//! their headings. A heading such as `points (3A)` ties a column to one assignment, so that one list
+//! can serve a whole term.
 
 use std::{ops::Range, path::Path};
 
@@ -22,6 +23,13 @@ const LINE_ENDS: [char; 2] = ['\r', '\n'];
 const SUMMARY_LABELS: [&str; 8] =
     ["total", "totals", "grandtotal", "sum", "average", "overallaverage", "mean", "median"];
 
+/// The columns whose entries are about one assignment.
+const ASSIGNMENT_COLUMNS: [Column; 5] =
+    [Column::Submission, Column::Late, Column::Extension, Column::Points, Column::Reason];
+
+/// Tells whether the name in a heading's parentheses is that of the assignment being graded.
+pub(in crate::batch) type IsAssignment<'a> = &'a dyn Fn(&str) -> bool;
+
 /// A student's identifiers in the export of a learning platform. Unknown identifiers are empty.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct PlatformIds {
@@ -33,7 +41,9 @@ pub(super) struct PlatformIds {
     pub(super) gradescope: String,
     /// The GitHub username.
     pub(super) github: String,
-    /// The name of the GitHub Classroom repository.
+    /// The username on a platform that the list does not name.
+    pub(super) username: String,
+    /// The name of the repository.
     pub(super) repository: String,
 }
 
@@ -52,12 +62,16 @@ pub(in crate::batch) struct Student {
     pub(in crate::batch) extension: u32,
     /// The points that staff give instead of those from the tests, and their reason.
     pub(in crate::batch) corrected: Option<(f64, String)>,
+    /// Describes the points and days that come from columns without an assignment.
+    pub(super) entries_without_assignment: Vec<String>,
+    /// Whether the platform's export says that the student handed in late.
+    pub(super) is_marked_late: bool,
 }
 
 impl Student {
-    /// Returns the name, or else the e-mail address, the student number or the GitHub username.
+    /// Returns the name, or else the e-mail address, the student number or the username.
     pub(super) fn display_name(&self) -> &str {
-        let known = [&self.name, &self.email, &self.number, &self.ids.github];
+        let known = [&self.name, &self.email, &self.number, &self.ids.github, &self.ids.username];
         known.into_iter().find(|one| !one.is_empty()).map_or("", String::as_str)
     }
 }
@@ -84,6 +98,11 @@ pub(super) enum Column {
     GitHubUsername,
     GitHubId,
     Repository,
+    Username,
+    /// The state of the submission in Moodle, which ends with `late` if it was.
+    Status,
+    /// The time after the deadline in Gradescope.
+    Lateness,
 }
 
 impl Column {
@@ -94,11 +113,16 @@ impl Column {
             Column::Name | Column::Last | Column::Number | Column::Email | Column::GitHubUsername
         )
     }
+
+    /// Returns whether this column identifies students in a list that has no better column.
+    fn is_last_resort(self) -> bool {
+        matches!(self, Column::Username | Column::Identifier)
+    }
 }
 
 /// The accepted headings of each column, reduced to letters and digits. If the list has several of
 /// a column's headings, the one named first here is used.
-const ACCEPTED_HEADINGS: [(Column, &[&str]); 17] = [
+const ACCEPTED_HEADINGS: [(Column, &[&str]); 20] = [
     (Column::Name, &["name", "fullname", "studentname", "student"]),
     (Column::First, &["firstname", "givenname", "forename"]),
     (Column::Last, &["lastname", "surname", "familyname"]),
@@ -116,6 +140,9 @@ const ACCEPTED_HEADINGS: [(Column, &[&str]); 17] = [
     (Column::GitHubUsername, &["githubusername"]),
     (Column::GitHubId, &["githubid"]),
     (Column::Repository, &["studentrepositoryname"]),
+    (Column::Username, &["username"]),
+    (Column::Status, &["status"]),
+    (Column::Lateness, &["latenesshms"]),
 ];
 
 /// A parsed class list.
@@ -125,6 +152,8 @@ pub(super) struct ClassList {
     /// The headings, and then a row for each student.
     pub(super) rows: Vec<CsvRow>,
     columns: Vec<(Column, usize)>,
+    /// The columns whose headings name the assignment.
+    assignment_columns: Vec<(Column, usize)>,
     /// Whether there are rows above the headings, such as a title.
     has_title: bool,
     /// The rows that contain totals or averages.
@@ -145,13 +174,24 @@ impl ClassList {
         self.columns.iter().find(|(other, _)| *other == column).map(|(_, index)| *index)
     }
 
+    /// Returns the index of a column whose heading names the assignment.
+    pub(super) fn assignment_column_index(&self, column: Column) -> Option<usize> {
+        self.assignment_columns.iter().find(|(other, _)| *other == column).map(|(_, index)| *index)
+    }
+
+    /// Returns a row's value in the assignment's own column, unless it is empty.
+    fn assignment_cell<'a>(&self, row: &'a CsvRow, column: Column) -> Option<&'a str> {
+        let cell = row.cells.get(self.assignment_column_index(column)?)?;
+        Some(unescape_cell(cell)).filter(|cell| !cell.is_empty())
+    }
+
     /// Returns a row's value in a column, which is empty if the list lacks that column.
     fn cell<'a>(&self, row: &'a CsvRow, column: Column) -> &'a str {
         self.column_index(column).and_then(|index| row.cells.get(index)).map_or("", unescape_cell)
     }
 
-    /// If the list is a Canvas gradebook, uses its column `ID` as the Canvas ID, and removes the
-    /// rows above the students, which describe the assignments.
+    /// If the list is a Canvas gradebook, uses its column `ID` as the Canvas ID and `SIS User ID` as
+    /// the student number, and removes the rows above the students, which describe the assignments.
     fn adapt_to_canvas(&mut self) {
         let headings = self.rows[0].unescaped_cells().map(normalize_heading).collect_vec();
         let Some(id) = headings.iter().position(|heading| heading == "id") else { return };
@@ -165,6 +205,12 @@ impl ClassList {
         {
             self.rows.drain(1..=extra);
             self.columns.push((Column::CanvasId, id));
+            let number = self.columns.iter_mut().find(|column| **column == (Column::Number, id));
+            if let Some(((_, index), sis)) =
+                number.zip(headings.iter().position(|one| one == "sisuserid"))
+            {
+                *index = sis;
+            }
         }
     }
 
@@ -221,11 +267,11 @@ fn unescape_cell(cell: &str) -> &str {
 }
 
 /// Reads the students of a list. An error says what is wrong with it, and in which line.
-pub(super) fn read(file: &Path) -> Result<Vec<Student>> {
+pub(super) fn read(file: &Path, is_assignment: IsAssignment<'_>) -> Result<Vec<Student>> {
     let text = plain_text::read(file, BYTES_MAX)
         .map_err(|error| anyhow!(class_list_message(file, &error)))?;
-    let ClassList { students, rows, has_title, summary_rows, .. } =
-        parse(&text).map_err(|why| anyhow!(class_list_message(file, &why)))?;
+    let ClassList { students, rows, has_title, summary_rows, columns, assignment_columns, .. } =
+        parse(&text, is_assignment).map_err(|why| anyhow!(class_list_message(file, &why)))?;
     if has_title {
         let line = rows[0].line_number(&text);
         print_note(&class_list_message(
@@ -250,8 +296,11 @@ pub(super) fn read(file: &Path) -> Result<Vec<Student>> {
             ),
         ));
     }
+    let is_used = |index| columns.iter().chain(&assignment_columns).any(|(_, one)| *one == index);
+    let heads = rows[0].unescaped_cells().enumerate();
     let unused =
-        rows[0].unescaped_cells().filter(|head| !head.is_empty() && !is_heading(head)).join(", ");
+        heads.filter(|(index, head)| !head.is_empty() && !is_heading(head) && !is_used(*index));
+    let unused = unused.map(|(_, head)| head).join(", ");
     if !unused.is_empty() {
         print_note(&class_list_message(file, &format!("these columns are not used: {unused}")));
     }
@@ -264,7 +313,7 @@ pub(super) fn class_list_message(file: &Path, what: &dyn std::fmt::Display) -> S
 }
 
 /// Reads the text of a list, with the separator that gives the most known headings.
-pub(super) fn parse(text: &str) -> Result<ClassList> {
+pub(super) fn parse(text: &str, is_assignment: IsAssignment<'_>) -> Result<ClassList> {
     let readings = COLUMN_SEPARATORS.into_iter().map(|separator| {
         let rows = parse_rows(text, separator);
         (separator, count_title_rows(&rows), rows)
@@ -277,13 +326,16 @@ pub(super) fn parse(text: &str) -> Result<ClassList> {
     rows.drain(..title_rows);
     let at = |row: &CsvRow, why: anyhow::Error| anyhow!("line {}: {why}", row.line_number(text));
     let first = rows.first().context("the list is empty")?;
-    let columns = find_column_indexes(&first.unescaped_cells().collect_vec())
-        .map_err(|why| at(first, why))?;
+    let heads = first.unescaped_cells().collect_vec();
+    let columns = find_column_indexes(&heads).map_err(|why| at(first, why))?;
+    let assignment_columns =
+        find_assignment_columns(&heads, is_assignment).map_err(|why| at(first, why))?;
     let mut list = ClassList {
         students: Vec::new(),
         separator,
         rows,
         columns,
+        assignment_columns,
         has_title: title_rows > 0,
         summary_rows: Vec::new(),
     };
@@ -360,17 +412,45 @@ fn find_column_indexes(heads: &[&str]) -> Result<Vec<(Column, usize)>> {
         });
         match found.find(|indexes| !indexes.is_empty()).as_deref() {
             Some([only]) => columns.push((column, *only)),
+            // These columns are optional, and too common in exports to be a reason for refusal.
+            Some([first, ..]) if matches!(column, Column::Username | Column::Status) => {
+                columns.push((column, *first));
+            }
             Some([first, ..]) => return Err(anyhow!("two columns are called {}", heads[*first])),
             _ => {}
         }
     }
-    if columns.iter().any(|(column, _)| column.identifies_student()) {
+    if columns.iter().any(|(column, _)| column.identifies_student() || column.is_last_resort()) {
         return Ok(columns);
     }
     let heads = heads.iter().filter(|head| !head.is_empty()).join(", ");
     Err(anyhow!(
         "there must be a column with the heading `name`, `number` or `e-mail`; the headings are: {heads}"
     ))
+}
+
+/// Returns the index of each column with a heading such as `late days (3A)` for this assignment.
+fn find_assignment_columns(
+    heads: &[&str],
+    is_assignment: IsAssignment<'_>,
+) -> Result<Vec<(Column, usize)>> {
+    let mut columns: Vec<(Column, usize)> = Vec::new();
+    for (index, head) in heads.iter().enumerate() {
+        let Some((start, name)) = head.strip_suffix(')').and_then(|rest| rest.split_once('('))
+        else {
+            continue;
+        };
+        let start = normalize_heading(start);
+        let known = ACCEPTED_HEADINGS.iter().find(|(_, names)| names.contains(&&*start));
+        let column =
+            known.map(|(column, _)| *column).filter(|one| ASSIGNMENT_COLUMNS.contains(one));
+        let Some(column) = column.filter(|_| is_assignment(name.trim())) else { continue };
+        if let Some((_, first)) = columns.iter().find(|(other, _)| *other == column) {
+            bail!("the columns {} and {head} are for the same assignment", heads[*first]);
+        }
+        columns.push((column, index));
+    }
+    Ok(columns)
 }
 
 /// Parses one row of the class list.
@@ -401,11 +481,24 @@ fn parse_student(list: &ClassList, row: &CsvRow) -> Result<Student> {
         moodle: identifier.strip_prefix("Participant ").unwrap_or_default().to_owned(),
         gradescope: number::strip_number_formatting(cell(Column::GradescopeId)),
         github: cell(Column::GitHubUsername).to_owned(),
+        username: cell(Column::Username).to_owned(),
         repository: cell(Column::Repository).to_owned(),
     };
-    if [&name, &number, &email, &ids.github].iter().all(|one| one.is_empty()) {
+    let mut student = Student { name, number, email, ids, ..parse_assignment_entries(list, row)? };
+    // With anonymous marking, Moodle's worksheet has only the identifier.
+    if student.display_name().is_empty() && identifier.is_empty() {
         bail!("this row has no name, number or e-mail address");
+    } else if student.display_name().is_empty() {
+        identifier.clone_into(&mut student.name);
     }
+    Ok(student)
+}
+
+/// Parses the cells of a row that are about the assignment. An entry in the assignment's own column
+/// takes precedence over one in a column without an assignment.
+fn parse_assignment_entries(list: &ClassList, row: &CsvRow) -> Result<Student> {
+    let own = |column| list.assignment_cell(row, column);
+    let cell = |column| own(column).unwrap_or_else(|| list.cell(row, column));
     let corrected = match (cell(Column::Points), cell(Column::Reason)) {
         ("", _) => None,
         (_, "") => {
@@ -413,15 +506,25 @@ fn parse_student(list: &ClassList, row: &CsvRow) -> Result<Student> {
         }
         (points, reason) => Some((parse_number(points, "points")?, reason.to_owned())),
     };
+    let late = parse_days(cell(Column::Late), "late days")?;
+    let extension = parse_days(cell(Column::Extension), "the extension")?;
+    let entries = [
+        (Column::Points, corrected.is_some(), "points"),
+        (Column::Late, late > 0, "late days"),
+        (Column::Extension, late > 0 && extension > 0, "extension"),
+    ];
+    let general = entries.iter().filter(|(column, counts, _)| *counts && own(*column).is_none());
     Ok(Student {
-        name,
-        number,
-        email,
-        ids,
         submission: cell(Column::Submission).to_owned(),
-        late: parse_days(cell(Column::Late), "late days")?,
-        extension: parse_days(cell(Column::Extension), "the extension")?,
+        entries_without_assignment: general
+            .map(|(one, _, what)| format!("{what}: {}", cell(*one)))
+            .collect(),
+        is_marked_late: cell(Column::Status).split([' ', '-']).any(|word| word == "late")
+            || cell(Column::Lateness).contains(|digit| ('1'..='9').contains(&digit)),
+        late,
+        extension,
         corrected,
+        ..Student::default()
     })
 }
 
@@ -452,7 +555,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("class.csv");
         std::fs::write(&file, bytes).expect("written");
-        read(&file)
+        read(&file, &|name| name == "3A")
     }
 
     /// Returns the two students that the class lists in these tests contain.
@@ -514,6 +617,28 @@ mod tests {
         let students = read_class_list_from_bytes(b"Surname,First name,Group\nLovelace,Ada,3\n")
             .expect("a list");
         assert_eq!(students[0].name, "Ada Lovelace");
+    }
+
+    #[test]
+    fn an_entry_counts_only_in_the_assignment_that_its_heading_names() {
+        let list = "name,Points (3A),reason(3A),points (3B),late days (3B),late days,Late (3A)\n\
+            Ada,9,ill,90,4,,\nBob,,,,,2,\nCyd,,,,,2,1\n";
+        let students = read_class_list_from_bytes(list.as_bytes()).expect("a list");
+        assert_eq!(students[0].corrected, Some((9.0, "ill".to_owned())));
+        assert_eq!(students.iter().map(|one| one.late).collect_vec(), [0, 2, 1]);
+        let general = students.iter().map(|one| one.entries_without_assignment.concat());
+        assert_eq!(general.collect_vec(), ["", "late days: 2", ""]);
+    }
+
+    #[test]
+    fn the_lateness_in_an_export_is_recognised() {
+        for list in [
+            "name,Status\nAda,Submitted for grading - 2 days 3 hours late\nBob,Submitted for grading\n",
+            "name,Lateness (H:M:S)\nAda,00:10:00\nBob,00:00:00\n",
+        ] {
+            let students = read_class_list_from_bytes(list.as_bytes()).expect("a list");
+            assert_eq!([students[0].is_marked_late, students[1].is_marked_late], [true, false]);
+        }
     }
 
     #[test]

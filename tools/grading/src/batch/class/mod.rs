@@ -71,9 +71,14 @@ impl Class {
     ///
     /// # Errors
     /// Fails if the list is invalid. The message gives the line.
-    pub(super) fn read(file: &Path, submissions: &[&str], late_percent: f64) -> Result<Self> {
+    pub(super) fn read(
+        file: &Path,
+        submissions: &[&str],
+        late_percent: f64,
+        is_assignment: list::IsAssignment<'_>,
+    ) -> Result<Self> {
         reject_results_table(file)?;
-        let students = list::read(file)?;
+        let students = list::read(file, is_assignment)?;
         let matches = join::match_submissions(&students, submissions);
         let submissions_of = (0..students.len())
             .map(|student| {

@@ -7,7 +7,8 @@ use super::*;
 fn read_class(list: &str, submissions: &[&str]) -> Class {
     let file = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&file, list).expect("written");
-    Class::read(file.path(), submissions, 0.0).unwrap_or_else(|why| panic!("{why}\n{list}"))
+    Class::read(file.path(), submissions, 0.0, &|_| false)
+        .unwrap_or_else(|why| panic!("{why}\n{list}"))
 }
 
 /// Returns the indexes of the students to whom a submission is matched.
@@ -58,6 +59,7 @@ fn a_canvas_gradebook_is_a_class_list() {
     let list = "Student,ID,SIS User ID,SIS Login ID,Section,Lab 2 (77)\n,,,,,Manual Posting\n    \
         Points Possible,,,,,10.00\n\"Archer, Ada\",501,U1,ada@example.edu,DS 1,\n";
     assert_eq!(student_names(list), ["Archer, Ada"]);
+    assert_eq!(read_class(list, &[]).students[0].number, "U1");
     assert_owners(
         list,
         &[
@@ -133,5 +135,36 @@ fn a_part_of_a_name_identifies_nobody() {
             ("lab2_ada@x.edu", &[1]),
             ("lab2-ada", &[1]),
         ],
+    );
+}
+
+#[test]
+fn the_usernames_of_any_platform_are_matched() {
+    let list =
+        "username,first_name,last_name\nwizard88,Ada,Archer\nb_baker,Ben,Baker\nbaker,Cy,Baker\n";
+    assert_owners(
+        list,
+        &[("ds-lab2-Wizard88", &[0]), ("ds-lab2-baker", &[2]), ("ds-lab2-the-wizard88", &[])],
+    );
+    assert_owners(
+        list,
+        &[("lab2-wizard88", &[0]), ("lab2-Ben Baker", &[1]), ("b_baker_lab3", &[1])],
+    );
+    assert_owners(
+        list,
+        &[
+            ("Lab 3A_wizard88_attempt_2026-03-01-23-59-00_Ben Baker", &[0]),
+            ("Lab 3A_b_baker_attempt_2026-03-01-23-59-00_lab-3A", &[]),
+            ("Lab 3A_mallory_attempt_2026-03-01-23-59-00_Ada Archer", &[]),
+        ],
+    );
+    assert_eq!(student_names("Username\nwizard88\n"), ["wizard88"]);
+}
+
+#[test]
+fn an_anonymous_worksheet_of_moodle_is_a_class_list() {
+    assert_owners(
+        "Identifier,Status,Grade\nParticipant 7,Submitted,\nParticipant 8,Submitted,\n",
+        &[("Participant_8_assignsubmission_file", &[1])],
     );
 }

@@ -152,3 +152,40 @@ fn a_student_who_uploads_no_archive_is_not_overlooked() {
     }
     assert_eq!(run_grade_all(&stage, &stage.options("1/1")), ["ada_1_5_lab-2", "bob_2_7_lib.rs"]);
 }
+
+/// Returns the page for staff after grading Ada's late upload with this class list and policy.
+fn staff_page(list: Option<&str>, policy: &str) -> String {
+    let stage = Fixture::new(&["ada_LATE_1_5_lab-2"]);
+    fs::write(stage.path("policy.toml"), policy).expect("written");
+    fs::write(stage.path("list.csv"), list.unwrap_or_default()).expect("written");
+    run_grade_all(
+        &stage,
+        &Options { class: list.map(|_| stage.path("list.csv")), ..stage.options("1/1") },
+    );
+    fs::read_to_string(stage.path("out/index.html")).expect("a page")
+}
+
+#[test]
+fn entries_that_may_be_wrong_or_have_no_effect_are_reported() {
+    let penalty = "late.percent = 10";
+    let warnings = [
+        "without an assignment",
+        "than the maximum",
+        "marked as late",
+        "cost nothing",
+        "is not applied",
+    ];
+    for (list, policy, expected) in [
+        (Some("name,points,reason\nAda,90,Lab 1"), penalty, &[warnings[0], warnings[1]][..]),
+        (Some("name,points (2),reason (2)\nAda,90,bonus"), penalty, &[warnings[1]]),
+        (Some("name,points (2022-2),reason (2)\nAda,9,ill"), penalty, &[]),
+        (Some("name,points (1),reason (1),late days (2A)\nAda,90,x,1"), penalty, &[warnings[2]]),
+        (Some("name,late days\nAda,1"), penalty, &[warnings[0]]),
+        (Some("name,late days (2)\nAda,1"), "", &[warnings[3]]),
+        (None, penalty, &[warnings[2], warnings[4]]),
+    ] {
+        let page = staff_page(list, policy);
+        let found: Vec<_> = warnings.into_iter().filter(|text| page.contains(text)).collect();
+        assert_eq!(found, expected, "{list:?}");
+    }
+}

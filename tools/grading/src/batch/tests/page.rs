@@ -19,7 +19,7 @@ fn render_example_class_page(change: impl Fn(usize, &mut Grade)) -> String {
         change(number, &mut grade);
         SubmissionRow::new(grade.submission.clone(), Some(grade))
     };
-    render_class_page(&(0..13).map(row).collect::<Vec<_>>(), None)
+    render_class_page(&(0..13).map(row).collect::<Vec<_>>(), None, &[])
 }
 
 /// A note that every submission has does not mark any of them for review. The page also warns if

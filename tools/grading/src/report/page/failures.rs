@@ -35,14 +35,14 @@ pub(super) fn render_lost_points_section(grade: &Grade, out: &Path) -> Markup {
 }
 
 /// Groups failed tests into cards. Tests share a card if their failure messages start with the same
-/// lines and none of them has a smallest cause to show.
+/// lines and none of them has a diagnosis or a smallest cause to show.
 fn group_by_failure<'a>(failed: impl Iterator<Item = &'a TestGrade>) -> Vec<Vec<&'a TestGrade>> {
     let mut cards: Vec<Vec<&TestGrade>> = Vec::new();
     for test in failed {
         let is_alike = |one: &TestGrade| {
             failure_summary(one) == failure_summary(test)
-                && one.cause.is_empty()
-                && test.cause.is_empty()
+                && stated_cause(one) == stated_cause(test)
+                && [one, test].iter().all(|test| test.cause.is_empty() && test.diagnosis.is_empty())
         };
         match cards.iter_mut().find(|card| is_alike(card[0])) {
             Some(card) => card.push(test),
@@ -59,6 +59,12 @@ fn failure_summary(test: &TestGrade) -> &str {
     message[..lines.take(SUMMARY_LINES_MAX).map(str::len).sum()].trim_end()
 }
 
+/// Returns the cause that the test itself has stated, unless the summary already includes it.
+fn stated_cause(test: &TestGrade) -> Option<&str> {
+    let cause = failure_to_show(test)?.1.stated_cause()?;
+    Some(cause).filter(|cause| !failure_summary(test).contains(cause))
+}
+
 /// Returns the failure to show, preferring one whose seed is not hidden, because the student can
 /// replay that run.
 fn failure_to_show(test: &TestGrade) -> Option<(&RunGrade, &Failure)> {
@@ -72,6 +78,8 @@ fn render_failure_box(tests: &[&TestGrade], diagram: Option<String>) -> Markup {
         section {
             @for test in tests { (render_test_heading(test)) }
             p.rule { (failure_summary(test)) }
+            @if let Some(cause) = stated_cause(test) { p.rule { (Failure::CAUSE_PREFIX) (cause) } }
+            @if !test.diagnosis.is_empty() { h4 { "What happened" } pre { (test.diagnosis.join("\n")) } }
             @if !test.cause.is_empty() { h4 { "The smallest cause" } pre { (test.cause.join("\n")) } }
             // The sandboxed frame keeps the diagram's script away from the rest of the page.
             @if let Some(page) = diagram { iframe title="The servers over time" sandbox="allow-scripts" srcdoc=(page) {} }

@@ -88,7 +88,7 @@ fn render_points_by_part(grade: &Grade) -> Markup {
     html! {
         h2 { "Points" }
         table {
-            @for part in grade.parts() {
+            @for part in grade.steps() {
                 @let (got, most) = (part.totals.points, part.totals.points_max);
                 tr {
                     th { (part.name) }

@@ -122,3 +122,22 @@ fn results_jsonl_omits_hidden_seeds() {
             .contains("\"summary\":\"unfinished\"")
     );
 }
+
+/// The reports explain a failure as the terminal does, and no length of output hides the command.
+#[test]
+fn the_cause_and_the_replay_command_are_never_cut_off() {
+    let mut run = example_run(7, Some("one\ntwo\nthree\ncause: the test has proved this"));
+    run.output = "a printed line\n".repeat(100);
+    let mut test = example_test_grade("raft1", "TestBackup3B", 0.0, 1.0, vec![run]);
+    test.diagnosis = vec!["a call hangs:".to_owned(), "cause: the trace shows this".to_owned()];
+    let grade = example_grade(vec![test]);
+    let page = String::from_utf8(page::render(&grade, &[], Path::new("/nowhere"))).expect("text");
+    let (above_details, _) = page.split_once("<details>").expect("it has the full report");
+    for text in [above_details, &render_report(&grade, "summary.md")] {
+        for part in ["cause: the test has proved this", "cause: the trace shows this", "SEED=7"] {
+            assert!(text.contains(part), "`{part}` is missing in\n{text}");
+        }
+        assert!(text.contains("| 3B |") || text.contains("<th>3B</th>"), "{text}");
+    }
+    assert!(render_report(&grade, CLASSROOM_JSON).contains("\"part\": \"3B\""));
+}

@@ -1,0 +1,180 @@
+//! Takes the source of crates from the user's Cargo configuration, and nothing else.
+//!
+//! A linker, a compiler wrapper or a profile in that configuration would make the points depend on
+//! the machine, and the sandbox may not even be allowed to run them. Cargo reads the configuration
+//! in its working directory, in the folders above it, and in its home. Builds therefore start in
+//! the root folder, and get a home without a configuration if the user's would change the build.
+
+use std::{
+    env,
+    ffi::OsString,
+    fs, io,
+    os::unix::fs::symlink,
+    path::{Path, PathBuf},
+};
+
+use toml::Table;
+
+use crate::files::ignore_not_found;
+
+/// The working directory of a build, which has no configuration above it.
+pub(crate) const NEUTRAL_WORKING_DIRECTORY: &str = "/";
+/// The names of the configuration file. If both exist, Cargo uses the first.
+const CONFIGURATION_FILES: [&str; 2] = ["config", "config.toml"];
+/// The folders of Cargo's home that hold downloaded crates.
+const DOWNLOAD_FOLDERS: [&str; 2] = ["registry", "git"];
+/// The tables of a configuration that cannot change the result of an offline build.
+const HARMLESS_TABLES: [&str; 10] = [
+    "alias",
+    "cargo-new",
+    "doc",
+    "http",
+    "install",
+    "net",
+    "registries",
+    "registry",
+    "source",
+    "term",
+];
+/// The keys of a source whose values are folders.
+const FOLDER_KEYS: [&str; 2] = ["directory", "local-registry"];
+
+/// What a build takes from the user's configuration.
+pub(crate) struct CargoSettings {
+    /// The value of `CARGO_HOME`.
+    pub(crate) home: PathBuf,
+    /// The options `--config` that say where crates come from.
+    pub(crate) arguments: Vec<String>,
+    /// The files and folders that Cargo must read to find the crates.
+    pub(crate) readable: Vec<PathBuf>,
+}
+
+impl CargoSettings {
+    /// Reads the settings that Cargo would use in `workspace`. If the user's home has other
+    /// settings too, a home with only its downloads is prepared in the folder `spare_home`.
+    pub(crate) fn read(workspace: &Path, spare_home: &Path) -> io::Result<Self> {
+        Self::read_with_home(&user_cargo_home(), workspace, spare_home)
+    }
+
+    fn read_with_home(home: &Path, workspace: &Path, spare_home: &Path) -> io::Result<Self> {
+        // Allow only these parts of the home, because it also holds registry credentials.
+        let readable = DOWNLOAD_FOLDERS.map(|name| home.join(name)).to_vec();
+        let mut settings = Self { home: home.to_owned(), arguments: Vec::new(), readable };
+        let own = read_configuration(home).unwrap_or_default();
+        settings.add_sources(home, &own);
+        // A later option overrides an earlier one, so the workspace's own folder comes last.
+        let workspace = workspace.canonicalize()?;
+        for folder in workspace.ancestors().collect::<Vec<_>>().into_iter().rev() {
+            let folder = folder.join(".cargo");
+            settings.add_sources(&folder, &read_configuration(&folder).unwrap_or_default());
+        }
+        // Prefer the user's home, because Cargo compiles a crate again if its path has changed.
+        if is_harmless(&own) {
+            settings.readable.extend(CONFIGURATION_FILES.map(|name| home.join(name)));
+            return Ok(settings);
+        }
+        fs::create_dir_all(spare_home)?;
+        for name in DOWNLOAD_FOLDERS {
+            ignore_not_found(fs::remove_dir_all(spare_home.join(name)))?;
+            if home.join(name).is_dir() {
+                symlink(home.join(name), spare_home.join(name))?;
+            }
+        }
+        spare_home.clone_into(&mut settings.home);
+        settings.readable.push(spare_home.to_owned());
+        Ok(settings)
+    }
+
+    /// Adds the sources and registries of the configuration in `folder`.
+    fn add_sources(&mut self, folder: &Path, configuration: &Table) {
+        for table in ["source", "registries"] {
+            let entries = configuration.get(table).and_then(toml::Value::as_table);
+            for (name, entry) in entries.into_iter().flatten() {
+                for (key, value) in entry.as_table().into_iter().flatten() {
+                    let is_needed = table == "source" || ["index", "protocol"].contains(&&**key);
+                    let Some(mut text) = value.as_str().filter(|_| is_needed).map(str::to_owned)
+                    else {
+                        continue;
+                    };
+                    if FOLDER_KEYS.contains(&&**key) {
+                        let path = folder.parent().unwrap_or(folder).join(text);
+                        text = path.to_string_lossy().into_owned();
+                        self.readable.push(path);
+                    }
+                    let (name, text) = (toml_edit::Key::new(name), toml_edit::Value::from(text));
+                    self.arguments.push(format!("--config={table}.{name}.{key}={text}"));
+                }
+            }
+        }
+    }
+}
+
+/// Returns the environment variables that say where a registry is.
+pub(crate) fn registry_env_vars() -> impl Iterator<Item = (OsString, OsString)> {
+    env::vars_os().filter(|(name, _)| {
+        let setting = name.to_str().and_then(|name| name.strip_prefix("CARGO_REGISTRIES_"));
+        setting.is_some_and(|name| name.ends_with("_INDEX") || name.ends_with("_PROTOCOL"))
+    })
+}
+
+/// Returns the home folder that Cargo uses outside grading.
+pub(crate) fn user_cargo_home() -> PathBuf {
+    let named = env::var_os("CARGO_HOME").filter(|home| !home.is_empty());
+    let named = named.and_then(|home| std::path::absolute(home).ok());
+    // Like Cargo, look up the user's home folder even if HOME is unset, as in some nightly jobs.
+    named.unwrap_or_else(|| env::home_dir().unwrap_or_default().join(".cargo"))
+}
+
+fn read_configuration(folder: &Path) -> Option<Table> {
+    let bytes = CONFIGURATION_FILES.iter().find_map(|name| fs::read(folder.join(name)).ok())?;
+    plain_text::decode(&bytes).ok()?.parse().ok()
+}
+
+/// Returns whether a configuration leaves a build as it is. Builds choose their own output folders.
+fn is_harmless(configuration: &Table) -> bool {
+    let is_output_folder = |key: &String| ["target-dir", "build-dir"].contains(&&**key);
+    configuration.iter().all(|(name, value)| {
+        HARMLESS_TABLES.contains(&&**name)
+            || name == "build"
+                && value.as_table().is_some_and(|build| build.keys().all(is_output_folder))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_source_of_crates_is_taken_from_the_configuration() {
+        let root = tempfile::tempdir().expect("a folder");
+        let root = root.path().canonicalize().expect("it exists");
+        let [home, workspace, spare] = ["home", "labs", "spare"].map(|name| root.join(name));
+        fs::create_dir_all(home.join("registry")).expect("made");
+        fs::create_dir_all(workspace.join(".cargo")).expect("made");
+        let vendored = "build.rustc-wrapper = 'x'\r\n[source.'my copy']\r\ndirectory = 'vendor'";
+        fs::write(workspace.join(".cargo/config"), vendored).expect("written");
+        let mirror = "source.crates-io.replace-with = 'near'\nregistries.near.token = 'secret'\n";
+        for (setting, expected_home) in [
+            ("", &home),
+            ("build.target-dir = '/shared'", &home),
+            ("build.rustc-wrapper = 'sccache'", &spare),
+            ("target.'cfg(unix)'.linker = 'clang'", &spare),
+            ("profile.dev.panic = 'abort'", &spare),
+            ("env.RUSTC_BOOTSTRAP = '1'", &spare),
+        ] {
+            fs::write(home.join("config.toml"), format!("{mirror}{setting}")).expect("written");
+            let found = CargoSettings::read_with_home(&home, &workspace, &spare).expect(setting);
+            assert_eq!(&found.home, expected_home, "{setting}");
+            assert!(found.home.join("registry").is_dir(), "{setting}");
+            let vendor = workspace.join("vendor");
+            let expected = [
+                "--config=source.crates-io.replace-with=\"near\"".to_owned(),
+                format!("--config=source.\"my copy\".directory=\"{}\"", vendor.display()),
+            ];
+            assert!(expected.iter().all(|one| found.arguments.contains(one)), "{setting}");
+            assert!(
+                !found.arguments.concat().contains("secret") && found.readable.contains(&vendor)
+            );
+        }
+    }
+}
