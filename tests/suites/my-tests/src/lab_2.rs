@@ -1,4 +1,4 @@
-//! Example tests for Lab 2: one with a deposed leader, and one with random crashes and
+//! Example tests for Raft: one with a deposed leader, and one with random crashes and
 //! disconnections.
 
 use raft_suite::{Config, ELECTION_TIMEOUT, Submitters, Value};

@@ -1,4 +1,4 @@
-//! Runs the official tests by name, with `cargo test -p raft-suite 2D` or an editor's *Run* button.
+//! Runs the official tests by name, with `cargo test -p raft-suite Backup` or *Run* in an editor.
 //! Their code is in `../src`.
 
 runner::official! {
