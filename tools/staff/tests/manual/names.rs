@@ -52,7 +52,7 @@ const THIRD_PARTY_OPTIONS: &[&str] =
     &["cacert", "cert", "git", "key", "network", "path", "release", "tls"];
 
 /// Third-party programs. The options on a line with one of them are not checked.
-const THIRD_PARTY_PROGRAMS: [&str; 4] = ["cargo", "gh", "multipass", "xcode-select"];
+const THIRD_PARTY_PROGRAMS: [&str; 5] = ["cargo", "gh", "git", "multipass", "xcode-select"];
 
 /// Every file name in a code span is the end of the path of a file in the workspace.
 #[test]
