@@ -6,7 +6,7 @@ use std::{
     ops::{Deref, Range},
 };
 
-use trace::{EventKind, Message, Messages, Trace, gid_of, truncate_with_ellipsis};
+use trace::{EventKind, Message, Messages, Name, Trace, gid_of, truncate_with_ellipsis};
 
 use crate::{
     History, Line, Moment,
@@ -244,6 +244,14 @@ impl<'a> Evidence<'a> {
             })
     }
 
+    /// Returns whether a request's method, or a variant in the request, has `word` in its name.
+    pub(super) fn is_request_named(&self, message: &Message<'_>, word: &str) -> bool {
+        let request = self.trace.events[message.sent].text(Name::Says).unwrap_or_default();
+        let variants = request.split(' ').filter_map(|part| Some(part.split_once('(')?.0));
+        let variants = variants.filter(|name| name.starts_with(char::is_uppercase));
+        variants.chain([message.method]).any(|name| name.to_lowercase().contains(word))
+    }
+
     /// Returns the messages that were sent from this event on.
     pub(super) fn messages_sent_since(&self, event: usize) -> &[Message<'a>] {
         &self.messages.list[self.messages.list.partition_point(|message| message.sent < event)..]
@@ -284,9 +292,10 @@ impl<'a> Evidence<'a> {
                 }));
             }
         }
-        let installs = self.messages.list.iter().filter(|message| {
-            message.to == server && message.method.to_lowercase().contains("snapshot")
-        });
+        let installs =
+            self.messages.list.iter().filter(|message| {
+                message.to == server && self.is_request_named(message, "snapshot")
+            });
         for message in installs {
             let Some(delivered) = message.delivered else { continue };
             let saved = self.snapshots_of(server).find(|snapshot| snapshot.at.event > delivered);

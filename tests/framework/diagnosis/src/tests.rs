@@ -3,6 +3,7 @@
 mod builder;
 mod diagnoses;
 mod lines;
+mod versioned;
 
 use protocol::Clock;
 use serde_json::{Value, json};

@@ -172,9 +172,10 @@ impl<'e> Evidence<'e> {
         let Some(other) = log.replacing_entry(entry) else {
             // A leader announces a commit only with its next AppendEntries request, so the entry is
             // certainly uncommitted only if such a request followed the reply.
-            let is_announced = self.messages_sent_since(replied.event).iter().any(|message| {
-                message.from == server && message.method.to_lowercase().contains("append")
-            });
+            let is_announced = self
+                .messages_sent_since(replied.event)
+                .iter()
+                .any(|message| message.from == server && self.is_request_named(message, "append"));
             return is_announced.then(|| format!(
                 "the call returned after a reply from {name}, although entry {index} was not committed. {}",
                 self.rule_broken_by_reply(server, replied)

@@ -48,7 +48,25 @@ impl Evidence<'_> {
         call.attempts.iter().filter(is_write).collect()
     }
 
-    /// Adds lines for a change, its last writes, its last request to a group, and its return.
+    /// Returns the first request to the configuration server that was answered after the call's
+    /// last write.
+    fn read_after_last_write<'c>(&self, call: &'c Call<'_>) -> Option<&'c Attempt<'c>> {
+        let write = self.configuration_writes(call).pop()?;
+        call.attempts.iter().find(|attempt| {
+            attempt.at > write.at
+                && gid_of(attempt.to) == Some(0)
+                && attempt.reply_received_at().is_some()
+        })
+    }
+
+    /// Returns whether any message has a recognisable configuration. Only then does it prove
+    /// anything that a call has written none.
+    fn can_recognize_configurations(&self) -> bool {
+        self.contents.transfers.iter().any(|message| contains_bytes(&message.bytes, b"server-"))
+    }
+
+    /// Adds lines for a change, its last writes, its next read, its last request to a group, and
+    /// its return.
     fn describe_change(&self, call: &Call<'_>, findings: &mut Findings) {
         let name = call.client;
         findings.add_line(call.at, format!("{name} calls {}", call.op));
@@ -61,6 +79,10 @@ impl Evidence<'_> {
                 write.at,
                 format!("{name} sends a Put with a configuration; {}", reply(write)),
             );
+        }
+        if let Some(read) = self.read_after_last_write(call) {
+            let request = shorten_and_quote(read.request);
+            findings.add_line(read.at, format!("{name} then asks for {request}; {}", reply(read)));
         }
         if let Some(last) = call.group_requests().next_back() {
             findings.add_line(
@@ -152,7 +174,8 @@ impl Evidence<'_> {
                 "the controller returned although group {gid} had answered none of its requests. It \
                  must retry each step until it succeeds, unless another controller has completed the change."
             )),
-            None if !is_idle || self.contents.transfers.is_empty() => None,
+            None if !is_idle || !self.can_recognize_configurations() => None,
+            None if change.at == proposer.at && self.read_after_last_write(change).is_some() => None,
             None if change.at == proposer.at => writes.iter().any(|write| write.reply_received_at().is_none()).then(|| {
                 "the reply to the controller's Put was lost, and it returned without moving a shard. \
                  After ErrMaybe, it must read the key to find out whether its proposal was stored.".to_owned()

@@ -6,6 +6,7 @@ use trace::gid_of;
 use crate::{
     Moment,
     calls::Call,
+    contents::Entry,
     evidence::{Evidence, Findings},
 };
 
@@ -19,11 +20,13 @@ pub(super) struct ShardCopy<'a> {
     pub(super) gid: u64,
     /// Whether the group receives the copy. Otherwise the group hands it out.
     pub(super) is_install: bool,
+    /// Whether the copy is an install, and a committed log entry of the group contains it.
+    pub(super) is_committed: bool,
     version: u64,
 }
 
 impl Evidence<'_> {
-    /// Returns the copies of a key before `until`, without those that followers have refused.
+    /// Returns the copies of a key before `until`, without the installs that were refused.
     pub(super) fn copies_of(&self, key: &str, until: Moment) -> Vec<ShardCopy<'_>> {
         let messages = self.contents.transfers.iter().take_while(|message| message.at < until);
         let copies = messages.filter_map(|message| {
@@ -31,21 +34,36 @@ impl Evidence<'_> {
             let (controller, server) =
                 if is_install { (message.from, message.to) } else { (message.to, message.from) };
             let (gid, version) = (gid_of(server)?, self.version_in_table(&message.bytes, key)?);
-            let is_leader = self.contents.log(server).is_none_or(|log| {
-                log.entries
-                    .iter()
-                    .find(|entry| entry.at >= message.at)
-                    .is_none_or(|entry| entry.server == server)
+            let log = self.contents.log(server).filter(|_| is_install);
+            let later = log.map_or(&[][..], |log| {
+                &log.entries[log.entries.partition_point(|entry| entry.at < message.at)..]
             });
-            (!is_install || is_leader).then_some(ShardCopy {
+            let is_copy = |entry: &&Entry<'_>| {
+                entry.server == server && self.version_in_table(&entry.bytes, key) == Some(version)
+            };
+            let mut logged = later.iter().filter(is_copy);
+            let is_refused = log.is_some()
+                && (later.first().is_some_and(|entry| entry.server != server)
+                    || (self.is_answered_before(message.at, later.first())
+                        && logged.clone().next().is_none()));
+            (!is_refused).then(|| ShardCopy {
                 at: message.at,
                 controller,
                 gid,
                 is_install,
+                is_committed: logged.any(|entry| entry.committed.is_some()),
                 version,
             })
         });
         copies.collect()
+    }
+
+    /// Returns whether the request that arrived at `arrival` was answered before the group's `next`
+    /// log entry was sent.
+    fn is_answered_before(&self, arrival: Moment, next: Option<&Entry<'_>>) -> bool {
+        let request = self.messages.message_of_event(&self.trace.events[arrival.event]);
+        let replied = request.and_then(|request| request.replied);
+        replied.is_some_and(|replied| next.is_none_or(|entry| replied <= entry.at.event))
     }
 
     /// Adds lines for the last few copies of a key.
@@ -59,7 +77,7 @@ impl Evidence<'_> {
         // A controller repeats a step while it looks for the leader. Only the last attempt is shown.
         let mut steps: Vec<_> = copies.iter().rev().collect();
         steps.dedup_by_key(|copy| (copy.controller, copy.gid, copy.is_install, copy.version));
-        for ShardCopy { at, controller, gid, is_install, version } in
+        for ShardCopy { at, controller, gid, is_install, version, .. } in
             steps.into_iter().take(SHOWN_COPIES_MAX)
         {
             let step = if *is_install {

@@ -83,7 +83,9 @@ impl Evidence<'_> {
             self.contents.log(last.to).and_then(|log| log.leader).map(|leader| leader.server);
         let answered =
             recent.iter().rfind(|one| Some(one.to) == leader && one.reply_received_at().is_some());
-        let reply = answered.map_or("no leader replies".to_owned(), |one| {
+        // The leader is unknown if the solution's Raft messages are not recognised.
+        let any_answered = || recent.iter().rfind(|one| one.reply_received_at().is_some());
+        let reply = answered.or_else(any_answered).map_or("no reply arrives".to_owned(), |one| {
             format!("{} replies {}", one.to, shorten_and_quote(one.reply))
         });
         findings.add_line(self.end, format!("the {who} keeps asking group {gid}; {reply}"));
@@ -226,7 +228,7 @@ impl Evidence<'_> {
                 "the configuration gives shard {shard} to group {gid}, but no install has brought it \
                  this key. A controller may publish a configuration only after all its installs have succeeded."
             )),
-            Some(last) if last.is_install && !is_served_after(last.at) => {
+            Some(last) if last.is_committed && !is_served_after(last.at) => {
                 let detail = if copies.iter().any(|copy| !copy.is_install) { ", even if it has frozen or deleted that shard before" } else { ", whatever it has done with other shards" };
                 Some(format!("group {gid} got the install of shard {shard}, but has not served it since. After an install, a group must serve the shard{detail}."))
             }
