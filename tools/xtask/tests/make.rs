@@ -619,3 +619,31 @@ fn a_note_names_the_earlier_labs_that_are_not_the_learners() {
     let has_note = |line| workspace.run_shell_command(0, line).contains("the provided raft");
     assert_eq!(["make test-3A", "make test-3A RAFT=mine"].map(has_note), [true, false]);
 }
+
+/// Each step must run the current code, in the workspace in which it is started.
+#[test]
+fn the_usual_settings_and_commands_of_cargo_do_no_harm() {
+    let workspace = workspace_with_framework_crate();
+    workspace.write("../bin/wrapper", "#!/bin/sh\nexec \"$@\"\n");
+    workspace.write("../bin/linker", "#!/bin/sh\nexec cc \"$@\"\n");
+    workspace.write(
+        "../.cargo/config.toml",
+        "build = { rustc-wrapper = 'bin/wrapper', target-dir = 'shared' }\n\
+         target.'cfg(unix)'.linker = 'bin/linker'\n\
+         term = { color = 'always', verbose = true }\n",
+    );
+    workspace.run_shell_command(0, "chmod +x ../bin/* && make test-2A");
+    create_handout(&workspace, "handout");
+    workspace.write("../handout/labgob/src/lib.rs", "pub const NAME: &str = \"edited\";");
+    for (before, expected) in [
+        ("cd ../handout", "edited in"),
+        ("cargo clean", "original in"),
+        ("cargo update", "original in"),
+        ("cp -R ../handout ../second-computer && cd ../second-computer", "second-computer: "),
+        ("export CARGO_BUILD_TARGET=$(rustc --print host-tuple)", "original in"),
+        ("export CARGO_BUILD_TARGET=$(rustc --print host-tuple) && cd ../handout", "edited in"),
+        ("true", "original in"),
+    ] {
+        workspace.assert_exit_code_and_output(0, &format!("{before} && make test-2A"), expected);
+    }
+}
