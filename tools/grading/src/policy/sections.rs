@@ -140,10 +140,11 @@ impl<'a> Sections<'a> {
             self.of_parts(case).map(|part| Layer { has_rule: of_kind.is_none(), ..own(part) });
         // Tests on the real clock are inherently slow, so the default policy's settings for them
         // override the user's `[defaults]`.
-        let shipped_of_part = self.shipped.part.iter().find(|(name, _)| {
-            let portions = Naming::Stated(edition_of(case.part)).section(name.get_ref());
-            case.real_clock && portions.is_ok_and(|portions| contains(&portions, case))
-        });
+        let shipped_of_part =
+            self.shipped.part.iter().filter(|_| case.real_clock).find(|(name, _)| {
+                let portions = Naming::Stated(edition_of(case.part)).section(name.get_ref());
+                portions.is_ok_and(|portions| contains(&portions, case))
+            });
         let layers = (self.of_test(case).into_iter().chain(of_kind).map(own))
             .chain(parts)
             .chain(shipped_of_kind.or(shipped_of_part.map(|(_, settings)| settings)).map(shipped))
