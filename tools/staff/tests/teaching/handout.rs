@@ -529,9 +529,7 @@ fn raft_is_lab_3_in_the_handouts_of_2026() {
         for (path, text) in file_texts(handout) {
             if is_markdown_file(path) || is_blank_raft(path) {
                 let passages = text.split("\n\n").filter(|passage| !passage.contains("2022"));
-                // Only the book shows what an `<object>` embeds.
-                let lines = passages.flat_map(str::lines).filter(|it| !it.starts_with("<object "));
-                let lines = lines.filter(|line| old_name.is_match(line));
+                let lines = passages.flat_map(str::lines).filter(|line| old_name.is_match(line));
                 found.extend(lines.map(|line| format!("{}: {line}", path.display())));
             }
         }
