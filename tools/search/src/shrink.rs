@@ -27,13 +27,13 @@ use crate::{
     shape::failure_signature,
 };
 
-/// Shrinks, reports, and returns the exit code.
-pub(crate) async fn shrink(args: &cli::ShrinkArgs) -> io::Result<u8> {
+/// Returns the test to shrink, or prints why there is none and returns the exit code.
+fn select_one_test(args: &cli::ShrinkArgs) -> Result<TestCase, u8> {
     let cases = match select(&suites::cases(), std::slice::from_ref(&args.test), true) {
         Ok(cases) => cases,
         Err(unmatched) => {
             print_note(&format!("error: {unmatched}"));
-            return Ok(NOTHING_MATCHED);
+            return Err(NOTHING_MATCHED);
         }
     };
     let [case] = cases[..] else {
@@ -45,15 +45,24 @@ pub(crate) async fn shrink(args: &cli::ShrinkArgs) -> io::Result<u8> {
             args.test,
             names.join(", ")
         ));
-        return Ok(USAGE_ERROR);
+        return Err(USAGE_ERROR);
     };
     if case.real_clock {
         print_note(&format!(
             "error: {} runs in real time, so its runs cannot be replayed",
             case.name
         ));
-        return Ok(USAGE_ERROR);
+        return Err(USAGE_ERROR);
     }
+    Ok(case)
+}
+
+/// Shrinks, reports, and returns the exit code.
+pub(crate) async fn shrink(args: &cli::ShrinkArgs) -> io::Result<u8> {
+    let case = match select_one_test(args) {
+        Ok(case) => case,
+        Err(code) => return Ok(code),
+    };
     runner::usage::exit_if_dry_run();
     let (folder, started) = (tempfile::tempdir()?, Instant::now());
     let (recorded, events) = (folder.path().join("noted"), folder.path().join("events"));
