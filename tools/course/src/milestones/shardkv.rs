@@ -39,13 +39,14 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         title: "Changes can follow each other quickly",
         task: "A shard can be reassigned before it has arrived, and can return to an earlier \
                owner. Its current data must reach each owner in turn, and two groups must never \
-               wait for each other forever.",
+               wait for each other forever. A late request of an earlier transfer changes nothing.",
         section: "changes-can-follow-each-other-quickly",
         check: Check::Tests(&[
             "TestStaticShards",
             "TestJoinLeave",
             "TestRejoinStrict4B",
             "TestBothWaysStrict4B",
+            "TestLateTransferStrict4B",
         ]),
     },
     Milestone {

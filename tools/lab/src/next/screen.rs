@@ -1,6 +1,6 @@
 //! The texts of `lab next`.
 
-use protocol::course::Step;
+use protocol::{FailureKind, course::Step};
 use runner::{
     failure::is_todo_panic,
     output::wrap,
@@ -59,9 +59,8 @@ pub(super) fn all_reached(steps: &[&Step], kind: WorkspaceKind) -> String {
         text += &format!("\nLab {} passes its official tests.\n", lab.label());
         text += &format!("  make test-{last:<11} also runs that part's extra tests\n");
         text += &format!("  make {:<16} packs the lab, and shows its points\n", "hand-in");
-        if let Some(next) = own.iter().skip_while(|own| **own != lab).nth(1) {
-            text +=
-                &format!("  make {:<16} goes on to Lab {}: {}\n", "next", next.label(), next.title);
+        if own.len() > 1 {
+            text += &format!("  make {:<16} goes on to the next lab that does not pass\n", "next");
         }
     }
     text.trim_end().to_owned()
@@ -88,7 +87,10 @@ pub(super) fn failed_run(job: &Job, run: &JobOutcome, outcome: Outcome) -> Strin
             )
         } else {
             let message = failure.message.lines().next().unwrap_or_default();
-            let message = trace::truncate_with_ellipsis(message, 3 * WIDTH_MAX);
+            let mut message = trace::truncate_with_ellipsis(message, 3 * WIDTH_MAX);
+            if failure.kind == FailureKind::Panic {
+                message = format!("a panic at {}:{}: {message}", failure.file, failure.line);
+            }
             format!("So far, the test `{test}` shows:\n{}\n", wrapped(&message))
         };
     }
