@@ -7,6 +7,7 @@ use test_support::assert_contains_all;
 use crate::{
     commands::{check_watch, run_make},
     journey::edit_library,
+    play::read,
     workspace::Workspace,
 };
 
@@ -24,6 +25,9 @@ pub(super) fn check_blank_lab(workspace: &Workspace, lab: Lab) {
     let (task, section) = (make_next(workspace, lab, 0, &[]), format!("#{}", first.section));
     assert_contains_all(&task, &[first.title, "Milestone 1 is next.", step.page, &section]);
     assert_eq!(make_next(workspace, lab, 0, &[]), task);
+    if lab.name() == "mr" {
+        assert_readme_shows(workspace, &task);
+    }
     let mut expected = Vec::new();
     for step in lab.course_table_entry().steps() {
         let own = step.milestones.iter().filter(|milestone| milestone.check != Check::Official);
@@ -31,6 +35,14 @@ pub(super) fn check_blank_lab(workspace: &Workspace, lab: Lab) {
     }
     let printed = make_next(workspace, lab, 2, &["ARGS=--all", "SEED=1"]);
     assert_eq!(printed.lines().collect::<Vec<_>>(), expected);
+}
+
+/// Asserts that our README's first example of output consists of lines of `task`.
+fn assert_readme_shows(workspace: &Workspace, task: &str) {
+    let readme = read(&workspace.reference.join("README.md"));
+    let (_, example) = readme.split_once("```text\n").expect("the README shows a task");
+    let lines = example.lines().take_while(|line| *line != "```").filter(|line| *line != "…");
+    assert_contains_all(task, &lines.collect::<Vec<_>>());
 }
 
 /// Checks that the first task counts as a failed attempt once the code has changed.
