@@ -20,6 +20,7 @@ const GENERATED_FILES: &[&str] = &[
     "my-own.schedule",
     "policy.toml",
     "summary.md",
+    "target/statistics.md",
     "try/summary.md",
     "kvserver.toml",
     "file.toml",
@@ -31,6 +32,7 @@ const GENERATED_FILES: &[&str] = &[
 const NON_VARIABLE_WORDS: &[&str] = &[
     "READWRITE",
     "APPEND",
+    "CONDITION",
     "CRATE",
     "DECR",
     "ECHO",
