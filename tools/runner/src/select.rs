@@ -333,7 +333,7 @@ pub fn most_similar_name<'a>(names: impl Iterator<Item = &'a str>, typed: &str) 
 /// only spelled similarly.
 fn similarity(name: &str, pattern: &str) -> f64 {
     let (name, pattern) = (name.to_lowercase(), pattern.to_lowercase());
-    if pattern.len() > 2 && name.contains(&pattern) {
+    if (pattern.len() > 2 && name.contains(&pattern)) || name == format!("test{pattern}") {
         return 1.0;
     }
     strsim::normalized_damerau_levenshtein(&name, &pattern)
