@@ -60,6 +60,10 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
         assert_eq!(run_shell(workspace, "git status --short"), "", "{lab}");
         println!("{lab}: tested after {tested}, graded after {}", start.format_elapsed_times());
     }
+    // A page tests this lab on a Raft from another folder, which lacks the learner's item.
+    for lab in scope.students_labs().filter(|lab| *lab == Lab::KVRAFT) {
+        edit_library(workspace, lab, |text| text.replace(" + raft::MINE", ""));
+    }
     // By now nearly all programs that the commands need have been built.
     page_commands::check_commands_on_pages(workspace, &handout, &scope);
     println!("{}: commands tried after {}", edition.year(), start.format_elapsed_times());
