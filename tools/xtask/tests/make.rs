@@ -13,7 +13,7 @@ use std::{
 };
 
 use tempfile::TempDir;
-use xtask::{reuse, targets};
+use xtask::{files, reuse, targets};
 
 const WORKSPACE_MANIFEST: &str = r#"[workspace]
 members = ["raft"]
@@ -38,6 +38,14 @@ const NEW_BUILD_LAYOUT_ENV: &str = "RUSTC_BOOTSTRAP=1 CARGO_UNSTABLE_BUILD_DIR_N
 
 fn repository_root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+}
+
+/// Lets the workspace at `root` use the driver that another test has compiled, which saves seconds.
+fn share_compiled_driver(root: &Path) {
+    let shared = Path::new(env!("CARGO_TARGET_TMPDIR")).join("drivers");
+    fs::create_dir_all(&shared).expect("it can be made");
+    files::create_target_folder(&root.join("target")).expect("it can be made");
+    symlink(shared, root.join("target/xtask")).expect("a link can be made");
 }
 
 struct Workspace {
@@ -65,6 +73,7 @@ impl Workspace {
             symlink(repository_root().join(name), workspace.root.join(name))
                 .expect("a link can be made");
         }
+        share_compiled_driver(&workspace.root);
         workspace
     }
 
@@ -449,8 +458,9 @@ fn workspace_with_framework_crate() -> Workspace {
 fn create_handout(workspace: &Workspace, name: &str) {
     let copy = format!("cp -R . ../{name} && rm -rf ../{name}/target");
     workspace.run_shell_command(0, &copy);
-    reuse::record_origin_of_handout(&workspace.root.with_file_name(name), &workspace.root)
-        .expect("it can be written");
+    let handout = workspace.root.with_file_name(name);
+    reuse::record_origin_of_handout(&handout, &workspace.root).expect("it can be written");
+    share_compiled_driver(&handout);
 }
 
 #[test]

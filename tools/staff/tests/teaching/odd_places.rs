@@ -64,6 +64,11 @@ impl Workspace {
                     .expect("a link can be made");
             }
         }
+        // All workspaces share the compiled build driver, which saves seconds in each test.
+        let drivers = Path::new(env!("CARGO_TARGET_TMPDIR")).join("drivers");
+        fs::create_dir_all(&drivers).expect("it can be made");
+        fs::create_dir(workspace.root().join("target")).expect("it can be made");
+        symlink(drivers, workspace.root().join("target/xtask")).expect("a link can be made");
         let cargo = workspace.path("bin/cargo");
         fs::write(&cargo, FAKE_CARGO_SCRIPT).expect("it can be written");
         fs::set_permissions(&cargo, Permissions::from_mode(0o755)).expect("the test owns it");
