@@ -1,4 +1,4 @@
-//! Runs three Raft servers in one program, and commits one command. Run it with `cargo run -p raft
+//! Runs three Raft servers in one program, and commits one command. Run it with `cargo run
 //! --example three_servers`.
 
 use labrpc::{Latency, Network, Server};
