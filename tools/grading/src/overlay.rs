@@ -33,6 +33,10 @@ const OLD_MAPREDUCE_SERVER_MODULES: [&str; 13] = [
     "workplace",
 ];
 
+/// The folders of crates that contain no solution. They are never hidden, because Cargo would
+/// compile them again whenever another lab is graded.
+const FOLDERS_WITHOUT_SOLUTIONS: [&str; 3] = ["support/", "tests/framework/", "tests/isolation/"];
+
 /// Overlays a submission on the workspace. The files that students write in `labs` come from
 /// `submitted`, and all others from `pristine`.
 ///
@@ -123,9 +127,9 @@ fn add_old_raft_paths(files: &mut Files, submitted: &Files) {
     }
 }
 
-/// Empties the source files of all crates that the handouts of these labs do not contain. A
-/// submission then cannot use another lab's solution, or make the compiler print it. The files
-/// remain, because Cargo looks for them.
+/// Empties the source files of the labs, suites and tools that the handouts of these labs do not
+/// contain. A submission then cannot use another lab's solution, or make the compiler print it. The
+/// files remain, because Cargo looks for them.
 fn hide_other_crates(files: &mut Files, labs: &[Lab], pristine: &Files) -> io::Result<()> {
     let mut needed: Vec<&str> =
         labs.iter().flat_map(|&lab| HandoutScope::blank(lab).folders()).collect();
@@ -136,7 +140,10 @@ fn hide_other_crates(files: &mut Files, labs: &[Lab], pristine: &Files) -> io::R
         }
     }
     let mut hidden = workspace_members(files)?;
-    hidden.retain(|member| !needed.contains(&member.as_str()));
+    hidden.retain(|member| {
+        !needed.contains(&member.as_str())
+            && !FOLDERS_WITHOUT_SOLUTIONS.iter().any(|folder| member.starts_with(folder))
+    });
     for (path, text) in files.iter_mut() {
         let is_hidden = hidden.iter().any(|member| path.starts_with(member));
         if is_hidden && path.extension().is_some_and(|extension| extension == "rs") {

@@ -137,7 +137,8 @@ impl Grader {
             cpu_time.min(self.total_limit)
         };
         let folder = self.folder.path().join("build");
-        let profile = if self.student_workspace.is_some() { Profile::Dev } else { Profile::Grade };
+        let profile =
+            if self.student_workspace.is_some() { Profile::Dev } else { Profile::for_staff() };
         let capabilities = &self.capabilities;
         let affected_crates = if workspace == scratch.judge {
             HashSet::new()

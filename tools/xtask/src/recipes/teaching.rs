@@ -185,6 +185,8 @@ pub(super) const SLOW_STAFF_TESTS: [&str; 4] = ["grade", "handout_builds", "verd
 pub(super) fn slow_test_command(build: &BuildConfiguration, name: &str) -> Command {
     let mut cargo = build.cargo_command("test");
     cargo.args(["--quiet", "--workspace", "--test", name, "--"]);
+    // These tests grade many submissions, and run each only briefly.
+    cargo.env("LAB_GRADE_UNOPTIMISED", "1");
     cargo
 }
 
