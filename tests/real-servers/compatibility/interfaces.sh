@@ -16,12 +16,14 @@ if git cat-file -e "$commit:spring-2026/shardkv1/Cargo.toml" 2>/dev/null; then
 fi
 
 # The tool reads rustdoc's output, so a newer Rust may need a newer version of it. It is built
-# without optimisation, which would take far longer than running it.
-PATH=$PATH:$folder/tool/bin
+# without optimisation, which would take far longer than running it, and all clones share it.
+version=0.51.0
+tool=${XDG_CACHE_HOME:-$HOME/.cache}/cargo-semver-checks-$version
+PATH=$PATH:$tool/bin
 command -v cargo-semver-checks >/dev/null || {
-    echo "Installing cargo-semver-checks in $folder/tool. This takes a few minutes, but only once." >&2
+    echo "Installing cargo-semver-checks in $tool. This takes a few minutes, but only once." >&2
     cargo install --quiet --locked --debug --config 'profile.dev.package."*".opt-level=0' --config profile.dev.debug=false \
-        --root "$folder/tool" cargo-semver-checks@0.51.0
+        --root "$tool" "cargo-semver-checks@$version"
 } || exit 3
 
 # The tool cannot follow a re-export into another crate, and would report all that `raft` re-exports
