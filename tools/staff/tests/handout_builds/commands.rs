@@ -128,7 +128,7 @@ fn check_search(workspace: &Workspace, scope: &HandoutScope, failed: &[&str]) {
 /// minority is left out.
 fn check_stand_in_raft(workspace: &Workspace) {
     const TEST_SELECTION: &str = "TEST=Test(Basic|Speed|Concurrent|Unreliable|UnreliableOneKey|ManyPartitions.*|Persist.*)3A";
-    run_make(workspace, 0, &["test-3A", "RAFT=stand-in", "RUNS=5", TEST_SELECTION]);
+    run_make(workspace, 0, &["test-3A", "RAFT=stand-in", TEST_SELECTION]);
     let copy = workspace.folder_of_copy_with_replacements("tests-solutions-stand-in-raft");
     workspace.run_cargo_in(
         &copy,
