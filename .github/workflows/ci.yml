@@ -17,7 +17,7 @@ jobs:
         include:
           - { name: new-user, checks: new-user }
           - { name: lint, checks: verify apple check-compat }
-          - { name: tests, checks: check-workspace check-explore }
+          - { name: tests, checks: check-workspace test check-explore }
           - { name: grading, checks: check-grade check-zoo }
           - { name: servers, checks: test-cluster check-disks }
           - { name: handouts, checks: check-handout test-fixtures }
@@ -32,6 +32,7 @@ jobs:
         if: matrix.name != 'new-user'
         with:
           path: |
+            ~/.cache/cargo-semver-checks-*
             ~/.cargo/registry
             target
           key: ${{ matrix.name }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'rust-toolchain.toml') }}

@@ -33,10 +33,27 @@ use crate::{
 /// afterwards, with better reports.
 const SKIP_LAB_TESTS: [&str; 3] = ["--", "--skip", "::Test"];
 
-/// Returns `cargo test` for all packages that compile on this system.
-fn workspace_test_command(build: &BuildConfiguration) -> Command {
+/// Returns the names of the labs and their libraries: all packages outside `tests` and `tools`.
+fn packages_of_labs(Metadata { root, packages, .. }: &Metadata) -> impl Iterator<Item = &str> {
+    let of_labs = packages.iter().filter(|package| {
+        !["tests", "tools"].iter().any(|folder| package.folder.starts_with(root.join(folder)))
+    });
+    of_labs.map(|package| package.name.as_str())
+}
+
+/// Returns `cargo test` for the labs and their libraries.
+fn test_command_for_labs(build: &BuildConfiguration) -> Command {
+    let mut cargo = build.cargo_command("test");
+    cargo.args(packages_of_labs(&build.metadata).map(|name| format_option("package", name)));
+    cargo.arg("--no-fail-fast");
+    cargo
+}
+
+/// Returns `cargo test` for all other packages that compile on this system.
+fn test_command_for_other_packages(build: &BuildConfiguration) -> Command {
     let mut cargo = build.cargo_command("test");
     cargo.args(["--workspace", "--no-fail-fast"]);
+    cargo.args(packages_of_labs(&build.metadata).map(|name| format_option("exclude", name)));
     // The host programs for ISOLATE=1 use seccomp, so they compile only on Linux.
     cargo.args((!cfg!(target_os = "linux")).then_some("--exclude=*host"));
     cargo
@@ -65,16 +82,10 @@ fn is_output_option(option: &str) -> bool {
     matches!(option.split('=').next(), Some("--format" | "--figure2" | "--verbose" | "-v"))
 }
 
-/// Runs the cargo tests of all packages outside `tests` and `tools`, and prints their output only
-/// if one fails.
+/// Runs the cargo tests of the labs and their libraries, and prints their output only if one fails.
 fn run_unit_tests_of_labs(build: &BuildConfiguration) -> Result {
-    let Metadata { root, packages, .. } = &build.metadata;
-    let of_labs = packages.iter().filter(|package| {
-        !["tests", "tools"].iter().any(|folder| package.folder.starts_with(root.join(folder)))
-    });
-    let mut cargo = build.cargo_command("test");
-    cargo.args(of_labs.map(|package| format_option("package", &package.name)));
-    cargo.args(["--tests", "--no-fail-fast", "--quiet"]);
+    let mut cargo = test_command_for_labs(build);
+    cargo.args(["--tests", "--quiet"]);
     let output = cargo.output().map_err(|error| start_failure(&cargo, &error))?;
     if !output.status.success() {
         print(String::from_utf8_lossy(&output.stdout));
@@ -86,7 +97,10 @@ fn run_unit_tests_of_labs(build: &BuildConfiguration) -> Result {
 /// Implements `make check-workspace`: runs all cargo tests, and then all tests of all labs.
 pub(crate) fn check_workspace(request: &MakeInvocation) -> Result {
     let build = BuildConfiguration::without_replacements(request)?;
-    workspace_test_command(&build).args(SKIP_LAB_TESTS).run()?;
+    // Cargo chooses features for the selected packages together. The labs are selected as in
+    // `make test`, so that both targets use the same compiled tests.
+    let of_others = test_command_for_other_packages(&build).args(SKIP_LAB_TESTS).run();
+    test_command_for_labs(&build).run().and(of_others)?;
     let mut request = request.clone();
     if !request.has_arg("--extra") {
         request.args.push("--extra".into());
