@@ -1,7 +1,7 @@
 //! Checks that blank handouts reveal nothing of our design.
 
 use std::{
-    collections::{BTreeSet, HashMap},
+    collections::{BTreeSet, HashMap, HashSet},
     fs,
     path::Path,
     rc::Rc,
@@ -11,7 +11,7 @@ use proc_macro2::{TokenStream, TokenTree};
 use protocol::course::Edition;
 use regex_lite::Regex;
 use runner::workspace::list_source_entries;
-use staff::handout::{HandoutScope, Lab, find_workspace_root};
+use staff::handout::{Handout, HandoutScope, Lab, find_workspace_root};
 
 use super::handout::handout_of;
 
@@ -118,6 +118,32 @@ const PROVIDED_PATHS: [&str; 8] = [
     "spring-2026/shardkv1/src/shardcfg.rs",
 ];
 
+/// Recognises the files that share no run of tokens with any of our solutions. Most files are of
+/// that kind and occur in every handout, so the answers are cached.
+struct SharedRuns {
+    runs: HashSet<Vec<u32>>,
+    answers: HashMap<*const u32, bool>,
+}
+
+impl SharedRuns {
+    fn of_all_solutions(root: &Path, tokens: &mut TokenInterner) -> Self {
+        let (mut sources, mut runs) = (Vec::new(), HashSet::new());
+        for folder in BTreeSet::from(Lab::ALL.map(Lab::folder)) {
+            read_sources(root, &Path::new(folder).join("src"), &mut sources);
+        }
+        for (_, text) in sources {
+            runs.extend(tokens.tokenize(&text).windows(COPIED_TOKENS_MIN).map(<[u32]>::to_vec));
+        }
+        Self { runs, answers: HashMap::new() }
+    }
+
+    /// The interner keeps every file, so the address of its tokens identifies it.
+    fn occur_in(&mut self, file: &Rc<[u32]>) -> bool {
+        let has_run = || file.windows(COPIED_TOKENS_MIN).any(|run| self.runs.contains(run));
+        *self.answers.entry(file.as_ptr()).or_insert_with(has_run)
+    }
+}
+
 /// A blank handout reveals nothing of our solution, either of its own lab or of an omitted one. No
 /// file in it may share a run of `COPIED_TOKENS_MIN` tokens with a file of those solutions. Only
 /// the code that the course provides is exempt.
@@ -127,6 +153,7 @@ fn a_blank_handout_contains_no_code_from_our_solutions() {
     let mut tokens = TokenInterner::default();
     // All `Display` implementations begin alike, and so do all functions that lock a mutex.
     let common = ["Formatter", "PoisonError"].map(|name| tokens.intern(name));
+    let mut shared = SharedRuns::of_all_solutions(&root, &mut tokens);
     let courses = Edition::ALL.map(HandoutScope::course);
     for scope in Lab::ALL.map(HandoutScope::blank).into_iter().chain(courses) {
         let (lab, mut solved) = (scope.lab(), scope.folders());
@@ -157,14 +184,7 @@ fn a_blank_handout_contains_no_code_from_our_solutions() {
         });
         let windows: HashMap<&[u32], &String> = windows.collect();
         let handout = handout_of(scope);
-        let readme = Path::new(lab.folder()).join("README.md");
-        let pages = handout
-            .files()
-            .filter(|(path, _)| *path == readme || *path == Path::new(&lab.task_page()));
-        let page: String = pages.map(|(_, bytes)| String::from_utf8_lossy(bytes)).collect();
-        let first =
-            if lab == Lab::MAPREDUCE { "pub const COORDINATOR" } else { "pub trait Server" };
-        assert!(!lab.has_guided_style() || page.contains(first), "{lab}: no interface");
+        assert_pages_show_interface(handout, lab);
         for (path, bytes) in handout.files() {
             let is_rust = path.extension().is_some_and(|extension| extension == "rs");
             // The labs that this lab builds on are handed out with our solutions.
@@ -178,6 +198,9 @@ fn a_blank_handout_contains_no_code_from_our_solutions() {
                 continue;
             }
             let theirs = tokens.tokenize(&String::from_utf8_lossy(bytes));
+            if !shared.occur_in(&theirs) {
+                continue;
+            }
             for run in
                 theirs.windows(COPIED_TOKENS_MIN).chain(theirs.windows(COPIED_TOKENS_MIN_2026))
             {
@@ -193,6 +216,15 @@ fn a_blank_handout_contains_no_code_from_our_solutions() {
             }
         }
     }
+}
+
+fn assert_pages_show_interface(handout: &Handout, lab: Lab) {
+    let readme = Path::new(lab.folder()).join("README.md");
+    let pages =
+        handout.files().filter(|(path, _)| *path == readme || *path == Path::new(&lab.task_page()));
+    let page: String = pages.map(|(_, bytes)| String::from_utf8_lossy(bytes)).collect();
+    let first = if lab == Lab::MAPREDUCE { "pub const COORDINATOR" } else { "pub trait Server" };
+    assert!(!lab.has_guided_style() || page.contains(first), "{lab}: no interface");
 }
 
 /// The chapters of a blank handout mention only functions that are in its code.

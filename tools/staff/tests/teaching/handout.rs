@@ -354,8 +354,13 @@ fn only_known_files_are_handed_out() {
 fn the_real_servers_are_omitted() {
     let gate = Regex::new(r#"cfg.*feature = "(disk|faults|programs|read-index|servers?|tcp)""#);
     let gate = gate.expect("a valid expression");
+    // Most files are the same in all handouts.
+    let mut searched = BTreeSet::new();
     for (part, _, handout) in all_handouts() {
-        for (path, text) in file_texts(handout).iter().filter(|(path, _)| is_rust(path)) {
+        let is_new =
+            |file: &(&'static Path, &'static [u8])| is_rust(file.0) && searched.insert(*file);
+        for (path, bytes) in handout.files().filter(is_new) {
+            let text = String::from_utf8_lossy(bytes);
             let name = path.to_string_lossy();
             let is_server =
                 ["/real_server/", "/real_server.rs", "labrpc/src/tcp", "raft-storage/src/disk"]
@@ -364,7 +369,7 @@ fn the_real_servers_are_omitted() {
                     || name.contains("src/bin/")
                         && (name.starts_with("kvraft") || name.starts_with("shard"));
             assert!(!is_server, "{part}: {name} is handed out");
-            let mut code = text.lines().filter(|line| is_code(line));
+            let mut code = text.lines().filter(|line| line.contains("cfg") && is_code(line));
             assert_eq!(code.find(|line| gate.is_match(line)), None, "{part}: {name}");
         }
     }
