@@ -16,7 +16,7 @@ pub use xtask::grading_warnings::ORIGINAL_FILES_ARCHIVE;
 
 /// Builds the archive. Pictures are omitted, because they are large and nobody edits them.
 pub(crate) fn pack(files: &Files) -> io::Result<Vec<u8>> {
-    let mut archive = Builder::new(GzEncoder::new(Vec::new(), Compression::default()));
+    let mut archive = Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
     for (path, bytes) in files.iter().filter(|(path, _)| !path.starts_with(IMAGES_FOLDER)) {
         let mut header = Header::new_gnu();
         header.set_size(bytes.len() as u64);
