@@ -99,6 +99,7 @@ pub(crate) fn check_workspace(request: &MakeInvocation) -> Result {
     let build = BuildConfiguration::without_replacements(request)?;
     // Cargo chooses features for the selected packages together. The labs are selected as in
     // `make test`, so that both targets use the same compiled tests.
+    test_command_for_labs(&build).arg("--no-run").run()?;
     let of_others = test_command_for_other_packages(&build).args(SKIP_LAB_TESTS).run();
     test_command_for_labs(&build).run().and(of_others)?;
     let mut request = request.clone();
