@@ -13,7 +13,7 @@
 //! | `grader`, `score_sheet` | run the tests, and fill in the grade |
 //! | `cause`, `extra` | after scoring: the smallest cause of each failure, and extra tests |
 //! | `own_lines`, `global_state`, `plausible` | detect copying, shared state, and cheating |
-//! | `result`, `summary` | the grade, and its sums by part |
+//! | `result`, `summary`, `final_score` | the grade, its sums by part, and the points after late days |
 //! | `report`, `text`, `files` | reports; sanitizing and truncating text; atomic writes |
 //! | `duration` | how long grading a class takes on this machine |
 //! | `batch` | `lab grade-all` and `lab grade-accept` |
@@ -22,15 +22,24 @@
 //! This process is trusted and contains none of the student's code. That code is built into a
 //! separate `lab`, which is started only for single runs, each in a sandbox. A run's record is
 //! accepted only if it comes back with that run's secret.
+//!
+//! `batch`, `step` and `compare` need the feature `staff`. It is off in a handout, so that a
+//! student's first `make hand-in` compiles neither them nor their dependencies.
 
+// Some shared functions are called only by the staff's commands.
+#![cfg_attr(not(feature = "staff"), allow(dead_code))]
+
+#[cfg(feature = "staff")]
 mod batch;
 mod build;
 mod cargo_settings;
 mod cause;
+#[cfg(feature = "staff")]
 mod compare;
 mod duration;
 mod extra;
 mod files;
+mod final_score;
 mod global_state;
 mod grader;
 mod hand_in;
@@ -48,6 +57,7 @@ mod result;
 mod sandbox;
 mod score_sheet;
 mod scratch;
+#[cfg(feature = "staff")]
 mod step;
 mod strays;
 mod student_files;
@@ -59,14 +69,17 @@ mod tokens;
 use std::{env, ffi::OsString, io, num::NonZero, path::Path, thread};
 
 use anyhow::{Context, Result, anyhow, bail};
+#[cfg(feature = "staff")]
 pub use batch::{
     ACCEPT_HELP, AcceptOptions, HELP as BATCH_HELP, Options as BatchOptions, grade_all,
     record_manual_points,
 };
+#[cfg(feature = "staff")]
 pub use compare::{HELP as COMPARE_HELP, Options as CompareOptions, compare};
 pub use hand_in::{HELP as HAND_IN_HELP, Options as HandInOptions, hand_in};
 pub use lock::Lock;
 pub use options::{HELP, Options};
+#[cfg(feature = "staff")]
 pub use step::{HELP as STEP_HELP, Options as StepOptions, run_grade_step};
 
 use handout::{Files, Lab, PublicGradingRules};

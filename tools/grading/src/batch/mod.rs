@@ -35,7 +35,6 @@ mod workers;
 
 use std::{ffi::OsString, io, path::PathBuf};
 
-pub(super) use class::FinalScore;
 pub use class::{ACCEPT_HELP, AcceptOptions, record_manual_points};
 pub use options::{HELP, Options};
 

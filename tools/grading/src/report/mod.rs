@@ -34,7 +34,7 @@ pub(super) use describe::replay_command;
 
 use std::{fs, io, path::Path};
 
-use crate::{batch::FinalScore, files::replace, result::Grade};
+use crate::{files::replace, final_score::FinalScore, result::Grade};
 
 /// The full report, for staff only. It records whether grading finished.
 pub(super) const GRADE_JSON: &str = "grade.json";

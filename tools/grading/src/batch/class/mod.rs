@@ -31,12 +31,12 @@ use anyhow::{Result, bail};
 use itertools::Itertools;
 use list::Student;
 pub(super) use notices::LISTED_NAMES_MAX;
-pub(crate) use standing::FinalScore;
 
 use super::{
     platform::uploader_of,
     row::{NOTHING_TO_GRADE, SubmissionRow},
 };
+use crate::final_score::FinalScore;
 
 /// The files with each student's results: a workbook, and the same table as CSV for programs.
 pub(super) const RESULT_FILES: [&str; 2] = ["grades.xlsx", "grades.csv"];

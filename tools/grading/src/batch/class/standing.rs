@@ -1,24 +1,7 @@
-//! A student's final points.
+//! Computes a student's final points.
 
 use super::Student;
-use crate::summary::round_points;
-
-/// A student's points from the tests, the late penalty or manual correction, and the final points.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct FinalScore {
-    pub(crate) name: String,
-    /// The points from the tests, or `None` if nothing was graded.
-    pub(crate) tests: Option<f64>,
-    /// The number of late days. `granted` is how many of them staff have excused.
-    pub(crate) late: u32,
-    pub(crate) granted: u32,
-    /// The points deducted for unexcused late days.
-    pub(crate) late_points: f64,
-    /// Why staff overrode the points from the tests. Empty if they did not.
-    pub(crate) reason: String,
-    /// The final points.
-    pub(crate) points: Option<f64>,
-}
+use crate::{final_score::FinalScore, summary::round_points};
 
 impl FinalScore {
     /// Computes the final points. A manual correction is final, so no late penalty applies to it.

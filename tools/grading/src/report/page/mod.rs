@@ -13,7 +13,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::redact;
 use crate::{
-    batch::FinalScore,
+    final_score::FinalScore,
     result::{BuildOutcome, Grade},
     text::{format_days, format_points, strip_control_characters},
 };

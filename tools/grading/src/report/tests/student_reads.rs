@@ -1,7 +1,7 @@
 //! Tests of the HTML report that a student gets.
 
 use super::*;
-use crate::batch::FinalScore;
+use crate::final_score::FinalScore;
 
 fn render_page(grade: &Grade, standings: &[FinalScore], out: &Path) -> String {
     String::from_utf8(page::render(grade, standings, out)).expect("a page is text")
