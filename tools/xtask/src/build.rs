@@ -1,6 +1,7 @@
 //! Builds programs: in the workspace itself, or in a copy for `RAFT=folder` and `ISOLATE=1`.
 
 use std::{
+    env,
     ffi::OsString,
     fs,
     os::unix::ffi::OsStrExt,
@@ -30,6 +31,8 @@ use crate::{
 
 /// The features that make the labs' tests use the storage and front end of the real servers.
 pub(crate) const DISK_FEATURES: &str = "cluster/disk,kvraft-suite/redis,shardkv-suite/servers";
+/// The environment variable that overrides how much cargo optimises.
+const OPT_LEVEL_VARIABLE: &str = "CARGO_PROFILE_DEV_OPT_LEVEL";
 /// The folder of the alternative solutions, which have short names such as `RAFT=classic`.
 const SOLUTIONS_FOLDER: &str = "tests/solutions";
 
@@ -124,7 +127,9 @@ impl BuildConfiguration {
         let stubs: Vec<_> =
             replaceable_crate_names().map(stub).filter(|stub| stub.folder.is_dir()).collect();
         let mut build = self.prepare_build_of_copy("isolated", &stubs)?;
-        build.environment.push(("CARGO_PROFILE_DEV_OPT_LEVEL", "3".into()));
+        if env::var_os(OPT_LEVEL_VARIABLE).is_none() {
+            build.environment.push((OPT_LEVEL_VARIABLE, "3".into()));
+        }
         Ok(build)
     }
 

@@ -10,7 +10,7 @@ use std::{
 };
 
 use flate2::{Compression, write::GzEncoder};
-use protocol::course::Edition;
+use protocol::{TestKind, course::Edition};
 use staff::handout::{Handout, HandoutScope, Lab, ORIGINAL_FILES_ARCHIVE};
 use test_support::{assert_contains_all, output_to_string};
 
@@ -162,7 +162,7 @@ fn hand_in_and_grade(workspace: &Workspace, lab: Lab) {
     run_make(workspace, 0, &["hand-in", "ARGS=--only-archive"]);
     let folder = workspace.folder.join("hand-in");
     let policy = folder.join("policy.toml");
-    fs::write(&policy, "[defaults]\nruns = 1\n").expect("it can be written");
+    fs::write(&policy, short_policy(lab)).expect("it can be written");
     make_in_reference(
         workspace,
         &[
@@ -173,6 +173,23 @@ fn hand_in_and_grade(workspace: &Workspace, lab: Lab) {
             "ARGS=--fail-under=100",
         ],
     );
+}
+
+/// Returns a policy with one run of each test. A simulated lab has just passed all its tests, so
+/// only the first of each step is graded.
+fn short_policy(lab: Lab) -> String {
+    let (row, mut policy) = (lab.course_table_entry(), "[defaults]\nruns = 1\n".to_owned());
+    if row.simulated {
+        policy += "skip = true\n";
+        let cases = test_support::all_test_cases();
+        for step in row.steps() {
+            let mut official = cases.iter().filter(|case| case.kind == TestKind::Official);
+            let first = official.find(|case| step.contains_test(case.part, case.name));
+            let first = first.expect("every step has a test");
+            policy += &format!("[test.'{}/{}']\nskip = false\n", first.part, first.name);
+        }
+    }
+    policy
 }
 
 pub(super) fn edit_library(workspace: &Workspace, lab: Lab, edit: impl FnOnce(String) -> String) {
