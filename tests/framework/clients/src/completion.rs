@@ -2,8 +2,7 @@
 
 use std::{panic::Location, pin::pin, time::Duration};
 
-use protocol::FailureKind;
-use simulator::Sim;
+use simulator::{Sim, Symptom};
 
 /// How long a call may take if the servers that it needs are available. This allows for several
 /// elections and shard transfers, even with a slow Raft.
@@ -23,7 +22,7 @@ pub fn expect_completion<T>(
         let mut call = pin!(call);
         tokio::time::timeout(CALL_TIMEOUT, &mut call).await.unwrap_or_else(|_| {
             let message = format!("{description} did not complete within {CALL_TIMEOUT:?}");
-            sim.fail_at(FailureKind::Check, message, at)
+            sim.fail_with_symptom_at(Symptom::Waiting, message, at)
         })
     }
 }

@@ -9,6 +9,7 @@
 //! | `run` | the messages between a run and its parent |
 //! | [`schedule`] | the list of a run's faults |
 //! | [`shell`] | the quoting of paths in printed commands |
+//! | `symptom` | the kinds of misbehaviour that a test can observe |
 //!
 //! Two kinds of programs use this protocol. A **suite** (such as `raft-suite`) contains the tests
 //! of one lab together with the lab's code. When started with [`LIST_ARGUMENT`], it prints its
@@ -25,6 +26,7 @@ mod listing;
 mod run;
 pub mod schedule;
 pub mod shell;
+mod symptom;
 
 pub use case::{TestCase, TestKind};
 pub use course::{self, go_package_of_part};
@@ -34,6 +36,7 @@ pub use run::{
     Clock, Failure, FailureKind, FaultSelection, RuleStatistics, RunMessage, RunRecord, RunSpec,
     SearchParameters, SearchReport, SearchStartPoint, Section, TraceMode,
 };
+pub use symptom::Symptom;
 
 /// Part of the failure message when a server in an isolated run tries to start a thread. Each
 /// server has only one thread, so that the seed determines the run.

@@ -67,6 +67,7 @@ struct RunNotes {
     next_step: u64,
     reporter: Option<ServerStatesFn>,
     counter: Option<WorkDoneFn>,
+    symptom: Option<symptom::DeclaredSymptom>,
 }
 
 /// A function that describes how much work the test has done, e.g. `300 operations`.
@@ -421,9 +422,7 @@ impl Sim {
         let seconds = self.now().as_secs_f64();
         let mut notes = self.shared.notes.lock();
         if notes.failure.is_none() {
-            // The field cannot be named `message`, because `tracing` uses that name for the event's
-            // text.
-            tracing::trace!(target: "tests", topic = "TEST", why = message, file, line, "failure");
+            self.trace_failure(kind, notes.symptom, &message, (file, line));
             let step =
                 notes.steps.iter().map(|(_, step)| step.as_str()).collect::<Vec<_>>().join("; ");
             let file = file.to_owned();
@@ -466,6 +465,7 @@ impl Sim {
     }
 }
 
+mod symptom;
 #[cfg(test)]
 mod tests;
 mod unwatched;

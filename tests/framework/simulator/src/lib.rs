@@ -88,6 +88,7 @@ pub use lock::Lock;
 pub use payloads::Payload;
 pub use preemption::{PreemptedCallOutcome, Preempter};
 pub use program::suite_main;
+pub use protocol::Symptom;
 pub use scheduler::{AllowedFaults, Fault, TimedAction, TimedActionKind};
 pub use system::{clock, entropy};
 pub use trace::invariants::SaveCounts;

@@ -9,6 +9,7 @@
 //! | `table` | lists all events with their fields, lanes and wordings |
 //! | `row`, `words` | defines that table's columns, and fills them in for an event |
 //! | `names`, `field_values`, `read` | looks up fields and reads a file |
+//! | `operation` | defines the typed calls and results of the services with versioned puts |
 //! | `messages` | groups the events of each message |
 //! | [`payload`] | encodes the bytes of log entries, snapshots and messages |
 //! | [`invariants`] | finds the event that violates a rule of the paper |
@@ -24,6 +25,7 @@ pub mod fold;
 pub mod invariants;
 mod messages;
 mod names;
+mod operation;
 pub mod payload;
 mod read;
 mod row;
@@ -41,6 +43,7 @@ use serde::{Deserialize, Serialize};
 pub use compat::*;
 pub use messages::{Message, Messages};
 pub use names::Name;
+pub use operation::{Operation, OperationFields, Outcome};
 pub use read::{Event, Trace, TraceReadError};
 pub use row::{Fields, Importance};
 pub use table::{

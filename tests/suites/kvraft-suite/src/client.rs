@@ -5,7 +5,7 @@ use std::{fmt::Debug, panic::Location};
 use clients::{CallRecorder, OperationLog};
 use kvraft::KvClerk;
 use linearizability::kv::Op;
-use protocol::FailureKind;
+use simulator::Symptom;
 
 use super::{
     config::{Config, Harness},
@@ -123,7 +123,7 @@ impl Client {
                 let message = format!(
                     "Get({key}): expected:\n{wanted}\nreceived:\n{got}\n{parting}asked by {client}"
                 );
-                self.config.sim().fail_at(FailureKind::Check, message, at);
+                self.config.sim().fail_with_symptom_at(Symptom::WrongResult, message, at);
             }
         }
     }

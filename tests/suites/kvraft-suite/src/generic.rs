@@ -10,7 +10,7 @@ use std::{
 
 use clients::OperationLog;
 use protocol::{Clock, FailureKind};
-use simulator::Sim;
+use simulator::{Sim, Symptom};
 use tokio::{task::JoinHandle, time::Instant};
 
 use super::{
@@ -84,7 +84,8 @@ impl GenericTest {
                 let count = task.await.expect("the client does not panic");
                 let value = checker.get(&client.to_string()).await;
                 if !self.random_keys {
-                    check_appends(client, &value, count).unwrap_or_else(|error| sim.fail(error));
+                    check_appends(client, &value, count)
+                        .unwrap_or_else(|error| sim.fail_with_symptom(Symptom::WrongResult, error));
                 }
             }
             cfg.check_log_and_snapshot_sizes();
@@ -168,9 +169,12 @@ impl GenericTest {
                 let got = clerk.get(&key).await;
                 if !self.random_keys && got != last {
                     let parting = clients::describe_first_difference(&last, &got);
-                    cfg.sim().fail(format!(
-                        "get wrong value, key {key}, wanted:\n{last}\n, got\n{got}\n{parting}"
-                    ));
+                    cfg.sim().fail_with_symptom(
+                        Symptom::WrongResult,
+                        format!(
+                            "get wrong value, key {key}, wanted:\n{last}\n, got\n{got}\n{parting}"
+                        ),
+                    );
                 }
             }
             cfg.sim().wait_for_servers_work().await;
@@ -207,7 +211,7 @@ impl<S: Server> Harness<S> {
                  a server's Raft state may be at most 8 times maxraftstate, which is {max} \
                  bytes"
             );
-            self.sim().check(size <= 8 * max, message);
+            self.sim().check_with_symptom(Symptom::LogTooLarge, size <= 8 * max, message);
         } else {
             let size = self.snapshot_size();
             let message = format!(
@@ -251,9 +255,10 @@ pub(super) async fn run_speed_test_with_work(
     }
     let took = start.elapsed();
     let value = clerk.inner_clerk().get("x").await;
-    check_appends(0, &value, SPEED_TEST_OPERATIONS).unwrap_or_else(|error| sim.fail(error));
+    check_appends(0, &value, SPEED_TEST_OPERATIONS)
+        .unwrap_or_else(|error| sim.fail_with_symptom(Symptom::WrongResult, error));
     let message = format!("Operations completed too slowly {:?}/op > 33.333333ms/op", took / 1000);
-    sim.check(took <= SPEED_TEST_TIME_LIMIT, message);
+    sim.check_with_symptom(Symptom::TooSlow, took <= SPEED_TEST_TIME_LIMIT, message);
     cfg.finish();
 }
 

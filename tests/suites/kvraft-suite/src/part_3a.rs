@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 
 use super::{
     client::{check_appends, text_to_append},
@@ -71,7 +71,8 @@ async fn unreliable_one_key_3a(sim: Sim) {
     }
     let value = checker.get("k").await;
     for me in 0..5 {
-        check_appends(me, &value, 10).unwrap_or_else(|error| sim.fail(error));
+        check_appends(me, &value, 10)
+            .unwrap_or_else(|error| sim.fail_with_symptom(Symptom::WrongResult, error));
     }
     cfg.finish();
 }
@@ -99,8 +100,16 @@ async fn one_partition_3a(sim: Sim) {
     let mut put = tokio::spawn(async move { putter.put("1", "15").await });
     let get = tokio::spawn(async move { getter.get("1").await });
     tokio::time::sleep(Duration::from_secs(1)).await;
-    sim.check(!put.is_finished(), format!("Put in minority completed\n{alone}"));
-    sim.check(!get.is_finished(), format!("Get in minority completed\n{alone}"));
+    sim.check_with_symptom(
+        Symptom::WriteInMinority,
+        !put.is_finished(),
+        format!("Put in minority completed\n{alone}"),
+    );
+    sim.check_with_symptom(
+        Symptom::ReadInMinority,
+        !get.is_finished(),
+        format!("Get in minority completed\n{alone}"),
+    );
     inside.check_value("1", "14").await;
     inside.put("1", "16").await;
     inside.check_value("1", "16").await;
@@ -112,8 +121,7 @@ async fn one_partition_3a(sim: Sim) {
     cfg.connect_client(get_number, &cfg.all_server_ids());
     tokio::time::sleep(ELECTION_TIMEOUT).await;
     let completed = tokio::time::timeout(Duration::from_secs(3), &mut put).await;
-    sim.check(
-        completed.is_ok(),
+    sim.check_with_symptom(Symptom::Waiting, completed.is_ok(),
         "Put did not complete\nthe Put is still waiting four seconds after all servers and clerks were connected again",
     );
     // The original test intends to wait for the Get as well, but does not. An extra test does.

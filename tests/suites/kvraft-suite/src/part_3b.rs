@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 
 use super::{
     config::Config,
@@ -78,7 +78,8 @@ async fn snapshot_size_3b(sim: Sim) {
     }
     cfg.check_log_and_snapshot_sizes();
     let size = cfg.snapshot_size();
-    sim.check(
+    sim.check_with_symptom(
+        Symptom::SnapshotTooLarge,
         size <= SNAPSHOT_BYTES_MAX,
         format!(
             "snapshot too large ({size} > {SNAPSHOT_BYTES_MAX})\n\

@@ -11,7 +11,7 @@ use std::{
 
 use cluster::ServerControls;
 use kvraft1::rsm::{Rsm, StateMachine};
-use kvsrv1_suite::{Reliability, Tester, trace_call};
+use kvsrv1_suite::{Operation, Outcome, Reliability, Tester, trace_call};
 use labgob::{DecodeError, Decoder};
 use labrpc::Latency;
 use protocol::FailureKind;
@@ -103,7 +103,10 @@ impl CounterServer {
             Command::Null => "Null",
             Command::Dec => "Dec",
         };
-        let call = format!("submit({name}) on server-0-{}", self.me);
+        let server = format!("server-0-{}", self.me);
+        let call = format!("submit({name}) on {server}");
+        let operation =
+            Operation::Submit { server: &server, in_minority: matches!(command, Command::Dec) };
         let submit = async {
             tokio::select! {
                 biased;
@@ -111,12 +114,12 @@ impl CounterServer {
                 result = self.rsm.submit(command) => result.ok(),
             }
         };
-        let describe = |result: &Option<Option<u64>>| match result {
-            None => "an error".to_owned(),
-            Some(None) => "no value".to_owned(),
-            Some(Some(value)) => value.to_string(),
+        let outcome = |result: &Option<Option<u64>>| match *result {
+            None => Outcome::Failed,
+            Some(None) => Outcome::Done,
+            Some(Some(value)) => Outcome::Number(value),
         };
-        trace_call(&caller, &call, submit, describe).await
+        trace_call(&caller, &call, operation, submit, outcome).await
     }
 }
 

@@ -3,8 +3,8 @@
 use std::{cmp::Ordering, time::Duration};
 
 use kvsrv1::KvClerk;
-use kvsrv1_suite::{CALL_TIME_LIMIT, numbered_keys};
-use simulator::{AllowedFaults, Case, Sim, cases};
+use kvsrv1_suite::{CALL_TIME_LIMIT, StatedCause, numbered_keys};
+use simulator::{AllowedFaults, Case, Sim, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
 use crate::{
@@ -77,7 +77,11 @@ async fn replaced_entry_4a(sim: Sim) {
         sleep(ELECTION_TIMEOUT).await;
         group.connect_all();
         let result = tester.expect_return("submit on a former leader", submit).await;
-        sim.check(result.is_none(), "submit succeeded on a leader without a majority");
+        sim.check_with_symptom(
+            Symptom::WriteInMinority,
+            result.is_none(),
+            "submit succeeded on a leader without a majority",
+        );
 
         let value = tester.expect_return(RETRIED_SUBMIT, counters.increment()).await;
         for i in majority.into_iter().chain([old]) {
@@ -86,8 +90,12 @@ async fn replaced_entry_4a(sim: Sim) {
             sim.check(found < value, &symptom);
             tester.fail_with_cause(
                 symptom,
-                "this server has not applied all committed commands. Every server must apply \
-                 every command, and must not block if no call of submit waits for the result.",
+                (
+                    "commands_not_applied",
+                    "this server has not applied all committed commands. Every server must apply \
+                     every command, and must not block if no call of submit waits for the \
+                     result.",
+                ),
             );
         }
     }
@@ -106,7 +114,11 @@ async fn replayed_entries_4a(sim: Sim) {
         let leader = group.cluster.replica(wait_for_leader(&sim, group).await);
         let submit = leader.expect("a leader is running").submit_until_crash(INCREMENT_COMMAND);
         if let Some(Some(value)) = tester.expect_return("submit", submit).await {
-            sim.check(value > last, format!("an increment returned {value} after {last}"));
+            sim.check_with_symptom(
+                Symptom::WrongResult,
+                value > last,
+                format!("an increment returned {value} after {last}"),
+            );
             last = value;
         }
         group.shutdown();
@@ -128,7 +140,7 @@ async fn restored_counter_4c(sim: Sim) {
         value = increment().await;
     }
     counters.wait_for_value_on_servers(value, SERVER_COUNT - 1).await;
-    let check = async |server: usize, value: u64, event: &str, rule: &str| {
+    let check = async |server: usize, value: u64, event: &str, (id, rule): StatedCause<'_>| {
         let Err(found) = wait_for_value(&counters, server, value).await else { return };
         let symptom = format!(
             "after it {event}, the counter of server {server} is {found} instead of {value}"
@@ -137,24 +149,37 @@ async fn restored_counter_4c(sim: Sim) {
         sim.check(persister.snapshot_size() > 0, &symptom);
         let index_rule = "A snapshot's index must be that of the last command in its state, so \
                           one task should apply all commands and take the snapshots";
-        let cause = match found.cmp(&value) {
-            Ordering::Greater => format!(
-                "commands that the snapshot already contains were applied again. {index_rule}."
+        let (id, cause) = match found.cmp(&value) {
+            Ordering::Greater => (
+                "commands_applied_twice",
+                format!(
+                    "commands that the snapshot already contains were applied again. {index_rule}."
+                ),
             ),
-            _ if value - found == 1 => format!(
-                "one command is neither in the snapshot nor applied after it. {index_rule}."
+            _ if value - found == 1 => (
+                "command_skipped",
+                format!(
+                    "one command is neither in the snapshot nor applied after it. Either Raft has \
+                     not delivered it, or the snapshot's index is too high. {index_rule}."
+                ),
             ),
             // The log holds less than half of the commands, so this server has restored a snapshot.
             _ if 2 * found > value => sim.fail(symptom),
-            _ => format!(
-                "Raft has saved the snapshot, but the state machine lacks commands. {rule}, and \
-                 continue with the command after it."
+            _ => (
+                id,
+                format!(
+                    "Raft has saved the snapshot, but the state machine lacks commands. {rule}, \
+                     and continue with the command after it."
+                ),
             ),
         };
-        tester.fail_with_cause(symptom, cause);
+        tester.fail_with_cause(symptom, (id, &cause));
     };
     group.cluster.connect(behind);
-    let rule = "Rsm must restore each snapshot that arrives on the apply channel";
+    let rule = (
+        "snapshot_not_installed",
+        "Rsm must restore each snapshot that arrives on the apply channel",
+    );
     check(behind, value, "got the leader's snapshot", rule).await;
 
     let restart = async |value: u64| {
@@ -163,7 +188,7 @@ async fn restored_counter_4c(sim: Sim) {
         // A new leader commits the earlier entries only together with one of its own.
         timeout(CALL_TIME_LIMIT, counters.submit(Command::Null, &group.server_ids())).await.ok();
         for server in group.server_ids() {
-            let rule = "Rsm::make must restore the persister's snapshot";
+            let rule = ("snapshot_not_restored", "Rsm::make must restore the persister's snapshot");
             check(server, value, "restarted with its snapshot", rule).await;
         }
     };

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use kvsrv1::{Error, KvClerk};
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
 use crate::{
@@ -37,7 +37,10 @@ async fn killed_leader_submit_4a(sim: Sim) {
             format!(
                 "submit is still waiting {RETURN_TIME_LIMIT:?} after server {leader} was killed"
             ),
-            "kill does not end the calls of submit that wait for their entries.",
+            (
+                "kill_leaves_submit_waiting",
+                "kill does not end the calls of submit that wait for their entries.",
+            ),
         ),
     }
     counters.tester.end_section();
@@ -60,7 +63,8 @@ async fn preempted_submit_4a(sim: Sim) {
         let call = counters.tester.spawn(async move {
             preempter.run_with_preemption(nth, submit, sleep(PAUSE)).await;
         });
-        sim.check(
+        sim.check_with_symptom(
+            Symptom::Waiting,
             timeout(RETURN_TIME_LIMIT, call).await.is_ok(),
             format_args!(
                 "submit on server {leader} has not returned within {RETURN_TIME_LIMIT:?}\n\
@@ -100,7 +104,8 @@ async fn deposed_leader_put_4b(sim: Sim) {
         };
         let value = format!("round {round}");
         let (result, ()) = tokio::join!(biased; client.put("k", &value, version), depose);
-        sim.check(
+        sim.check_with_symptom(
+            Symptom::WrongResult,
             result != Err(Error::Version),
             "Put returned ErrVersion although no other client writes to the key\n\
              an attempt that was answered with ErrWrongLeader may have been executed, so the \

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
 use crate::counter::{Command, CounterCluster, INCREMENT_COMMAND, SERVER_COUNT, SUBMIT_TIMEOUT};
@@ -81,10 +81,13 @@ async fn leader_partition_4a(sim: Sim) {
         let (sim, server) = (sim.clone(), isolated.clone());
         async move {
             if let Some(reply) = server.submit_until_crash(Command::Dec).await {
-                sim.fail(format!(
-                    "Submit {i} in minority completed {reply:?}\n\
-                     the leader is cut off from the majority, so its Submit must not succeed"
-                ));
+                sim.fail_with_symptom(
+                    Symptom::WriteInMinority,
+                    format!(
+                        "Submit {i} in minority completed {reply:?}\n\
+                         the leader is cut off from the majority, so its Submit must not succeed"
+                    ),
+                );
             }
         }
     }));
@@ -93,14 +96,19 @@ async fn leader_partition_4a(sim: Sim) {
     let value = value.unwrap_or_else(|| sim.fail("the majority has not executed an Inc in 10 s"));
 
     let is_waiting = timeout(SECOND, &mut decrements).await.is_err();
-    sim.check(
+    sim.check_with_symptom(
+        Symptom::EarlyReturn,
         is_waiting,
         "Dec's in minority completed; Submit returns {}\n\
          the leader is cut off from the majority, so its Submit calls for Dec \
          commands should still be waiting, but all of them have returned",
     );
     counters.group.cluster.connect(leader);
-    sim.check(timeout(SECOND, decrements).await.is_ok(), "Submit after healing didn't return");
+    sim.check_with_symptom(
+        Symptom::Waiting,
+        timeout(SECOND, decrements).await.is_ok(),
+        "Submit after healing didn't return",
+    );
     counters.wait_for_value_on_servers(value, SERVER_COUNT).await;
     counters.tester.end_section();
 }
@@ -178,7 +186,8 @@ async fn snapshot_4c(sim: Sim) {
     }
     counters.wait_for_value_on_servers(100, SERVER_COUNT).await;
     let size = counters.group.largest_raft_state_bytes();
-    sim.check(
+    sim.check_with_symptom(
+        Symptom::LogTooLarge,
         size <= 2 * RAFT_STATE_BYTES_MAX,
         format_args!(
             "logs were not trimmed ({size} > 2 * {RAFT_STATE_BYTES_MAX})\n\

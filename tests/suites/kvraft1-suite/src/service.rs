@@ -11,7 +11,7 @@ use kvsrv1_suite::{
 use labrpc::{End, Latency};
 use raft::{Persister, RaftEnd, ServerId};
 use rand::{RngExt, rngs::SmallRng};
-use simulator::Sim;
+use simulator::{Sim, Symptom};
 use tokio::{sync::oneshot, time::sleep};
 
 use crate::{Group, Server};
@@ -130,7 +130,8 @@ impl KvCluster {
     #[track_caller]
     pub(crate) fn check_logs_are_trimmed(&self) {
         let size = self.group.largest_raft_state_bytes();
-        self.tester.sim().check(
+        self.tester.sim().check_with_symptom(
+            Symptom::LogTooLarge,
             size <= 8 * RAFT_STATE_BYTES_MAX,
             format_args!(
                 "logs were not trimmed ({size} > 8*{RAFT_STATE_BYTES_MAX})\n\

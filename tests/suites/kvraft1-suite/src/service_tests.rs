@@ -3,7 +3,7 @@
 use std::{pin::pin, time::Duration};
 
 use kvsrv1::KvClerk;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::service::{ELECTION_TIMEOUT, KvCluster, TestParameters, run_generic_test};
@@ -159,7 +159,7 @@ async fn run_speed_test(sim: Sim, setup: TestParameters) {
     for version in 0..OPERATIONS {
         let put_start = Instant::now();
         if let Err(error) = client.put("k", &version.to_string(), version.into()).await {
-            sim.fail(format!("Put err {error}"));
+            sim.fail_with_symptom(Symptom::WrongResult, format!("Put err {error}"));
         }
         let duration = put_start.elapsed();
         sim.check(
@@ -183,7 +183,8 @@ async fn run_speed_test(sim: Sim, setup: TestParameters) {
     );
     let mean = elapsed / OPERATIONS;
     println!("dur {mean:?} {TIME_PER_OPERATION:?}");
-    sim.check(
+    sim.check_with_symptom(
+        Symptom::TooSlow,
         elapsed <= TIME_PER_OPERATION * OPERATIONS,
         format_args!("Operations completed too slowly {mean:?}/op > {TIME_PER_OPERATION:?}/op"),
     );
@@ -211,8 +212,8 @@ async fn one_partition_4b(sim: Sim) {
     let (mut put, mut get) = (pin!(tester.spawn(put)), pin!(tester.spawn(get)));
     tokio::select! {
         biased;
-        version = &mut put => sim.fail(format!("Put in minority completed with version = {version}")),
-        version = &mut get => sim.fail(format!("Get in minority completed with version = {version}")),
+        version = &mut put => sim.fail_with_symptom(Symptom::WriteInMinority, format!("Put in minority completed with version = {version}")),
+        version = &mut get => sim.fail_with_symptom(Symptom::ReadInMinority, format!("Get in minority completed with version = {version}")),
         () = sleep(Duration::from_secs(1)) => {}
     }
     in_majority.check_get("1", "14", version).await;
@@ -226,7 +227,7 @@ async fn one_partition_4b(sim: Sim) {
     sleep(ELECTION_TIMEOUT).await;
     // Like the course's test, wait only for the Put, and not for the Get.
     let Ok(version) = timeout(Duration::from_secs(3), put).await else {
-        sim.fail("Put did not complete");
+        sim.fail_with_symptom(Symptom::Waiting, "Put did not complete");
     };
     client.check_get("1", "15", version).await;
     tester.end_section();
@@ -285,7 +286,8 @@ async fn snapshot_size_4c(sim: Sim) {
     }
     service.check_logs_are_trimmed();
     let size = service.group.snapshot_size();
-    sim.check(
+    sim.check_with_symptom(
+        Symptom::SnapshotTooLarge,
         size <= SNAPSHOT_BYTES_MAX,
         format_args!(
             "snapshot too large ({size} > {SNAPSHOT_BYTES_MAX})\n\

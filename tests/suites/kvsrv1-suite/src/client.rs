@@ -2,11 +2,13 @@
 
 use std::panic::Location;
 
-use clients::{CallsPerInstantCounter, trace_command_call, trace_command_return};
+use clients::{
+    CallsPerInstantCounter, Operation, Outcome, trace_operation_call, trace_operation_return,
+};
 use kvsrv1::{Error, KvClerk, Version};
 use linearizability::versioned::{Input, Output};
-use protocol::FailureKind;
 use serde::{Serialize, de::DeserializeOwned};
+use simulator::Symptom;
 
 use crate::{Endpoints, Tester};
 
@@ -53,8 +55,13 @@ impl<C: KvClerk> Client<C> {
     fn trace_call(&self, input: impl FnOnce() -> Input) -> Option<String> {
         // The network's events are enabled only in a traced run.
         let is_traced = tracing::event_enabled!(target: "labrpc", tracing::Level::TRACE);
-        let call = is_traced.then(|| input().to_string())?;
-        trace_command_call(self.endpoints.name(), &call);
+        let input = is_traced.then(input)?;
+        let operation = match &input {
+            Input::Get { key } => Operation::Get { key },
+            Input::Put { key, value, version } => Operation::Put { key, value, version: *version },
+        };
+        let call = input.to_string();
+        trace_operation_call(self.endpoints.name(), &call, &operation);
         Some(call)
     }
 
@@ -65,7 +72,15 @@ impl<C: KvClerk> Client<C> {
         output: impl FnOnce() -> Output,
     ) {
         if let Some(call) = traced {
-            trace_command_return(self.endpoints.name(), &call, &format_args!("{}", output()));
+            let output = output();
+            let outcome = match &output {
+                Output::Found(value, version) => Outcome::Found(value, *version),
+                Output::Written => Outcome::Done,
+                Output::NoKey => Outcome::NoKey,
+                Output::WrongVersion => Outcome::WrongVersion,
+                Output::Maybe => Outcome::Maybe,
+            };
+            trace_operation_return(self.endpoints.name(), &call, &output.to_string(), outcome);
         }
         self.tester.count_operation();
         self.pace.count_returned_call(self.tester.sim());
@@ -120,15 +135,25 @@ impl<C: KvClerk> Client<C> {
         let result = self.get_and_record(key).await;
         let (sim, me) = (self.tester.sim(), self.endpoints.number());
         let (text, version) = result.unwrap_or_else(|error| {
-            sim.fail(format!(
-                "{me}: Get {key:?} err {error}\n\
-                 client {me} expected a value for the key {key:?}, but its Get returned an \
-                 error"
-            ))
+            sim.fail_with_symptom(
+                Symptom::WrongResult,
+                format!(
+                    "{me}: Get {key:?} err {error}\n\
+                     client {me} expected a value for the key {key:?}, but its Get returned an \
+                     error"
+                ),
+            )
         });
         match serde_json::from_str(&text) {
             Ok(value) => (value, version),
-            Err(_) => sim.fail(format!("Unmarshal err {version}\nGet returned the value {text:?} with version {version}, but no client has written this value")),
+            Err(_) => sim.fail_with_symptom(
+                Symptom::WrongResult,
+                format!(
+                    "Unmarshal err {version}\n\
+                     Get returned the value {text:?} with version {version}, but no client has \
+                     written this value"
+                ),
+            ),
         }
     }
 
@@ -152,7 +177,7 @@ impl<C: KvClerk> Client<C> {
                 ),
                 Err(error) => format!("Get({key}) returns error = {error}"),
             };
-            self.tester.sim().fail_at(FailureKind::Check, message, caller);
+            self.tester.sim().fail_with_symptom_at(Symptom::WrongResult, message, caller);
         }
     }
 
@@ -178,7 +203,11 @@ impl<C: KvClerk> Client<C> {
                             "Put {key} ver {version} err {error}\n\
                              a Put to the key {key} with version {version} returned an unexpected error"
                         );
-                        self.tester.sim().fail_at(FailureKind::Check, message, caller);
+                        self.tester.sim().fail_with_symptom_at(
+                            Symptom::WrongResult,
+                            message,
+                            caller,
+                        );
                     }
                 }
             }

@@ -3,8 +3,7 @@
 use std::{fmt::Display, panic::Location, time::Duration};
 
 use kvsrv1::{Error, KvClerk};
-use protocol::{Failure, FailureKind};
-use simulator::AllowedFaults;
+use simulator::{AllowedFaults, Symptom};
 use tokio::time::{sleep, timeout};
 
 use crate::{Client, Tester, client::result_name};
@@ -15,6 +14,9 @@ pub const CALL_TIME_LIMIT: Duration = Duration::from_secs(10);
 
 /// How long a message is held before it is lost. That is enough to commit a request.
 pub(crate) const HOLD_DURATION: Duration = Duration::from_millis(200);
+
+/// A cause that the steps of a directed test prove: its stable ID, and its text.
+pub type StatedCause<'a> = (&'static str, &'a str);
 
 impl Tester {
     /// Awaits a call, and fails the test if that takes longer than [`CALL_TIME_LIMIT`].
@@ -28,7 +30,7 @@ impl Tester {
         async move {
             timeout(CALL_TIME_LIMIT, call).await.unwrap_or_else(|_| {
                 let message = format!("{what} has not returned within {CALL_TIME_LIMIT:?}");
-                self.sim().fail_at(FailureKind::Check, message, caller)
+                self.sim().fail_with_symptom_at(Symptom::Waiting, message, caller)
             })
         }
     }
@@ -36,8 +38,8 @@ impl Tester {
     /// Fails a directed test whose steps prove the cause, usually because the same check has passed
     /// just before the only fault. The report shows `cause` instead of a diagnosis of the trace.
     #[track_caller]
-    pub fn fail_with_cause(&self, symptom: impl Display, cause: impl Display) -> ! {
-        self.sim().fail(format!("{symptom}\n{}{cause}", Failure::CAUSE_PREFIX))
+    pub fn fail_with_cause(&self, message: impl Display, (id, cause): StatedCause<'_>) -> ! {
+        self.sim().fail_with_stated_cause(message, id, cause)
     }
 
     /// Awaits `steps` while `lab explore` may inject faults, and then waits for delayed messages.
@@ -58,15 +60,19 @@ impl<C: KvClerk> Client<C> {
         if let Ok(found) = tester.expect_return("a Get", self.get("rules")).await {
             tester.fail_with_cause(
                 format!("before any Put, a Get returned {found:?} instead of ErrNoKey"),
-                "a Get of a missing key succeeds. The server must reply ErrNoKey, and the clerk \
-                 must wait for that reply and return it.",
+                (
+                    "missing_key_found",
+                    "a Get of a missing key succeeds. The server must reply ErrNoKey, and the \
+                     clerk must wait for that reply and return it.",
+                ),
             );
         }
         for (row, (version, expected)) in rows.into_iter().enumerate() {
             let value = format!("row {row}");
             let result = tester.expect_return("a Put", self.put("rules", &value, version)).await;
             // A clerk that has had to look for the leader cannot be sure of its first attempts.
-            tester.sim().check(
+            tester.sim().check_with_symptom(
+                Symptom::WrongResult,
                 result == expected || (result, expected) == (Err(Error::Maybe), wrong),
                 format_args!(
                     "a Put with version {version} returned {} instead of {}",
@@ -79,7 +85,7 @@ impl<C: KvClerk> Client<C> {
             }
             let found = tester.expect_return("a Get", self.get("rules")).await;
             let message = format!("a Get returned {found:?} instead of {stored:?}");
-            tester.sim().check(found == stored, message);
+            tester.sim().check_with_symptom(Symptom::WrongResult, found == stored, message);
         }
     }
 

@@ -1,22 +1,29 @@
-//! Traces the calls of locks, of `submit` and of controllers. The crate `diagnosis` reads the
-//! texts of these calls and of their results.
+//! Traces the calls of locks, of `submit` and of controllers, for the crate `diagnosis`.
 
 use std::fmt::Display;
 
-use clients::{trace_command_call, trace_command_return};
+use clients::{Operation, Outcome, trace_operation_call, trace_operation_return};
 use kvsrv1::{KvClerk, Lock};
 
-/// Awaits `future`, and writes its beginning and its described result to the trace, as a call that
-/// `caller` makes.
+/// Awaits `future`, and writes its beginning and its outcome to the trace, as an operation that
+/// `caller` makes. `call` describes the operation for people.
 pub async fn trace_call<T>(
     caller: &str,
     call: &str,
+    operation: Operation<'_>,
     future: impl Future<Output = T>,
-    describe: impl FnOnce(&T) -> String,
+    outcome: impl FnOnce(&T) -> Outcome<'static>,
 ) -> T {
-    trace_command_call(caller, call);
+    trace_operation_call(caller, call, &operation);
     let result = future.await;
-    trace_command_return(caller, call, &format_args!("{}", describe(&result)));
+    let outcome = outcome(&result);
+    let output = match (operation, outcome) {
+        (Operation::Query, Outcome::Number(num)) => format!("configuration {num}"),
+        (_, Outcome::Number(value)) => value.to_string(),
+        (_, Outcome::Failed) => "an error".to_owned(),
+        _ => "done".to_owned(),
+    };
+    trace_operation_return(caller, call, &output, outcome);
     result
 }
 
@@ -28,29 +35,39 @@ pub fn trace_configuration(num: u64, shards: &[u64]) {
 /// Writes to the trace that a client has lost or regained its connections.
 pub(crate) fn trace_connection(client: impl Display, is_connected: bool) {
     let state = if is_connected { "is connected again" } else { "is cut off" };
-    tracing::trace!(target: "tests", topic = "TEST", text = %format_args!("{client} {state}"), "scene");
+    tracing::trace!(target: "tests", topic = "TEST", text = %format_args!("{client} {state}"), %client, is_connected, "scene");
 }
 
 /// A lock under test, whose calls are traced.
 pub(crate) struct TracedLock {
     lock: Lock,
     name: String,
+    user: String,
     caller: String,
 }
 
 impl TracedLock {
     /// Creates the handle with which `client` uses the lock called `name`.
     pub(crate) fn new(name: &str, client: &str) -> TracedLock {
-        TracedLock { lock: Lock::new(name), name: name.into(), caller: format!("lock of {client}") }
+        TracedLock {
+            lock: Lock::new(name),
+            name: name.into(),
+            user: client.into(),
+            caller: format!("lock of {client}"),
+        }
     }
 
     pub(crate) async fn acquire(&mut self, clerk: &mut impl KvClerk) {
         let call = format!("acquire('{}')", self.name);
-        trace_call(&self.caller, &call, self.lock.acquire(clerk), |()| "done".into()).await;
+        let operation = Operation::Acquire { lock: &self.name, user: &self.user };
+        trace_call(&self.caller, &call, operation, self.lock.acquire(clerk), |()| Outcome::Done)
+            .await;
     }
 
     pub(crate) async fn release(&mut self, clerk: &mut impl KvClerk) {
         let call = format!("release('{}')", self.name);
-        trace_call(&self.caller, &call, self.lock.release(clerk), |()| "done".into()).await;
+        let operation = Operation::Release { lock: &self.name, user: &self.user };
+        trace_call(&self.caller, &call, operation, self.lock.release(clerk), |()| Outcome::Done)
+            .await;
     }
 }

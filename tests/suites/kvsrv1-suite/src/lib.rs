@@ -25,7 +25,8 @@ mod tester;
 mod workload;
 
 pub use client::Client;
-pub use directed::CALL_TIME_LIMIT;
+pub use clients::{Operation, Outcome};
+pub use directed::{CALL_TIME_LIMIT, StatedCause};
 pub use endpoints::{CallDetector, Endpoints};
 pub use events::{trace_call, trace_configuration};
 pub use memory::CountingAllocator;

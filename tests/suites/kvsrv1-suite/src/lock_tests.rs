@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use kvsrv1::{Clerk, Error, KvClerk, Version};
 use labrpc::Latency;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{Instant, sleep};
 
 use crate::{
@@ -118,11 +118,14 @@ async fn acquire_and_release_until_deadline(
         a.acquire(client).await;
         let read = client.get(HOLDER_KEY).await;
         let (holder, version) = read.unwrap_or_else(|e| {
-            sim.fail(format!(
-                "{me}: get failed {e}\n\
-                 client {me} holds the lock, and its Get of the key {HOLDER_KEY} returned an \
-                 error"
-            ))
+            sim.fail_with_symptom(
+                Symptom::WrongResult,
+                format!(
+                    "{me}: get failed {e}\n\
+                     client {me} holds the lock, and its Get of the key {HOLDER_KEY} returned an \
+                     error"
+                ),
+            )
         });
         sim.check(
             holder.is_empty(),
@@ -141,10 +144,13 @@ async fn acquire_and_release_until_deadline(
 async fn write_lock_holder(client: &mut Client<Clerk>, me: usize, holder: &str, version: Version) {
     match client.put(HOLDER_KEY, holder, version).await {
         Ok(()) | Err(Error::Maybe) => {}
-        Err(error) => client.tester.sim().fail(format!(
-            "{me}: put failed {error}\n\
-             client {me} holds the lock, and its Put to the key {HOLDER_KEY} returned an \
-             error"
-        )),
+        Err(error) => client.tester.sim().fail_with_symptom(
+            Symptom::WrongResult,
+            format!(
+                "{me}: put failed {error}\n\
+                 client {me} holds the lock, and its Put to the key {HOLDER_KEY} returned an \
+                 error"
+            ),
+        ),
     }
 }

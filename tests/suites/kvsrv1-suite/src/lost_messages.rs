@@ -8,7 +8,7 @@ use std::{
 
 use kvsrv1::{Clerk, Error, KvClerk, Version};
 use labrpc::Latency;
-use simulator::{AllowedFaults, Case, Sim, cases};
+use simulator::{AllowedFaults, Case, Sim, Symptom, cases};
 use tokio::{
     sync::oneshot,
     time::{sleep, timeout},
@@ -55,7 +55,8 @@ async fn lost_messages(sim: Sim) {
         let result = tester.expect_return("a Put", clerk.put("k", "value", 0)).await;
         let (result, expected) = (result_name(&result), result_name(&expected));
         let lost = if fault.is_some() { "whose first request was lost" } else { "without faults" };
-        sim.check(
+        sim.check_with_symptom(
+            Symptom::WrongResult,
             result == expected,
             format!("a Put {lost} returned {result} instead of {expected}"),
         );

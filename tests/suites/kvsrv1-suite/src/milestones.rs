@@ -2,7 +2,7 @@
 
 use kvsrv1::{Clerk, KvClerk};
 use labrpc::Latency;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::sleep;
 
 use crate::{
@@ -48,7 +48,7 @@ async fn create_key(client: &mut Client<Clerk>, call: &str) {
     let result = tester.expect_return(call, client.put("k", "value", 0)).await;
     let name = result_name(&result);
     let message = format!("{call} should create a new key with version 0, but returned {name}");
-    tester.sim().check(result.is_ok(), message);
+    tester.sim().check_with_symptom(Symptom::WrongResult, result.is_ok(), message);
 }
 
 /// Checks that a Get finds what [`create_key`] has written. `call` describes that Get in a failure.
@@ -59,7 +59,10 @@ async fn read_key(client: &mut Client<Clerk>, call: &str) {
         Ok((value, version)) => format!("{value:?} with version {version}"),
         Err(error) => error.to_string(),
     };
-    tester.sim().fail(format!(
-        "after one Put, {call} should return \"value\" with version 1, but returned {found}"
-    ));
+    tester.sim().fail_with_symptom(
+        Symptom::WrongResult,
+        format!(
+            "after one Put, {call} should return \"value\" with version 1, but returned {found}"
+        ),
+    );
 }

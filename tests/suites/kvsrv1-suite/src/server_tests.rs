@@ -5,7 +5,7 @@ use std::time::Duration;
 use kvsrv1::{Error, KvClerk, KvServer};
 use labrpc::Latency;
 use protocol::Clock;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 
 use crate::{
     Reliability::{Reliable, Unreliable},
@@ -28,14 +28,16 @@ async fn reliable_put(sim: Sim) {
     let mut client = tester.create_client();
 
     if let Err(error) = client.put("k", VALUE, 0).await {
-        sim.fail(format!("Put err {error}"));
+        sim.fail_with_symptom(Symptom::WrongResult, format!("Put err {error}"));
     }
     match client.get("k").await {
         Ok((value, version)) => {
             sim.check(value == VALUE, format_args!("Get value err {value}; expected {VALUE}"));
             sim.check(version == 1, format_args!("Get wrong version {version}; expected 1"));
         }
-        Err(error) => sim.fail(format!("Get err {error}; expected OK")),
+        Err(error) => {
+            sim.fail_with_symptom(Symptom::WrongResult, format!("Get err {error}; expected OK"))
+        }
     }
     expect_error(&sim, "Put", client.put("k", VALUE, 0).await, Error::Version);
     expect_error(&sim, "Put", client.put("y", VALUE, 1).await, Error::NoKey);
@@ -46,7 +48,8 @@ async fn reliable_put(sim: Sim) {
 #[track_caller]
 fn expect_error<T>(sim: &Sim, operation: &str, result: Result<T, Error>, expected: Error) {
     let name = result_name(&result);
-    sim.check(
+    sim.check_with_symptom(
+        Symptom::WrongResult,
         result.err() == Some(expected),
         format_args!("expected {operation} to fail with {expected}; got err={name}"),
     );
@@ -77,7 +80,10 @@ async fn mem_put_many_clients_reliable(sim: Sim) {
     for client in &mut clients {
         let result = client.put("k", "", 1).await;
         if result != Err(Error::NoKey) {
-            sim.fail(format!("Put failed {}", result_name(&result)));
+            sim.fail_with_symptom(
+                Symptom::WrongResult,
+                format!("Put failed {}", result_name(&result)),
+            );
         }
     }
 
@@ -85,7 +91,7 @@ async fn mem_put_many_clients_reliable(sim: Sim) {
     let before = heap.settled_bytes().await;
     for (version, client) in (0..).zip(&mut clients) {
         if let Err(error) = client.put("k", &value, version).await {
-            sim.fail(format!("Put failed {error}"));
+            sim.fail_with_symptom(Symptom::WrongResult, format!("Put failed {error}"));
         }
     }
     let after = heap.settled_bytes().await;
@@ -119,7 +125,8 @@ async fn unreliable_net(sim: Sim) {
         for attempt in 0u64.. {
             let result = client.put_json("k", attempt, version).await;
             if result != Err(Error::Maybe) {
-                sim.check(
+                sim.check_with_symptom(
+                    Symptom::WrongResult,
                     attempt == 0 || result == Err(Error::Version),
                     format_args!(
                         "Put shouldn't have happen more than once {}\n\

@@ -4,6 +4,7 @@ use std::{fmt, ops::AddAssign, sync::Arc, time::Duration};
 
 use kvsrv1::{Error, KvClerk, Version};
 use serde::{Deserialize, Serialize};
+use simulator::Symptom;
 use tokio::time::Instant;
 
 use crate::{Client, Tester};
@@ -91,7 +92,8 @@ impl<C: KvClerk> Client<C> {
         loop {
             let written = Entry { writer: me, version: *version };
             let result = self.put_json(key, written, *version).await;
-            self.tester.sim().check(
+            self.tester.sim().check_with_symptom(
+                Symptom::WrongResult,
                 result != Err(Error::NoKey),
                 "Wrong error ErrNoKey\n\
                  a Put returned ErrNoKey, although its key exists or its version is 0",
@@ -124,7 +126,8 @@ impl<C: KvClerk> Client<C> {
         } else {
             (version <= counts.ok + counts.maybe, "Unreliable")
         };
-        self.tester.sim().check(
+        self.tester.sim().check_with_symptom(
+            if is_exact { Symptom::WrongPutCount } else { Symptom::Other },
             holds,
             format_args!(
                 "{network}: Wrong number of puts: server {version} clnts {counts}\n\

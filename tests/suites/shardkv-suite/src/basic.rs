@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::sync::mpsc;
 
 use super::{
@@ -31,7 +31,8 @@ async fn static_shards(sim: Sim) {
     // Snapshots are disabled in this test, so this check fails if a server has taken one.
     cfg.check_log_and_snapshot_sizes();
     let completed = count_gets_that_complete(&cfg, &values, CONTROLLER_NAME_PREFIX).await;
-    sim.check(
+    sim.check_with_symptom(
+        if completed < 5 { Symptom::Waiting } else { Symptom::Other },
         completed == 5,
         format!(
             "expected 5 completions with one shard dead; got {completed}\n\
@@ -70,10 +71,10 @@ pub(super) async fn count_gets_that_complete(
     {
         if !right {
             let details = cfg.describe_key("one of ten clients", &key.to_string());
-            cfg.sim().fail(format!(
-                "Get({key}): expected:\n{}\nreceived:\n{got}\n{details}",
-                values.0[key]
-            ));
+            cfg.sim().fail_with_symptom(
+                Symptom::WrongResult,
+                format!("Get({key}): expected:\n{}\nreceived:\n{got}\n{details}", values.0[key]),
+            );
         }
         completed += 1;
     }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use simulator::{AllowedFaults, Case, Sim, cases};
+use simulator::{AllowedFaults, Case, Sim, Symptom, cases};
 use tokio::time::timeout;
 
 use super::{config::Config, script::ScriptedController};
@@ -88,7 +88,10 @@ async fn check_no_write_is_lost(sim: &Sim, cfg: &Config) {
 async fn with_timeout<T>(sim: &Sim, call: impl Future<Output = T>) -> T {
     let answer = timeout(CLIENT_TIMEOUT, call).await;
     answer.unwrap_or_else(|_| {
-        sim.fail(format!("a client has no answer after {} s", CLIENT_TIMEOUT.as_secs()))
+        sim.fail_with_symptom(
+            Symptom::Waiting,
+            format!("a client has no answer after {} s", CLIENT_TIMEOUT.as_secs()),
+        )
     })
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use shardctrler::{Config as Configuration, Gid, N_SHARDS};
 use shardkv::key2shard;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::sleep;
 
 use super::{
@@ -55,7 +55,8 @@ async fn challenge_1_delete(sim: Sim) {
     // some slack.
     let expected = 3 * ((KEY_COUNT - 3) * VALUE_LENGTH + 2 * 3 * VALUE_LENGTH + 6000);
     let total = cfg.storage_size();
-    sim.check(
+    sim.check_with_symptom(
+        Symptom::ShardsNotDeleted,
         total <= expected,
         format!(
             "snapshot + persisted Raft state are too big: {total} > {expected}\n\

@@ -4,7 +4,7 @@ use std::panic::Location;
 
 use clients::CallRecorder;
 use linearizability::kv::Op;
-use protocol::FailureKind;
+use simulator::Symptom;
 
 use super::config::Config;
 
@@ -121,7 +121,7 @@ impl Client {
                 let message = format!(
                     "Get({key}): expected:\n{wanted}\nreceived:\n{got}\n{parting}{details}"
                 );
-                self.config.sim().fail_at(FailureKind::Check, message, at);
+                self.config.sim().fail_with_symptom_at(Symptom::WrongResult, message, at);
             }
         }
     }

@@ -15,7 +15,7 @@ use protocol::Section;
 use rand::{RngExt, rngs::SmallRng};
 use shardctrler::{Config as Configuration, Gid, ShardCtrlerServer};
 use shardctrler_suite::interface::{Answer, Clerk, NEWEST};
-use simulator::{Lock, Sim};
+use simulator::{Lock, Sim, Symptom};
 
 use super::{
     agreement::merge_status_lines,
@@ -326,7 +326,7 @@ impl Config {
                     "persister.RaftStateSize() {size}, but maxraftstate {max}\n\
                      a server's saved Raft state has {size} bytes, more than 8 times maxraftstate"
                 );
-                self.sim().check(size <= 8 * max, message);
+                self.sim().check_with_symptom(Symptom::LogTooLarge, size <= 8 * max, message);
             } else {
                 let message = "maxraftstate is -1, but snapshot is non-empty!\n\
                     snapshots are disabled in this test, but a server has saved one";

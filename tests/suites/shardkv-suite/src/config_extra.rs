@@ -3,10 +3,10 @@
 
 use std::{panic::Location, time::Duration};
 
-use protocol::FailureKind;
 use shardctrler::{Config as Configuration, Gid};
 use shardctrler_suite::interface::Clerk;
 use shardkv::ShardKvServer;
+use simulator::Symptom;
 use tokio::time::Instant;
 
 use super::{
@@ -219,7 +219,7 @@ impl Config {
                     "timed out after {limit:?} while waiting until {what}\n{}",
                     open.join("\n")
                 );
-                self.sim().fail_at(FailureKind::Check, message, at);
+                self.sim().fail_with_symptom_at(Symptom::Waiting, message, at);
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }

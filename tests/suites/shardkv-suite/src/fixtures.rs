@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::timeout;
 
 use super::{Config, ScriptedController, join_first_group_and_put_ten_keys};
@@ -26,7 +26,11 @@ async fn shard_transfer_never_finishes(sim: Sim) {
     (0..source.len()).filter(|&i| Some(i) != leader).for_each(|i| source.disconnect(i));
     script.add_configuration(&cfg, "1111111111");
     let answer = timeout(GET_TIMEOUT, client.get("0")).await;
-    sim.check(answer.is_ok(), format!("get('0') has no answer after {} s", GET_TIMEOUT.as_secs()));
+    sim.check_with_symptom(
+        Symptom::Waiting,
+        answer.is_ok(),
+        format!("get('0') has no answer after {} s", GET_TIMEOUT.as_secs()),
+    );
     cfg.end();
 }
 

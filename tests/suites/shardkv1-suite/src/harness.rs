@@ -14,8 +14,8 @@ use cluster::ServerControls;
 use kvraft1_suite::{Group, Server};
 use kvsrv1::KvClerk;
 use kvsrv1_suite::{
-    Client, Endpoints, PutCounts, Reliability, Tester, numbered_keys, spawn_concurrent_writers,
-    trace_call, trace_configuration,
+    Client, Endpoints, Operation, Outcome, PutCounts, Reliability, Tester, numbered_keys,
+    spawn_concurrent_writers, trace_call, trace_configuration,
 };
 use labrpc::{Latency, Message};
 use protocol::FailureKind;
@@ -312,9 +312,9 @@ impl Controller {
 
     pub(crate) async fn query(&mut self) -> ShardConfig {
         let _step = self.sim().begin_step(format_args!("{}: Query", self.endpoints.name()));
-        let describe = |config: &ShardConfig| format!("configuration {}", config.num);
-        let config =
-            trace_call(self.endpoints.name(), "query()", self.inner.query(), describe).await;
+        let outcome = |config: &ShardConfig| Outcome::Number(config.num);
+        let (name, query) = (self.endpoints.name(), self.inner.query());
+        let config = trace_call(name, "query()", Operation::Query, query, outcome).await;
         trace_configuration(config.num, &config.shards);
         config
     }
@@ -323,8 +323,9 @@ impl Controller {
     pub(crate) async fn init(&mut self) {
         let _step =
             self.sim().begin_step(format_args!("{}: InitController", self.endpoints.name()));
-        let init = self.inner.init_controller();
-        trace_call(self.endpoints.name(), "init_controller()", init, |()| "done".into()).await;
+        let (name, init) = (self.endpoints.name(), self.inner.init_controller());
+        trace_call(name, "init_controller()", Operation::InitController, init, |()| Outcome::Done)
+            .await;
     }
 
     /// Queries the configuration, and returns whether it contains group `gid`.
@@ -368,7 +369,9 @@ impl Controller {
         let (name, ShardConfig { num, shards, .. }) = (self.endpoints.name(), &new);
         let call = format!("change_config_to({num}, {shards:?})");
         let _step = self.sim().begin_step(format_args!("{name}: ChangeConfigTo({num}), {change}"));
-        trace_call(name, &call, self.inner.change_config_to(new), |()| "done".into()).await;
+        let operation = Operation::ChangeConfig { num: *num, shards: shards.to_vec() };
+        trace_call(name, &call, operation, self.inner.change_config_to(new), |()| Outcome::Done)
+            .await;
     }
 
     /// Creates each group and lets it join. Returns false as soon as one does not become a member.

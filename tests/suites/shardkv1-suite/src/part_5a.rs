@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use shardkv1::shardcfg::{SHARDS, ShardConfig, key_to_shard};
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{Instant, timeout};
 
 use crate::harness::{Harness, RELIABLE_SETTINGS, SECOND, TestSettings, UNRELIABLE_SETTINGS};
@@ -113,7 +113,8 @@ async fn delete_basic_5a(sim: Sim) {
     }
     let [one, two] = sizes();
     let sum = one + two;
-    sim.check(
+    sim.check_with_symptom(
+        Symptom::ShardsNotDeleted,
         is_small([one, two]),
         format_args!(
             "TestDeleteBasic5A: gid1 {one} + gid2 {two} = {sum} use too much space {before}\n\
@@ -190,7 +191,11 @@ async fn progress_shutdown_5a(sim: Sim) {
     (2..=3).for_each(|gid| harness.group(gid).shutdown());
     let config = controller.query().await;
     let gets = data.check_chosen_keys(|key| matches!(config.shards[key_to_shard(key)], 4 | 5));
-    sim.check(timeout(2 * SECOND, gets).await.is_ok(), "Gets didn't finish");
+    sim.check_with_symptom(
+        Symptom::Waiting,
+        timeout(2 * SECOND, gets).await.is_ok(),
+        "Gets didn't finish",
+    );
     harness.tester.end_section();
 }
 
@@ -232,7 +237,11 @@ async fn progress_join_5a(sim: Sim) {
                 count += checked;
             }
         };
-        sim.check(timeout(8 * SECOND, passes).await.is_ok(), "Gets didn't finish");
+        sim.check_with_symptom(
+            Symptom::Waiting,
+            timeout(8 * SECOND, passes).await.is_ok(),
+            "Gets didn't finish",
+        );
         sim.check(
             count >= FINISHED_GETS_MIN,
             format_args!(

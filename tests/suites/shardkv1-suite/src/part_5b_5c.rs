@@ -4,7 +4,7 @@ use std::{pin::pin, time::Duration};
 
 use kvsrv1_suite::{CallDetector, Reliability};
 use shardkv1::shardcfg::Gid;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::{
     sync::watch,
     time::{Instant, sleep, timeout},
@@ -39,15 +39,18 @@ async fn join_leave_5b(sim: Sim) {
     }));
     // The course waits two nanoseconds here, but means seconds.
     if let Ok((_, has_joined)) = timeout(2 * SECOND, &mut join).await {
-        sim.fail(format!(
-            "Join finished {has_joined}\n\
-             group 1 is down and cannot hand over its shards, so the join of group 2 \
-             should still be waiting"
-        ));
+        sim.fail_with_symptom(
+            Symptom::EarlyReturn,
+            format!(
+                "Join finished {has_joined}\n\
+                 group 1 is down and cannot hand over its shards, so the join of group 2 \
+                 should still be waiting"
+            ),
+        );
     }
     harness.start_group(1).await;
     let Ok((mut controller, has_joined)) = timeout(2 * SECOND, join).await else {
-        sim.fail("Join didn't complete");
+        sim.fail_with_symptom(Symptom::Waiting, "Join didn't complete");
     };
     sim.check(has_joined, "TestJoinLeave5B: Join returned false");
     let num = controller.query().await.num;
@@ -62,10 +65,14 @@ async fn join_leave_5b(sim: Sim) {
 
     harness.group(2).shutdown();
     let mut leave = pin!(harness.tester.spawn(async move { controller.leave_groups([1]).await }));
-    sim.check(timeout(2 * SECOND, &mut leave).await.is_err(), "Leave finished");
+    sim.check_with_symptom(
+        Symptom::EarlyReturn,
+        timeout(2 * SECOND, &mut leave).await.is_err(),
+        "Leave finished",
+    );
     harness.start_group(2).await;
     let Ok(has_left) = timeout(2 * SECOND, leave).await else {
-        sim.fail("Leave didn't complete");
+        sim.fail_with_symptom(Symptom::Waiting, "Leave didn't complete");
     };
     sim.check(has_left, "TestJoinLeave5B: Leave failed false");
     data.check().await;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cluster::views::status;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 
 use crate::{config::Config, generic::RECOVERY_TIMEOUT};
 
@@ -31,11 +31,15 @@ async fn get_completes_after_partition_heals_3a(sim: Sim) {
     let mut get = tokio::spawn(async move { getter.get("1").await });
     cfg.make_client(&majority).put("1", "14").await;
     tokio::time::sleep(Duration::from_secs(1)).await;
-    sim.check(!get.is_finished(), "Get in minority completed");
+    sim.check_with_symptom(
+        Symptom::ReadInMinority,
+        !get.is_finished(),
+        "Get in minority completed",
+    );
     cfg.connect_all();
     cfg.connect_client(number, &cfg.all_server_ids());
     let value = tokio::time::timeout(RECOVERY_TIMEOUT, &mut get).await;
-    sim.check(value.is_ok(), "Get did not complete");
+    sim.check_with_symptom(Symptom::Waiting, value.is_ok(), "Get did not complete");
     let value = value.map(|value| value.expect("the clerk does not panic"));
     sim.check(
         value.as_deref() == Ok("14"),
@@ -64,7 +68,7 @@ async fn clerk_abandons_isolated_leader_3a(sim: Sim) {
         let message = format!(
             "round {round}: a Put is not done within {RECOVERY_TIMEOUT:?}, although three of the five servers are connected to each other"
         );
-        sim.check(served.is_ok(), message);
+        sim.check_with_symptom(Symptom::Waiting, served.is_ok(), message);
         cfg.connect_all();
         clerk.check_value("k", &round.to_string()).await;
     }
@@ -92,7 +96,8 @@ async fn stale_leader_3a(sim: Sim) {
         cfg.connect_all();
         cfg.connect_client(number, &cfg.all_server_ids());
         let value = get.await.expect("the clerk does not panic");
-        sim.check(
+        sim.check_with_symptom(
+            Symptom::WrongResult,
             value == new,
             format!("round {round}: Get returned {value:?} after {new:?} was written"),
         );

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use clients::expect_completion;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::sleep;
 
 use crate::{client::Client, config::Config};
@@ -155,7 +155,8 @@ async fn lost_reply_and_restart_3b(sim: Sim) {
 /// "Get(k) should return this value …".
 async fn expect_value(sim: &Sim, client: &mut Client, key: &str, wanted: &str, situation: &str) {
     let got = expect_completion(sim, &format!("Get({key})"), client.get(key)).await;
-    sim.check(
+    sim.check_with_symptom(
+        Symptom::WrongResult,
         got == wanted,
         format!("Get({key}) should return {wanted:?} {situation}, but it returned {got:?}"),
     );

@@ -10,7 +10,7 @@ use std::{
 
 use protocol::Clock;
 use shardkv::key2shard;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{Instant, sleep};
 
 use crate::{client::ExpectedValues, config::Config};
@@ -167,7 +167,7 @@ async fn rejected_requests_keep_log_short(sim: Sim) {
          {RAFT_STATE_BYTES_MAX}: a rejected entry takes up space too, so check the size after every entry"
     );
     // The official tests also allow a log to grow to eight times `maxraftstate`.
-    sim.check(size <= 8 * RAFT_STATE_BYTES_MAX, message);
+    sim.check_with_symptom(Symptom::LogTooLarge, size <= 8 * RAFT_STATE_BYTES_MAX, message);
     cfg.start_group(0);
     for client in clients {
         client.await.expect("the client does not panic");

@@ -6,7 +6,7 @@ use linearizability::AnnotationKind;
 use shardctrler::N_SHARDS;
 use shardctrler_suite::interface::NEWEST;
 use shardkv::key2shard;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{Instant, sleep};
 
 use crate::{
@@ -165,7 +165,8 @@ async fn old_owner_is_shut_down(sim: Sim) {
     values.verify_all_keys(&mut cfg.make_client()).await;
     cfg.shutdown_group(0);
     let read = tokio::time::timeout(REPLY_TIMEOUT, values.verify_key(&mut stale, 0)).await;
-    sim.check(
+    sim.check_with_symptom(
+        Symptom::Waiting,
         read.is_ok(),
         format!(
             "a Get got no answer within {REPLY_TIMEOUT:?} after the group that used to own \

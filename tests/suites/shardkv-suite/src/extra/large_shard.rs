@@ -1,6 +1,6 @@
 //! An extra test for `DISK=1`, where groups send a large shard in pieces, as real servers do.
 
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::sleep;
 
 use crate::{client::join_first_group_and_put_ten_keys, config::Config, ms};
@@ -40,8 +40,7 @@ async fn large_shard(sim: Sim) {
     }
     for (key, value) in &large {
         let found = ck.get(key).await;
-        sim.check(
-            found == *value,
+        sim.check_with_symptom(Symptom::WrongResult, found == *value,
             format!("the value of {key} has changed: {VALUE_BYTES} bytes were written, and {} bytes were read", found.len()),
         );
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use labrpc::Faults;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{Instant, sleep};
 
 use crate::{
@@ -53,7 +53,8 @@ async fn stale_leader(sim: Sim) {
         cfg.set_server_isolated(0, leader, false);
         let (client, value) = read.await.expect("the clerk does not panic");
         reader = client;
-        sim.check(
+        sim.check_with_symptom(
+            Symptom::WrongResult,
             value == new,
             format!("round {round}: Get returned {value:?} after {new:?} was written"),
         );

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clients::expect_completion;
 use shardctrler_suite::interface::Clerk;
 use shardkv::key2shard;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
 use crate::{
@@ -173,7 +173,8 @@ async fn lost_reply_4b(sim: Sim) {
     let got = expect_completion(&sim, &format!("Get({KEY})"), reader.get(KEY)).await;
     for text in (0..CLIENT_COUNT).map(text) {
         let count = got.matches(&text).count();
-        sim.check(
+        sim.check_with_symptom(
+            Symptom::WrongResult,
             count == 1,
             format!(
                 "Get({KEY}) should contain {text:?} once, because a client appended it once while \
@@ -226,7 +227,8 @@ async fn put_initial_value(sim: &Sim, client: &mut Client, key: &str) {
 /// "Get(k) should return this value …".
 async fn expect_value(sim: &Sim, client: &mut Client, key: &str, wanted: &str, situation: &str) {
     let got = expect_completion(sim, &format!("Get({key}) {situation}"), client.get(key)).await;
-    sim.check(
+    sim.check_with_symptom(
+        Symptom::WrongResult,
         got == wanted,
         format!("Get({key}) should return {wanted:?} {situation}, but it returned {got:?}"),
     );

@@ -44,7 +44,10 @@ async fn overtaken_clerk_5a(sim: Sim) {
     ] {
         let mut ends = Vec::new();
         for client in [&mut writer, &mut reader] {
-            fixture.read(client, read).await.unwrap_or_else(|problem| sim.fail(problem));
+            fixture
+                .read(client, read)
+                .await
+                .unwrap_or_else(|(symptom, problem)| sim.fail_with_symptom(symptom, problem));
             ends.extend(client.endpoints.endpoint_names(&harness.group(old).names()));
         }
         match fate {

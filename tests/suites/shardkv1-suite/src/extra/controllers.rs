@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kvsrv1_suite::CALL_TIME_LIMIT;
+use kvsrv1_suite::{CALL_TIME_LIMIT, StatedCause};
 use simulator::{Case, Sim, cases};
 use tokio::time::{sleep, timeout};
 
@@ -20,8 +20,11 @@ pub(super) const CASES: &[Case] = cases! {
     "shardkv1" Extra "TestOutdatedProposal5C" outdated_proposal_5c "Test (5C): a proposal whose configuration number is already used";
 };
 
-const EARLY_PUBLICATION_CAUSE: &str = "the configuration was published before its shards had \
-    moved. Query may return a configuration only after all its shards are installed.";
+const EARLY_PUBLICATION_CAUSE: StatedCause<'_> = (
+    "published_before_move",
+    "the configuration was published before its shards had moved. Query may return a \
+     configuration only after all its shards are installed.",
+);
 
 /// A change is completed although one of its steps takes effect and has to be sent again.
 async fn lost_controller_replies_5a(sim: Sim) {
@@ -31,18 +34,21 @@ async fn lost_controller_replies_5a(sim: Sim) {
             fixture.begin_change(Some((step, Fault::LoseReply))).await;
         let event = format!("the reply to {} was lost", step.description());
         let cause = match step {
-            Step::Announce | Step::Publish => {
+            Step::Announce | Step::Publish => (
+                "uncertain_put_not_handled",
                 "the controller does not cope with a Put that took effect but returned ErrMaybe. \
-                 It must read the key to find out whether its configuration was stored."
-            }
-            Step::Freeze => {
+                 It must read the key to find out whether its configuration was stored.",
+            ),
+            Step::Freeze => (
+                "freeze_not_repeatable",
                 "the move fails if a freeze has to be repeated. The controller must retry it, and \
-                 the group must return the shard's data again for the same configuration number."
-            }
-            _ => {
+                 the group must return the shard's data again for the same configuration number.",
+            ),
+            _ => (
+                "step_not_repeatable",
                 "the move fails if this step has to be repeated. The controller must retry it, and \
-                 a step that the group has already carried out must count as a success."
-            }
+                 a step that the group has already carried out must count as a success.",
+            ),
         };
         if timeout(CALL_TIME_LIMIT, call).await.is_err() {
             let symptom = format!("after {event}, change_config_to has not returned");
@@ -68,21 +74,37 @@ pub(super) async fn replace_controller_before(fixture: &mut Fixture, step: Step)
     let cause = if was_published {
         EARLY_PUBLICATION_CAUSE
     } else if fixture.is_unannounced(&change) {
-        "the first controller called a group without having stored the next configuration, so its \
-         successor cannot know of the change."
+        (
+            "proposal_not_stored",
+            "the first controller called a group without having stored the next configuration, so \
+             its successor cannot know of the change.",
+        )
     } else if !successor.has_reached(Step::Freeze) {
-        "init_controller called no group. Either the first controller's Put did not store the next \
-         configuration, or init_controller does not complete a stored change."
+        (
+            "change_not_resumed",
+            "init_controller called no group. Either the first controller's Put did not store the \
+             next configuration, or init_controller does not complete a stored change.",
+        )
     } else if step == Step::Freeze {
-        "init_controller called a group, but did not complete the change. It must move all shards \
-         and then publish the configuration."
+        (
+            "change_not_completed",
+            "init_controller called a group, but did not complete the change. It must move all \
+             shards and then publish the configuration.",
+        )
     } else if step == Step::Install {
-        "a move cannot be repeated once its shard is frozen. The old group must keep the shard \
-         until it is installed, and return it to every freeze with the same configuration number."
+        (
+            "frozen_move_not_repeatable",
+            "a move cannot be repeated once its shard is frozen. The old group must keep the shard \
+             until it is installed, and return it to every freeze with the same configuration \
+             number.",
+        )
     } else {
-        "a move cannot be repeated once its shard is installed. Repeated steps must count as \
-         successes. If the old group has deleted the shard, a repeated freeze returns no keys, and \
-         installing that empty result must not overwrite the shard at the new group."
+        (
+            "installed_move_not_repeatable",
+            "a move cannot be repeated once its shard is installed. Repeated steps must count as \
+             successes. If the old group has deleted the shard, a repeated freeze returns no keys, \
+             and installing that empty result must not overwrite the shard at the new group.",
+        )
     };
     if fixture.observer.query().await != change.config {
         let symptom = format!("after {event}, configuration {} is not current", change.config.num);
@@ -165,23 +187,27 @@ async fn competing_proposals_5c(sim: Sim) {
         }
         if rival.interceptor.requests().iter().any(|sent| sent.server.starts_with("server-3-")) {
             let cause = match fault {
-                _ if fixture.is_unannounced(&first) => {
-                    "a controller moves shards without having stored the next configuration."
-                }
-                None => {
+                _ if fixture.is_unannounced(&first) => (
+                    "proposal_not_stored",
+                    "a controller moves shards without having stored the next configuration.",
+                ),
+                None => (
+                    "proposal_overwritten",
                     "a controller carries out its proposal although another change with the same \
                      number has begun. It may move shards only if its own proposal is stored as \
-                     the next configuration, and must never replace an unfinished one."
-                }
-                Some(Fault::Pause) => {
+                     the next configuration, and must never replace an unfinished one.",
+                ),
+                Some(Fault::Pause) => (
+                    "rejected_proposal_carried_out",
                     "a controller carries out its proposal although another one was stored just \
-                     before its own Put. ErrVersion means that it has lost, and must stop."
-                }
-                Some(_) => {
+                     before its own Put. ErrVersion means that it has lost, and must stop.",
+                ),
+                Some(_) => (
+                    "uncertain_proposal_carried_out",
                     "a controller carries out its proposal after its Put returned ErrMaybe, \
                      although another proposal was stored. It must read the key and compare the \
-                     whole configuration, not only the number."
-                }
+                     whole configuration, not only the number.",
+                ),
             };
             let symptom = format!(
                 "two controllers move shards for different configurations with the number {}",
@@ -207,8 +233,11 @@ async fn outdated_proposal_5c(sim: Sim) {
     let Change { call, .. } = fixture.propose(loser, outdated, None);
     fixture.tester.expect_return("change_config_to", call).await;
     let event = format!("a second configuration {} was proposed", expected.num);
-    let cause = "a controller carries out a proposal whose number is already used. It must ignore a \
-                 proposal unless its number follows that of the current configuration.";
+    let cause = (
+        "outdated_proposal_carried_out",
+        "a controller carries out a proposal whose number is already used. It must ignore a \
+         proposal unless its number follows that of the current configuration.",
+    );
     if fixture.observer.query().await != expected {
         fixture
             .tester

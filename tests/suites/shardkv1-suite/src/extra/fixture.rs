@@ -3,12 +3,12 @@
 use std::{pin::Pin, sync::Arc};
 
 use kvsrv1::{KvClerk, Version};
-use kvsrv1_suite::{CALL_TIME_LIMIT, Client, Tester};
+use kvsrv1_suite::{CALL_TIME_LIMIT, Client, StatedCause, Tester};
 use shardkv1::{
     Clerk,
     shardcfg::{Gid, SHARDS, ShardConfig, key_to_shard},
 };
-use simulator::Sim;
+use simulator::{Sim, Symptom};
 use tokio::time::{sleep, timeout};
 
 use super::interceptor::{Fault, Interceptor, Step};
@@ -178,9 +178,9 @@ impl Fixture {
             let result =
                 self.tester.expect_return("a Put", client.put(&key, &value, version)).await;
             if result.is_err()
-                && let Err(problem) = self.read(&mut client, shard).await
+                && let Err((symptom, problem)) = self.read(&mut client, shard).await
             {
-                self.tester.sim().fail(problem);
+                self.tester.sim().fail_with_symptom(symptom, problem);
             }
         }
     }
@@ -190,9 +190,11 @@ impl Fixture {
         &mut self,
         client: &mut Client<Clerk>,
         shard: usize,
-    ) -> Result<(), String> {
+    ) -> Result<(), (Symptom, String)> {
         let (key, expected) = (key_in_shard(shard), self.versions[shard]);
-        let problem = match timeout(CALL_TIME_LIMIT, client.get(&key)).await {
+        let result = timeout(CALL_TIME_LIMIT, client.get(&key)).await;
+        let symptom = if result.is_ok() { Symptom::WrongResult } else { Symptom::Waiting };
+        let problem = match result {
             Err(_) => format!("has not returned within {CALL_TIME_LIMIT:?}"),
             Ok(Err(error)) => format!("returns {error}"),
             Ok(Ok((_, found))) if found != expected => {
@@ -203,11 +205,11 @@ impl Fixture {
             }
             Ok(Ok(_)) => return Ok(()),
         };
-        Err(format!("a Get of {key} in shard {shard} {problem}"))
+        Err((symptom, format!("a Get of {key} in shard {shard} {problem}")))
     }
 
     /// Reads the first and the last key that move, and one that does not, with a new clerk.
-    async fn read_keys(&mut self) -> Result<(), String> {
+    async fn read_keys(&mut self) -> Result<(), (Symptom, String)> {
         let mut client = self.harness.make_client();
         let staying = (0..SHARDS).find(|shard| !self.moving.contains(shard));
         for shard in [self.moving[0], self.moving[self.moving.len() - 1]].into_iter().chain(staying)
@@ -219,14 +221,14 @@ impl Fixture {
 
     /// Fails the test if a key is wrong, and leaves the cause to the diagnosis of the trace.
     pub(super) async fn check_keys(&mut self) {
-        if let Err(problem) = self.read_keys().await {
-            self.tester.sim().fail(problem);
+        if let Err((symptom, problem)) = self.read_keys().await {
+            self.tester.sim().fail_with_symptom(symptom, problem);
         }
     }
 
     /// Fails the test with `cause` if a key is wrong after `event`.
-    pub(super) async fn check_keys_after(&mut self, event: &str, cause: &str) {
-        if let Err(problem) = self.read_keys().await {
+    pub(super) async fn check_keys_after(&mut self, event: &str, cause: StatedCause<'_>) {
+        if let Err((_, problem)) = self.read_keys().await {
             self.tester.fail_with_cause(format!("after {event}, {problem}"), cause);
         }
     }

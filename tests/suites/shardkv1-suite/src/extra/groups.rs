@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kvsrv1::KvClerk;
-use kvsrv1_suite::SERVER_NAME;
+use kvsrv1_suite::{SERVER_NAME, StatedCause};
 use simulator::{Case, Sim, cases};
 use tokio::time::{sleep, timeout};
 
@@ -19,9 +19,11 @@ pub(super) const CASES: &[Case] = cases! {
     "shardkv1" Extra "TestLateControllerRequests5C" late_controller_requests_5c "Test (5C): requests of old changes arrive late";
 };
 
-const SNAPSHOT_CAUSE: &str = "the restart has changed the state of a group. Its snapshot must contain \
-    the keys with their versions, and each shard's state and configuration number, and all of that \
-    must be restored.";
+const SNAPSHOT_CAUSE: StatedCause<'_> = (
+    "group_state_not_restored",
+    "the restart has changed the state of a group. Its snapshot must contain the keys with their \
+     versions, and each shard's state and configuration number, and all of that must be restored.",
+);
 
 /// When a Put reaches the group that gives its shard away.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -33,23 +35,32 @@ enum PutTiming {
 
 impl PutTiming {
     /// Returns what the test did, and what it means if only this timing loses a Put.
-    fn event_and_cause(self) -> (&'static str, &'static str) {
+    fn event_and_cause(self) -> (&'static str, StatedCause<'static>) {
         match self {
             PutTiming::AfterFreeze => (
                 "a Put was acknowledged between the freeze and the install of its shard",
-                "the Put is not in the copy that the controller installs. From the freeze until \
-                 the install, every group must reject Puts for the shard.",
+                (
+                    "frozen_shard_accepts_put",
+                    "the Put is not in the copy that the controller installs. From the freeze \
+                     until the install, every group must reject Puts for the shard.",
+                ),
             ),
             PutTiming::BeforeFreezeIsApplied => (
                 "a Put that arrived while the freeze was being committed was acknowledged",
-                "the old group rejects Puts after a freeze, but not a Put that is in progress. The \
-                 freeze must go through the log, and the group must check whether it serves the \
-                 shard when it applies a Put, not only in the RPC handler.",
+                (
+                    "freeze_checked_in_handler",
+                    "the old group rejects Puts after a freeze, but not a Put that is in progress. \
+                     The freeze must go through the log, and the group must check whether it \
+                     serves the shard when it applies a Put, not only in the RPC handler.",
+                ),
             ),
             PutTiming::AfterRestart => (
                 "the old group restarted between the freeze and the install, and acknowledged a Put",
-                "the restart has undone the freeze. A freeze must go through the log, and \
-                 a server must also restore from its snapshot which shards are frozen.",
+                (
+                    "freeze_not_restored",
+                    "the restart has undone the freeze. A freeze must go through the log, and a \
+                     server must also restore from its snapshot which shards are frozen.",
+                ),
             ),
         }
     }
@@ -68,7 +79,10 @@ async fn frozen_shard_5a(sim: Sim) {
             fixture.check_keys_after("both groups restarted from snapshots", SNAPSHOT_CAUSE).await;
         }
         let (shard, mut client) = (fixture.moving[0], harness.make_client());
-        fixture.read(&mut client, shard).await.unwrap_or_else(|problem| sim.fail(problem));
+        fixture
+            .read(&mut client, shard)
+            .await
+            .unwrap_or_else(|(symptom, problem)| sim.fail_with_symptom(symptom, problem));
         let mut links = Vec::new();
         let change = if timing == PutTiming::BeforeFreezeIsApplied {
             // Group 2 leaves in this round. It commits nothing while its replies are held.
@@ -120,9 +134,12 @@ async fn move_after_restart_5a(sim: Sim) {
     fixture.restart_groups().await;
     let change = fixture.begin_change(None).await;
     fixture.finish(change).await;
-    let cause = "a move fails if its groups have restarted and not yet applied their logs. A group \
-                 must decide about each step when it applies that step, because the state that an \
-                 RPC handler sees may be out of date.";
+    let cause = (
+        "step_decided_in_handler",
+        "a move fails if its groups have restarted and not yet applied their logs. A group must \
+         decide about each step when it applies that step, because the state that an RPC handler \
+         sees may be out of date.",
+    );
     fixture.check_keys_after("both groups restarted and shards moved", cause).await;
     fixture.tester.end_section();
 }
@@ -185,22 +202,32 @@ pub(super) async fn check_late_requests(mut fixture: Fixture, rounds: &[(usize, 
         for kind in ["delete", "freeze", "install", "step", "Put"] {
             send_again(&fixture.harness, &requests, kind).await;
             let change = if round == 0 { "the latest change" } else { "an earlier change" };
-            let cause = match round {
-                _ if has_restarted => format!(
-                    "a group ignores an old {kind}, but not after a restart. Its snapshot must \
-                     contain each shard's configuration number, and that must be restored."
+            let (id, cause) = match round {
+                _ if has_restarted => (
+                    "step_numbers_not_in_snapshot",
+                    format!(
+                        "a group ignores an old {kind}, but not after a restart. Its snapshot must \
+                         contain each shard's configuration number, and that must be restored."
+                    ),
                 ),
-                0 => format!(
-                    "a repeated {kind} takes effect again. It must change nothing if the group \
-                     has already carried it out with the same configuration number."
+                0 => (
+                    "repeated_step_applied",
+                    format!(
+                        "a repeated {kind} takes effect again. It must change nothing if the group \
+                         has already carried it out with the same configuration number."
+                    ),
                 ),
-                _ => format!(
-                    "an outdated {kind} takes effect. A group must remember the highest \
-                     configuration number of each shard's steps, and ignore steps with lower ones."
+                _ => (
+                    "outdated_step_applied",
+                    format!(
+                        "an outdated {kind} takes effect. A group must remember the highest \
+                         configuration number of each shard's steps, and ignore steps with lower \
+                         ones."
+                    ),
                 ),
             };
             fixture
-                .check_keys_after(&format!("each {kind} of {change} arrived again"), &cause)
+                .check_keys_after(&format!("each {kind} of {change} arrived again"), (id, &cause))
                 .await;
         }
         let is_same = fixture.observer.query().await == expected;

@@ -23,10 +23,11 @@ async fn first_move_5a(sim: Sim) {
     fixture.harness.group(1).shutdown();
     let mut client = fixture.harness.make_client();
     for shard in fixture.moving.clone() {
-        if let Err(problem) = fixture.read(&mut client, shard).await {
-            sim.fail(format!(
-                "group 2 should serve its new shards while group 1 is down, but {problem}"
-            ));
+        if let Err((symptom, problem)) = fixture.read(&mut client, shard).await {
+            sim.fail_with_symptom(
+                symptom,
+                format!("group 2 should serve its new shards while group 1 is down, but {problem}"),
+            );
         }
     }
     fixture.tester.end_section();
