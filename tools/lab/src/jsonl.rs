@@ -3,9 +3,11 @@
 
 use std::io::{self, Write};
 
+use diagnosis::{TracedFailure, diagnose};
 use protocol::RunRecord;
 use runner::{bar::Bar, exit};
 use serde::Serialize;
+use trace::Trace;
 
 use super::{
     confidence::failure_rate_upper_bound,
@@ -37,6 +39,8 @@ struct Run<'a> {
     replay: String,
     #[serde(flatten)]
     record: &'a RunRecord,
+    #[serde(flatten)]
+    explanation: Option<Explanation>,
     /// The file with all events, if one was kept.
     #[serde(skip_serializing_if = "Option::is_none")]
     trace: Option<String>,
@@ -45,6 +49,36 @@ struct Run<'a> {
     /// What the code under test printed, if the run failed.
     #[serde(skip_serializing_if = "String::is_empty")]
     output: String,
+}
+
+/// What the trace of a failed run shows.
+#[derive(Serialize)]
+struct Explanation {
+    /// The kind of misbehaviour that the test has observed, such as `waiting`.
+    symptom: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cause: Option<Cause>,
+}
+
+/// The cause that a diagnosis or a directed test has proved.
+#[derive(Serialize)]
+struct Cause {
+    id: String,
+    text: String,
+}
+
+impl Explanation {
+    /// Diagnoses a run. Returns `None` unless it has failed and has a readable trace.
+    fn of_run(outcome: &JobOutcome) -> Option<Self> {
+        let failure = outcome.record.failure.as_ref()?;
+        let trace = Trace::read(outcome.trace.as_ref()?).ok()?;
+        let TracedFailure { symptom, stated_cause_id, .. } = TracedFailure::find(&trace)?;
+        let stated = stated_cause_id.zip(failure.stated_cause().map(str::to_owned));
+        let cause =
+            stated.or_else(|| diagnose(&trace).and_then(|found| found.cause_id.zip(found.cause)));
+        let cause = cause.map(|(id, text)| Cause { id: id.to_owned(), text });
+        Some(Explanation { symptom: symptom.name(), cause })
+    }
 }
 
 /// The last JSON line, with the totals of all runs.
@@ -102,6 +136,7 @@ impl<W: Write> Reporter for JsonlReporter<W> {
             kind: job.case.kind.name(),
             replay: replay_command_for_outcome(job, &outcome),
             record: &outcome.record,
+            explanation: Explanation::of_run(&outcome),
             trace: outcome.trace.as_ref().map(|file| file.display().to_string()),
             notes: &outcome.notes,
             output: if passed { String::new() } else { output },

@@ -4,12 +4,12 @@ use std::borrow::Cow;
 
 use rustc_hash::FxHashMap;
 use trace::{
-    EventKind, Message, Messages, Name, RECORDED_VALUE_CHARACTERS_MAX, Trace,
-    format_micros_as_seconds, format_operation, format_operation_with_result, gid_of,
+    Event, EventKind, Message, Messages, Name, Operation, Outcome, RECORDED_VALUE_CHARACTERS_MAX,
+    Trace, format_micros_as_seconds, format_operation, format_operation_with_result, gid_of,
     truncate_with_ellipsis,
 };
 
-use crate::{Line, Moment, contents, versioned::parse_operation};
+use crate::{Line, Moment, contents, old_traces};
 
 /// A request field whose name contains one of these strings is assumed to only route the request,
 /// so it may change between the attempts of one call.
@@ -28,6 +28,8 @@ pub(super) struct Call<'a> {
     /// The version of a Put of Spring 2026. It is 0 for a Get of that edition, and `None` for any
     /// other call.
     pub(super) version: Option<u64>,
+    /// The typed form of the call, in an edition with versioned puts.
+    pub(super) operation: Option<Operation<'a>>,
     /// Whether the trace has the call's complete value and output, and not only their last
     /// characters.
     pub(super) is_whole: bool,
@@ -40,6 +42,8 @@ pub(super) struct Call<'a> {
 #[derive(Debug)]
 pub(super) struct Answer<'a> {
     pub(super) output: Cow<'a, str>,
+    /// The typed form of the output, if the call has an operation.
+    pub(super) outcome: Option<Outcome<'a>>,
     pub(super) at: Moment,
 }
 
@@ -105,6 +109,17 @@ fn full_values_by_event(trace: &Trace) -> FxHashMap<usize, String> {
     values
 }
 
+/// Returns the name, key, value and version of a versioned Get or Put, as a [`Call`] stores them.
+fn key_value_arguments<'a>(
+    operation: Option<&Operation<'a>>,
+) -> Option<(&'a str, &'a str, &'a str, Option<u64>)> {
+    match *operation? {
+        Operation::Get { key } => Some(("Get", key, "", Some(0))),
+        Operation::Put { key, value, version } => Some(("Put", key, value, Some(version))),
+        _ => None,
+    }
+}
+
 /// Returns all calls in a trace, in order.
 pub(super) fn calls_in_trace(trace: &Trace) -> Vec<Call<'_>> {
     let mut whole = full_values_by_event(trace);
@@ -118,6 +133,7 @@ pub(super) fn calls_in_trace(trace: &Trace) -> Vec<Call<'_>> {
     // attempt within that call.
     let mut attempts = FxHashMap::default();
     let has_groups = trace.servers().iter().any(|server| gid_of(server).is_some());
+    let is_versioned = crate::has_versioned_puts(trace);
     let has_configuration_server = trace.header.part == "shardkv1";
     for (event, fields) in trace.events.iter().enumerate() {
         let at = Moment { event, micros: fields.micros() };
@@ -125,10 +141,10 @@ pub(super) fn calls_in_trace(trace: &Trace) -> Vec<Call<'_>> {
             EventKind::Calls { client, op, key, value } => {
                 let number = *numbers.entry(client).and_modify(|number| *number += 1).or_insert(1);
                 open.insert(client, calls.len());
-                let (op, key, value, version) = parse_operation(op)
-                    .map_or((op, key, value, None), |(op, key, value, version)| {
-                        (op, key, value, Some(version))
-                    });
+                let parsed = || old_traces::operation(client, op).filter(|_| is_versioned);
+                let operation = fields.operation().or_else(parsed);
+                let (op, key, value, version) =
+                    key_value_arguments(operation.as_ref()).unwrap_or((op, key, value, None));
                 let ((value, is_whole), attempts) = (text(event, value), Vec::new());
                 calls.push(Call {
                     client,
@@ -137,6 +153,7 @@ pub(super) fn calls_in_trace(trace: &Trace) -> Vec<Call<'_>> {
                     key,
                     value,
                     version,
+                    operation,
                     is_whole,
                     at,
                     attempts,
@@ -145,9 +162,7 @@ pub(super) fn calls_in_trace(trace: &Trace) -> Vec<Call<'_>> {
             }
             EventKind::IsAnswered { client, output, .. } => {
                 if let Some(call) = open.remove(client) {
-                    let (output, is_whole) = text(event, output);
-                    calls[call].is_whole &= is_whole;
-                    calls[call].answer = Some(Answer { output, at });
+                    calls[call].record_answer(fields, at, text(event, output));
                 }
             }
             // If there are groups, a server outside all of them is a controller.
@@ -181,6 +196,22 @@ pub(super) fn calls_in_trace(trace: &Trace) -> Vec<Call<'_>> {
 }
 
 impl<'a> Call<'a> {
+    /// Records the call's `return` event, with its output and whether that output is complete.
+    fn record_answer(
+        &mut self,
+        event: &'a Event,
+        at: Moment,
+        (output, is_whole): (Cow<'a, str>, bool),
+    ) {
+        let parsed = || self.operation.as_ref().and(old_traces::outcome(event.text(Name::Output)?));
+        let outcome = event.outcome().or_else(parsed);
+        self.is_whole = match event.outcome() {
+            Some(Outcome::Found(end, _)) => end.chars().count() < RECORDED_VALUE_CHARACTERS_MAX,
+            _ => self.is_whole && is_whole,
+        };
+        self.answer = Some(Answer { output, outcome, at });
+    }
+
     pub(super) fn is_write(&self) -> bool {
         matches!(self.op, "Put" | "Append")
     }

@@ -1,65 +1,41 @@
 //! Finds the key that a failure is about.
 
+use protocol::Symptom;
 use trace::{EventKind, Trace};
 
-use crate::{HistorySubject, versioned::parse_operation};
-
-/// The prefix of a failure that names a write that was applied too often.
-const EXACTLY_ONCE_FAILURE_PREFIX: &str = "Exactly once ";
-/// The prefix of a failure that says which value a read should have returned.
-const LINEARIZABILITY_FAILURE_PREFIX: &str = "Linearizability ";
+use crate::{
+    HistorySubject, TracedFailure,
+    calls::{Call, calls_in_trace},
+};
 
 /// Returns the key, shard or client that the event at this index is about. For a failure, this is
-/// the key that a client has just read, or else the key for which a client has waited longest.
+/// the key of a result that the test has just rejected, or else the key for which a client has
+/// waited longest.
 pub fn subject_of_event(trace: &Trace, index: usize) -> Option<HistorySubject> {
     let event = trace.events.get(index)?;
-    match event.kind() {
-        EventKind::Calls { op, key, .. } | EventKind::IsAnswered { op, key, .. } => {
-            Some(HistorySubject::Key(key_of(op, key)?.to_owned()))
-        }
+    let calls = || calls_in_trace(trace).into_iter().filter(|call| !call.key.is_empty());
+    let returned = |call: &Call<'_>| call.returned_at().map(|at| at.event);
+    let call = match event.kind() {
         EventKind::Serves { shard, .. } | EventKind::Moves { shard, .. } => {
-            Some(HistorySubject::Shard(shard))
+            return Some(HistorySubject::Shard(shard));
         }
-        EventKind::Fails { why, .. } => {
-            let before = &trace.events[..index];
-            let read = before.iter().rev().take_while(|earlier| earlier.micros() == event.micros());
-            let read =
-                read.filter(|_| is_about_a_value(why)).find_map(|earlier| match earlier.kind() {
-                    EventKind::IsAnswered { op, key, .. } => key_of(op, key),
-                    _ => None,
-                });
-            read.or_else(|| longest_pending_key(trace, index))
-                .map(|key| HistorySubject::Key(key.to_owned()))
+        EventKind::Calls { key, .. } | EventKind::IsAnswered { key, .. } if !key.is_empty() => {
+            return Some(HistorySubject::Key(key.to_owned()));
+        }
+        EventKind::Calls { .. } | EventKind::IsAnswered { .. } => {
+            calls().find(|call| call.at.event == index || returned(call) == Some(index))
+        }
+        EventKind::Fails { .. } => {
+            let is_about_result = TracedFailure::find(trace)?.symptom == Symptom::WrongResult;
+            let (done, pending): (Vec<_>, Vec<_>) = calls()
+                .filter(|call| call.at.event < index)
+                .partition(|call| call.has_returned_before(index));
+            let last = done.into_iter().max_by_key(returned).filter(|call| {
+                is_about_result && call.returned_at().is_some_and(|at| at.micros == event.micros())
+            });
+            last.or(pending.into_iter().next())
         }
         _ => None,
-    }
-}
-
-/// Returns the key of the call that has been pending longest at this event.
-fn longest_pending_key(trace: &Trace, index: usize) -> Option<&str> {
-    let mut open: Vec<(&str, &str)> = Vec::new();
-    for event in &trace.events[..index] {
-        match event.kind() {
-            EventKind::Calls { client, op, key, .. } => {
-                open.extend(key_of(op, key).map(|key| (client, key)));
-            }
-            EventKind::IsAnswered { client, .. } => open.retain(|(other, _)| *other != client),
-            _ => {}
-        }
-    }
-    open.first().map(|(_, key)| *key)
-}
-
-/// Returns whether a failure message of Lab 3 or Lab 4B is about a value that a client has just
-/// read.
-fn is_about_a_value(why: &str) -> bool {
-    ["Get(", "get wrong value, ", EXACTLY_ONCE_FAILURE_PREFIX, LINEARIZABILITY_FAILURE_PREFIX]
-        .iter()
-        .any(|begin| why.starts_with(begin))
-        || why.contains(" in Append result")
-}
-
-/// Returns the key of a call, if it has one. In Spring 2026, the key is part of the operation.
-fn key_of<'a>(op: &'a str, key: &'a str) -> Option<&'a str> {
-    Some(parse_operation(op).map_or(key, |(_, key, ..)| key)).filter(|key| !key.is_empty())
+    };
+    call.map(|call| HistorySubject::Key(call.key.to_owned()))
 }

@@ -2,12 +2,13 @@
 
 use std::fmt;
 
-use protocol::Failure;
-use trace::{EventKind, Trace, format_micros_as_seconds, gid_of, invariants::suspect};
+use protocol::Symptom;
+use trace::{Trace, format_micros_as_seconds, gid_of, invariants::suspect};
 
 use crate::{
-    HistorySubject, Line, Moment,
+    HistorySubject, Line, Moment, TracedFailure,
     calls::Call,
+    causes::Cause,
     evidence::{Evidence, Findings, server_name},
     wrong_read::{self, ReadFault},
 };
@@ -24,7 +25,9 @@ pub struct Diagnosis {
     pub evidence: Vec<Line>,
     /// The cause and the rule that it breaks, if the evidence shows them.
     pub cause: Option<String>,
-    /// The servers that a hanging call waits for. It is empty for other failures.
+    /// The ID of that cause in [`CAUSES`](crate::CAUSES).
+    pub cause_id: Option<&'static str>,
+    /// The servers and clients that a hanging call waits for. It is empty for other failures.
     pub blocked: Vec<String>,
     /// The key whose history shows the failure in more detail.
     pub subject: Option<HistorySubject>,
@@ -44,7 +47,7 @@ impl Diagnosis {
     /// The text that is printed as the cause if the cause is not known.
     pub const UNKNOWN_CAUSE_TEXT: &str = "not known; the events above do not prove one";
 
-    pub(super) fn new(summary: String, findings: Findings, cause: Option<String>) -> Self {
+    pub(super) fn new(summary: String, findings: Findings, cause: Option<Cause>) -> Self {
         let Findings { mut lines, blocked } = findings;
         lines.sort_by_key(|line| (line.event, line.micros));
         lines.dedup();
@@ -53,7 +56,8 @@ impl Diagnosis {
         if lines.len() > EVIDENCE_LINES_MAX {
             lines.drain(1..=lines.len() - EVIDENCE_LINES_MAX);
         }
-        Diagnosis { summary, evidence: lines, cause, blocked, subject: None }
+        let (cause_id, cause) = cause.map(|cause| (cause.id, cause.text)).unzip();
+        Diagnosis { summary, evidence: lines, cause, cause_id, blocked, subject: None }
     }
 
     /// Sets the subject of the diagnosis to the call's key, if the call has a key.
@@ -65,72 +69,44 @@ impl Diagnosis {
     }
 }
 
-/// Diagnoses the failure of a run. Returns `None` unless it is a wrong read, a call that hangs, or
-/// storage that has grown too large. A test that states the cause itself needs no diagnosis.
+/// Diagnoses the failure of a run. Returns `None` unless it is a wrong result, a call that hangs,
+/// or storage that has grown too large. A test that states the cause itself needs no diagnosis.
 pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
-    let (event, why, file) =
-        trace.events.iter().enumerate().find_map(|(at, event)| match event.kind() {
-            EventKind::Fails { why, file, .. } => Some((at, why, file)),
-            _ => None,
-        })?;
-    if why.lines().any(|line| line.starts_with(Failure::CAUSE_PREFIX)) {
+    let TracedFailure { symptom, is_after_warning, at, .. } = TracedFailure::find(trace)?;
+    if matches!(symptom, Symptom::Explained | Symptom::Panic) {
         return None;
     }
-    let is_versioned = crate::has_versioned_puts(trace);
-    let end = Moment { event, micros: trace.events[event].micros() };
-    let evidence = Evidence::new(trace, end);
-    let headline = why.lines().next().unwrap_or_default();
-    let says = |parts: &[&str]| parts.iter().any(|part| headline.contains(part));
-    let is_stuck = says(&["test took longer than", "no event is left"]);
+    let (is_versioned, evidence) = (crate::has_versioned_puts(trace), Evidence::new(trace, at));
     // Without configurations, the trace does not show what the groups are supposed to do.
-    if !is_versioned
+    let lacks_configurations = !is_versioned
         && !evidence.has_shards()
-        && trace.servers().iter().any(|server| gid_of(server).is_some())
-    {
+        && trace.servers().iter().any(|server| gid_of(server).is_some());
+    if evidence.calls.is_empty() || lacks_configurations {
         return None;
     }
-    // A failure located outside `tests/` is a panic in the solution, which needs no diagnosis.
-    if evidence.calls.is_empty() || !(is_stuck || file.is_empty() || file.starts_with("tests/")) {
-        return None;
-    }
-    if says(&["logs were not trimmed", "but maxraftstate"]) {
-        return evidence.diagnose_untrimmed_log();
-    }
-    if says(&["snapshot too large"]) && !says(&["should not be used"]) {
-        return evidence.diagnose_growing_snapshot();
-    }
-    if says(&["are too big"]) {
-        return evidence.diagnose_undeleted_shards();
-    }
-    let mut diagnosis = if is_versioned {
-        evidence.diagnose_versioned(headline)?
+    let diagnosis = match symptom {
+        Symptom::LogTooLarge => evidence.diagnose_untrimmed_log(),
+        Symptom::SnapshotTooLarge => evidence.diagnose_growing_snapshot(),
+        Symptom::ShardsNotDeleted => evidence.diagnose_undeleted_shards(),
+        _ if is_versioned => evidence.diagnose_versioned(symptom),
+        Symptom::ReadInMinority => evidence.diagnose_answer_from_minority("Get"),
+        Symptom::WriteInMinority => evidence.diagnose_answer_from_minority("Put"),
+        Symptom::Waiting => {
+            evidence.diagnose_last_reads(symptom).or_else(|| evidence.diagnose_hang())
+        }
+        _ => evidence.diagnose_last_reads(symptom),
+    }?;
+    // Every cause assumes a correct Raft, so none is named after a warning.
+    Some(if is_after_warning {
+        Diagnosis { cause: None, cause_id: None, ..diagnosis }
     } else {
-        evidence.diagnose_reads_and_waits(headline, is_stuck, !file.is_empty())?
-    };
-    // The causes that a diagnosis gives assume a correct Raft, so omit the cause if the failure
-    // also reports an earlier Raft violation.
-    diagnosis
-        .cause
-        .take_if(|_| why.lines().any(|line| line.starts_with(Failure::EARLIER_WARNING_PREFIX)));
-    Some(diagnosis)
+        diagnosis
+    })
 }
 
 impl Evidence<'_> {
-    /// Diagnoses a wrong read or a hang of Spring 2022. `is_stuck` says that the run has reached its
-    /// time limit, and `is_check` that one of the test's checks has failed.
-    fn diagnose_reads_and_waits(
-        &self,
-        headline: &str,
-        is_stuck: bool,
-        is_check: bool,
-    ) -> Option<Diagnosis> {
-        if headline.contains("in minority completed") {
-            return self.diagnose_answer_from_minority(if headline.contains("Get") {
-                "Get"
-            } else {
-                "Put"
-            });
-        }
+    /// Diagnoses the read that is not linearizable, or else one that returned as the test failed.
+    fn diagnose_last_reads(&self, symptom: Symptom) -> Option<Diagnosis> {
         let misfit = suspect::find_non_linearizable_answer(self.trace).map(|found| found.event);
         let reads = self.calls.iter().filter(|call| {
             let is_checked =
@@ -138,16 +114,10 @@ impl Evidence<'_> {
             call.op == "Get" && call.answer.as_ref().is_some_and(|answer| is_checked(answer.at))
         });
         let reads: Vec<&Call<'_>> = reads.collect();
-        let wrong_read =
-            reads.iter().rev().find_map(|read| self.diagnose_wrong_read(read)).or_else(|| {
-                let read = reads.last().filter(|_| headline.contains("Get("))?;
-                Some(self.diagnose_read_after_uncommitted_write(read)?.with_subject_from_call(read))
-            });
-        match wrong_read {
-            None if !is_stuck && self.ends_with_reply_to_administrator() => None,
-            None if is_stuck || (reads.is_empty() && is_check) => self.diagnose_hang(),
-            found => found,
-        }
+        reads.iter().rev().find_map(|read| self.diagnose_wrong_read(read)).or_else(|| {
+            let read = reads.last().filter(|_| symptom == Symptom::WrongResult)?;
+            Some(self.diagnose_read_after_uncommitted_write(read)?.with_subject_from_call(read))
+        })
     }
 
     /// Diagnoses a Get that returned a wrong value. Returns `None` if the clients' calls do not

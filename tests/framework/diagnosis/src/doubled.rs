@@ -4,6 +4,7 @@
 use crate::{
     Diagnosis, Moment,
     calls::{Call, format_fields},
+    causes::{self, Cause},
     contents::{Entry, InterGroupMessage, contains_bytes, contains_string, group_prefix_of},
     evidence::{
         ENTRY_OVERHEAD_BYTES_MAX, Evidence, Findings, SnapshotRestore, group_name, server_name,
@@ -38,7 +39,7 @@ impl Evidence<'_> {
 
     /// Returns a cause if the clerk changed the identifying fields of a request, such as its
     /// sequence number, between two attempts of one call.
-    fn diagnose_renumbered_retry(write: &Call<'_>, findings: &mut Findings) -> Option<String> {
+    fn diagnose_renumbered_retry(write: &Call<'_>, findings: &mut Findings) -> Option<Cause> {
         let (first, last) = (
             write.attempts.iter().find(|attempt| attempt.delivered.is_some())?,
             write.attempts.last()?,
@@ -55,11 +56,7 @@ impl Evidence<'_> {
             last.at,
             format!("the clerk retries the request with {after}; an earlier attempt had {before}"),
         );
-        Some(
-            "the clerk changed the request's identity when it retried, so the servers saw a new request. Every \
-             attempt of one call must have the same client ID and sequence number."
-                .to_owned(),
-        )
+        Some(causes::retry_renumbered())
     }
 
     /// Returns the first server that is known to have applied the write twice, and when that was
@@ -106,7 +103,7 @@ impl Evidence<'_> {
         entry: &Entry<'_>,
         read: &Call<'_>,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let (server, until) = self.first_server_with_duplicate(write, read, findings)?;
         let (marker, restores) =
             (self.text_identifying_write(write)?, self.snapshot_restores(server));
@@ -118,14 +115,8 @@ impl Evidence<'_> {
         findings.add_line(restore.at, format!("{}, which contains the write", restore.describe()));
         let (name, index) = (server_name(server), entry.index);
         Some(match restore.snapshot.index {
-            Some(last) if last < index => format!(
-                "the snapshot up to entry {last} already has the effect of entry {index}, so {name} applied that \
-                 entry again. A snapshot's index must be that of the last entry in its state."
-            ),
-            _ => format!(
-                "the write is in the log only once, but {name} applied it again after restoring a snapshot that already \
-                 contains it. Entries that a snapshot covers must not be applied again."
-            ),
+            Some(last) if last < index => causes::snapshot_index_too_low(name, last, index),
+            _ => causes::entry_applied_after_snapshot(name),
         })
     }
 
@@ -136,16 +127,13 @@ impl Evidence<'_> {
         entries: &[&Entry<'_>],
         read: &Call<'_>,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let (first, last) = (*entries.first()?, *entries.last()?);
         // The shard may also have left the group and come back between the two entries.
         if group_prefix_of(first.server) != group_prefix_of(last.server)
             || self.transfer_between_entries(write, first, last).is_some()
         {
-            let own = entries
-                .iter()
-                .filter(|entry| group_prefix_of(entry.server) == group_prefix_of(last.server));
-            return self.diagnose_duplicate_after_move(write, first, last, own.count(), findings);
+            return self.diagnose_duplicate_after_move(write, first, last, findings);
         }
         let (server, until) = self.first_server_with_duplicate(write, read, findings)?;
         let merged = self.entry_installing_client_session(write, first, last);
@@ -170,33 +158,10 @@ impl Evidence<'_> {
             if let Some(entry) = merged.filter(|_| !is_inherited) {
                 let what = "a shard that carries this client's ID";
                 findings.add_line(entry.at, self.describe_entry(entry, what));
-                return Some(format!(
-                    "the request was applied as entry {} and again as entry {}, and between them entry {} \
-                     brought this client's record from another group's session table. A group must keep the newer \
-                     of the two records when it merges session tables, and check the table when an entry is applied.",
-                    first.index, last.index, entry.index
-                ));
+                return Some(causes::session_overwritten(first.index, last.index, entry.index));
             }
-            let is_later = |call: &&Call<'_>| {
-                call.client == write.client && call.at > write.at && call.at < last.at
-            };
-            let detail = if self.calls.iter().any(|call| is_later(&call)) {
-                ", even after later requests of that client have been applied"
-            } else {
-                ""
-            };
-            // The server that applied the duplicate may have had no handler for the first entry.
-            let every_server = if first.term == last.term && server == last.server {
-                ""
-            } else {
-                " Every server must record each request in its session table when it applies the \
-                 request, even as a follower or after a restart."
-            };
-            return (!is_inherited).then(|| format!(
-                "the same request was committed as entries {} and {}, and was applied more than once. Duplicates \
-                 must be detected when an entry is applied{detail}.{every_server}",
-                first.index, last.index
-            ));
+            return (!is_inherited)
+                .then(|| causes::duplicate_not_detected(first.index, last.index));
         };
         Some(self.diagnose_duplicate_after_restore(write, restore, findings))
     }
@@ -208,38 +173,23 @@ impl Evidence<'_> {
         write: &Call<'_>,
         restore: &SnapshotRestore<'_>,
         findings: &mut Findings,
-    ) -> String {
+    ) -> Cause {
         let name = server_name(restore.snapshot.server);
-        let Some(id) = self.client_id_of(write) else {
-            findings.add_line(
-                restore.at,
-                format!(
-                    "{}, which was taken between the two entries of the write",
-                    restore.describe()
-                ),
-            );
-            return format!(
-                "{name} applied the duplicate after it had restored a snapshot that was taken \
-                 after the write's first log entry. The session table must be saved in the \
-                 snapshot, restored from it, and checked when an entry is applied."
-            );
+        let (contents, cause) = match self.client_id_of(write) {
+            None => (
+                "was taken between the two entries of the write".to_owned(),
+                causes::sessions_not_restored(name),
+            ),
+            Some(id) if id.is_in(&restore.snapshot.bytes) => {
+                ("has the client's ID".to_owned(), causes::sessions_not_restored(name))
+            }
+            Some(id) => (
+                format!("lacks the client's ID {}", id.text),
+                causes::sessions_not_in_snapshot(name),
+            ),
         };
-        if id.is_in(&restore.snapshot.bytes) {
-            findings
-                .add_line(restore.at, format!("{}, which has the client's ID", restore.describe()));
-            return format!(
-                "{name} applied the duplicate although its snapshot has the client's ID. The session table \
-                 must be restored from the snapshot, and checked when an entry is applied."
-            );
-        }
-        findings.add_line(
-            restore.at,
-            format!("{}, which lacks the client's ID {}", restore.describe(), id.text),
-        );
-        format!(
-            "{name} restored a snapshot without the client's ID, so it could not recognize the retry. The \
-             session table must be part of the snapshot."
-        )
+        findings.add_line(restore.at, format!("{}, which {contents}", restore.describe()));
+        cause
     }
 
     /// Returns an entry between `first` and `last` that installs another group's record of the
@@ -284,36 +234,25 @@ impl Evidence<'_> {
     }
 
     /// Diagnoses a write that was committed in entry `first`, and again in entry `last` after its
-    /// shard had moved. `count` is the number of entries for this write in the last group's log.
+    /// shard had moved.
     fn diagnose_duplicate_after_move(
         &self,
         write: &Call<'_>,
         first: &Entry<'_>,
         last: &Entry<'_>,
-        count: usize,
+
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let (shard, marker) =
             (self.shards.shard_of_key(write.key), self.text_identifying_write(write)?);
         let destination = group_name(last.server);
-        let Some(transfer) = self.transfer_between_entries(write, first, last) else {
-            // No transfer carried the write, so the first group must have rejected it, and the
-            // second group produced both copies.
-            return (count > 1).then(|| format!(
-                "{destination} committed the same request {count} times and applied it more than once. \
-                 Duplicates must be detected when an entry is applied."
-            ));
-        };
+        let transfer = self.transfer_between_entries(write, first, last)?;
         let source = group_name(transfer.from);
         let moved =
             format!("shard {shard} goes from {} to {} with the write", transfer.from, transfer.to);
         let Some(id) = self.client_id_of(write) else {
             findings.add_line(transfer.at, moved);
-            return Some(format!(
-                "{destination} applied the retry although the shard that it had received from \
-                 {source} already contained the write. The session table must move with the shard, \
-                 and be checked when an entry is applied."
-            ));
+            return Some(causes::sessions_not_merged(destination, source));
         };
         let mut messages = self.contents.transfers.iter().filter(|other| {
             (first.at..last.at).contains(&other.at)
@@ -321,10 +260,7 @@ impl Evidence<'_> {
         });
         if messages.any(|message| id.is_in(&message.bytes)) {
             findings.add_line(transfer.at, format!("{moved}; the client's ID arrives too"));
-            return Some(format!(
-                "{destination} got the write and the client's ID from {source}, and still applied the retry. It \
-                 must merge the session table that it receives, keep it, and check it when an entry is applied."
-            ));
+            return Some(causes::sessions_not_merged(destination, source));
         }
         findings.add_line(transfer.at, format!("{moved}, but without the client's ID {}", id.text));
         // If no message has ever carried the ID, that is a bug whatever the snapshots contain.
@@ -340,15 +276,8 @@ impl Evidence<'_> {
                 restore.at,
                 format!("{}, which has the write but lacks that ID", restore.describe()),
             );
-            return Some(format!(
-                "{} restored a snapshot without the client's ID, and then sent the shard without it. The \
-                 session table must be part of the snapshot.",
-                transfer.from
-            ));
+            return Some(causes::sessions_not_in_snapshot(transfer.from));
         }
-        Some(format!(
-            "{destination} got the shard without the client's ID, so it could not recognize the retry. The \
-             session table must move with the shard."
-        ))
+        Some(causes::sessions_not_moved(destination))
     }
 }

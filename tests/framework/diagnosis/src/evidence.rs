@@ -11,6 +11,7 @@ use trace::{EventKind, Message, Messages, Name, Trace, gid_of, truncate_with_ell
 use crate::{
     History, Line, Moment,
     calls::{Attempt, Call},
+    causes::{self, Cause},
     contents::{
         DecodedPayloads, Entry, GroupLog, Snapshot, contains_bytes, contains_string,
         encoded_number, group_prefix_of,
@@ -54,10 +55,29 @@ pub(super) struct Findings {
     pub(super) blocked: Vec<String>,
 }
 
+/// A function that collects facts, and returns the cause that they prove.
+type CauseCheck<'c> = dyn Fn(&mut Findings) -> Option<Cause> + 'c;
+
 impl Findings {
     /// Adds a line that describes what happened at this moment.
     pub(super) fn add_line(&mut self, at: Moment, text: String) {
         self.lines.push(Line::at(at, text));
+    }
+
+    /// Runs independent checks, and returns the proven cause with the highest priority. Adds only
+    /// the facts on which that cause rests, or those of all checks if none proves a cause.
+    pub(super) fn choose_cause(&mut self, checks: &[&CauseCheck<'_>]) -> Option<Cause> {
+        let (mut proven, mut unused) = (Vec::new(), Vec::new());
+        for check in checks {
+            let mut facts = Findings::default();
+            match check(&mut facts) {
+                Some(cause) => proven.push((cause, facts.lines)),
+                None => unused.extend(facts.lines),
+            }
+        }
+        let (cause, lines) = proven.into_iter().min_by_key(|(cause, _)| cause.priority()).unzip();
+        self.lines.extend(lines.unwrap_or(unused));
+        cause
     }
 }
 
@@ -74,6 +94,16 @@ impl SnapshotRestore<'_> {
     pub(super) fn describe(&self) -> String {
         let verb = if self.is_restart { "restarts with its" } else { "gets the leader's" };
         format!("{} {verb} {}", server_name(self.snapshot.server), snapshot_name(self.snapshot))
+    }
+
+    /// Returns the cause for a server that has an older state than this snapshot afterwards.
+    pub(super) fn cause_if_ignored(&self) -> Cause {
+        let server = server_name(self.snapshot.server);
+        if self.is_restart {
+            causes::snapshot_not_restored(server)
+        } else {
+            causes::snapshot_not_installed(server)
+        }
     }
 }
 
@@ -257,6 +287,26 @@ impl<'a> Evidence<'a> {
         &self.messages.list[self.messages.list.partition_point(|message| message.sent < event)..]
     }
 
+    /// Returns whether a request of this client could not be delivered, from this event on. In a
+    /// run with groups, such requests are not among a call's attempts, because their target is
+    /// unknown.
+    pub(super) fn has_undeliverable_request(&self, client: &str, since: usize) -> bool {
+        self.messages_sent_since(since)
+            .iter()
+            .any(|message| message.from == client && message.to == "nobody")
+    }
+
+    /// Returns a line about the first answer of `server` to the leader of a term after `term`.
+    pub(super) fn answer_to_newer_leader(&self, server: &str, term: u64) -> Option<Line> {
+        let leader = self.contents.log(server)?.leader.filter(|leader| leader.term > term)?;
+        let heard = self.messages_sent_since(leader.since.event).iter().find_map(|message| {
+            message.returned.filter(|_| (message.from, message.to) == (leader.server, server))
+        })?;
+        let text =
+            format!("{server} answers {}, the leader of term {}", leader.server, leader.term);
+        Some(Line::at(self.moment_of_event(heard), text))
+    }
+
     /// Returns the last time that a server started, crashed or was removed.
     pub(super) fn last_crash_event(&self, server: &str) -> Option<(Moment, EventKind<'a>)> {
         let events = &self.trace.events[..self.end.event];
@@ -264,6 +314,13 @@ impl<'a> Evidence<'a> {
             .iter()
             .rposition(|event| event.topic() == "CRASH" && event.server() == server)?;
         Some((self.moment_of_event(at), events[at].kind()))
+    }
+
+    /// Returns a cause if no snapshot has room for the key and the value of `write`. A snapshot
+    /// that is larger may hold them in a form that is not recognized.
+    pub(super) fn diagnose_snapshots_without_data(&self, write: &Call<'_>) -> Option<Cause> {
+        let largest = self.contents.snapshots.iter().map(|snapshot| snapshot.bytes.len()).max()?;
+        (largest <= write.key.len() + write.value.len()).then(causes::snapshot_without_data)
     }
 
     /// Returns the snapshots of one server.
@@ -331,7 +388,7 @@ impl<'a> Evidence<'a> {
         gid: u64,
         until: Moment,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let (missed, received, at) =
             self.shards.first_skipped_configuration(gid).filter(|(.., at)| *at < until)?;
         // Merely receiving a later configuration is harmless. The group has skipped one only if it
@@ -344,10 +401,7 @@ impl<'a> Evidence<'a> {
             "group {gid} gets configuration {received}, but never gets configuration {missed}"
         );
         findings.add_line(at, text);
-        Some(format!(
-            "group {gid} skipped configuration {missed}, which changes its shards. A group must \
-             query and apply the configurations one at a time, in order."
-        ))
+        Some(causes::configuration_skipped(gid, missed))
     }
 }
 

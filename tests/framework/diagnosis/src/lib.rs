@@ -9,7 +9,10 @@
 //! | `concerned` | finds the key that a failure is about |
 //! | `contents` | decodes log entries, snapshots and the messages between groups |
 //! | `evidence` | answers the questions that all diagnoses ask |
-//! | `diagnose` | chooses the diagnosis that fits a failure |
+//! | `failure` | reads the symptom that the test has recorded |
+//! | `old_traces` | recovers symptoms and operations from the traces of earlier releases |
+//! | `diagnose` | chooses the diagnosis that fits a symptom |
+//! | `causes` | lists every cause, with its ID, symptom, priority and text |
 //! | `wrong_read` | finds the write that a value lacks or repeats |
 //! | `lost`, `doubled` | follows that write to the place where it goes wrong |
 //! | `hang` | follows who waits for whom |
@@ -21,13 +24,16 @@
 //! shows it. Start reading at [`diagnose()`].
 
 mod calls;
+mod causes;
 pub mod concerned;
 mod contents;
 mod diagnose;
 mod doubled;
 mod evidence;
+mod failure;
 mod hang;
 mod lost;
+mod old_traces;
 mod shards;
 mod storage;
 #[cfg(test)]
@@ -39,7 +45,9 @@ use protocol::course::edition_of;
 use trace::{Event, EventKind, Name, Trace, gid_of, invariants::suspect};
 
 use calls::Call;
+pub use causes::{CAUSES, CauseDescription};
 pub use diagnose::{Diagnosis, diagnose};
+pub use failure::TracedFailure;
 use shards::Shards;
 
 /// Returns whether the trace is of an edition whose key/value services have versioned puts.

@@ -7,6 +7,7 @@ use trace::gid_of;
 use crate::{
     Diagnosis, Moment,
     calls::Call,
+    causes::{self, Cause},
     contents::{Entry, Snapshot, contains_bytes, group_prefix_of},
     evidence::{Evidence, Findings, group_name, server_name, shorten_and_quote, snapshot_name},
     lost::DISTINCTIVE_TEXT_LENGTH_MIN,
@@ -89,15 +90,9 @@ impl Evidence<'_> {
                     "from here on, {group} rejects every request; {leader} replies {reply}"
                 );
                 findings.add_line(since, text);
-                Some(format!(
-                    "{group} took no snapshot while rejected requests made its log grow. The size of the \
-                     Raft state must be compared with maxraftstate after every entry, including a rejected one."
-                ))
+                Some(causes::no_snapshot_after_rejections(group))
             }
-            (_, None) => Some(format!(
-                "no server of {group} has ever saved a snapshot. The service must call Raft's snapshot() when the \
-                 Raft state reaches maxraftstate, and Raft must save it."
-            )),
+            (_, None) => Some(causes::no_snapshots(group)),
             (_, Some(newest)) if newest.at > since && newest.server != server => {
                 findings.add_line(
                     newest.at,
@@ -118,7 +113,7 @@ impl Evidence<'_> {
         server: &str,
         last: &Entry<'_>,
         since: Moment,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let is_following = self.messages_sent_since(last.at.event).iter().any(|message| {
             message.from == last.server && message.to == server && message.returned.is_some()
         });
@@ -130,11 +125,8 @@ impl Evidence<'_> {
             self.snapshots_of(last.server)
                 .any(|own| own.at <= snapshot.at && own.bytes == snapshot.bytes)
         };
-        (is_following && snapshots.all(is_leaders)).then(|| format!(
-            "only the leader has taken snapshots, although {} keeps receiving its entries. Every server must \
-             take its own snapshots as it applies entries.",
-            server_name(server)
-        ))
+        (is_following && snapshots.all(is_leaders))
+            .then(|| causes::only_leader_snapshots(server_name(server)))
     }
 
     /// Diagnoses a snapshot that grows although the stored values do not.
@@ -158,11 +150,8 @@ impl Evidence<'_> {
             *size = write.value.len() + if write.op == "Put" { 0 } else { *size };
         }
         let stored: usize = sizes.iter().map(|(key, size)| key.len() + size).sum();
-        let cause = (last.bytes.len() > 2 * (first.bytes.len() + stored)).then(|| {
-            "the snapshot grows with the number of calls, while the data does not. Apart from the data, a snapshot needs \
-             only each client's latest request."
-                .to_owned()
-        });
+        let cause =
+            (last.bytes.len() > 2 * (first.bytes.len() + stored)).then(causes::snapshot_grows);
         Some(Diagnosis::new(
             format!("the keys and values have only {stored} bytes"),
             findings,
@@ -235,13 +224,8 @@ impl Evidence<'_> {
             }
         }
         let cause = match differing {
-            Some((deleter, keeper)) => format!(
-                "{deleter} has deleted a shard that its group gave away, but {keeper} has not, \
-                 although {keeper} has applied at least as many entries. A shard must be deleted \
-                 by a log entry, so that every server deletes it."
-            ),
-            None => "a group still stores values of shards that it has given away. It must delete a shard once the \
-                     new owner has it, keep no copies in saved replies, and then take a snapshot.".to_owned(),
+            Some((deleter, keeper)) => causes::shard_deleted_outside_log(deleter, keeper),
+            None => causes::shard_not_deleted(),
         };
         let summary = "snapshots have values of shards that belong to other groups".to_owned();
         (!groups.is_empty()).then(|| Diagnosis::new(summary, findings, Some(cause)))

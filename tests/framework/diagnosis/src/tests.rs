@@ -1,11 +1,11 @@
 //! Helpers that build the traces for the tests of histories and diagnoses.
 
 mod builder;
-mod diagnoses;
+mod causes;
 mod lines;
-mod versioned;
+mod versioned_builder;
 
-use protocol::Clock;
+use protocol::{Clock, Symptom};
 use serde_json::{Value, json};
 use trace::{Header, VERSION};
 
@@ -69,11 +69,6 @@ fn build_trace(events: &[Value]) -> Trace {
 
 /// Asserts that `text` contains each of `parts`.
 #[track_caller]
-fn assert_contains_all(text: &str, parts: &[&str]) {
-    for part in parts {
-        assert!(text.contains(part), "`{part}` is missing in:\n{text}");
-    }
-}
 
 /// Returns the events of a Put at group 100, whose shards are then assigned to group 101.
 fn put_then_move_events() -> Vec<Value> {
@@ -93,7 +88,7 @@ fn put_then_move_events() -> Vec<Value> {
 
 /// Returns the events of a final, wrong read that returns `a` instead of `ab`.
 fn wrong_read_events(number: u64, server: &str) -> Vec<Value> {
-    let failure = json!({"t": 90, "topic": "TEST", "event": "failure", "why": "Get(0): expected:\nab\nreceived:\na\n", "file": "a.rs", "line": 1});
+    let failure = json!({"t": 90, "topic": "TEST", "event": "failure", "why": "Get(0): expected:\nab\nreceived:\na\n", "symptom": "wrong_result"});
     let asked = request_events(82, number, "client 4", server, true);
     [
         &[call_event(81, "client 4", "Get", "")][..],

@@ -8,7 +8,11 @@ use super::{
     GroupWait, HangInvestigation, InvestigationResult, STUCK_CALL_MICROS_MIN, WaitKind,
     first_server_name,
 };
-use crate::{contents::contains_bytes, shards::ShardMove};
+use crate::{
+    causes::{self, Cause},
+    contents::contains_bytes,
+    shards::ShardMove,
+};
 
 impl<'e> HangInvestigation<'e> {
     /// Follows the groups that wait for each other, beginning with `first`.
@@ -63,21 +67,13 @@ impl<'e> HangInvestigation<'e> {
         if waits.iter().all(|wait| wait.kind == WaitKind::Assumed) {
             return InvestigationResult(None);
         }
-        let names: Vec<String> = cycle.iter().map(|gid| format!("group {gid}")).collect();
-        InvestigationResult(Some(format!(
-            "deadlock: {} waits for {}. {}",
-            names[0],
-            names[1..].join(", which waits for "),
-            self.rule_broken_by_deadlock(cycle, waits)
-        )))
+
+        InvestigationResult(Some(self.cause_of_deadlock(cycle, waits)))
     }
 
-    /// Returns the rule that a cycle of groups breaks. Each group in `cycle` waits for the next
-    /// one, in the way that the entry of `waits` at the same position describes.
-    fn rule_broken_by_deadlock(&self, cycle: &[u64], waits: &[GroupWait]) -> String {
-        if waits.iter().all(|wait| wait.kind == WaitKind::UnansweredRequest) {
-            return "A server must not hold a lock, or stop applying entries, while it waits for an RPC.".into();
-        }
+    /// Returns the cause of a cycle of groups. Each group in `cycle` waits for the next one, in the
+    /// way that the entry of `waits` at the same position describes.
+    fn cause_of_deadlock(&self, cycle: &[u64], waits: &[GroupWait]) -> Cause {
         // A group can never catch up with one that is ahead of it and keeps refusing its request,
         // or does not send a shard.
         let refused = cycle.iter().zip(waits).find(|(waiter, wait)| {
@@ -85,20 +81,16 @@ impl<'e> HangInvestigation<'e> {
                 && self.newest_logged_configuration(**waiter)
                     < self.newest_logged_configuration(wait.gid)
         });
-        match refused {
-            Some((waiter, GroupWait { gid, shard: Some((shard, _)), .. })) => format!(
-                "Group {gid} is in a later configuration than group {waiter}, but does not hand \
-                 over shard {shard}. The old owner must keep a shard, both in memory and in its \
-                 snapshots, until the new owner has committed it, and must answer requests from \
-                 older configurations."
-            ),
-            Some((waiter, GroupWait { gid, .. })) => format!(
-                "Group {gid} is in a later configuration than group {waiter}, and keeps refusing its request. A \
-                 request from an older configuration must get a reply that lets the sender finish."
-            ),
+        match refused.filter(|_| waits.iter().any(|wait| wait.kind != WaitKind::UnansweredRequest))
+        {
+            Some((waiter, GroupWait { gid, shard: Some((shard, _)), .. })) => {
+                causes::shard_not_handed_over(gid, shard, waiter)
+            }
+            Some((waiter, GroupWait { gid, .. })) => causes::old_request_refused(gid, waiter),
             None => {
-                "A group must answer requests for a shard even while it waits for other shards."
-                    .into()
+                let names: Vec<String> = cycle.iter().map(|gid| format!("group {gid}")).collect();
+                let others = names[1..].join(", which waits for ");
+                causes::groups_deadlock(format!("{} waits for {others}", names[0]))
             }
         }
     }
@@ -156,10 +148,7 @@ impl<'e> HangInvestigation<'e> {
         self.findings.add_line(restore.at, restore.describe());
         let what = format!("configuration {num}, after {newest},");
         self.findings.add_line(entry.at, evidence.describe_entry(entry, &what));
-        Some(InvestigationResult(Some(format!(
-            "group {gid} went back to an old configuration after it had to restore a snapshot. The configuration \
-             and the state of each shard must be saved in the snapshot and restored from it."
-        ))))
+        Some(InvestigationResult(Some(causes::configuration_not_in_snapshot(gid))))
     }
 
     /// Returns the group's latest request to another group that arrived long ago and has no reply.
@@ -292,9 +281,10 @@ impl<'e> HangInvestigation<'e> {
         ));
         let is_only = calls.len() > 3 && calls.iter().all(|other| other.to == server);
         match leader.filter(|leader| is_only && server != *leader) {
-            Some(leader) => Err(InvestigationResult(Some(format!(
-                "group {gid} calls only {server}, but the leader of that server's group is \
-                 {leader}. Group {gid} must try every server of the other group."
+            Some(leader) => Err(InvestigationResult(Some(causes::caller_asks_one_server(
+                format!("group {gid}"),
+                server,
+                leader,
             )))),
             None => Ok(self.format_reply(message)),
         }
@@ -313,9 +303,6 @@ impl<'e> HangInvestigation<'e> {
                     || self.shard_data_arrivals(owner, shard, step.num).next().is_some()
             })
             && self.awaited_shards(owner, num).iter().all(|(other, ..)| *other != shard);
-        InvestigationResult(is_ready.then(|| format!(
-            "group {owner} has shard {shard}, but does not serve it while it waits for a group that is down. It \
-             must serve each shard as soon as that shard has arrived, even if other shards are missing."
-        )))
+        InvestigationResult(is_ready.then(|| causes::shard_waits_for_others(owner, shard)))
     }
 }

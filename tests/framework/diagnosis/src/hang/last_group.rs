@@ -3,7 +3,11 @@
 use trace::{Message, gid_of};
 
 use super::{GroupWait, HangInvestigation, InvestigationResult, WaitKind, first_server_name};
-use crate::{Line, evidence::snapshot_name};
+use crate::{
+    Line,
+    causes::{self, Cause},
+    evidence::snapshot_name,
+};
 
 impl HangInvestigation<'_> {
     /// Diagnoses the group at the end of the chain, which waits for no other group.
@@ -36,12 +40,10 @@ impl HangInvestigation<'_> {
             return InvestigationResult(None);
         }
         let Some((shard, moved)) = wait.shard else {
-            return InvestigationResult(wait.reply.as_ref().filter(|_| num > needed).map(|reply| format!(
-                "group {waiter} keeps repeating a request that belongs to configuration {needed}, \
-                 and group {gid}, which is already in configuration {num}, replies {reply}. A \
-                 request from an older configuration must get a reply that lets the sender \
-                 finish."
-            )));
+            let is_refused = wait.reply.is_some() && num > needed;
+            return InvestigationResult(
+                is_refused.then(|| causes::old_request_refused(gid, waiter)),
+            );
         };
         self.diagnose_old_owner(waiter, wait, shard, moved)
     }
@@ -75,11 +77,7 @@ impl HangInvestigation<'_> {
             {
                 self.findings.add_line(restore.at, restore.describe());
             }
-            return InvestigationResult(Some(format!(
-                "group {gid} no longer stores shard {shard}, which group {waiter} has never \
-                 received. A group must keep a shard, both in memory and in its snapshots, until \
-                 the new owner has committed it."
-            )));
+            return InvestigationResult(Some(causes::shard_deleted_early(gid, shard, waiter)));
         }
         if wait.reply.is_none() {
             let mut groups = [gid, waiter].into_iter();
@@ -87,38 +85,14 @@ impl HangInvestigation<'_> {
             {
                 return InvestigationResult(Some(cause));
             }
-            if evidence
-                .shards
-                .shard_numbers()
-                .all(|shard| evidence.shards.owner(moved, shard) != gid)
-            {
-                return InvestigationResult(Some(format!(
-                    "configuration {moved} takes all shards from group {gid}, but neither group \
-                     {gid} nor group {waiter} tries to move shard {shard} to its new owner, group \
-                     {waiter}. A group that has left is listed only in the previous configuration, \
-                     and must still hand over its shards."
-                )));
-            }
         }
         let current = self.newest_logged_configuration(waiter);
-        InvestigationResult(Some(match &wait.reply {
-            Some(reply) if current > moved => format!(
-                "group {waiter} took configuration {current} while it still lacked shard {shard} \
-                 from configuration {moved}, and group {gid} now replies {reply}. A group must \
-                 finish a configuration's transfers before it takes the next configuration. If it \
-                 takes the next configuration earlier, both groups must still complete those \
-                 transfers afterwards."
-            ),
-            Some(reply) => format!(
-                "group {waiter} still lacks shard {shard} and keeps asking, but group {gid} replies {reply}. The old \
-                 owner must keep a shard and hand it over, even when it is in a later configuration."
-            ),
-            None => format!(
-                "groups {gid} and {waiter} have both reached configuration {moved}, but neither \
-                 tries to move shard {shard} from group {gid} to group {waiter}. The old owner \
-                 must keep the shard, and the transfer must be retried until it is done, even \
-                 after a restart or a change of leader."
-            ),
+        InvestigationResult(Some(match wait.reply {
+            Some(_) if current > moved => {
+                causes::configuration_before_shard(format!("group {waiter}"), current, shard, moved)
+            }
+            Some(_) => causes::shard_not_handed_over(gid, shard, waiter),
+            None => causes::transfer_not_attempted(gid, waiter, moved, shard),
         }))
     }
 
@@ -185,21 +159,9 @@ impl HangInvestigation<'_> {
         if let Some(end) = self.diagnose_stalled_raft(last.to) {
             return end;
         }
-        let Some(heard) =
-            evidence.shards.newest_received_configuration(gid).filter(|heard| *heard >= next)
-        else {
-            return InvestigationResult(None);
-        };
-        InvestigationResult(Some(if evidence.shards.has_received_configuration(gid, next) {
-            format!(
-                "group {gid} has received configuration {next}, but never commits it in its log."
-            )
-        } else {
-            format!(
-                "group {gid} needs configuration {next}, but has received only later ones, up to {heard}. A \
-                 group must query and apply the configurations one at a time, in order."
-            )
-        }))
+        let is_skipped = evidence.shards.newest_received_configuration(gid) > Some(next)
+            && !evidence.shards.has_received_configuration(gid, next);
+        InvestigationResult(is_skipped.then(|| causes::configuration_skipped(gid, next)))
     }
 
     /// Diagnoses a group in configuration `num` that no longer queries the controller. `last` is
@@ -213,11 +175,7 @@ impl HangInvestigation<'_> {
     ) -> InvestigationResult {
         let (evidence, next) = (self.evidence, num + 1);
         let Some(last) = last else {
-            return InvestigationResult(Some(format!(
-                "group {gid} has never taken configuration {next}: none of its requests has \
-                 reached the controller. The task that polls the controller must keep running on \
-                 every server, because any server may become the leader."
-            )));
+            return InvestigationResult(Some(causes::polling_stopped(gid, next)));
         };
         let at = evidence.moment_of_event(last.sent);
         self.findings.add_line(
@@ -246,19 +204,7 @@ impl HangInvestigation<'_> {
         {
             return InvestigationResult(Some(cause));
         }
-        let rule = if has_transfers {
-            format!(
-                "It must notice when the transfers of configuration {num} are done, and then poll again."
-            )
-        } else {
-            "The task that polls the controller must keep running on every server, because any \
-             server may become the leader."
-                .to_owned()
-        };
-        InvestigationResult(Some(format!(
-            "group {gid} has stopped asking the controller for configuration {next}, and calls no other group \
-             either. {rule}"
-        )))
+        InvestigationResult(Some(causes::polling_stopped(gid, next)))
     }
 
     /// Diagnoses a group that has the shard and its configuration, but does not serve it.
@@ -289,7 +235,7 @@ impl HangInvestigation<'_> {
 
     /// Returns a cause if the leader of group `gid` has restored a snapshot that was taken in
     /// configuration `num`, and the group has sent no request to another group since then.
-    fn diagnose_idle_since_restore(&mut self, gid: u64, num: u64) -> Option<String> {
+    fn diagnose_idle_since_restore(&mut self, gid: u64, num: u64) -> Option<Cause> {
         let evidence = self.evidence;
         let logged = evidence.logged_configurations(&first_server_name(gid));
         let (_, entry) = logged.iter().find(|(logged, _)| *logged == num)?;
@@ -310,10 +256,6 @@ impl HangInvestigation<'_> {
             restore.at,
             format!("{}, taken after configuration {num}", restore.describe()),
         );
-        Some(format!(
-            "group {gid} has called no other group since its leader restored a snapshot, although configuration \
-             {num} is not finished. A snapshot must contain the transfers that are in progress, and a server must \
-             resume them after restoring it."
-        ))
+        Some(causes::transfer_not_resumed(gid, num))
     }
 }

@@ -15,6 +15,7 @@ use trace::{Message, Name, format_micros_as_seconds, gid_of};
 use super::{
     Diagnosis, Moment,
     calls::{Attempt, Call},
+    causes::{self, Cause},
     contents::{LeaderLogState, contains_bytes, contains_string, group_prefix_of},
     evidence::{Evidence, Findings, group_name, server_name, shorten_and_quote},
 };
@@ -37,7 +38,7 @@ struct HangInvestigation<'e> {
 
 /// The result of following who waits for whom. It contains the cause of the hang, or `None` if the
 /// events do not show the cause.
-struct InvestigationResult(Option<String>);
+struct InvestigationResult(Option<Cause>);
 
 /// What shows that one group waits for another.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -96,21 +97,6 @@ impl Evidence<'_> {
         let explained =
             first.cause.is_none().then(|| diagnoses.find(|other| other.cause.is_some()));
         Some(explained.flatten().unwrap_or(first))
-    }
-
-    /// Returns whether the run ends just as the test's own clerk gets a reply from the shard
-    /// controller. The test has then rejected that reply, and pending calls need not be stuck.
-    pub(super) fn ends_with_reply_to_administrator(&self) -> bool {
-        let messages = self.messages_sent_since(0);
-        let is_last = |message: &&Message<'_>| {
-            message.returned.is_some_and(|at| self.trace.events[at].micros() == self.end.micros)
-        };
-        let is_administrator = |name: &str| {
-            gid_of(name).is_none()
-                && self.calls.iter().all(|call| call.client != name)
-                && messages.iter().all(|message| message.to != name)
-        };
-        self.has_shards() && messages.iter().filter(is_last).any(|last| is_administrator(last.from))
     }
 
     /// Diagnoses why this call has not returned.
@@ -172,7 +158,6 @@ impl<'e> HangInvestigation<'e> {
             .filter(|message| message.from == call.client && self.is_controller(message.to));
         let query = queries.next_back();
         let Some(last) = attempts.last() else { return self.diagnose_silent_client(query) };
-        let group = group_name(last.to);
         let leader = self.latest_leader(last.to).map(|leader| leader.server);
         self.describe_retries(&attempts, leader);
         let shard = evidence.shards.shard_of_key(call.key);
@@ -195,10 +180,8 @@ impl<'e> HangInvestigation<'e> {
                     Some(query) => {
                         self.diagnose_stalled_raft(query.to).unwrap_or(InvestigationResult(None))
                     }
-                    None => InvestigationResult(Some(format!(
-                        "the clerk keeps asking {group}, which does not own shard {shard}, and does not ask the \
-                         controller. It must query the newest configuration after a rejection, and when no \
-                         server replies."
+                    None => InvestigationResult(Some(causes::clerk_keeps_configuration(
+                        owner, shard, num,
                     ))),
                 };
             }
@@ -211,24 +194,61 @@ impl<'e> HangInvestigation<'e> {
         {
             return end;
         }
-        let asked: BTreeSet<&str> = attempts.iter().map(|attempt| attempt.to).collect();
-        if let Some(leader) = leader.filter(|leader| {
-            asked.len() == 1 && attempts.len() > 3 && last.to != "nobody" && last.to != *leader
-        }) {
+        if let Some(leader) = leader.filter(|leader| self.is_asking_one_follower(&attempts, leader))
+        {
             // After ErrWrongGroup, the course's own clerk asks the controller and starts over.
             if query.is_some() && attempts.iter().any(|one| one.reply_received_at().is_some()) {
                 return self.diagnose_skipping_group(owner);
             }
-            return InvestigationResult(Some(format!(
-                "the clerk asks only {}, but the leader is {}. After a failure it must try the next server.",
-                server_name(last.to),
-                server_name(leader)
+            let (asked, leader) = (server_name(last.to), server_name(leader));
+            return InvestigationResult(Some(causes::caller_asks_one_server(
+                "the clerk",
+                asked,
+                leader,
             )));
         }
         if evidence.has_shards() {
             return self.follow_waiting_groups(owner);
         }
-        self.diagnose_stalled_raft(last.to).unwrap_or_else(|| self.diagnose_repeated_commits())
+        self.diagnose_stalled_raft(last.to)
+            .or_else(|| self.diagnose_refusing_leader(leader?, &attempts))
+            .unwrap_or_else(|| self.diagnose_repeated_commits())
+    }
+
+    /// Returns whether the clerk has recently sent several requests, and all to one follower.
+    fn is_asking_one_follower(&self, attempts: &[&Attempt<'_>], leader: &str) -> bool {
+        attempts.len() > 3
+            && attempts.iter().all(|attempt| attempt.to == attempts[0].to && attempt.to != leader)
+            && !self.evidence.has_undeliverable_request(self.call.client, self.recently.event)
+    }
+
+    /// Checks whether a working leader keeps refusing these attempts without logging anything.
+    fn diagnose_refusing_leader(
+        &mut self,
+        leader: &str,
+        attempts: &[&Attempt<'_>],
+    ) -> Option<InvestigationResult> {
+        let (evidence, log) = (self.evidence, self.evidence.contents.log(leader)?);
+        let refused =
+            || attempts.iter().filter(|one| one.to == leader && one.reply_received_at().is_some());
+        let last = refused().next_back().filter(|_| refused().count() > 3)?;
+        let is_idle = log.leader?.since < self.recently
+            && log.entries.last().is_none_or(|entry| entry.at < self.recently)
+            && evidence.entries_of(self.call).is_empty()
+            && evidence.has_round_trip(leader, refused().next()?.at.event..evidence.end.event);
+        if !is_idle {
+            return None;
+        }
+        let name = server_name(leader);
+        self.findings.add_line(
+            log.leader?.since,
+            format!("{name} is the leader of term {}", log.leader?.term),
+        );
+        self.findings.blocked.push(leader.to_owned());
+        Some(InvestigationResult(Some(causes::leader_refuses_requests(
+            name,
+            shorten_and_quote(last.reply),
+        ))))
     }
 
     /// Returns a cause only if the group has skipped a configuration.
@@ -286,28 +306,21 @@ impl<'e> HangInvestigation<'e> {
             "requests keep reaching the leader, {name}, which still exchanges Raft messages"
         ));
         self.findings.blocked.push(leader.to_owned());
-        Some(InvestigationResult(Some(format!(
-            "the service on {name} is blocked: it neither replies to requests nor adds them to the log. Its \
-             handlers wait for a lock that is never released, or for a task that has stopped or is also waiting."
-        ))))
+        Some(InvestigationResult(Some(causes::service_blocked(name))))
     }
 
     /// Diagnoses a call whose request has not been sent to a reachable server during the second
     /// half of its wait.
     fn diagnose_silent_client(&mut self, query: Option<&Message<'_>>) -> InvestigationResult {
-        if self
-            .recent_messages()
-            .any(|message| message.from == self.call.client && message.to == "nobody")
-        {
+        if self.evidence.has_undeliverable_request(self.call.client, self.recently.event) {
             self.add_final_state_evidence(
                 "the clerk keeps sending requests to servers that are down or cut off".to_owned(),
             );
             let shards = &self.evidence.shards;
             let shard = shards.shard_of_key(self.call.key);
-            let (owner, made) = (
-                shards.owner(u64::MAX, shard),
-                shards.configuration_first_seen_at(shards.last_owner_change_configuration(shard)),
-            );
+            let num = shards.last_owner_change_configuration(shard);
+            let (owner, made) =
+                (shards.owner(u64::MAX, shard), shards.configuration_first_seen_at(num));
             let Some(made) = made.filter(|_| owner != 0) else { return InvestigationResult(None) };
             let is_down = self.is_down(owner);
             let state = if is_down { "is down" } else { "is running" };
@@ -328,10 +341,9 @@ impl<'e> HangInvestigation<'e> {
                     .iter()
                     .filter_map(|server| gid_of(server))
                     .any(|gid| self.is_down(gid));
-            return InvestigationResult(is_stale.then(|| format!(
-                "the clerk reaches no server of group {owner}, which owns shard {shard}, and does not ask the \
-                 controller. It must also query the newest configuration when no server of a group replies."
-            )));
+            return InvestigationResult(
+                is_stale.then(|| causes::clerk_keeps_configuration(owner, shard, num)),
+            );
         }
         if let Some(query) = query {
             self.add_final_state_evidence(format!(
@@ -349,8 +361,9 @@ impl<'e> HangInvestigation<'e> {
                 self.describe_outcome(last)
             );
             self.findings.add_line(self.evidence.moment_of_event(last.sent), text);
-            self.findings.blocked.extend([self.call.client, last.to].map(str::to_owned));
+            self.findings.blocked.push(last.to.to_owned());
         }
+        self.findings.blocked.push(self.call.client.to_owned());
         InvestigationResult(None)
     }
 
@@ -397,12 +410,7 @@ impl<'e> HangInvestigation<'e> {
             };
         };
         self.findings.add_line(entry.at, evidence.describe_entry(entry, "it"));
-        let rule = match self.call.version {
-            Some(_) => "submit must fail when the term changes, so that the clerk can retry.",
-            None => {
-                "A handler must give up after a timeout or a change of term, so that the clerk can retry."
-            }
-        };
+
         let leader = self.latest_leader(attempt.to).filter(|leader| leader.term > entry.term);
         if let Some(leader) = leader {
             let text =
@@ -413,11 +421,17 @@ impl<'e> HangInvestigation<'e> {
             let Some(_) = leader else {
                 return self.diagnose_stalled_raft(attempt.to).unwrap_or(InvestigationResult(None));
             };
-            return InvestigationResult(Some(format!(
-                "the handler on {server} still waits for entry {}, which was not committed before the leader \
-                 changed. {rule}",
-                entry.index
-            )));
+            if self.call.version.is_none() {
+                return InvestigationResult(Some(causes::handler_waits_for_lost_entry(
+                    server,
+                    entry.index,
+                )));
+            }
+            // With versioned puts, `submit` may wait for as long as its server is cut off.
+            let heard = evidence.answer_to_newer_leader(attempt.to, entry.term);
+            let cause = heard.is_some().then(|| causes::submit_outlives_term(server));
+            self.findings.lines.extend(heard);
+            return InvestigationResult(cause);
         }
         if let Some(gid) =
             gid_of(attempt.to).filter(|gid| self.latest_unanswered_request(*gid).is_some())
@@ -432,12 +446,7 @@ impl<'e> HangInvestigation<'e> {
         {
             return InvestigationResult(None);
         }
-        InvestigationResult(Some(format!(
-            "entry {} is committed, but the handler on {server} never replies. The handler must \
-             be woken when its entry is applied or covered by a snapshot, and the task that \
-             applies entries must never block.",
-            entry.index
-        )))
+        InvestigationResult(Some(causes::result_not_delivered(server)))
     }
 
     /// Diagnoses a call that does not return although its request is committed repeatedly.
@@ -449,14 +458,9 @@ impl<'e> HangInvestigation<'e> {
         };
         self.findings.add_line(first.at, self.evidence.describe_entry(first, "it"));
         self.findings.blocked.push(last.server.to_owned());
-        InvestigationResult((last.at > self.recently).then(|| {
-            format!(
-                "Raft has committed the request {} times, but the clerk still retries. The result \
-                 is lost or misread between the commit on {} and the clerk.",
-                entries.len(),
-                server_name(last.server)
-            )
-        }))
+        InvestigationResult(
+            (last.at > self.recently).then(|| causes::committed_call_retried(entries.len())),
+        )
     }
 
     /// Checks whether the Raft of this server's group has stopped committing.
@@ -490,9 +494,9 @@ impl<'e> HangInvestigation<'e> {
         }
         self.findings.add_line(leader.since, format!("{name} is the leader of term {term}"));
         self.add_final_state_evidence(format!("the log of {name} ends with entry {last_index} of term {last_term}, and it has committed up to {commit}"));
-        Some(InvestigationResult((last_term < term && self.call.version.is_none()).then(|| format!(
-            "the leader of {group} has uncommitted entries from an older term, and none from its own. Raft commits \
-             older entries only together with a new one (§5.4.2), so the service must append an empty entry."
-        ))))
+        Some(InvestigationResult(
+            (last_term < term && self.call.version.is_none())
+                .then(|| causes::old_term_entries_uncommitted(group)),
+        ))
     }
 }

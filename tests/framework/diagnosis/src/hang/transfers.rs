@@ -5,11 +5,10 @@ use std::collections::BTreeSet;
 use trace::gid_of;
 
 use super::{HangInvestigation, InvestigationResult, ShardData, first_server_name};
-use crate::contents::InterGroupMessage;
-
-/// The rule that a group breaks if it loses a shard that arrives before its configuration.
-const EARLY_SHARD_RULE: &str = "A group must refuse a shard from a configuration that it has not \
-    reached, and the old owner must keep the shard and retry.";
+use crate::{
+    causes::{self, Cause},
+    contents::InterGroupMessage,
+};
 
 impl<'e> HangInvestigation<'e> {
     /// Returns the data that should reach group `gid` with a shard in configuration `num`.
@@ -149,36 +148,25 @@ impl<'e> HangInvestigation<'e> {
                 entry.at,
                 self.evidence.describe_entry(entry, &format!("configuration {later}")),
             );
-            return Some(InvestigationResult(Some(format!(
-                "group {gid} committed configuration {later} while it still lacked shard {shard} from configuration \
-                 {num}, and then ignored the data. It must finish a configuration's transfers before it takes the \
-                 next configuration, or else still accept the shards that arrive late."
+            return Some(InvestigationResult(Some(causes::configuration_before_shard(
+                format!("group {gid}"),
+                later,
+                shard,
+                num,
             ))));
         }
         let is_early = logged.iter().any(|(logged, entry)| *logged == num && entry.at > *at);
-        let cause = if *at > self.recently {
-            format!(
-                "the data of shard {shard} keeps reaching group {gid}, which never commits it in its log."
-            )
-        } else if is_early {
-            format!(
-                "shard {shard} reached group {gid} before that group had taken configuration {num}. The data was \
-                 never committed there, and is not sent again. {EARLY_SHARD_RULE}"
-            )
+        let cause = if is_early && *at <= self.recently {
+            causes::early_shard_dropped(shard, gid, num)
         } else {
-            format!(
-                "the data of shard {shard} reached group {gid} but was never committed there, and \
-                 it is not sent again. The new owner may confirm a shard only after it has \
-                 committed it. Until then the old owner must keep the shard, both in memory and in \
-                 its snapshots, and keep offering it, even after a restart or a change of leader."
-            )
+            causes::shard_not_committed(shard, gid)
         };
         Some(InvestigationResult(Some(cause)))
     }
 
     /// Checks whether all messages from the old owner of the call's shard arrived before group
     /// `gid` had taken the configuration that moves the shard. This needs no data in the shard.
-    pub(super) fn diagnose_transfer_before_configuration(&mut self, gid: u64) -> Option<String> {
+    pub(super) fn diagnose_transfer_before_configuration(&mut self, gid: u64) -> Option<Cause> {
         let evidence = self.evidence;
         let shard = evidence.shards.shard_of_key(self.call.key);
         let step = evidence.shards.moves(shard).pop().filter(|step| step.to == gid)?;
@@ -209,9 +197,6 @@ impl<'e> HangInvestigation<'e> {
         }
         self.findings
             .add_line(last.at, format!("{} gets the last message from group {source}", last.to));
-        Some(format!(
-            "the last message from group {source}, the old owner of shard {shard}, reached group {gid} before that \
-             group had taken configuration {num}, and the shard has not been served since. {EARLY_SHARD_RULE}"
-        ))
+        Some(causes::early_shard_dropped(shard, gid, num))
     }
 }

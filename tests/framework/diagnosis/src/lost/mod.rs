@@ -8,6 +8,7 @@ mod transfers;
 use super::{
     Diagnosis, Moment,
     calls::Call,
+    causes::{self, Cause},
     contents::{Entry, contains_bytes, contains_string, group_prefix_of},
     evidence::{Evidence, Findings, server_name, shorten_and_quote},
 };
@@ -45,14 +46,13 @@ impl<'e> Evidence<'e> {
         }
         let mut findings = Findings::default();
         self.describe_call(write, &mut findings);
-        let cause = self
-            .diagnose_reused_request_id(write, &mut findings)
-            .or_else(|| self.diagnose_uncommitted_write(write, &mut findings))
-            .or_else(|| self.diagnose_unconfirmed_read(read, &mut findings))
-            .or_else(|| {
-                self.prepare_lost_write_search(write, read)?.find_cause_of_loss(&mut findings)
-            })
-            .or_else(|| self.diagnose_empty_retried_read(read, &mut findings));
+        let cause = findings.choose_cause(&[
+            &|facts| self.diagnose_reused_request_id(write, facts),
+            &|facts| self.diagnose_uncommitted_write(write, facts),
+            &|facts| self.diagnose_unconfirmed_read(read, facts),
+            &|facts| self.prepare_lost_write_search(write, read)?.find_cause_of_loss(facts),
+            &|facts| self.diagnose_empty_retried_read(read, facts),
+        ]);
         if let (None, Some(server)) = (&cause, read.answering_server()) {
             let restores = self.snapshot_restores(server);
             let restore =
@@ -180,7 +180,7 @@ impl<'e> LostWrite<'e> {
     }
 
     /// Follows the write from group to group, and returns the cause of its loss.
-    fn find_cause_of_loss(&self, findings: &mut Findings) -> Option<String> {
+    fn find_cause_of_loss(&self, findings: &mut Findings) -> Option<Cause> {
         let evidence = self.evidence;
         if !evidence.has_shards() {
             return self.diagnose_loss_in_snapshots(self.entry, self.reader, findings);
@@ -219,7 +219,7 @@ impl<'e> LostWrite<'e> {
     }
 
     /// Checks whether the write was rejected at first, and then acknowledged without an effect.
-    fn diagnose_acknowledgement_after_rejection(&self, findings: &mut Findings) -> Option<String> {
+    fn diagnose_acknowledgement_after_rejection(&self, findings: &mut Findings) -> Option<Cause> {
         let (evidence, write) = (self.evidence, self.write);
         let contents = &evidence.contents;
         let reads =
@@ -247,10 +247,8 @@ impl<'e> LostWrite<'e> {
                 && attempt.replied > Some(first.at)
                 && write.is_retried(attempt)
         })?;
-        rejection.reply_received_at().map(|_| format!(
-            "the write was committed in the log, but the server then rejected it with the reply {}. The retry of \
-             the write was acknowledged, but had no effect. A rejected request must not be recorded in the session table.",
-            shorten_and_quote(rejection.reply)
-        ))
+        rejection
+            .reply_received_at()
+            .map(|_| causes::rejection_recorded(shorten_and_quote(rejection.reply)))
     }
 }

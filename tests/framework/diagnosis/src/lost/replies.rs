@@ -6,6 +6,7 @@ use std::ops::Range;
 use crate::{
     Diagnosis, Moment,
     calls::{Attempt, Call, format_fields},
+    causes::{self, Cause},
     contents::{Entry, contains_string, group_prefix_of},
     evidence::{Evidence, Findings, server_name, shorten_and_quote},
 };
@@ -24,7 +25,7 @@ impl<'e> Evidence<'e> {
         &self,
         write: &Call<'_>,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let identity = write.identifying_fields(write.last_reply()?);
         let earlier = self.calls.iter().rfind(|other| {
             other.is_write()
@@ -38,31 +39,32 @@ impl<'e> Evidence<'e> {
         let fields = format_fields(&identity);
         let (client, operation) = (earlier.client, earlier.format_operation());
         findings.add_line(earlier.at, format!("{client} sends {operation} with {fields}"));
-        Some(format!(
-            "two different writes were sent with the same {fields}, so a server cannot tell the second \
-             from a retry. Each clerk needs its own ID, and each new call a new sequence number."
-        ))
+        Some(causes::request_id_reused(fields))
     }
 
     /// Returns a cause if the clerk returned from the call without a successful reply.
-    fn diagnose_return_without_success(&self, call: &Call<'_>) -> Option<String> {
-        let Some(attempt) = call.last_reply() else {
-            return Some(
-                "the clerk returned although its last request got no reply. It must retry until a server \
-                 reports success."
-                    .to_owned(),
-            );
-        };
+    fn diagnose_return_without_success(
+        &self,
+        call: &Call<'_>,
+        findings: &mut Findings,
+    ) -> Option<Cause> {
+        let Some(attempt) = call.last_reply() else { return Some(causes::clerk_gives_up()) };
         if let Some(success) = self.success_reply().filter(|_| call.is_write())
             && without_digits(success) != without_digits(attempt.reply)
         {
-            return Some(format!(
-                "the clerk returned after the reply {}, but committed writes are answered with {}. It must \
-                 retry until a server reports success.",
-                shorten_and_quote(attempt.reply),
-                shorten_and_quote(success)
-            ));
+            let text = format!("committed writes are answered with {}", shorten_and_quote(success));
+            findings.add_line(attempt.ended?, text);
+            return Some(causes::clerk_accepts_refusal(shorten_and_quote(attempt.reply)));
         }
+        self.diagnose_accepted_refusal(attempt, findings)
+    }
+
+    /// Returns a cause if a call ended with this attempt's reply, after which clerks usually retry.
+    pub(crate) fn diagnose_accepted_refusal(
+        &self,
+        attempt: &Attempt<'_>,
+        findings: &mut Findings,
+    ) -> Option<Cause> {
         let others =
             self.calls.iter().flat_map(|call| call.attempts.iter().map(move |one| (call, one)));
         let alike = others.filter(|(_, other)| {
@@ -72,13 +74,12 @@ impl<'e> Evidence<'e> {
         // counts as a failure only if clerks retried after most replies with the same text.
         let (retried, accepted): (Vec<_>, Vec<_>) =
             alike.partition(|(call, other)| call.is_retried(other));
-        (!attempt.reply.is_empty() && retried.len() > accepted.len()).then(|| {
-            format!(
-                "the clerk returned after the reply {}, although it retries after the same reply in other \
-                 calls. It must retry until a server reports success.",
-                shorten_and_quote(attempt.reply)
-            )
-        })
+        let (call, other) = retried
+            .last()
+            .filter(|_| !attempt.reply.is_empty() && retried.len() > accepted.len())?;
+        let reply = shorten_and_quote(attempt.reply);
+        findings.add_line(other.ended?, format!("{} retries after the reply {reply}", call.client));
+        Some(causes::clerk_accepts_refusal(reply))
     }
 
     /// Returns the reply with which the first committed writes of the run ended, if they all got
@@ -127,30 +128,23 @@ impl<'e> Evidence<'e> {
         &self,
         write: &Call<'_>,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let entries = self.entries_of(write);
         let is_committed = entries.iter().any(|entry| entry.committed.is_some());
-        if let Some(cause) = self
-            .diagnose_return_without_success(write)
-            .filter(|_| !is_committed || write.last_reply().is_some())
+        if (!is_committed || write.last_reply().is_some())
+            && let Some(cause) = self.diagnose_return_without_success(write, findings)
         {
             return Some(cause);
         }
         let attempt = write.last_reply().filter(|_| self.can_recognize_writes_in_entries())?;
         let (server, replied) = (server_name(attempt.to), attempt.replied?);
         let Some(entry) = entries.last() else {
-            return Some(format!(
-                "the call returned, but {server} had sent no log entry with the write. A write may be \
-                 acknowledged only after it has been committed and applied."
-            ));
+            return Some(causes::answer_from_local_state(server, write.op));
         };
         let is_early = entries.len() == 1
             && !self.has_round_trip(attempt.to, attempt.delivered?.event..replied.event);
         if is_early && !is_committed {
-            return Some(format!(
-                "the call returned before any other server had confirmed the log entry that {server} sent for \
-                 the write. A handler must wait until the entry is committed and applied."
-            ));
+            return Some(causes::reply_before_commit(server, entry.index));
         }
         if is_committed {
             None
@@ -167,7 +161,7 @@ impl<'e> Evidence<'e> {
         server: &str,
         replied: Moment,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let (name, index, log) = (server_name(server), entry.index, self.contents.log(server)?);
         let Some(other) = log.replacing_entry(entry) else {
             // A leader announces a commit only with its next AppendEntries request, so the entry is
@@ -176,31 +170,10 @@ impl<'e> Evidence<'e> {
                 .messages_sent_since(replied.event)
                 .iter()
                 .any(|message| message.from == server && self.is_request_named(message, "append"));
-            return is_announced.then(|| format!(
-                "the call returned after a reply from {name}, although entry {index} was not committed. {}",
-                self.rule_broken_by_reply(server, replied)
-            ));
+            return is_announced.then(|| causes::reply_before_commit(name, index));
         };
         findings.add_line(other.at, self.describe_entry(other, "another command"));
-        Some(format!(
-            "the call returned after a reply from {name}, but its entry {index} was never committed: another \
-             command took that index. {}",
-            self.rule_broken_by_reply(server, replied)
-        ))
-    }
-
-    /// Returns the rule that is broken if a call without a committed entry ends with this reply.
-    /// The clerk may be at fault too, unless the reply is known to mean success.
-    fn rule_broken_by_reply(&self, server: &str, replied: Moment) -> String {
-        let mut attempts = self.calls.iter().flat_map(|call| &call.attempts);
-        let attempt = attempts.find(|one| one.to == server && one.replied == Some(replied));
-        let is_success = attempt.zip(self.success_reply()).is_some_and(|(attempt, success)| {
-            without_digits(attempt.reply) == without_digits(success)
-        });
-        let clerk = if is_success { "" } else { ", and a clerk must retry after any other reply" };
-        format!(
-            "A handler may report success only after its own command has been applied at its index{clerk}."
-        )
+        Some(causes::reply_for_replaced_entry(name, index))
     }
 
     /// Returns a cause if a read was answered without a committed log entry, and without the server
@@ -209,8 +182,8 @@ impl<'e> Evidence<'e> {
         &self,
         read: &Call<'_>,
         findings: &mut Findings,
-    ) -> Option<String> {
-        if let Some(cause) = self.diagnose_return_without_success(read) {
+    ) -> Option<Cause> {
+        if let Some(cause) = self.diagnose_return_without_success(read, findings) {
             return Some(cause);
         }
         let attempt = read.last_reply().filter(|_| self.can_recognize_writes_in_entries())?;
@@ -248,10 +221,7 @@ impl<'e> Evidence<'e> {
             read.format_operation()
         );
         findings.add_line(replied, text);
-        (!is_current).then(|| format!(
-            "{server} answered a Get from its local state, which can be out of date even if it believes that \
-             it is the leader. A Get must go through the log."
-        ))
+        (!is_current).then(|| causes::answer_from_local_state(server, read.op))
     }
 
     /// Returns whether the server has started during this time.
@@ -265,7 +235,7 @@ impl<'e> Evidence<'e> {
         &self,
         read: &Call<'_>,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         read.answer.as_ref().filter(|answer| answer.output.is_empty())?;
         let attempt = read.last_reply()?;
         let mut entries =
@@ -292,10 +262,6 @@ impl<'e> Evidence<'e> {
             attempt.delivered?,
             format!("a retry of that Get reaches {}", server_name(attempt.to)),
         );
-        Some(
-            "the retry of a Get that was already committed got an empty value. A duplicate Get must still be \
-             answered with the key's value."
-                .to_owned(),
-        )
+        Some(causes::duplicate_get_empty())
     }
 }

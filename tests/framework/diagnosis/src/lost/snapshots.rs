@@ -5,7 +5,8 @@ use std::ops::Range;
 use super::{DISTINCTIVE_TEXT_LENGTH_MIN, LostWrite};
 use crate::{
     Line, Moment,
-    contents::{Entry, Snapshot, contains_bytes, group_prefix_of},
+    causes::{self, Cause},
+    contents::{Entry, Snapshot, contains_bytes, contains_string, group_prefix_of},
     evidence::{Findings, server_name, snapshot_name},
 };
 
@@ -31,6 +32,21 @@ impl<'e> LostWrite<'e> {
             during.start < snapshot.at
                 && snapshot.at < during.end
                 && self.payload_contains_write(&snapshot.bytes)
+        })
+    }
+
+    /// Returns whether some snapshot has a value that a client wrote. Otherwise snapshots may be
+    /// compressed, and it proves nothing that the write is not found in one.
+    fn can_recognize_values_in_snapshots(&self) -> bool {
+        let mut writes =
+            self.evidence.calls.iter().filter(|call| call.is_write() && !call.value.is_empty());
+        writes.any(|write| {
+            self.evidence.contents.snapshots.iter().any(|snapshot| match write.value.len() {
+                DISTINCTIVE_TEXT_LENGTH_MIN.. => {
+                    contains_bytes(&snapshot.bytes, write.value.as_bytes())
+                }
+                _ => contains_string(&snapshot.bytes, &write.value),
+            })
         })
     }
 
@@ -73,12 +89,15 @@ impl<'e> LostWrite<'e> {
         entry: &Entry<'_>,
         observer: (&'e str, Moment),
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let Some(snapshot) = self.first_snapshot_lacking_write(entry, observer.1) else {
             return self.diagnose_loss_at_restore(entry, observer, findings);
         };
         let (server, name) = (server_name(snapshot.server), snapshot_name(snapshot));
-        findings.add_line(snapshot.at, format!("{server} has saved a {name} without the write"));
+        findings.add_line(
+            snapshot.at,
+            format!("{server} has saved a {name} in which the write is not found"),
+        );
         if let Some(cause) =
             self.diagnose_loss_at_restore(entry, (snapshot.server, snapshot.at), findings)
         {
@@ -101,37 +120,15 @@ impl<'e> LostWrite<'e> {
         findings.add_line(
             restore.at,
             format!(
-                "{}, which {} the write",
+                "{}, in which the write {}",
                 restore.describe(),
-                if is_lacking { "lacks" } else { "has" }
+                if is_lacking { "is not found" } else { "is found" }
             ),
         );
-        let writes = self
-            .evidence
-            .calls
-            .iter()
-            .filter(|call| call.is_write() && call.value.len() >= DISTINCTIVE_TEXT_LENGTH_MIN);
-        let values: Vec<&[u8]> = writes.map(|call| call.value.as_bytes()).collect();
-        let mut snapshots = self
-            .evidence
-            .contents
-            .snapshots
-            .iter()
-            .filter(|other| group_prefix_of(other.server) == group_prefix_of(entry.server));
-        if !values.is_empty()
-            && !snapshots
-                .any(|other| values.iter().any(|value| contains_bytes(&other.bytes, value)))
-        {
-            return Some(
-                "no snapshot has any value that a client wrote. A snapshot must contain the key/value data."
-                    .to_owned(),
-            );
+        if !self.can_recognize_values_in_snapshots() {
+            return self.evidence.diagnose_snapshots_without_data(self.write);
         }
-        is_behind.then(|| format!(
-            "{server} gave Raft a {name} that lacks the effect of entry {}. A snapshot's index must be that of \
-             the last entry that its state reflects.",
-            entry.index
-        ))
+        is_behind.then(|| causes::snapshot_index_too_high(server, name, entry.index))
     }
 
     /// Returns a cause if the snapshot `lacking` lacks the write, but a snapshot in the same group
@@ -141,7 +138,7 @@ impl<'e> LostWrite<'e> {
         entry: &Entry<'_>,
         lacking: &Snapshot<'_>,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let other = self.evidence.contents.snapshots.iter().find(|other| {
             group_prefix_of(other.server) == group_prefix_of(lacking.server)
                 && lacking.index.is_some_and(|index| other.index >= Some(index))
@@ -158,14 +155,7 @@ impl<'e> LostWrite<'e> {
         let restores = self.evidence.snapshot_restores(lacking.server);
         let restore = restores.iter().rfind(|restore| restore.at < lacking.at);
         findings.lines.extend(restore.map(|restore| Line::at(restore.at, restore.describe())));
-        let rule = if restore.is_some() {
-            "Any state that affects the result of applying an entry must be saved in snapshots, \
-             and must change only when an entry is applied."
-        } else {
-            "Any state that affects the result of applying an entry must change only when an \
-             entry is applied."
-        };
-        Some(format!("{name} and {peer} got different states from the same log. {rule}"))
+        Some(causes::states_diverge(name, peer))
     }
 
     /// Checks whether a server lost the write when it had to restore a snapshot.
@@ -174,7 +164,7 @@ impl<'e> LostWrite<'e> {
         entry: &Entry<'_>,
         (server, until): (&str, Moment),
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let (restores, name) = (self.evidence.snapshot_restores(server), server_name(server));
         let restore =
             restores.iter().rfind(|restore| restore.at > entry.at && restore.at < until)?;
@@ -207,17 +197,7 @@ impl<'e> LostWrite<'e> {
                 );
                 return None;
             }
-            return Some(if restore.is_restart {
-                format!(
-                    "{name} restarted from a snapshot that contains the write, but its state lacks the write afterwards. The \
-                     service must restore its whole state from the persister's snapshot when it starts."
-                )
-            } else {
-                format!(
-                    "{name} got a snapshot that contains the write, but its state lacks the write afterwards. The service must \
-                     replace its state with a snapshot that arrives on the apply channel."
-                )
-            });
+            return Some(restore.cause_if_ignored());
         }
         let previous = self.evidence.snapshots_of(server).rfind(|other| other.at < snapshot.at);
         let had_it = previous.is_some_and(|previous| {
@@ -230,9 +210,6 @@ impl<'e> LostWrite<'e> {
         }
         findings
             .add_line(restore.at, format!("{}, which is older than the write", restore.describe()));
-        Some(format!(
-            "{name} installed a snapshot that is older than the entries that it had applied. A stale snapshot \
-             must be ignored."
-        ))
+        Some(causes::stale_snapshot_installed(name))
     }
 }

@@ -5,6 +5,7 @@ use trace::gid_of;
 use super::LostWrite;
 use crate::{
     Moment,
+    causes::{self, Cause},
     contents::{Entry, GroupLog, InterGroupMessage, group_prefix_of},
     evidence::{Findings, group_name, snapshot_name},
     shards::ShardMove,
@@ -107,7 +108,7 @@ impl<'e> LostWrite<'e> {
     }
 
     /// Checks whether the write was committed while its group did not have the shard.
-    pub(super) fn diagnose_write_without_shard(&self, findings: &mut Findings) -> Option<String> {
+    pub(super) fn diagnose_write_without_shard(&self, findings: &mut Findings) -> Option<Cause> {
         let (evidence, entry) = (self.evidence, self.entry);
         let (group, shard) =
             (group_name(entry.server), evidence.shards.shard_of_key(self.write.key));
@@ -138,11 +139,7 @@ impl<'e> LostWrite<'e> {
             configuration.at,
             evidence.describe_entry(configuration, &format!("configuration {num}")),
         );
-        Some(format!(
-            "{group} acknowledged a write that it committed after configuration {num}, in which it does \
-             not own shard {shard}. Ownership must be checked when the entry is applied, and the client must \
-             get the rejection."
-        ))
+        Some(causes::write_at_former_owner(group, num, shard))
     }
 
     /// Diagnoses a write whose group sent no copy of the shard between `entry` and the read.
@@ -150,7 +147,7 @@ impl<'e> LostWrite<'e> {
         &self,
         entry: &'e Entry<'e>,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let (evidence, (reader, at)) = (self.evidence, self.reader);
         let read = evidence.entries_of(self.read).last().map_or(at, |entry| entry.at);
         if let Some(cause) = self.diagnose_read_from_former_owner(findings) {
@@ -180,10 +177,7 @@ impl<'e> LostWrite<'e> {
         {
             let (source, shard) = (group_name(from), evidence.shards.shard_of_key(self.write.key));
             findings.add_line(*at, format!("shard {shard} goes from {from} to {to}"));
-            return Some(format!(
-                "{source} accepted a write after it had sent shard {shard} away. A group must stop serving a \
-                 shard before it hands over a copy."
-            ));
+            return Some(causes::write_after_handover(source, shard));
         }
         if self.may_be_lost_before_move(entry, findings) {
             return None;
@@ -197,8 +191,8 @@ impl<'e> LostWrite<'e> {
         )
     }
 
-    /// Returns whether the group that had the write in `entry` may have lost it while it still owned
-    /// the shard. The next owner is then not to blame for going on without it.
+    /// Returns whether the group that had the write in `entry` may have lost it while it still
+    /// owned the shard. The next owner is then not to blame for going on without it.
     fn may_be_lost_before_move(&self, entry: &Entry<'_>, findings: &mut Findings) -> bool {
         if let Some(snapshot) = self.first_snapshot_lacking_write(entry, self.reader.1) {
             findings.add_line(
@@ -223,7 +217,7 @@ impl<'e> LostWrite<'e> {
         &self,
         since: Moment,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let (evidence, (reader, at)) = (self.evidence, self.reader);
         let (group, shard) = (group_name(reader), evidence.shards.shard_of_key(self.write.key));
         let is_incoming = |message: &&InterGroupMessage<'_>| {
@@ -255,18 +249,11 @@ impl<'e> LostWrite<'e> {
             );
             findings.add_line(*at, text);
         }
-        Some(format!(
-            "{group} served shard {shard} although no message had brought it the shard's data. The new owner \
-             must wait for the data, and the old owner must keep the data until it has arrived."
-        ))
+        Some(causes::served_without_data(group, shard))
     }
 
     /// Diagnoses why the next owner never got the shard from the group that had it at `entry`.
-    fn diagnose_abandoned_move(
-        &self,
-        entry: &Entry<'_>,
-        findings: &mut Findings,
-    ) -> Option<String> {
+    fn diagnose_abandoned_move(&self, entry: &Entry<'_>, findings: &mut Findings) -> Option<Cause> {
         let (evidence, shard) = (self.evidence, self.evidence.shards.shard_of_key(self.write.key));
         let (current, ..) =
             self.newest_matching_configuration(entry.server, |other| other.index < entry.index)?;
@@ -298,11 +285,7 @@ impl<'e> LostWrite<'e> {
                     restore.at,
                     format!("{}, which lacks shard {shard}", restore.describe()),
                 );
-                format!(
-                    "{server} went on without the data of shard {shard}, after it had restored a snapshot from before \
-                     the shard's arrival. A group must wait for the shards that have not arrived yet, so a \
-                     snapshot must also record which shards those are."
-                )
+                causes::awaited_shards_not_in_snapshot(server, shard)
             }
             (None, Some(message), _) if left.is_none_or(|left| message.at < left) => {
                 let text = format!(
@@ -311,22 +294,14 @@ impl<'e> LostWrite<'e> {
                     message.from, message.to
                 );
                 findings.add_line(message.at, text);
-                format!(
-                    "group {to} stopped waiting for shard {shard} after a message from group {from}, but group {from} \
-                     had not yet taken configuration {num} when it sent that message. The old owner may hand a shard \
-                     over only after it has applied the configuration that moves it, and the new owner must keep asking until then."
-                )
+                causes::handover_before_configuration(to, shard, from, num)
             }
             (None, None, Some((later, next))) => {
                 findings.add_line(
                     next.at,
                     evidence.describe_entry(next, &format!("configuration {later}")),
                 );
-                format!(
-                    "configuration {num} moves shard {shard} from group {from} to group {to}, but group {to} took \
-                     configuration {later} without the shard, and the data was lost. A group must not stop waiting \
-                     for a shard when a new configuration appears; finish each configuration before taking the next."
-                )
+                causes::configuration_before_shard(group_name(next.server), later, shard, num)
             }
             // A later message may have been the shard, sent after its keys were deleted.
             _ => return None,
@@ -343,7 +318,7 @@ impl<'e> LostWrite<'e> {
         entry: &Entry<'_>,
         transfer: &InterGroupMessage<'_>,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let (evidence, shard) = (self.evidence, self.evidence.shards.shard_of_key(self.write.key));
         let (removed, _) = self.configuration_removing_shard(entry)?;
         let num = evidence.shards.moves(shard).into_iter().find(|step| step.num >= removed)?.num;
@@ -351,13 +326,7 @@ impl<'e> LostWrite<'e> {
         let (later, next) = logged.find(|(later, next)| *later > num && next.at < transfer.at)?;
         findings
             .add_line(next.at, evidence.describe_entry(next, &format!("configuration {later}")));
-        Some(format!(
-            "{} committed configuration {later} while it still lacked shard {shard} from configuration {num}, and the \
-             shard was then served without its data. A group must finish a configuration's transfers before it takes \
-             the next configuration. If it takes the next configuration earlier, it must not serve a shard or pass \
-             it on until the shard's data has arrived.",
-            group_name(transfer.to)
-        ))
+        Some(causes::configuration_before_shard(group_name(transfer.to), later, shard, num))
     }
 
     /// Diagnoses a write that reached a group but is not in its log. The group that sent the
@@ -367,7 +336,7 @@ impl<'e> LostWrite<'e> {
         entry: &Entry<'_>,
         transfer: &InterGroupMessage<'_>,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let (group, shard) =
             (group_name(transfer.to), self.evidence.shards.shard_of_key(self.write.key));
         if let Some(cause) = self.evidence.diagnose_skipped_configuration(
@@ -390,14 +359,11 @@ impl<'e> LostWrite<'e> {
         if !is_reader || !is_owner {
             return self.diagnose_read_without_shard_data(transfer.at, findings);
         }
-        Some(format!(
-            "{group} served shard {shard} although the data that it had received was not committed in its \
-             log. A shard must be installed through the log before it is served."
-        ))
+        Some(causes::served_before_install(group, shard))
     }
 
     /// Checks whether the read was answered by a group that no longer owned the shard.
-    fn diagnose_read_from_former_owner(&self, findings: &mut Findings) -> Option<String> {
+    fn diagnose_read_from_former_owner(&self, findings: &mut Findings) -> Option<Cause> {
         let (evidence, (reader, at)) = (self.evidence, self.reader);
         let (group, shard) = (group_name(reader), evidence.shards.shard_of_key(self.write.key));
         let (num, logged) =
@@ -428,11 +394,7 @@ impl<'e> LostWrite<'e> {
         }
         findings
             .add_line(logged.at, evidence.describe_entry(logged, &format!("configuration {num}")));
-        Some(format!(
-            "{group} answered a Get after it had logged configuration {num}, in which it does not \
-             own shard {shard}. Ownership must be checked when the entry is applied, even for a \
-             Get."
-        ))
+        Some(causes::read_at_former_owner(group, num, shard))
     }
 
     /// Diagnoses a write that a group committed in `entry`, but lost while it owned the shard.
@@ -442,7 +404,7 @@ impl<'e> LostWrite<'e> {
         entry: &'e Entry<'e>,
         observer: (&'e str, Moment),
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let evidence = self.evidence;
         let (group, shard) =
             (group_name(entry.server), evidence.shards.shard_of_key(self.write.key));
@@ -485,19 +447,13 @@ impl<'e> LostWrite<'e> {
         let Some(first) =
             installs.iter().find(|install| (since..=entry.index).contains(&install.index))
         else {
-            return Some(format!(
-                "{group} acknowledged the write before the data of shard {shard} was in its log. A group must \
-                 reject requests for a shard until it has installed the data."
-            ));
+            return Some(causes::served_before_install(group, shard));
         };
         findings.add_line(
             first.at,
             evidence.describe_entry(first, &format!("a copy of shard {shard}")),
         );
-        Some(format!(
-            "the write is gone after {group} committed another, older copy of shard {shard}. A transfer may be \
-             installed only once, and only in the configuration that it belongs to."
-        ))
+        Some(causes::shard_installed_twice(group, shard))
     }
 
     /// Checks whether the write was committed before the first message from the shard's old owner,
@@ -507,7 +463,7 @@ impl<'e> LostWrite<'e> {
         &self,
         until: Moment,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let (evidence, entry) = (self.evidence, self.entry);
         let shard = evidence.shards.shard_of_key(self.write.key);
         let (current, ..) =
@@ -523,10 +479,6 @@ impl<'e> LostWrite<'e> {
         let first = first.filter(|first| (entry.at..until).contains(&first.at))?;
         findings
             .add_line(first.at, format!("{} gets the first message from group {from}", first.to));
-        Some(format!(
-            "configuration {num} moves shard {shard} from group {from} to group {to}, but group \
-             {to} logged the write before it had heard from group {from}. A group must reject \
-             requests for a shard until it has installed the data."
-        ))
+        Some(causes::served_before_install(group_name(entry.server), shard))
     }
 }

@@ -11,18 +11,23 @@ use crate::contents::encoded_number;
 pub(super) const GROUP_100_LEADER: &str = "server-100-0";
 /// The leader of group 101.
 pub(super) const GROUP_101_LEADER: &str = "server-101-0";
+/// The leaders of both groups.
+pub(super) const LEADERS: &[&str] = &[GROUP_100_LEADER, GROUP_101_LEADER];
 /// The client's ID, which is large enough to be recognized in a payload.
 pub(super) const CLIENT_ID: u64 = 7_000_000_000;
 
-/// Builds a trace step by step. All calls are those of one client on key `0`.
-#[derive(Default)]
+/// Builds a trace step by step. Unless a method says otherwise, calls are those of one client on
+/// key `0`.
+#[derive(Clone, Default)]
 pub(super) struct TraceBuilder {
+    /// The part of the course, if it is not 4B.
+    pub(super) part: Option<&'static str>,
     pub(super) events: Vec<Value>,
     pub(super) millis: u64,
     messages: u64,
     pub(super) sequence: u64,
     /// The current call's operation and value.
-    call: (&'static str, &'static str),
+    pub(super) call: (&'static str, &'static str),
     /// The last index of each server's log.
     pub(super) indexes: BTreeMap<&'static str, u64>,
 }
@@ -112,7 +117,7 @@ impl TraceBuilder {
         is_committed: bool,
     ) -> &mut Self {
         let index = *self.indexes.entry(server).and_modify(|index| *index += 1).or_insert(1);
-        let term = if server == "1" { 2 } else { 1 };
+        let term = if ["1", "server-0-1"].contains(&server) { 2 } else { 1 };
         self.add_payload(
             "entry",
             server,
@@ -216,39 +221,107 @@ impl TraceBuilder {
             .send_entry(GROUP_101_LEADER, bytes, true)
     }
 
-    /// Ends the run with this failure message, and returns the diagnosis.
-    pub(super) fn fail_and_diagnose(&mut self, why: &str) -> Diagnosis {
-        self.fail(why).expect("the failure is diagnosed")
-    }
-
     /// Lets 100 s pass.
     pub(super) fn wait(&mut self) -> &mut Self {
         self.millis += 100_000;
         self
     }
 
-    /// Ends the run with this failure message, and returns the diagnosis if there is one.
-    pub(super) fn fail(&mut self, why: &str) -> Option<Diagnosis> {
-        self.events.push(json!({"t": self.millis, "topic": "TEST", "event": "failure", "why": why, "file": "tests/a.rs"}));
-        diagnose(&build_trace(&self.events))
+    /// Ends the run with this symptom, and returns the finished run.
+    pub(super) fn fail(&mut self, symptom: Symptom) -> Self {
+        self.events.push(json!({"t": self.millis, "topic": "TEST", "event": "failure", "why": "", "symptom": symptom.name()}));
+        self.clone()
+    }
+
+    /// Returns the trace of the run so far.
+    pub(super) fn trace(&self) -> Trace {
+        let mut trace = build_trace(&self.events);
+        trace.header.part = self.part.unwrap_or("4B").to_owned();
+        trace
+    }
+
+    /// Adds an attempt of the current call that `server` answers at once, without its log.
+    pub(super) fn add_local_attempt(&mut self, server: &str, reply: Option<&str>) -> &mut Self {
+        let call = self.send_current_request(server);
+        self.millis -= 1;
+        self.add_reply(call, reply)
+    }
+
+    /// Adds an attempt of the current call whose entry on `server` is replaced by one of
+    /// `successor`.
+    pub(super) fn add_replaced_attempt(
+        &mut self,
+        server: &'static str,
+        successor: &'static str,
+        reply: &str,
+    ) -> &mut Self {
+        let (call, command) = (self.send_current_request(server), self.current_entry_bytes());
+        self.send_entry(server, &command, false)
+            .replace_last_entry(server, successor)
+            .add_reply(call, Some(reply))
+    }
+
+    /// `successor` leads term 2, and commits another command in place of the last entry of
+    /// `server`.
+    pub(super) fn replace_last_entry(
+        &mut self,
+        server: &str,
+        successor: &'static str,
+    ) -> &mut Self {
+        let index = self.indexes[server];
+        self.indexes.insert(successor, index);
+        self.add_payload(
+            "entry",
+            successor,
+            b"other",
+            json!({"index": index, "term": 2, "prev_term": 1}),
+        );
+        self.add_leader_log_state(successor, 2, index, (index, 2))
+    }
+
+    /// Adds a request that gets this reply.
+    pub(super) fn exchange(&mut self, from: &str, to: &str, reply: &str) -> &mut Self {
+        let call = self.send(from, to, "request");
+        self.add_reply(call, Some(reply))
+    }
+
+    /// Adds a message between groups, which its receiver does not log.
+    pub(super) fn add_message(&mut self, from: &str, to: &str, bytes: &[u8]) -> &mut Self {
+        self.add_payload("message", from, bytes, json!({"to": to}))
+    }
+
+    /// `server` gets the leader's snapshot up to `index`, and saves it.
+    pub(super) fn install_snapshot(
+        &mut self,
+        leader: &str,
+        server: &str,
+        index: u64,
+        bytes: &[u8],
+    ) -> &mut Self {
+        let call = self.add_snapshot(leader, index, bytes).send(leader, server, "Snapshot(data)");
+        self.add_snapshot(server, index, bytes).add_reply(call, Some("true"))
     }
 
     /// Ends the run with a Get that returns a wrong value.
-    pub(super) fn end_with_wrong_read(&mut self, server: &'static str, output: &str) -> Diagnosis {
+    pub(super) fn end_with_wrong_read(&mut self, server: &'static str, output: &str) -> Self {
         self.begin_call("Get", "")
             .add_committed_attempt(server, Some("Ok"))
             .complete_call(output)
-            .fail_and_diagnose("Get(0): expected:")
+            .fail(Symptom::WrongResult)
     }
 
     /// Ends the run after 100 s in which `server` rejects a Get and both leaders send heartbeats.
-    pub(super) fn end_with_hang(&mut self, server: &str) -> Diagnosis {
-        self.begin_call("Get", "").wait();
-        let call = self.send_current_request(server);
-        self.add_reply(call, Some("WrongGroup"))
+    pub(super) fn end_with_hang(&mut self, server: &str) -> Self {
+        self.begin_call("Get", "").wait().end_with_rejection(server)
+    }
+
+    /// Ends the run after `server` has rejected the current call, while both leaders send
+    /// heartbeats.
+    pub(super) fn end_with_rejection(&mut self, server: &str) -> Self {
+        self.add_local_attempt(server, Some("WrongGroup"))
             .add_heartbeat(GROUP_100_LEADER)
             .add_heartbeat(GROUP_101_LEADER)
-            .fail_and_diagnose("test took longer than 120 seconds")
+            .fail(Symptom::Waiting)
     }
 }
 
@@ -259,13 +332,19 @@ pub(super) fn lab_3_run() -> TraceBuilder {
     script
 }
 
+/// Returns a run of Lab 4B in which group 100 owns all shards, and nothing has been written.
+pub(super) fn empty_lab_4b_run() -> TraceBuilder {
+    let mut script = TraceBuilder::default();
+    script.start(GROUP_100_LEADER).start(GROUP_101_LEADER).add_configuration(1, 100, LEADERS);
+    script
+}
+
 /// Returns a run of Lab 4B in which group 100 has written `first`.
 pub(super) fn lab_4b_run() -> TraceBuilder {
-    let mut script = TraceBuilder::default();
-    script
-        .start(GROUP_100_LEADER)
-        .start(GROUP_101_LEADER)
-        .add_configuration(1, 100, &[GROUP_100_LEADER, GROUP_101_LEADER])
-        .add_completed_write(GROUP_100_LEADER, "Put", "first");
-    script
+    empty_lab_4b_run().add_completed_write(GROUP_100_LEADER, "Put", "first").clone()
+}
+
+/// Returns [`lab_4b_run`] after these leaders have committed a move of all shards to group 101.
+pub(super) fn moving_run(leaders: &[&'static str]) -> TraceBuilder {
+    lab_4b_run().add_configuration(2, 101, leaders).clone()
 }

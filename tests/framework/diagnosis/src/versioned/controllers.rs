@@ -1,30 +1,36 @@
 //! Follows a configuration through the controllers that propose, complete and publish it.
 
-use trace::gid_of;
+use protocol::Symptom;
+use trace::{Operation, Outcome, gid_of};
 
 use crate::{
-    Diagnosis,
+    Diagnosis, Moment,
     calls::{Attempt, Call},
+    causes::{self, Cause},
     contents::contains_bytes,
     evidence::{Evidence, Findings, shorten_and_quote},
 };
 
 impl Call<'_> {
-    /// Returns the number and the shards' groups in a call such as `change_config_to(2, [1, 2])`.
-    pub(super) fn proposal(&self) -> Option<(u64, Vec<u64>)> {
-        let (num, shards) =
-            self.op.strip_prefix("change_config_to(")?.strip_suffix(')')?.split_once(", ")?;
-        Some((num.parse().ok()?, serde_json::from_str(shards).ok()?))
+    /// Returns the number of the configuration that this call proposes, and each shard's group.
+    pub(super) fn proposal(&self) -> Option<(u64, &[u64])> {
+        match &self.operation {
+            Some(Operation::ChangeConfig { num, shards }) => Some((*num, shards)),
+            _ => None,
+        }
     }
 
     /// Returns the number of the configuration that a query has returned.
     pub(super) fn queried_number(&self) -> Option<u64> {
-        self.answer.as_ref()?.output.strip_prefix("configuration ")?.parse().ok()
+        match (&self.operation, self.outcome()?) {
+            (Some(Operation::Query), Outcome::Number(num)) => Some(num),
+            _ => None,
+        }
     }
 
     /// Returns whether this call of a controller may move shards.
     pub(super) fn is_change(&self) -> bool {
-        self.op == "init_controller()" || self.proposal().is_some()
+        matches!(self.operation, Some(Operation::InitController | Operation::ChangeConfig { .. }))
     }
 
     /// Returns the requests to groups, as opposed to the server that stores the configurations.
@@ -57,6 +63,33 @@ impl Evidence<'_> {
                 && gid_of(attempt.to) == Some(0)
                 && attempt.reply_received_at().is_some()
         })
+    }
+
+    /// Returns whether the reply to `read` has the configuration that `write` has sent. The
+    /// configuration is taken to extend from the write's first brace to its last.
+    fn has_read_back(&self, write: &Attempt<'_>, read: &Attempt<'_>) -> Option<bool> {
+        let payload = |at: Moment| self.contents.transfers.iter().find(|message| message.at == at);
+        let written = &payload(write.delivered?)?.bytes;
+        let server = written.windows(7).position(|window| window == b"server-")?;
+        let first = written[..server].iter().position(|byte| *byte == b'{')?;
+        let last = written.iter().rposition(|byte| *byte == b'}').filter(|last| *last > server)?;
+        let arrival = read.reply_received_at()?;
+        let mut replies = self.contents.transfers.iter().filter(|message| {
+            message.from == read.to && (read.delivered..=Some(arrival)).contains(&Some(message.at))
+        });
+        Some(replies.any(|reply| contains_bytes(&reply.bytes, &written[first..=last])))
+    }
+
+    /// Returns a cause for a proposal that ended without a request to a group.
+    fn diagnose_idle_proposal(&self, change: &Call<'_>) -> Option<Cause> {
+        let writes = self.configuration_writes(change);
+        if let Some(read) = self.read_after_last_write(change) {
+            return self.has_read_back(writes.last()?, read)?.then(causes::own_proposal_abandoned);
+        }
+        writes
+            .iter()
+            .any(|write| write.reply_received_at().is_none())
+            .then(causes::proposal_not_read)
     }
 
     /// Returns whether any message has a recognisable configuration. Only then does it prove
@@ -122,14 +155,10 @@ impl Evidence<'_> {
                     .any(|write| (Some(newer.at)..Some(end)).contains(&write.delivered))
         });
         let cause = match writer {
-            _ if older.attempts.is_empty() => Some("query returned without asking the server that stores the configuration, which other controllers change.".to_owned()),
+            _ if older.attempts.is_empty() => Some(causes::query_without_request()),
             Some(writer) => {
                 self.describe_change(writer, &mut findings);
-                Some(format!(
-                    "{} published configuration {num} over a newer one. A controller may replace the \
-                     current configuration only with the version at which it has seen an older one.",
-                    writer.client
-                ))
+                Some(causes::old_configuration_published(writer.client, num))
             }
             None => None,
         };
@@ -141,9 +170,8 @@ impl Evidence<'_> {
     }
 
     /// Diagnoses a test that fails right after a query, because a change has ended too early.
-    pub(super) fn diagnose_unfinished_change(&self, failure: &str) -> Option<Diagnosis> {
-        let is_early =
-            failure.starts_with("Join finished") || failure.starts_with("Leave finished");
+    pub(super) fn diagnose_unfinished_change(&self, symptom: Symptom) -> Option<Diagnosis> {
+        let is_early = symptom == Symptom::EarlyReturn;
         let last = if is_early { self.calls.last() } else { self.last_returned_call() };
         let (query, current) = last.and_then(|query| Some((query, query.queried_number()?)))?;
         let change = self
@@ -170,27 +198,12 @@ impl Evidence<'_> {
         let (writes, is_idle) =
             (self.configuration_writes(proposer), change.group_requests().next().is_none());
         let cause = match silent {
-            Some(gid) => Some(format!(
-                "the controller returned although group {gid} had answered none of its requests. It \
-                 must retry each step until it succeeds, unless another controller has completed the change."
-            )),
+            Some(gid) => Some(causes::controller_gives_up(gid)),
             None if !is_idle || !self.can_recognize_configurations() => None,
-            None if change.at == proposer.at && self.read_after_last_write(change).is_some() => None,
-            None if change.at == proposer.at => writes.iter().any(|write| write.reply_received_at().is_none()).then(|| {
-                "the reply to the controller's Put was lost, and it returned without moving a shard. \
-                 After ErrMaybe, it must read the key to find out whether its proposal was stored.".to_owned()
-            }),
+            None if change.at == proposer.at => self.diagnose_idle_proposal(change),
             None if proposer.group_requests().next().is_none() => None,
-            None if writes.is_empty() => Some(format!(
-                "{} called a group without having stored configuration {num}, so its successor cannot complete the change.",
-                proposer.client
-            )),
-            None => Some(format!(
-                "{} had sent a Put with a configuration and begun to move shards, but \
-                 init_controller called no group. Either that Put did not store the change, or \
-                 init_controller does not complete a stored change.",
-                proposer.client
-            )),
+            None if writes.is_empty() => Some(causes::proposal_not_stored(proposer.client, num)),
+            None => Some(causes::change_not_resumed(proposer.client)),
         };
         let summary = format!(
             "{} returned before the change to configuration {num} was complete",

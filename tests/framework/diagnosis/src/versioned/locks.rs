@@ -1,22 +1,38 @@
 //! Follows a lock through its holders. The value that a lock writes is never interpreted: a Put
 //! during `acquire` claims the lock, and a Put during `release` frees it.
 
-use super::operations::Outcome;
+use trace::{Operation, Outcome};
+
 use crate::{
     Diagnosis,
     calls::Call,
+    causes::{self, Cause},
     evidence::{Evidence, Findings},
 };
 
 impl<'a> Call<'a> {
-    /// Returns the quoted name of the lock, if this is a call of its `method`.
-    fn lock_name(&self, method: &str) -> Option<&'a str> {
-        self.op.strip_prefix(method)?.strip_prefix('(')?.strip_suffix(')')
+    /// Returns the name of the lock that this call acquires.
+    fn acquired_lock(&self) -> Option<&'a str> {
+        match self.operation {
+            Some(Operation::Acquire { lock, .. }) => Some(lock),
+            _ => None,
+        }
     }
 
-    /// Returns the client on whose behalf a lock's method is called.
+    /// Returns the name of the lock that this call releases.
+    fn released_lock(&self) -> Option<&'a str> {
+        match self.operation {
+            Some(Operation::Release { lock, .. }) => Some(lock),
+            _ => None,
+        }
+    }
+
+    /// Returns the client on whose behalf a lock's method is called, or nothing for another call.
     fn lock_user(&self) -> &'a str {
-        self.client.strip_prefix("lock of ").unwrap_or_default()
+        match self.operation {
+            Some(Operation::Acquire { user, .. } | Operation::Release { user, .. }) => user,
+            _ => "",
+        }
     }
 
     /// Returns whether this call of a lock's method has made the Get or Put `inner`.
@@ -37,8 +53,7 @@ impl Evidence<'_> {
     fn release_after(&self, acquire: &Call<'_>) -> Option<&Call<'_>> {
         let later = &self.calls[self.calls.partition_point(|call| call.at <= acquire.at)..];
         later.iter().find(|call| {
-            call.client == acquire.client
-                && call.lock_name("release") == acquire.lock_name("acquire")
+            call.client == acquire.client && call.released_lock() == acquire.acquired_lock()
         })
     }
 
@@ -57,11 +72,13 @@ impl Evidence<'_> {
     /// Diagnoses the first time that two clients hold one lock.
     pub(super) fn diagnose_two_holders(&self) -> Option<Diagnosis> {
         let is_acquired =
-            |call: &&Call<'_>| call.lock_name("acquire").is_some() && call.answer.is_some();
+            |call: &&Call<'_>| call.acquired_lock().is_some() && call.answer.is_some();
         let mut acquires: Vec<&Call<'_>> = self.calls.iter().filter(is_acquired).collect();
         acquires.sort_by_key(|call| call.returned_at());
         let (first, second) = acquires.iter().enumerate().find_map(|(position, second)| {
-            let first = acquires[..position].iter().rfind(|first| first.op == second.op)?;
+            let first = acquires[..position]
+                .iter()
+                .rfind(|first| first.acquired_lock() == second.acquired_lock())?;
             let is_held = self
                 .release_after(first)
                 .is_none_or(|release| Some(release.at) > second.returned_at());
@@ -75,16 +92,16 @@ impl Evidence<'_> {
             .or_else(|| self.diagnose_unearned_lock(first, second))
             .or_else(|| self.diagnose_overwritten_claim(first, second, &mut findings));
         let summary = format!(
-            "{} acquired lock {} while {} held it",
+            "{} acquired lock '{}' while {} held it",
             second.lock_user(),
-            second.lock_name("acquire")?,
+            second.acquired_lock()?,
             first.lock_user()
         );
         Some(Diagnosis::new(summary, findings, cause))
     }
 
     /// Returns a cause if `acquire` returned without evidence that its own Put took effect.
-    fn diagnose_unearned_lock(&self, acquire: &Call<'_>, other: &Call<'_>) -> Option<String> {
+    fn diagnose_unearned_lock(&self, acquire: &Call<'_>, other: &Call<'_>) -> Option<Cause> {
         let steps = self.steps_of(acquire);
         let (last, claim) =
             (steps.last()?, self.steps_of(other).into_iter().rfind(|step| step.is_write()));
@@ -92,29 +109,16 @@ impl Evidence<'_> {
             put.is_write() && put.client == last.client && last.has_read_value_of(put)
         };
         Some(match last.outcome()? {
-            Outcome::Maybe => {
-                "acquire returned after ErrMaybe, although another client's Put may have won. It \
-                 must read the key again, and look for its own unique ID."
-                    .to_owned()
-            }
+            Outcome::Maybe => causes::acquire_trusts_maybe(),
             Outcome::NoKey | Outcome::WrongVersion => {
-                format!(
-                    "acquire returned after {}. It must try again until its own Put has taken effect.",
-                    last.describe_outcome()
-                )
+                causes::acquire_ignores_rejection(last.describe_outcome())
             }
-            Outcome::Found(_) if !last.has_read_value_of(claim?) => return None,
-            Outcome::Found(_) if self.calls.iter().any(is_same_value) => {
-                "both clients write the same value, so acquire took the other client's Put for its \
-                 own. Each Lock needs a unique ID."
-                    .to_owned()
+            Outcome::Found(..) if !last.has_read_value_of(claim?) => return None,
+            Outcome::Found(..) if self.calls.iter().any(is_same_value) => {
+                causes::lock_id_not_unique()
             }
-            Outcome::Found(_) => {
-                "acquire returned after it had read the value that the other client wrote. It may \
-                 return only if the key holds its own ID, which must be unique."
-                    .to_owned()
-            }
-            Outcome::Written => return None,
+            Outcome::Found(..) => causes::acquire_accepts_other_holder(),
+            _ => return None,
         })
     }
 
@@ -124,13 +128,10 @@ impl Evidence<'_> {
         first: &Call<'_>,
         second: &Call<'_>,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let [claim, rival] = [first, second]
             .map(|call| self.steps_of(call).into_iter().rfind(|step| step.is_write()));
-        let claim = claim?;
-        if rival?.key != claim.key {
-            return Some("the two clients use different keys for one lock. The key must depend only on the lock's name.".to_owned());
-        }
+        let claim = claim.filter(|claim| rival.is_some_and(|rival| rival.key == claim.key))?;
         let put = self.calls.iter().find(|put| {
             put.is_write()
                 && put.key == claim.key
@@ -138,15 +139,11 @@ impl Evidence<'_> {
                 && !put.is_rejected()
         })?;
         let method = self.calls.iter().find(|method| method.has_made(put))?;
-        if method.lock_name("release").is_none() {
-            return Some("acquire overwrote the value of the client that held the lock. It may write only with the version at which it has seen the lock free.".to_owned());
+        if method.released_lock().is_none() {
+            return Some(causes::acquire_overwrites_holder());
         }
         self.describe_lock_call(method, findings);
-        Some(format!(
-            "the release of {} freed the lock while {} held it. release may write only if the key \
-             still holds its own ID, because a Put that returned ErrMaybe may have freed the lock already.",
-            put.client, claim.client
-        ))
+        Some(causes::release_frees_other_holder(put.client, claim.client))
     }
 
     /// Diagnoses a call of `acquire` or `release` that does not return although the server answers.
@@ -166,28 +163,25 @@ impl Evidence<'_> {
         diagnoses.min_by_key(|diagnosis| diagnosis.cause.is_none())
     }
 
+    /// Returns the cause for a call of a lock's method that keeps making Gets and Puts.
     fn diagnose_endless_polling(
         &self,
         method: &Call<'_>,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let steps = self.steps_of(method);
         let puts: Vec<_> = steps.iter().filter(|step| step.is_write()).collect();
-        if method.lock_name("release").is_some()
-            && puts.iter().any(|put| put.outcome() == Some(Outcome::Maybe))
-        {
-            return Some("release keeps trying after ErrMaybe. It must return as soon as the key no longer holds its own ID.".to_owned());
-        }
+
         if let [.., one, other] = puts[..]
             && one.version == other.version
             && one.is_rejected()
             && other.is_rejected()
         {
-            return Some("the lock repeats a rejected Put with the same version. It must use the version that a new Get returns, or 0 if the key is missing.".to_owned());
+            return Some(causes::lock_repeats_version());
         }
-        let read = steps.last().filter(|_| method.lock_name("acquire").is_some())?;
+        let read = steps.last().filter(|_| method.acquired_lock().is_some())?;
         if read.outcome()? == Outcome::NoKey && puts.is_empty() {
-            return Some("acquire waits for a key that nobody creates. A missing key means that the lock is free at version 0.".to_owned());
+            return Some(causes::lock_key_never_created());
         }
         let claim = self.calls.iter().rfind(|put| {
             read.has_read_value_of(put)
@@ -200,31 +194,20 @@ impl Evidence<'_> {
             let is_rival =
                 |put: &Call<'_>| put.client != claim.client && read.has_read_value_of(put);
             if self.calls.iter().any(is_rival) {
-                return Some(
-                    "several clients write the same value to take the lock, so after ErrMaybe a \
-                     client cannot tell whether it holds it. Each Lock needs a unique ID."
-                        .to_owned(),
-                );
+                return Some(causes::lock_id_not_unique());
             }
-            return Some(format!(
-                "the client's Put returned {} and took effect, so the client waits for a lock that it \
-                 holds itself. acquire must return if it reads its own unique ID.",
-                claim.describe_outcome()
-            ));
+            return Some(causes::acquire_waits_for_itself(claim.describe_outcome()));
         }
-        if holder.lock_name("release").is_some() {
-            return puts.is_empty().then(|| "acquire does not take the value that release writes to mean that the lock is free.".to_owned());
+        if holder.released_lock().is_some() {
+            return None;
         }
-        if holder.op != method.op {
-            return Some(format!(
-                "two locks with different names use the key '{}'. Each name needs its own key.",
-                read.key
-            ));
+        if holder.acquired_lock() != method.acquired_lock() {
+            return Some(causes::locks_share_key(read.key));
         }
         let release = self
             .release_after(holder)
             .filter(|release| release.has_returned_before(read.at.event))?;
         self.describe_lock_call(release, findings);
-        Some("release returned, but the key still holds the value that acquire wrote. release must overwrite it, with the key's current version.".to_owned())
+        Some(causes::release_has_no_effect())
     }
 }

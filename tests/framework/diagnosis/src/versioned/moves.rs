@@ -6,6 +6,7 @@ use trace::gid_of;
 use crate::{
     Moment,
     calls::Call,
+    causes::{self, Cause},
     contents::Entry,
     evidence::{Evidence, Findings},
 };
@@ -74,7 +75,8 @@ impl Evidence<'_> {
         findings: &mut Findings,
     ) {
         let shard = self.shards.shard_of_key(key);
-        // A controller repeats a step while it looks for the leader. Only the last attempt is shown.
+        // A controller repeats a step while it looks for the leader. Only the last attempt is
+        // shown.
         let mut steps: Vec<_> = copies.iter().rev().collect();
         steps.dedup_by_key(|copy| (copy.controller, copy.gid, copy.is_install, copy.version));
         for ShardCopy { at, controller, gid, is_install, version, .. } in
@@ -89,7 +91,8 @@ impl Evidence<'_> {
         }
     }
 
-    /// Adds lines for the key's copies between `put` and `call`. Returns whether its shard has moved.
+    /// Adds lines for the key's copies between `put` and `call`. Returns whether its shard has
+    /// moved.
     pub(super) fn describe_moves(
         &self,
         put: &Call<'_>,
@@ -106,11 +109,10 @@ impl Evidence<'_> {
     /// Returns whether a shard's values can be found in messages. Only then does it prove anything
     /// that no message has them.
     pub(super) fn can_recognize_copies(&self) -> bool {
-        let is_from_controller = |message: &trace::Message<'_>| {
-            message.from.contains("controller") && gid_of(message.to) > Some(0)
-        };
+        let is_from_controller =
+            |change: &Call<'_>| change.is_change() && change.group_requests().next().is_some();
         let mut puts = self.calls.iter().filter(|call| call.is_write()).take(20);
-        !self.messages.list.iter().any(is_from_controller)
+        !self.calls.iter().any(is_from_controller)
             || puts.any(|put| !self.copies_of(put.key, self.end).is_empty())
     }
 
@@ -120,13 +122,16 @@ impl Evidence<'_> {
         put: &Call<'_>,
         call: &Call<'_>,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let (writer, reader) =
             (gid_of(put.answering_server()?)?, gid_of(call.answering_server()?)?);
         let (written, observed) = (put.next_version()?, call.observed_version()?);
         let (shard, copies) =
             (self.shards.shard_of_key(call.key), self.copies_of(call.key, call.answer_sent_at()?));
         let Some(last) = copies.iter().rfind(|copy| copy.gid == reader) else {
+            if writer == reader || !self.can_recognize_copies() {
+                return None;
+            }
             let gap = match copies.last() {
                 Some(copy) if !copy.is_install => format!(
                     "{} got the key from group {}, but has installed it nowhere",
@@ -137,10 +142,8 @@ impl Evidence<'_> {
                     last.map_or(writer, |copy| copy.gid)
                 ),
             };
-            return (writer != reader && self.can_recognize_copies()).then(|| format!(
-                "group {reader} serves shard {shard}, although no install has brought it this key: \
-                 {gap}."
-            ));
+            findings.add_line(call.answer_sent_at()?, gap);
+            return Some(causes::served_without_install(reader, shard));
         };
         if !last.is_install {
             // The shard may have come back without the key, in an install that cannot be seen.
@@ -150,21 +153,14 @@ impl Evidence<'_> {
                         && self.shards.configuration_first_seen_at(step.num) > Some(last.at)
                 });
             self.describe_copies(call.key, std::slice::from_ref(last), findings);
-            return is_away.then(|| format!(
-                "the clerk returned an answer of group {reader}, which had handed shard {shard} over. \
-                 A group must refuse a frozen or deleted shard, and the clerk must then ask the new owner."
-            ));
+            return is_away.then(|| causes::frozen_shard_served(reader, shard));
         }
         if last.version >= written || last.version != observed {
             return None;
         }
         let had_put = |copy: &ShardCopy<'_>| copy.gid == reader && copy.version >= written;
         if (writer == reader && put.answer_sent_at()? < last.at) || copies.iter().any(had_put) {
-            return Some(format!(
-                "group {reader} had the Put, and went back to the older copy of shard {shard} in an \
-                 install. It must serve a shard only after its install, and ignore an install unless \
-                 its configuration number is higher than any that it has seen for the shard."
-            ));
+            return Some(causes::old_install_applied(reader, shard));
         }
         let freeze = copies
             .iter()
@@ -172,11 +168,7 @@ impl Evidence<'_> {
         let is_never_copied = copies.iter().all(|copy| copy.version < written);
         (writer != reader && is_never_copied).then(|| {
             self.describe_copies(call.key, std::slice::from_ref(freeze), findings);
-            format!(
-                "group {writer} executed the Put, but it is not in the copy of shard {shard} that the \
-                 group handed over. A group must copy the shard when it applies the freeze, and \
-                 reject each Put for the shard that it applies after that."
-            )
+            causes::put_after_freeze(writer, shard)
         })
     }
 }

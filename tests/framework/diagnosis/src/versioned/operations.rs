@@ -1,59 +1,22 @@
-//! Parses versioned Gets and Puts, and finds the first result that contradicts earlier ones.
+//! Finds the first result of a versioned Get or Put that contradicts earlier ones.
 
 use std::collections::BTreeMap;
 
+use trace::{Operation, Outcome};
+
 use crate::{Moment, calls::Call};
 
-/// Splits `get('k')` or `put('k', 'v', '3')` into the operation, the key, the value and the
-/// version. A Get has no value, and version 0.
-pub(crate) fn parse_operation(text: &str) -> Option<(&'static str, &str, &str, u64)> {
-    match text.strip_suffix("')")?.split_once("('")? {
-        ("get", key) => Some(("Get", key, "", 0)),
-        ("put", arguments) => {
-            let (key, rest) = arguments.split_once("', '")?;
-            let (value, version) = rest.rsplit_once("', '")?;
-            Some(("Put", key, value, version.parse().ok()?))
-        }
-        _ => None,
-    }
-}
-
-/// The result of a Get or a Put.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Outcome {
-    /// A Get has found this version.
-    Found(u64),
-    Written,
-    NoKey,
-    WrongVersion,
-    Maybe,
-}
-
-impl Call<'_> {
-    /// Returns the result of a Get or a Put that has returned.
-    pub(super) fn outcome(&self) -> Option<Outcome> {
-        self.version?;
-        Some(match &*self.answer.as_ref()?.output {
-            "('OK')" => Outcome::Written,
-            "('ErrNoKey')" => Outcome::NoKey,
-            "('ErrVersion')" => Outcome::WrongVersion,
-            "('ErrMaybe')" => Outcome::Maybe,
-            _ => Outcome::Found(self.found()?.1),
-        })
-    }
-
-    /// Returns the end of the value that a Get has found, with its opening quote if the trace has
-    /// the whole value, and the version.
-    fn found(&self) -> Option<(&str, u64)> {
-        let output = self.answer.as_ref()?.output.strip_suffix("', 'OK')")?;
-        let (value, version) = output.rsplit_once("', '")?;
-        Some((value, version.parse().ok()?))
+impl<'a> Call<'a> {
+    /// Returns the result of a call that has returned.
+    pub(super) fn outcome(&self) -> Option<Outcome<'a>> {
+        self.answer.as_ref()?.outcome
     }
 
     /// Returns whether this is a Get that has found the value of `put`.
     pub(super) fn has_read_value_of(&self, put: &Call<'_>) -> bool {
+        let Some(Outcome::Found(end, _)) = self.outcome() else { return false };
         self.key == put.key
-            && self.found().is_some_and(|(end, _)| format!("('{}", put.value).ends_with(end))
+            && if self.is_whole { put.value == end } else { put.value.ends_with(end) }
     }
 
     /// Returns the version that a Put gives its key if it takes effect.
@@ -64,16 +27,16 @@ impl Call<'_> {
     /// Returns the version that the key had when the call was executed, if the result shows it.
     pub(super) fn observed_version(&self) -> Option<u64> {
         match self.outcome()? {
-            Outcome::Found(version) => Some(version),
-            Outcome::Written => self.version,
+            Outcome::Found(_, version) => Some(version),
+            Outcome::Done => self.version,
             Outcome::NoKey => Some(0),
-            Outcome::WrongVersion | Outcome::Maybe => None,
+            _ => None,
         }
     }
 
     /// Returns the version that the key had at least when the call returned.
     pub(super) fn resulting_version(&self) -> u64 {
-        let is_written = self.outcome() == Some(Outcome::Written);
+        let is_written = self.is_write() && self.outcome() == Some(Outcome::Done);
         self.observed_version().unwrap_or(0).saturating_add(is_written.into())
     }
 
@@ -84,13 +47,21 @@ impl Call<'_> {
 
     /// Describes the result, such as `ErrMaybe`.
     pub(crate) fn describe_outcome(&self) -> String {
-        match (self.found(), &self.answer) {
-            (Some((end, version)), _) => {
-                let value = end.strip_prefix("('").map_or(format!("…{end}"), str::to_owned);
-                format!("'{value}' with version {version}")
+        let Some(outcome) = self.outcome() else { return "nothing yet".to_owned() };
+        match outcome {
+            Outcome::Found(end, version) if self.is_whole => {
+                format!("'{end}' with version {version}")
             }
-            (None, Some(answer)) => answer.output.trim_matches(['(', '\'', ')']).to_owned(),
-            (None, None) => "nothing yet".to_owned(),
+            Outcome::Found(end, version) => format!("'…{end}' with version {version}"),
+            Outcome::Done => "OK".to_owned(),
+            Outcome::NoKey => "ErrNoKey".to_owned(),
+            Outcome::WrongVersion => "ErrVersion".to_owned(),
+            Outcome::Maybe => "ErrMaybe".to_owned(),
+            Outcome::Number(num) if self.operation == Some(Operation::Query) => {
+                format!("configuration {num}")
+            }
+            Outcome::Number(value) => value.to_string(),
+            Outcome::Failed => "an error".to_owned(),
         }
     }
 
@@ -134,7 +105,7 @@ impl<'a> KeyHistory<'a> {
         let puts = |version| {
             self.puts.get(&version).into_iter().flatten().copied().filter(|put| put.at < end)
         };
-        let has_value = matches!(call.outcome(), Some(Outcome::Found(_)));
+        let has_value = matches!(call.outcome(), Some(Outcome::Found(..)));
         let writers: Vec<_> =
             puts(version).filter(|put| !has_value || call.has_read_value_of(put)).collect();
         let known = self.known.iter().rfind(|(since, _)| *since < call.at).map(|(_, put)| *put);
@@ -157,9 +128,9 @@ impl<'a> KeyHistory<'a> {
                 retried.map_or(Contradiction::NeverWritten, Contradiction::RejectedPutApplied),
             );
         }
-        let shown = if call.outcome()? == Outcome::Written { call } else { writer? };
+        let shown = if call.outcome()? == Outcome::Done { call } else { writer? };
         let rival = puts(call.resulting_version()).find(|put| {
-            put.outcome() == Some(Outcome::Written)
+            put.outcome() == Some(Outcome::Done)
                 && put.has_returned_before(end.event)
                 && !call.has_read_value_of(put)
         });

@@ -1,11 +1,13 @@
 //! Follows a versioned Put through its attempts, its log entries and the snapshots.
 
-use trace::gid_of;
+use protocol::Symptom;
+use trace::Outcome;
 
-use super::operations::{Contradiction, Outcome, first_contradiction};
+use super::operations::{Contradiction, first_contradiction};
 use crate::{
     Diagnosis,
     calls::{Attempt, Call},
+    causes::{self, Cause},
     contents::{contains_string, encoded_number},
     evidence::{Evidence, Findings, shorten_and_quote},
 };
@@ -21,14 +23,11 @@ impl Call<'_> {
     }
 
     /// Returns a cause if the call returned although its last request got no reply.
-    fn diagnose_giving_up(&self) -> Option<String> {
+    fn diagnose_giving_up(&self) -> Option<Cause> {
         let has_given_up = self.answer.is_some()
             && self.last_reply().is_none()
             && self.attempts.last()?.reply_received_at().is_none();
-        has_given_up.then(|| format!(
-            "the clerk returned {} although its last request got no reply. It must retry until a server answers.",
-            self.describe_outcome()
-        ))
+        has_given_up.then(causes::clerk_gives_up)
     }
 }
 
@@ -70,13 +69,15 @@ impl Evidence<'_> {
     }
 
     /// Diagnoses a result that the test has just rejected, although no other result contradicts it.
-    pub(super) fn diagnose_last_result(&self, failure: &str) -> Option<Diagnosis> {
+    pub(super) fn diagnose_last_result(&self, symptom: Symptom) -> Option<Diagnosis> {
         let last = self.last_returned_call().filter(|call| call.version.is_some())?;
         let is_abandoned =
             |put: &&Call<'_>| put.key == last.key && put.diagnose_giving_up().is_some();
-        let is_named =
-            failure.contains(&last.describe_outcome()) || failure.contains("in minority");
-        let call = self.calls.iter().rfind(is_abandoned).or(is_named.then_some(last))?;
+        let is_rejected = matches!(
+            symptom,
+            Symptom::WrongResult | Symptom::ReadInMinority | Symptom::WriteInMinority
+        );
+        let call = self.calls.iter().rfind(is_abandoned).or(is_rejected.then_some(last))?;
         let mut findings = Findings::default();
         self.describe_attempts(call, &mut findings);
         let earlier = || {
@@ -86,29 +87,25 @@ impl Evidence<'_> {
         };
         let is_missing = earlier().all(Call::is_rejected);
         let rule = match (call.outcome()?, call.attempts.len()) {
-            (Outcome::Maybe, 1) => Some(
-                "the clerk returned ErrMaybe after a single attempt. That is allowed only if an \
-                 earlier attempt of the same Put may have been executed.",
-            ),
-            (Outcome::Maybe, _) if self.has_reply_of_success(call) == Some(true) => Some(
-                "the server accepted the retry, but the clerk returned ErrMaybe. Only ErrVersion \
-                 becomes ErrMaybe.",
-            ),
-            (Outcome::WrongVersion, _) if is_missing && call.version > Some(0) => Some(
-                "the key does not exist, so a Put with a version above 0 must return ErrNoKey.",
-            ),
-            (Outcome::WrongVersion, 2..) => Some(
-                "the clerk returned ErrVersion for a retry. It cannot know that the earlier attempt \
-                 had no effect, even after a reply from a former leader, so it must return ErrMaybe.",
-            ),
+            _ if symptom != Symptom::WrongResult => None,
+            (Outcome::Maybe, 1) if !self.has_undeliverable_request(call.client, call.at.event) => {
+                Some(causes::maybe_after_one_attempt())
+            }
+            (Outcome::Maybe, _) if self.has_reply_of_success(call) == Some(true) => {
+                Some(causes::maybe_after_success())
+            }
+            (Outcome::WrongVersion, _) if is_missing && call.version > Some(0) => {
+                Some(causes::version_error_for_missing_key())
+            }
+            (Outcome::WrongVersion, 2..) => Some(causes::version_error_after_retry()),
             (Outcome::NoKey | Outcome::WrongVersion, 1)
                 if is_missing && call.next_version() == Some(1) =>
             {
-                Some("a Put with version 0 must create a key that does not exist.")
+                Some(causes::key_not_created())
             }
             _ => None,
         };
-        let cause = self.diagnose_unearned_result(call, &mut findings).or(rule.map(str::to_owned));
+        let cause = self.diagnose_unearned_result(call, &mut findings).or(rule);
         let summary = format!("{} returned {}", call.format_operation(), call.describe_outcome());
         Some(Diagnosis::new(summary, findings, cause).with_subject_from_call(call))
     }
@@ -122,13 +119,8 @@ impl Evidence<'_> {
         let leader = self.contents.log(attempt.to).and_then(|log| log.leader);
         let is_steady =
             leader.is_some_and(|leader| leader.server == attempt.to && leader.since < attempt.at);
-        let cause = (is_steady && attempt.reply_received_at().is_some()).then(|| {
-            format!(
-                "{} stayed the leader and committed the Put, but its reply made the clerk try \
-                 again. Under a steady leader, each caller must get the result of its own entry.",
-                attempt.to
-            )
-        });
+        let cause = (is_steady && attempt.reply_received_at().is_some())
+            .then(|| causes::retry_under_steady_leader(attempt.to));
         let summary =
             format!("{} returned ErrMaybe in a test without faults", put.format_operation());
         Some(Diagnosis::new(summary, findings, cause).with_subject_from_call(put))
@@ -161,7 +153,7 @@ impl Evidence<'_> {
         Self::describe_result(call, findings);
     }
 
-    /// Returns an attempt before the last one that was committed, or else whose reply was lost.
+    /// Returns an attempt before the last one that was committed, or else may have been executed.
     fn executed_attempt<'c>(&self, call: &'c Call<'_>) -> Option<&'c Attempt<'c>> {
         let entries = self.entries_of(call);
         match entries.iter().find(|entry| entry.committed.is_some()) {
@@ -169,14 +161,20 @@ impl Evidence<'_> {
                 call.earlier_attempts().rfind(|one| one.to == entry.server && one.at < entry.at)
             }
             Some(_) => None,
-            None => call.earlier_attempts().find(|one| one.reply_received_at().is_none()),
+            None => {
+                // Without a log, every attempt is executed, even one whose reply came too late.
+                let is_unreplicated =
+                    self.contents.logs.is_empty() && self.trace.servers().len() <= 1;
+                let lost = call.earlier_attempts().find(|one| one.reply_received_at().is_none());
+                lost.or_else(|| call.earlier_attempts().next().filter(|_| is_unreplicated))
+            }
         }
     }
 
     /// Returns whether a Put ended with the same reply as another one that succeeded at once.
     fn has_reply_of_success(&self, put: &Call<'_>) -> Option<bool> {
         let is_plain = |other: &&Call<'_>| {
-            other.outcome() == Some(Outcome::Written) && other.earlier_attempts().next().is_none()
+            other.outcome() == Some(Outcome::Done) && other.earlier_attempts().next().is_none()
         };
         let success = self.calls.iter().find(is_plain)?.last_reply()?.reply;
         let letters = |reply: &str| reply.replace(|c: char| c.is_ascii_digit(), "");
@@ -187,32 +185,23 @@ impl Evidence<'_> {
             .filter(|_| !reply.is_empty())
     }
 
-    fn diagnose_rejected_put(&self, put: &Call<'_>) -> Option<String> {
+    /// Returns a cause for a Put that returned an error although it has taken effect.
+    fn diagnose_rejected_put(&self, put: &Call<'_>) -> Option<Cause> {
         if let Some(cause) = put.diagnose_giving_up() {
             return Some(cause);
         }
-        let executed =
-            self.executed_attempt(put).filter(|_| put.outcome() == Some(Outcome::WrongVersion))?;
-        let detail = if gid_of(executed.to) != gid_of(put.answering_server()?) {
-            ", even if that attempt went to the shard's previous group"
-        } else if executed.reply_received_at().is_some() {
-            ", even if that attempt was refused by a server that had lost its leadership"
-        } else {
-            ""
-        };
-        Some(format!(
-            "an earlier attempt of the Put took effect, so its retry was rejected, and the clerk \
-             returned ErrVersion. It must return ErrMaybe if an earlier attempt may have been executed{detail}."
-        ))
+        let is_retry =
+            put.outcome() == Some(Outcome::WrongVersion) && self.executed_attempt(put).is_some();
+        is_retry.then(causes::version_error_after_retry)
     }
 
     /// Returns a cause if `call` is a Put that succeeded with a version that the key cannot have
     /// had, and one server has answered all calls on the key without a restart.
-    fn diagnose_wrong_check(&self, call: &Call<'_>) -> Option<String> {
+    fn diagnose_wrong_check(&self, call: &Call<'_>) -> Option<Cause> {
         let (version, server) = (call.version?, call.answering_server()?);
         let others =
             || self.calls.iter().filter(|other| other.key == call.key && other.at < call.at);
-        let is_plain = call.outcome()? == Outcome::Written
+        let is_plain = call.outcome()? == Outcome::Done
             && others().all(|other| other.answering_server().is_none_or(|one| one == server))
             && self
                 .last_crash_event(server)
@@ -222,40 +211,31 @@ impl Evidence<'_> {
                 .transfers
                 .iter()
                 .all(|message| !contains_string(&message.bytes, call.key));
-        let rule = if others().all(Call::is_rejected) {
-            "the key did not exist. Only version 0 creates a key; any other gets ErrNoKey"
-        } else {
-            "that was not the key's version. It must compare the versions for equality and write in \
-             one step, and increment the version"
-        };
-        is_plain
-            .then(|| format!("the server accepted a Put with version {version}, although {rule}."))
+        is_plain.then(|| {
+            if others().all(Call::is_rejected) {
+                causes::key_created_with_version(version)
+            } else {
+                causes::version_not_compared(version)
+            }
+        })
     }
 
     /// Returns a cause if a call returned a result that no committed entry has produced.
-    fn diagnose_unearned_result(&self, call: &Call<'_>, findings: &mut Findings) -> Option<String> {
+    fn diagnose_unearned_result(&self, call: &Call<'_>, findings: &mut Findings) -> Option<Cause> {
         if let Some(cause) = call.diagnose_giving_up() {
             return Some(cause);
         }
         let attempt = call.last_reply()?;
         let (server, delivered, replied) = (attempt.to, attempt.delivered?, attempt.replied?);
-        if call.outcome()? == Outcome::Written && self.has_reply_of_success(call) == Some(false) {
-            return Some(format!(
-                "the clerk returned OK after the reply {}, which differs from the reply to a successful Put.",
-                shorten_and_quote(attempt.reply)
-            ));
+        if call.outcome()? == Outcome::Done && self.has_reply_of_success(call) == Some(false) {
+            return Some(causes::clerk_accepts_refusal(shorten_and_quote(attempt.reply)));
         }
         let log = self.contents.log(server).filter(|_| self.can_recognize_writes_in_entries())?;
         let mut own = self.entries_of(call);
         own.retain(|entry| entry.server == server && entry.at >= delivered);
         if let Some(entry) = own.last().filter(|entry| log.replacing_entry(entry).is_some()) {
             findings.add_line(entry.at, self.describe_entry(entry, &call.format_operation()));
-
-            return Some(format!(
-                "{server} answered the call, but another command was committed at its index {}. \
-                 submit must check that the applied entry is its own, and the clerk must retry otherwise.",
-                entry.index
-            ));
+            return Some(causes::reply_for_replaced_entry(server, entry.index));
         }
         if delivered.micros < replied.micros
             || self.has_round_trip(server, delivered.event..replied.event)
@@ -268,34 +248,21 @@ impl Evidence<'_> {
             replied,
             format!("{server} replies {reply} at once, without asking its peers"),
         );
-        let is_refusal = self.calls.iter().any(|other| {
-            other
-                .earlier_attempts()
-                .any(|one| one.reply == attempt.reply && one.reply_received_at().is_some())
-        });
-        if is_refusal && !attempt.reply.is_empty() {
-            return Some(format!(
-                "the clerk returned after the reply {reply}, after which it otherwise retries. It must retry until the call is executed."
-            ));
-        }
-        Some(format!(
-            "the result of the {} did not come from the log. A server's local state may be out of \
-             date, so every Get and Put must go through submit, and a refused call must be retried.",
-            call.op
-        ))
+        let refusal = self.diagnose_accepted_refusal(attempt, findings);
+        refusal.or_else(|| Some(causes::answer_from_local_state(server, call.op)))
     }
 
+    /// Returns a cause for a Get that has the value of `put` with another version.
     fn diagnose_wrong_version(
         &self,
         put: &Call<'_>,
         get: &Call<'_>,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let (server, expected, found) =
             (get.answering_server()?, put.next_version()?, get.observed_version()?);
         if put.is_rejected() {
-            return (put.attempts.len() == 1)
-                .then(|| "a Put that is rejected must not change the value.".to_owned());
+            return (put.attempts.len() == 1).then(causes::rejected_put_changes_value);
         }
         let restores = self.snapshot_restores(server);
         let restore = restores
@@ -304,7 +271,7 @@ impl Evidence<'_> {
         findings
             .lines
             .extend(restore.map(|restore| crate::Line::at(restore.at, restore.describe())));
-        let rule = match (restore, self.describe_moves(put, get, findings)) {
+        Some(match (restore, self.describe_moves(put, get, findings)) {
             (Some(_), true) => return None,
             (None, false)
                 if put.answering_server() != Some(server)
@@ -312,33 +279,28 @@ impl Evidence<'_> {
             {
                 return None;
             }
-            (Some(_), false) => {
-                "A snapshot must contain each key's version, and restoring it must keep that version"
-            }
-            (None, true) => "The versions must move with a shard, and the install must keep them",
-            (None, false) => {
-                "Each successful Put, and nothing else, increments the version by one, and Get returns it with the value"
-            }
-        };
-        Some(format!(
-            "{server} has the Put's value with version {found} instead of {expected}. {rule}."
-        ))
+            (Some(_), false) => causes::versions_not_in_snapshot(server, found, expected),
+            (None, true) => causes::versions_not_moved(server, found, expected),
+            (None, false) => causes::version_not_incremented(server, found, expected),
+        })
     }
 
+    /// Returns a cause for a result of `call` that ignores the effect of `put`.
     fn diagnose_lost_put(
         &self,
         put: &Call<'_>,
         call: &Call<'_>,
         findings: &mut Findings,
-    ) -> Option<String> {
-        let is_written = put.outcome() == Some(Outcome::Written);
+    ) -> Option<Cause> {
+        let is_written = put.outcome() == Some(Outcome::Done);
         let has_moved = self.describe_moves(put, call, findings);
-        call.diagnose_giving_up()
-            .or_else(|| is_written.then(|| self.diagnose_unearned_result(put, findings))?)
-            .or_else(|| self.diagnose_loss_in_move(put, call, findings))
-            .or_else(|| self.diagnose_unearned_result(call, findings))
-            .or_else(|| self.diagnose_loss_in_restore(put, call, findings).filter(|_| !has_moved))
-            .or_else(|| self.diagnose_wrong_check(call))
+        findings.choose_cause(&[
+            &|facts| is_written.then(|| self.diagnose_unearned_result(put, facts))?,
+            &|facts| self.diagnose_unearned_result(call, facts),
+            &|facts| self.diagnose_loss_in_move(put, call, facts),
+            &|facts| self.diagnose_loss_in_restore(put, call, facts).filter(|_| !has_moved),
+            &|_| self.diagnose_wrong_check(call),
+        ])
     }
 
     /// Checks whether the server that answered `call` lost `put` when it had to restore a snapshot.
@@ -347,7 +309,7 @@ impl Evidence<'_> {
         put: &Call<'_>,
         call: &Call<'_>,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let (server, until) = (call.answering_server()?, call.answer_sent_at()?);
         let restores = self.snapshot_restores(server);
         let restore = restores.iter().rfind(|restore| restore.at < until)?;
@@ -357,21 +319,10 @@ impl Evidence<'_> {
         });
         findings.add_line(restore.at, format!("{}, {contents}", restore.describe()));
         if saved > call.observed_version() {
-            let rule = if restore.is_restart {
-                "the persister's snapshot when it starts"
-            } else {
-                "each snapshot that arrives on the apply channel"
-            };
-            return Some(format!(
-                "{server} had a snapshot with a newer state of the key than it has afterwards. It must replace its whole state with {rule}."
-            ));
+            return Some(restore.cause_if_ignored());
         }
-        let snapshots = &self.contents.snapshots;
-        let has_no_keys =
-            snapshots.iter().all(|snapshot| snapshot.bytes.len() <= key.len() + put.value.len());
-        (has_no_keys && call.outcome()? == Outcome::NoKey).then(|| {
-            "no snapshot is large enough for the key and its value. A snapshot must contain all keys, values and versions.".to_owned()
-        })
+        let is_missing = call.outcome()? == Outcome::NoKey;
+        self.diagnose_snapshots_without_data(put).filter(|_| is_missing)
     }
 
     /// Returns the version whose value follows `key` in an encoded table, if the value shows it.

@@ -1,49 +1,57 @@
 //! Follows a call of `submit`, in the tests of `rsm`, to the log entry that answered it.
 
-use trace::EventKind;
+use protocol::Symptom;
+use trace::{EventKind, Operation, Outcome};
 
 use crate::{
     Diagnosis,
     calls::Call,
+    causes::{self, Cause},
     contents::Entry,
     evidence::{Evidence, Findings},
 };
 
 impl<'a> Call<'a> {
-    /// Returns the server in a call such as `submit(Inc) on server-0-1`.
-    fn submitting_server(&self) -> &'a str {
-        self.op.rsplit(' ').next().unwrap_or_default()
+    /// Returns the server to which this call submits a command.
+    pub(super) fn submitting_server(&self) -> Option<&'a str> {
+        match self.operation {
+            Some(Operation::Submit { server, .. }) => Some(server),
+            _ => None,
+        }
+    }
+
+    /// Returns whether this call submits a command to a leader that is cut off.
+    fn is_in_minority(&self) -> bool {
+        matches!(self.operation, Some(Operation::Submit { in_minority: true, .. }))
     }
 
     /// Returns the counter's value that the call has returned.
     fn counter_value(&self) -> Option<u64> {
-        self.answer.as_ref()?.output.parse().ok()
+        match self.outcome()? {
+            Outcome::Number(value) => Some(value),
+            _ => None,
+        }
     }
 
     fn has_failed(&self) -> bool {
-        self.answer.as_ref().is_some_and(|answer| answer.output == "an error")
+        self.outcome() == Some(Outcome::Failed)
     }
 }
 
 impl Evidence<'_> {
     /// Diagnoses the call of `submit` that a failure is about.
-    pub(super) fn diagnose_submits(&self, failure: &str, is_waiting: bool) -> Option<Diagnosis> {
-        let is_in_minority = |call: &&Call<'_>| call.op.contains("Dec");
+    pub(super) fn diagnose_submits(&self, symptom: Symptom) -> Option<Diagnosis> {
+        let mut in_minority = self.calls.iter().filter(|call| call.is_in_minority());
         let mut findings = Findings::default();
-        let (call, cause) = if failure.starts_with("Dec's in minority") {
-            let call = self.calls.iter().find(is_in_minority)?;
-            let cause = "submit gave up on a leader that was cut off and had not learned of a new term. It \
-                         must not use a timeout, and such a leader must not step down by itself.";
-            (call, Some(cause.to_owned()))
-        } else if let Some(call) = self
-            .calls
-            .iter()
-            .filter(is_in_minority)
-            .find(|call| call.answer.is_some() && !call.has_failed())
+        let (call, cause) = if symptom == Symptom::EarlyReturn {
+            let call = in_minority.next()?;
+            (call, self.diagnose_abandoned_submit(call))
+        } else if let Some(call) =
+            in_minority.find(|call| call.answer.is_some() && !call.has_failed())
         {
             (call, self.diagnose_foreign_output(call, &mut findings))
-        } else if is_waiting {
-            let call = self.calls.iter().find(|call| call.answer.is_none())?;
+        } else if symptom == Symptom::Waiting {
+            let call = self.calls.iter().find(|call| !call.has_returned_before(self.end.event))?;
             (call, self.diagnose_stuck_submit(call, &mut findings))
         } else {
             let (earlier, call) = self.first_repeated_value()?;
@@ -57,22 +65,24 @@ impl Evidence<'_> {
         if let Some(entry) = self.first_entry_after(call) {
             findings.add_line(entry.at, self.describe_entry(entry, "its next command"));
         }
-        let result = call.answer.as_ref().map_or("has not returned".to_owned(), |answer| {
-            findings.add_line(answer.at, format!("the call returns {}", answer.output));
-            format!("returned {}", answer.output)
+        let result = call.returned_at().map_or("has not returned".to_owned(), |at| {
+            findings.add_line(at, format!("the call returns {}", call.describe_outcome()));
+            format!("returned {}", call.describe_outcome())
         });
         Some(Diagnosis::new(format!("{} {result}", call.op), findings, cause))
     }
 
+    /// Returns the entries that the call's server has sent since the call.
+    fn entries_after<'s>(&'s self, call: &'s Call<'_>) -> impl Iterator<Item = &'s Entry<'s>> {
+        let server = call.submitting_server().unwrap_or_default();
+        let entries = self.contents.log(server).into_iter().flat_map(|log| &log.entries);
+        entries.filter(move |entry| entry.server == server && entry.at >= call.at)
+    }
+
     /// Returns the first entry that the call's server sent after the call. Of several concurrent
     /// calls, it belongs to the first.
-    fn first_entry_after(&self, call: &Call<'_>) -> Option<&Entry<'_>> {
-        let server = call.submitting_server();
-        self.contents
-            .log(server)?
-            .entries
-            .iter()
-            .find(|entry| entry.server == server && entry.at >= call.at)
+    fn first_entry_after<'s>(&'s self, call: &'s Call<'_>) -> Option<&'s Entry<'s>> {
+        self.entries_after(call).next()
     }
 
     /// Returns an increment, and the first one after it that did not return a higher value.
@@ -85,28 +95,33 @@ impl Evidence<'_> {
         })
     }
 
-    fn diagnose_foreign_output(&self, call: &Call<'_>, findings: &mut Findings) -> Option<String> {
+    /// Returns a cause if a call failed after it had waited on a leader that was cut off. A call
+    /// that fails at once may have been refused before it reached Raft.
+    fn diagnose_abandoned_submit(&self, call: &Call<'_>) -> Option<Cause> {
+        let has_waited = call.has_failed() && call.returned_at()?.micros > call.at.micros;
+        has_waited.then(causes::submit_gives_up_in_minority)
+    }
+
+    /// Returns a cause if a call on a leader that was cut off has another command's output.
+    fn diagnose_foreign_output(&self, call: &Call<'_>, findings: &mut Findings) -> Option<Cause> {
         // Only an increment returns a value, and this call's command is not one.
         call.counter_value()?;
-        let log = self.contents.log(call.submitting_server());
+        let log = self.contents.log(call.submitting_server()?);
         if let Some(other) = log.and_then(|log| log.replacing_entry(self.first_entry_after(call)?))
         {
             findings.add_line(other.at, self.describe_entry(other, "another command"));
         }
-        Some(
-            "submit returned the output of another leader's command. It must check that the applied \
-             entry is its own, by its term or by an ID that is unique across all servers."
-                .to_owned(),
-        )
+        Some(causes::submit_returns_other_output())
     }
 
+    /// Returns a cause if `call` repeats a value after a restart that the log has survived.
     fn diagnose_repeated_value(
         &self,
         earlier: &Call<'_>,
         call: &Call<'_>,
         findings: &mut Findings,
-    ) -> Option<String> {
-        let server = call.submitting_server();
+    ) -> Option<Cause> {
+        let server = call.submitting_server()?;
         let (restart, _) =
             self.last_crash_event(server).filter(|(at, _)| (earlier.at..call.at).contains(at))?;
         if let Some(restore) = self.snapshot_restores(server).last() {
@@ -114,40 +129,39 @@ impl Evidence<'_> {
             return None;
         }
         findings.add_line(restart, format!("{server} restarts without a snapshot"));
-        Some(
-            "after the restart, submit did not return the output of its own entry in the whole log. \
-             All earlier entries must be applied again, and none of them may answer a new call, so \
-             IDs must not repeat after a restart."
-                .to_owned(),
-        )
+        let has_kept_log =
+            self.first_entry_after(call)?.index > self.first_entry_after(earlier)?.index;
+        has_kept_log.then(causes::old_entry_answers_submit)
     }
 
-    fn diagnose_stuck_submit(&self, call: &Call<'_>, findings: &mut Findings) -> Option<String> {
-        let server = call.submitting_server();
+    /// Returns a cause for a call that does not return although Raft has sent its command.
+    fn diagnose_stuck_submit(&self, call: &Call<'_>, findings: &mut Findings) -> Option<Cause> {
+        let server = call.submitting_server()?;
         findings.blocked.push(server.to_owned());
         if matches!(self.last_crash_event(server), Some((_, EventKind::Crashes))) {
             return None;
         }
-        let (log, entry) = (self.contents.log(server)?, self.first_entry_after(call)?);
-        let own =
-            || log.entries.iter().filter(|other| other.server == server && other.at >= call.at);
-        if own().all(|entry| entry.committed.is_some()) {
-            return Some(format!(
-                "all entries that {server} has sent are committed, but submit still waits. Either the \
-                 server has stopped applying entries, or the result did not reach this call."
-            ));
+        // Entries are not matched with calls, so a call has an entry only if all of them have one.
+        let is_waiting = |other: &&Call<'_>| {
+            other.submitting_server() == Some(server) && !other.has_returned_before(self.end.event)
+        };
+        let (calls, entries) =
+            (self.calls.iter().filter(is_waiting).count(), self.entries_after(call).count());
+        if entries < calls {
+            if self.contents.log(server).is_some() {
+                let text = format!(
+                    "{calls} of the calls to {server} wait, but it has sent entries for at most {entries}"
+                );
+                findings.add_line(self.end, text);
+            }
+            return None;
         }
-        let leader = log.leader.filter(|leader| leader.term > entry.term)?;
-        let mut requests = self.messages_sent_since(leader.since.event).iter();
-        let heard = requests.find_map(|message| {
-            message.returned.filter(|_| (message.from, message.to) == (leader.server, server))
-        })?;
-        let text =
-            format!("{server} answers {}, the leader of term {}", leader.server, leader.term);
-        findings.add_line(self.moment_of_event(heard), text);
-        Some(format!(
-            "submit keeps waiting although {server} has learned of a newer term. Its index may get \
-             another entry or none, so it must watch Raft::get_state and fail when the term changes."
-        ))
+        if self.entries_after(call).all(|entry| entry.committed.is_some()) {
+            return Some(causes::result_not_delivered(server));
+        }
+        findings
+            .lines
+            .push(self.answer_to_newer_leader(server, self.first_entry_after(call)?.term)?);
+        Some(causes::submit_outlives_term(server))
     }
 }

@@ -2,13 +2,15 @@
 
 use std::cmp::Reverse;
 
-use trace::{EventKind, gid_of};
+use trace::{EventKind, Name, gid_of};
 
 use crate::{
     Diagnosis, Moment,
     calls::{Attempt, Call},
+    causes::{self, Cause},
     evidence::{Evidence, Findings, shorten_and_quote},
     hang::{EXAMINED_CALLS_MAX, STUCK_CALL_MICROS_MIN},
+    old_traces,
 };
 
 /// The average time that the speed tests allow for a Put.
@@ -37,13 +39,17 @@ impl Evidence<'_> {
         diagnoses.min_by_key(|diagnosis| diagnosis.cause.is_none())
     }
 
+    /// Returns whether the test has cut this client off, and not connected it again.
     fn is_cut_off(&self, client: &str) -> bool {
         let scenes = self.trace.events.iter().rev().filter(|event| event.topic() == "TEST");
         let mut states = scenes.filter_map(|event| match event.kind() {
-            EventKind::Scene { text } => text.strip_prefix(client)?.strip_prefix(" is "),
+            EventKind::Scene { text } => match event.fields.get("is_connected") {
+                Some(flag) => Some((event.text(Name::Client)?, flag.as_bool()?)),
+                None => old_traces::connection(text),
+            },
             _ => None,
         });
-        states.next() == Some("cut off")
+        states.find(|(name, _)| *name == client).is_some_and(|(_, is_connected)| !is_connected)
     }
 
     /// Returns since when all servers of a group have been down.
@@ -58,7 +64,7 @@ impl Evidence<'_> {
     }
 
     /// Examines where a call's requests have gone in the second half of its wait.
-    fn diagnose_retries(&self, call: &Call<'_>, findings: &mut Findings) -> Option<String> {
+    fn diagnose_retries(&self, call: &Call<'_>, findings: &mut Findings) -> Option<Cause> {
         let middle = call.at.micros.midpoint(self.end.micros);
         let recent: Vec<&Attempt<'_>> =
             call.group_requests().filter(|one| one.at.micros > middle).collect();
@@ -68,11 +74,11 @@ impl Evidence<'_> {
             .iter()
             .any(|message| message.from == call.client && gid_of(message.to) == Some(0));
         let Some(last) = recent.last() else {
+            findings.blocked.push(call.client.to_owned());
             let last = call.attempts.last()?;
-            let outcome = if last.ended.is_none() {
-                "it is not answered".to_owned()
-            } else {
-                format!("the reply is {}", shorten_and_quote(last.reply))
+            let outcome = match last.reply_received_at() {
+                Some(_) => format!("the reply is {}", shorten_and_quote(last.reply)),
+                None => "it is not answered".to_owned(),
             };
             findings.add_line(last.at, format!("its last request goes to {}; {outcome}", last.to));
             findings.blocked.push(last.to.to_owned());
@@ -89,6 +95,7 @@ impl Evidence<'_> {
             format!("{} replies {}", one.to, shorten_and_quote(one.reply))
         });
         findings.add_line(self.end, format!("the {who} keeps asking group {gid}; {reply}"));
+        findings.blocked.extend(leader.filter(|_| answered.is_none()).map(str::to_owned));
         let down = self.down_since(gid);
         findings
             .lines
@@ -97,36 +104,27 @@ impl Evidence<'_> {
             return None;
         }
         if self.is_outdated_target(call, gid, middle, findings) {
-            let (state, when) = if down.is_some() {
-                ("has been shut down", "is silent")
+            let verb = if is_querying { "keeps reading" } else { "no longer reads" };
+            findings.add_line(self.end, format!("the {who} {verb} the configuration"));
+            let shard = self.shards.shard_of_key(call.key);
+            let (owner, num) = (
+                self.shards.owner(u64::MAX, shard),
+                self.shards.last_owner_change_configuration(shard),
+            );
+            return Some(if call.is_change() {
+                causes::controller_ignores_completion(gid)
             } else {
-                ("does not accept its request", "refuses it")
-            };
-            let action = if call.is_change() {
-                "return if the change has been completed"
-            } else {
-                "turn to the shard's new owner"
-            };
-            let (reading, first_step) = if is_querying {
-                ("although it reads", "")
-            } else {
-                ("and does not read", "read the configuration again, and ")
-            };
-            return Some(format!(
-                "the {who} keeps asking group {gid}, which {state}, {reading} the newer configuration. \
-                 When a group {when}, the {who} must {first_step}{action}."
-            ));
+                causes::clerk_keeps_configuration(owner, shard, num)
+            });
         }
         if down.is_none()
             && recent.len() > 3
             && recent.iter().all(|one| one.to == last.to)
             && leader? != last.to
             && (!is_querying || last.reply.is_empty())
+            && !self.has_undeliverable_request(call.client, event)
         {
-            return Some(format!(
-                "the {who} asks only {}, but the leader is {}. After a failure it must try the next server.",
-                last.to, leader?
-            ));
+            return Some(causes::caller_asks_one_server(format!("the {who}"), last.to, leader?));
         }
         self.diagnose_refused_shard(call, answered.filter(|_| !call.is_change())?.to, findings)
     }
@@ -189,7 +187,7 @@ impl Evidence<'_> {
         call: &Call<'_>,
         leader: &str,
         findings: &mut Findings,
-    ) -> Option<String> {
+    ) -> Option<Cause> {
         let (gid, shard) = (gid_of(leader)?, self.shards.shard_of_key(call.key));
         let mut copies = self.copies_of(call.key, self.end);
         self.describe_copies(call.key, &copies, findings);
@@ -222,15 +220,14 @@ impl Evidence<'_> {
             self.calls.iter().any(|other| other.key == call.key && other.resulting_version() > 0);
         match copies.last() {
             None if self.calls.iter().all(|call| !call.is_change() && call.outcome().is_none()) => {
-                Some(format!("no shard has moved, but group {gid} serves no call. The first group must serve all shards from its start."))
+                Some(causes::first_group_serves_nothing(gid))
             }
-            None => (has_key && !is_served_after(self.moment_of_event(0)) && self.can_recognize_copies()).then(|| format!(
-                "the configuration gives shard {shard} to group {gid}, but no install has brought it \
-                 this key. A controller may publish a configuration only after all its installs have succeeded."
-            )),
+            None => (has_key
+                && !is_served_after(self.moment_of_event(0))
+                && self.can_recognize_copies())
+            .then(|| causes::published_before_install(shard, gid)),
             Some(last) if last.is_committed && !is_served_after(last.at) => {
-                let detail = if copies.iter().any(|copy| !copy.is_install) { ", even if it has frozen or deleted that shard before" } else { ", whatever it has done with other shards" };
-                Some(format!("group {gid} got the install of shard {shard}, but has not served it since. After an install, a group must serve the shard{detail}."))
+                Some(causes::installed_shard_not_served(gid, shard))
             }
             Some(_) => None,
         }
@@ -241,38 +238,21 @@ impl Evidence<'_> {
         let duration = |call: &Call<'_>| Some(call.returned_at()?.micros - call.at.micros);
         let mut puts: Vec<_> = self.calls.iter().filter(|call| call.is_write()).collect();
         puts.sort_by_key(|put| duration(put));
-        let put =
-            puts.get(puts.len() / 2).filter(|_| self.trace.header.test.starts_with("TestSpeed"))?;
+        let put = puts.get(puts.len() / 2)?;
         let total = duration(put).filter(|total| *total > PUT_MICROS_MAX)?;
         let (attempt, entry) = (put.last_reply()?, self.entries_of(put).pop()?);
         let steps = [
-            (
-                attempt.delivered?,
-                "its request reaches the leader",
-                "before the request reaches the leader. The clerk must remember the leader, and ask it without a pause",
-            ),
-            (
-                entry.at,
-                "the leader sends the log entry",
-                "before the leader sends the entry. Raft must send a new entry at once, not with the next heartbeat",
-            ),
-            (
-                attempt.replied?,
-                "the leader replies",
-                "between sending the entry and the reply. Committing, applying and waking submit must not wait for a timer",
-            ),
-            (
-                put.returned_at()?,
-                "the call returns",
-                "after the leader's reply. The clerk must not pause after a success",
-            ),
+            (attempt.delivered?, "its request reaches the leader", causes::slow_clerk()),
+            (entry.at, "the leader sends the log entry", causes::slow_replication()),
+            (attempt.replied?, "the leader replies", causes::slow_commit()),
+            (put.returned_at()?, "the call returns", causes::slow_clerk()),
         ];
         let (mut findings, mut previous, mut cause) = (Findings::default(), put.at, None);
         findings.add_line(put.at, format!("{} calls {}", put.client, put.format_operation()));
-        for (at, event, rule) in steps {
+        for (at, event, cause_if_slow) in steps {
             findings.add_line(at, event.to_owned());
             if at.micros.saturating_sub(previous.micros) > total / 2 {
-                cause = Some(format!("most of the time passes {rule}."));
+                cause = Some(cause_if_slow);
             }
             previous = at;
         }

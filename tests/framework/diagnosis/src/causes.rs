@@ -1,0 +1,498 @@
+//! The table of the causes that a diagnosis can name.
+//!
+//! A row has the form `id(arguments), Symptom => "finding", "advice";`, and defines the function
+//! `id`, which creates that cause. The finding states what the evidence proves, and the advice
+//! states the rule that the solution breaks. IDs are stable, because programs read them. The order
+//! of the rows is their priority: if several causes are proven, the first is reported.
+//!
+//! Each row needs a run in which it fires and a near miss in which it does not; see `tests/causes`.
+
+use std::fmt::Display;
+
+use protocol::Symptom;
+
+/// One row of the table of causes.
+#[derive(Debug, PartialEq, Eq)]
+pub struct CauseDescription {
+    /// The stable name of the cause.
+    pub id: &'static str,
+    /// The symptoms that the cause explains. Results that contradict each other are explained
+    /// whichever symptom the test has noticed.
+    pub symptoms: &'static [Symptom],
+    /// What the solution must do. The text of the cause ends with it.
+    pub advice: &'static str,
+}
+
+/// A cause that the evidence of a run proves.
+pub(crate) struct Cause {
+    pub(crate) id: &'static str,
+    /// The finding, followed by the advice.
+    pub(crate) text: String,
+}
+
+impl Cause {
+    /// Returns the position of this cause in the table. A lower number has priority.
+    pub(crate) fn priority(&self) -> Option<usize> {
+        CAUSES.iter().position(|row| row.id == self.id)
+    }
+}
+
+macro_rules! causes {
+    ($($id:ident($($argument:ident),*), $($symptom:ident)|+ => $finding:literal, $advice:literal;)*) => {
+        /// All causes that a diagnosis can name, in order of priority.
+        pub static CAUSES: &[CauseDescription] = &[$(CauseDescription {
+            id: stringify!($id),
+            symptoms: &[$(Symptom::$symptom),+],
+            advice: $advice,
+        }),*];
+
+        $(pub(crate) fn $id($($argument: impl Display),*) -> Cause {
+            Cause { id: stringify!($id), text: format!("{}. {}", format_args!($finding), $advice) }
+        })*
+    };
+}
+
+causes! {
+    // A clerk or a server returns a result that no committed entry has produced.
+    request_id_reused(fields), WrongResult =>
+        "two different writes were sent with the same {fields}, so a server cannot tell the \
+         second from a retry",
+        "Each clerk needs its own ID, and each new call a new sequence number.";
+    clerk_gives_up(), WrongResult =>
+        "the clerk returned although its last request got no reply",
+        "It must retry until a server answers.";
+    clerk_accepts_refusal(reply), WrongResult =>
+        "the clerk returned after the reply {reply}, which does not mean success in other calls",
+        "It must retry until a server has executed the call.";
+    reply_for_replaced_entry(server, index), WrongResult =>
+        "{server} answered the call, but another command was committed at its index {index}",
+        "A server may report success only after its own command has been applied at that index, \
+         and the clerk must retry after any other reply.";
+    reply_before_commit(server, index), WrongResult =>
+        "the call returned after a reply from {server}, although its entry {index} was not \
+         committed",
+        "A handler must wait until the entry is committed and applied, and the clerk must retry \
+         after any other reply.";
+    answer_from_local_state(server, op), WrongResult =>
+        "{server} answered the {op} without having sent a log entry for it",
+        "Every call must go through the log and wait until its entry is applied, because local \
+         state can be out of date even on a server that believes that it is the leader. A refused \
+         call must be retried.";
+
+    // A write is applied twice.
+    retry_renumbered(), WrongResult =>
+        "the clerk changed the request's identity when it retried, so the servers saw a new \
+         request",
+        "Every attempt of one call must have the same client ID and sequence number.";
+    duplicate_not_detected(first, last), WrongResult =>
+        "the same request was committed as entries {first} and {last}, and was applied more than \
+         once",
+        "Every server must record each request when it applies the entry, even as a follower or \
+         after a restart, and must then skip that request and the client's older ones.";
+    snapshot_index_too_low(server, last, index), WrongResult =>
+        "the snapshot up to entry {last} already has the effect of entry {index}, so {server} \
+         applied that entry again",
+        "A snapshot's index must be that of the last entry in its state.";
+    entry_applied_after_snapshot(server), WrongResult =>
+        "the write is in the log only once, but {server} applied it again after restoring a \
+         snapshot that already contains it",
+        "Entries that a snapshot covers must not be applied again.";
+    sessions_not_in_snapshot(server), WrongResult =>
+        "{server} restored a snapshot without the client's ID, so the retry could not be \
+         recognized",
+        "The session table must be part of the snapshot.";
+    sessions_not_restored(server), WrongResult =>
+        "{server} applied the duplicate after it had restored a snapshot that was taken after the \
+         write's first log entry",
+        "The session table must be saved in the snapshot, restored from it, and checked when an \
+         entry is applied.";
+    sessions_not_moved(group), WrongResult =>
+        "{group} got the shard without the client's ID, so it could not recognize the retry",
+        "The session table must move with the shard.";
+    sessions_not_merged(group, source), WrongResult =>
+        "{group} applied the retry although the shard that it had received from {source} already \
+         contained the write",
+        "The session table must move with the shard. The new owner must merge it, keep it, and \
+         check it when an entry is applied.";
+    session_overwritten(first, last, merged), WrongResult =>
+        "the request was applied as entry {first} and again as entry {last}, and between them \
+         entry {merged} brought this client's record from another group's session table",
+        "A group must keep the newer of the two records when it merges session tables, and check \
+         the table when an entry is applied.";
+
+    // A write is lost when groups move a shard by themselves.
+    write_at_former_owner(group, num, shard), WrongResult =>
+        "{group} acknowledged a write that it committed after configuration {num}, in which it \
+         does not own shard {shard}",
+        "Ownership must be checked when the entry is applied, and the client must get the \
+         rejection.";
+    read_at_former_owner(group, num, shard), WrongResult =>
+        "{group} answered a Get after it had logged configuration {num}, in which it does not own \
+         shard {shard}",
+        "Ownership must be checked when the entry is applied, even for a Get.";
+    configuration_skipped(gid, num), WrongResult | Waiting =>
+        "group {gid} has received later configurations, but never configuration {num}",
+        "A group must query and apply the configurations one at a time, in order.";
+    configuration_before_shard(group, later, shard, num), WrongResult | Waiting =>
+        "{group} took configuration {later} while it still lacked shard {shard} from \
+         configuration {num}",
+        "A group must finish a configuration's transfers before it takes the next one. Otherwise \
+         it must complete them afterwards, and neither serve nor pass on a shard before its data \
+         has arrived.";
+    write_after_handover(group, shard), WrongResult =>
+        "{group} accepted a write after it had sent shard {shard} away",
+        "A group must stop serving a shard before it hands over a copy.";
+    handover_before_configuration(to, shard, from, num), WrongResult =>
+        "group {to} stopped waiting for shard {shard} after a message that group {from} sent \
+         before it had taken configuration {num}",
+        "The old owner may hand a shard over only after it has applied the configuration that \
+         moves it, and the new owner must keep asking until then.";
+    awaited_shards_not_in_snapshot(server, shard), WrongResult =>
+        "{server} went on without the data of shard {shard}, after it had restored a snapshot \
+         from before the shard's arrival",
+        "A group must wait for the shards that have not arrived yet, so a snapshot must also \
+         record which shards those are.";
+    served_without_data(group, shard), WrongResult =>
+        "{group} served shard {shard} although no message had brought it the shard's data",
+        "The new owner must wait for the data, and the old owner must keep the data until it has \
+         arrived.";
+    served_before_install(group, shard), WrongResult =>
+        "{group} served shard {shard} before the shard's data was committed in its log",
+        "A group must reject requests for a shard until it has installed the data through its \
+         log.";
+    shard_installed_twice(group, shard), WrongResult =>
+        "the write is gone after {group} committed another, older copy of shard {shard}",
+        "A transfer may be installed only once, and only in the configuration that it belongs \
+         to.";
+    rejection_recorded(reply), WrongResult =>
+        "the server committed the write but rejected it with {reply}, and its retry was \
+         acknowledged without an effect",
+        "A rejected request must not be recorded in the session table.";
+
+    // A Put is lost when a controller moves a shard.
+    served_without_install(gid, shard), WrongResult =>
+        "group {gid} serves shard {shard}, although no install has brought it this key",
+        "A controller must install all keys that the freeze returns, and a group must refuse a \
+         shard until its install.";
+    frozen_shard_served(gid, shard), WrongResult =>
+        "the clerk returned an answer of group {gid}, which had handed shard {shard} over",
+        "A group must refuse a frozen or deleted shard, and the clerk must then ask the new \
+         owner.";
+    old_install_applied(gid, shard), WrongResult =>
+        "group {gid} had the Put, and went back to the older copy of shard {shard} in an \
+         install",
+        "It must serve a shard only after its install, and ignore an install unless its \
+         configuration number is higher than any that it has seen for the shard.";
+    put_after_freeze(gid, shard), WrongResult =>
+        "group {gid} executed the Put, but it is not in the copy of shard {shard} that the group \
+         handed over",
+        "A group must copy the shard when it applies the freeze, and reject each Put for the \
+         shard that it applies after that.";
+
+    // A write is lost in a snapshot.
+    snapshot_not_restored(server), WrongResult =>
+        "{server} restarted from a snapshot that has a newer state of the key than the server has \
+         afterwards",
+        "The service must replace its whole state with the persister's snapshot when it starts.";
+    snapshot_not_installed(server), WrongResult =>
+        "{server} got a snapshot from the leader that has a newer state of the key than the \
+         server has afterwards",
+        "The service must replace its whole state with each snapshot that arrives on the apply \
+         channel.";
+    stale_snapshot_installed(server), WrongResult =>
+        "{server} installed a snapshot that is older than the entries that it had applied",
+        "A stale snapshot must be ignored.";
+    snapshot_without_data(), WrongResult =>
+        "no snapshot is large enough for the key and its value",
+        "A snapshot must contain the service's whole state.";
+    snapshot_index_too_high(server, snapshot, index), WrongResult =>
+        "{server} gave Raft a {snapshot} that lacks the effect of entry {index}",
+        "A snapshot's index must be that of the last entry that its state reflects.";
+    states_diverge(server, peer), WrongResult =>
+        "{server} and {peer} got different states from the same log",
+        "Any state that affects the result of applying an entry must be saved in snapshots, and \
+         must change only when an entry is applied.";
+    duplicate_get_empty(), WrongResult =>
+        "the retry of a Get that was already committed got an empty value",
+        "A duplicate Get must still be answered with the key's value.";
+
+    // A versioned Put has a wrong result.
+    version_error_after_retry(), WrongResult =>
+        "the clerk returned ErrVersion for a retry, although an earlier attempt of the Put may \
+         have taken effect",
+        "It must return ErrMaybe, even if that attempt was cancelled, was refused by a former \
+         leader, or went to another group.";
+    maybe_after_one_attempt(), WrongResult =>
+        "the clerk returned ErrMaybe after a single attempt",
+        "That is allowed only if an earlier attempt of the same Put may have been executed.";
+    maybe_after_success(), WrongResult =>
+        "the server accepted the retry, but the clerk returned ErrMaybe",
+        "Only ErrVersion becomes ErrMaybe.";
+    version_error_for_missing_key(), WrongResult =>
+        "the Put returned ErrVersion, but its key does not exist",
+        "A Put with a version above 0 must then return ErrNoKey.";
+    key_not_created(), WrongResult =>
+        "a Put with version 0 was rejected, although its key does not exist",
+        "Such a Put must create the key.";
+    key_created_with_version(version), WrongResult =>
+        "the server accepted a Put with version {version}, although the key did not exist",
+        "Only version 0 creates a key, and any other version gets ErrNoKey.";
+    version_not_compared(version), WrongResult =>
+        "the server accepted a Put with version {version}, although that was not the key's \
+         version",
+        "It must compare the versions for equality and write in one step, and increment the \
+         version.";
+    rejected_put_changes_value(), WrongResult =>
+        "a Get has found the value of a Put that was rejected",
+        "Such a Put must not change the key.";
+    versions_not_in_snapshot(server, found, expected), WrongResult =>
+        "after restoring a snapshot, {server} has the Put's value with version {found} instead of \
+         {expected}",
+        "A snapshot must contain each key's version, and restoring it must keep that version.";
+    versions_not_moved(server, found, expected), WrongResult =>
+        "after the shard has moved, {server} has the Put's value with version {found} instead of \
+         {expected}",
+        "The versions must move with a shard, and the install must keep them.";
+    version_not_incremented(server, found, expected), WrongResult =>
+        "{server} has the Put's value with version {found} instead of {expected}",
+        "Each successful Put, and nothing else, increments the version by one, and Get returns it \
+         with the value.";
+    retry_under_steady_leader(server), WrongPutCount =>
+        "{server} stayed the leader and committed the Put, but its reply made the clerk try \
+         again",
+        "Under a steady leader, each caller must get the result of its own entry.";
+
+    // Two clients hold a lock, or nobody gets it.
+    acquire_trusts_maybe(), Other =>
+        "acquire returned after ErrMaybe, although another client's Put may have won",
+        "It must read the key again, and look for its own unique ID.";
+    acquire_ignores_rejection(result), Other =>
+        "acquire returned after {result}",
+        "It must try again until its own Put has taken effect.";
+    lock_id_not_unique(), Other | Waiting =>
+        "several clients write the same value to take the lock, so a client cannot tell whether \
+         it holds it",
+        "Each Lock needs a unique ID.";
+    acquire_accepts_other_holder(), Other =>
+        "acquire returned after it had read the value that the other client wrote",
+        "It may return only if the key holds its own ID, which must be unique.";
+    acquire_overwrites_holder(), Other =>
+        "acquire overwrote the value of the client that held the lock",
+        "It may write only with the version at which it has seen the lock free.";
+    release_frees_other_holder(client, holder), Other =>
+        "the release of {client} freed the lock while {holder} held it",
+        "release may write only if the key still holds its own ID, because a Put that returned \
+         ErrMaybe may have freed the lock already.";
+    lock_repeats_version(), Waiting =>
+        "the lock repeats a rejected Put with the same version",
+        "After an error, it must read the key again, and decide by that value and version. A \
+         missing key has version 0.";
+    lock_key_never_created(), Waiting =>
+        "acquire waits for a key that nobody creates",
+        "A missing key means that the lock is free at version 0.";
+    acquire_waits_for_itself(result), Waiting =>
+        "the client's Put returned {result} and took effect, so the client waits for a lock that \
+         it holds itself",
+        "acquire must return if it reads its own unique ID.";
+    locks_share_key(key), Waiting =>
+        "two locks with different names use the key '{key}'",
+        "Each name needs its own key.";
+    release_has_no_effect(), Waiting =>
+        "release returned, but the key still holds the value that acquire wrote",
+        "Before it returns, release must complete a Put that overwrites that value, with the \
+         key's current version.";
+
+    // A call of `submit` has a wrong result.
+    submit_gives_up_in_minority(), EarlyReturn =>
+        "submit returned an error on a leader that was cut off and had not learned of a new \
+         term",
+        "It must wait until its entry is applied or the term changes. A timeout must neither end \
+         the call nor make such a leader step down.";
+    submit_returns_other_output(), WriteInMinority =>
+        "submit returned the output of another leader's command",
+        "It must check that the applied entry is its own, by its term or by an ID that is unique \
+         across all servers.";
+    old_entry_answers_submit(), WrongResult =>
+        "after the restart, submit did not return the output of its own entry in the whole log",
+        "All earlier entries must be applied again, and none of them may answer a new call, so \
+         IDs must not repeat after a restart.";
+
+    // A controller does not complete its change, or undoes a later one.
+    query_without_request(), Other =>
+        "query returned without asking the server that stores the configuration",
+        "It must ask every time, because other controllers change the configuration.";
+    old_configuration_published(controller, num), Other =>
+        "{controller} published configuration {num} over a newer one",
+        "A controller may replace the current configuration only with the version at which it has \
+         seen an older one.";
+    controller_gives_up(gid), EarlyReturn =>
+        "the controller returned although group {gid} had answered none of its requests",
+        "It must retry each step and wait until it succeeds, unless another controller has \
+         completed the change.";
+    proposal_not_read(), Other =>
+        "the reply to the controller's Put was lost, and it returned without moving a shard",
+        "After ErrMaybe, it must read the key to find out whether its proposal was stored.";
+    own_proposal_abandoned(), Other =>
+        "the controller read its own proposal after its Put, and still returned without moving a \
+         shard",
+        "If the key holds its proposal, the Put has taken effect and has incremented the version, \
+         and the controller must carry out the change.";
+    proposal_not_stored(controller, num), Other =>
+        "{controller} called a group without having stored configuration {num}, so its successor \
+         cannot complete the change",
+        "A controller must store the next configuration before it moves a shard.";
+    change_not_resumed(controller), Other =>
+        "{controller} had sent a Put with a configuration and begun to move shards, but \
+         init_controller called no group",
+        "Either that Put did not store the change, or init_controller does not complete a stored \
+         change.";
+
+    // A call waits for its clerk or its server.
+    clerk_keeps_configuration(gid, shard, num), Waiting =>
+        "the clerk does not turn to group {gid}, which has owned shard {shard} since \
+         configuration {num}",
+        "After a refusal, and also if no server of a group replies, it must query the newest \
+         configuration and use it.";
+    caller_asks_one_server(caller, server, leader), Waiting =>
+        "{caller} asks only {server}, but the leader is {leader}",
+        "After a failure it must try the next server.";
+    service_blocked(server), Waiting =>
+        "the service on {server} is blocked: it neither replies to requests nor adds them to the \
+         log",
+        "Its handlers wait for a lock that is never released, or for a task that has stopped or \
+         is also waiting.";
+    leader_refuses_requests(server, reply), Waiting =>
+        "{server} is the leader, but keeps replying {reply} and adds nothing to its log",
+        "A leader's service must pass each request to Raft. Either Raft refuses the command \
+         although it leads, or the request does not get there, for example because a task has \
+         ended.";
+    handler_waits_for_lost_entry(server, index), Waiting =>
+        "the handler on {server} still waits for entry {index}, which was not committed before \
+         the leader changed",
+        "A handler must give up after a timeout or a change of term, so that the clerk can \
+         retry.";
+    submit_outlives_term(server), Waiting =>
+        "submit keeps waiting although {server} has learned of a newer term",
+        "Its index may get another entry or none, so it must fail when Raft's term changes. \
+         Either nothing checks the term, or the task that does is blocked.";
+    result_not_delivered(server), Waiting =>
+        "the call's entry is committed, but the call on {server} still waits",
+        "Either Raft does not deliver the entry, or the task that applies entries has stopped, or \
+         nothing wakes the call when its entry is applied or covered by a snapshot.";
+    committed_call_retried(count), Waiting =>
+        "Raft has committed the request {count} times, but the clerk still retries",
+        "The result is late, lost or misread between the commit and the clerk.";
+    old_term_entries_uncommitted(group), Waiting =>
+        "the leader of {group} has uncommitted entries from an older term, and none from its \
+         own",
+        "Raft commits older entries only together with a new one (§5.4.2), so the service must \
+         append an empty entry.";
+
+    // A call waits for groups that move a shard by themselves.
+    groups_deadlock(cycle), Waiting =>
+        "deadlock: {cycle}",
+        "A server must answer other groups even while it waits for shards, and must not hold a \
+         lock or stop applying entries while it waits for an RPC.";
+    shard_not_handed_over(gid, shard, waiter), Waiting =>
+        "group {gid} does not hand over shard {shard}, for which group {waiter} is waiting",
+        "The old owner must keep a shard, in memory and in its snapshots, until the new owner has \
+         committed it, and must hand it over even in a later configuration.";
+    old_request_refused(gid, waiter), Waiting =>
+        "group {gid} is in a later configuration than group {waiter}, which keeps repeating its \
+         request",
+        "A request from an older configuration must get a reply that lets the sender finish.";
+    configuration_not_in_snapshot(gid), Waiting =>
+        "group {gid} went back to an old configuration after it had to restore a snapshot",
+        "The configuration and the state of each shard must be saved in the snapshot and restored \
+         from it.";
+    shard_waits_for_others(gid, shard), Waiting =>
+        "group {gid} has shard {shard}, but does not serve it while it waits for a group that is \
+         down",
+        "It must serve each shard as soon as that shard has arrived, even if other shards are \
+         missing.";
+    shard_deleted_early(gid, shard, waiter), Waiting =>
+        "group {gid} no longer stores shard {shard}, which group {waiter} has never received",
+        "A group must keep a shard, both in memory and in its snapshots, until the new owner has \
+         committed it.";
+    transfer_not_resumed(gid, num), Waiting =>
+        "group {gid} has called no other group since its leader restored a snapshot, although \
+         configuration {num} is not finished",
+        "A snapshot must contain the transfers that are in progress, and a server must resume \
+         them after restoring it.";
+    transfer_not_attempted(gid, waiter, num, shard), Waiting =>
+        "groups {gid} and {waiter} have both reached configuration {num}, but neither tries to \
+         move shard {shard}",
+        "A transfer must be retried until it is done, even after a restart or a change of leader. \
+         A group that has left is listed only in the previous configuration, and must still hand \
+         over its shards.";
+    polling_stopped(gid, num), Waiting =>
+        "group {gid} needs configuration {num}, but does not ask the controller for it",
+        "The task that polls the controller must keep running on every server, because any server \
+         may become the leader, and must notice when the current configuration's transfers are \
+         done.";
+    early_shard_dropped(shard, gid, num), Waiting =>
+        "shard {shard} last reached group {gid} before that group had taken configuration {num}, \
+         and has not been served since",
+        "A group must refuse a shard from a configuration that it has not reached, and the old \
+         owner must keep the shard and retry.";
+    shard_not_committed(shard, gid), Waiting =>
+        "the data of shard {shard} reached group {gid}, but was never committed there",
+        "The new owner must commit a shard before it confirms it. Until then the old owner must \
+         keep the shard and keep offering it, even after a restart or a change of leader.";
+
+    // A call waits for a controller's move.
+    controller_ignores_completion(gid), Waiting =>
+        "the controller keeps asking group {gid}, although another controller has completed the \
+         change",
+        "When a group refuses a step or is silent, the controller must read the current \
+         configuration, and return if the change has been completed.";
+    first_group_serves_nothing(gid), Waiting =>
+        "no shard has moved, but group {gid} serves no call",
+        "The first group must serve all shards from its start.";
+    published_before_install(shard, gid), Waiting =>
+        "the published configuration gives shard {shard} to group {gid}, but that group has \
+         committed no install of this key",
+        "A controller may publish a configuration only after it has waited for all its installs \
+         to succeed.";
+    installed_shard_not_served(gid, shard), Waiting =>
+        "group {gid} committed the install of shard {shard}, but has not served it since",
+        "After an install, a group must serve the shard, even if it has frozen or deleted that \
+         shard before, and whatever it has done with other shards.";
+
+    // Puts are too slow.
+    slow_clerk(), TooSlow =>
+        "most of the time passes in the clerk",
+        "It must remember the leader, and must pause neither before asking it nor after a \
+         success.";
+    slow_replication(), TooSlow =>
+        "most of the time passes before the leader sends the entry",
+        "The service must pass a command to Raft at once, and Raft must send it without waiting \
+         for the next heartbeat.";
+    slow_commit(), TooSlow =>
+        "most of the time passes between sending the entry and the reply",
+        "Committing, applying and waking submit must not wait for a timer.";
+
+    // Logs or snapshots are too large.
+    no_snapshot_after_rejections(group), LogTooLarge =>
+        "{group} took no snapshot while rejected requests made its log grow",
+        "The size of the Raft state must be compared with maxraftstate after every entry, \
+         including a rejected one.";
+    no_snapshots(group), LogTooLarge =>
+        "no server of {group} has ever saved a snapshot",
+        "The service must call Raft's snapshot() when the Raft state reaches maxraftstate, and \
+         Raft must save it.";
+    only_leader_snapshots(server), LogTooLarge =>
+        "only the leader has taken snapshots, although {server} keeps receiving its entries",
+        "Every server must take its own snapshots as it applies entries.";
+    snapshot_grows(), SnapshotTooLarge =>
+        "the snapshot grows with the number of calls, while the data does not",
+        "Apart from the data, a snapshot needs at most each client's latest request.";
+    shard_deleted_outside_log(deleter, keeper), ShardsNotDeleted =>
+        "{deleter} has deleted a shard that its group gave away, but {keeper} has not, although \
+         it has applied at least as many entries",
+        "A shard must be deleted by a log entry, so that every server deletes it.";
+    shard_not_deleted(), ShardsNotDeleted =>
+        "a group still stores values of shards that it has given away",
+        "It must delete a shard once the new owner has it, keep no copies in saved replies, and \
+         then take a snapshot.";
+}
