@@ -1,59 +1,97 @@
-//! Checks that reports name the usual mistakes in Labs 2, 4 and 5 of Spring 2026.
+//! Checks that reports name the usual mistakes in Labs 2, 4 and 5 of Spring 2026, and nothing else.
 //!
-//! One patch adds all the mistakes to the classic solutions, so that they share a build. The
-//! variable `MISTAKE` selects one.
+//! Each line of the two tables has a mistake, the part and the test that notice it, and the ID of
+//! its cause. `none` means that the report must give only facts.
 
-use std::{fs, path::Path, process::Command};
+use std::{path::Path, sync::OnceLock};
 
+use serde_json::Value;
 use test_support::assert_contains_all;
 
-use crate::{Solution, run_successfully, workspace};
+use crate::{Solution, actor_stack, ordinary::assert_no_remarks, patch_crates};
 
-/// Each line has a mistake, the part and the test that notice it, and words from its `cause:`.
-const EXPECTED_CAUSES: &str = include_str!("mistakes-of-2026.txt");
+/// Returns the classic Raft, and the variables that select classic services with planted bugs.
+fn classic_stack() -> (Solution, String) {
+    static COPIES: OnceLock<[String; 3]> = OnceLock::new();
+    let crates = ["kvsrv1", "kvraft1", "shardkv1"];
+    let [kvsrv1, kvraft1, shardkv1] =
+        COPIES.get_or_init(|| patch_crates("classic", crates, "mistakes-of-2026"));
+    (Solution::named("classic"), format!("KVSRV1={kvsrv1} KVRAFT1={kvraft1} SHARDKV1={shardkv1}"))
+}
 
-/// Patches copies of the classic services, and returns the variables that select them.
-fn patched_services() -> String {
-    let scratch = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    let folder = scratch.join("2026");
-    if folder.exists() {
-        fs::remove_dir_all(&folder).expect("the previous copies can be removed");
+/// Runs one test with a mistake, and returns the JSON line of that run.
+fn run_with_mistake(
+    (raft, services): &(Solution, String),
+    [mistake, part, test]: [&str; 3],
+) -> Value {
+    // A run that is traced from the start need not be repeated.
+    let trace = Path::new(env!("CARGO_TARGET_TMPDIR")).join("mistake.jsonl");
+    let output = raft.make(&format!(
+        "test-{part} TEST={test} SEED=1 MISTAKE={mistake} TRACE={} ARGS=--format=jsonl {services}",
+        trace.display()
+    ));
+    let printed = String::from_utf8_lossy(&output.stdout);
+    let run = printed.lines().find_map(|line| serde_json::from_str(line).ok());
+    run.unwrap_or_else(|| panic!("{mistake}: {}", String::from_utf8_lossy(&output.stderr)))
+}
+
+/// Runs all mistakes of a table, and lists each that gets another cause than its own.
+fn assert_causes(stack: &(Solution, String), table: &str) {
+    let mut mismatches = Vec::new();
+    for line in table.lines() {
+        let [mistake, part, test, expected] = line.split(' ').collect::<Vec<_>>()[..] else {
+            panic!("`{line}` does not have four columns");
+        };
+        let run = run_with_mistake(stack, [mistake, part, test]);
+        let found = match run["cause"]["id"].as_str() {
+            Some(id) => id,
+            None if run["symptom"].is_string() => "none",
+            None => "no failure with a trace",
+        };
+        if found != expected {
+            mismatches.push(format!("{line}: found {found}\n    {}", run["failure"]["message"]));
+        }
     }
-    fs::create_dir(&folder).expect("the folder can be made");
-    let variables = ["kvsrv1", "kvraft1", "shardkv1"].map(|name| {
-        let (original, copy) =
-            (workspace().join(format!("tests/solutions/classic-{name}")), folder.join(name));
-        run_successfully(Command::new("cp").arg("-RL").arg(original).arg(&copy));
-        let copy = copy.strip_prefix(workspace()).unwrap_or(&copy);
-        format!("{}={}", name.to_uppercase(), copy.display())
-    });
-    let patch = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/verdicts/mistakes-of-2026.patch");
-    let mut git = Command::new("git");
-    run_successfully(
-        git.arg("apply").arg(patch).current_dir(&folder).env("GIT_CEILING_DIRECTORIES", scratch),
-    );
-    variables.join(" ")
+    assert!(mismatches.is_empty(), "{}", mismatches.join("\n"));
 }
 
 #[test]
-fn reports_name_the_usual_mistakes() {
-    let (raft, services) = (Solution::named("classic"), patched_services());
-    for line in EXPECTED_CAUSES.lines() {
-        let [mistake, part, test, cause] = line.splitn(4, ' ').collect::<Vec<_>>()[..] else {
-            panic!("`{line}` does not have four columns");
-        };
-        let output = raft.assert_make_fails(&format!(
-            "test-{part} TEST={test} SEED=1 MISTAKE={mistake} {services}"
-        ));
-        let unwrapped = output.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert_contains_all(&unwrapped, &["cause: ", cause]);
+fn mistakes_in_the_classic_stack_get_their_causes() {
+    assert_causes(&classic_stack(), include_str!("mistakes-of-2026.txt"));
+}
+
+/// The actor stack has one RPC per service, and does not use the names of Figure 2.
+#[test]
+fn mistakes_in_the_actor_stack_get_their_causes() {
+    assert_causes(&actor_stack(), include_str!("actor-mistakes.txt"));
+}
+
+/// The referee finds both bugs in messages that do not use the names of Figure 2.
+#[test]
+fn mistakes_in_the_actor_raft_are_traced_to_their_rules() {
+    let stack = actor_stack();
+    for (mistake, test, rule) in [
+        ("truncate-always", "TestLatePrefix3B", "Figure 2, AppendEntries 3 and 4"),
+        ("apply-not-cancel-safe", "TestRPCBytes3B", "Figure 2, All Servers 1"),
+    ] {
+        let run = run_with_mistake(&stack, [mistake, "raft1", test]);
+        assert_contains_all(run["failure"]["message"].as_str().expect("the run fails"), &[rule]);
     }
+}
+
+/// Each server sends a Get to its neighbour, through the endpoint that it has for Raft.
+#[test]
+fn a_service_may_call_its_own_group() {
+    let (raft, services) = classic_stack();
+    let arguments =
+        format!("test-kvraft1 TEST=TestOnePartition4B SEED=1 SERVICE_CALLS_PEER=1 {services}");
+    assert_no_remarks(&arguments, &raft.assert_make_passes(&arguments));
 }
 
 /// The course leaves the change of a controller that is cut off to the next `init_controller`.
 #[test]
 fn a_controller_may_return_when_its_lease_expires() {
-    let (raft, services) = (Solution::named("classic"), patched_services());
+    let (raft, services) = classic_stack();
     for test in ["TestFrozenShard5A", "TestCompetingProposals5C"] {
         raft.assert_make_passes(&format!(
             "test-shardkv1 TEST={test} SEED=1 CONTROLLER_HAS_LEASE=1 {services}"

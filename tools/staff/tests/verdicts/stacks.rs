@@ -4,12 +4,9 @@ use protocol::course::{Check, LABS, Lab, lab_of_crate};
 use test_support::assert_contains_all;
 
 use crate::{
-    Solution,
+    Solution, actor_stack,
     ordinary::{CLASSIC_SERVICES, assert_no_remarks},
 };
-
-/// The variables that select the actor solution of every lab except Raft.
-const ACTOR_SERVICES: &str = "KVSRV1=actor KVRAFT1=actor SHARDKV1=actor";
 
 /// Returns the simulated labs of the edition for which the actor stack was written.
 fn labs_of_actor_stack() -> impl Iterator<Item = &'static Lab> {
@@ -32,19 +29,19 @@ fn assert_milestones_are_reached(raft: &Solution, services: &str, lab: &Lab) {
 
 #[test]
 fn the_actor_stack_passes_without_a_remark() {
-    let raft = Solution::named("actor");
+    let (raft, services) = actor_stack();
     for part in labs_of_actor_stack().flat_map(|lab| lab.parts) {
-        let arguments = format!("test-{part} SEED=1 {ACTOR_SERVICES}");
+        let arguments = format!("test-{part} SEED=1 {services}");
         assert_no_remarks(&arguments, &raft.assert_make_passes(&arguments));
     }
     // Without notes, all rules of Figure 2 are checked. Here a warning fails a run.
-    raft.assert_make_passes(&format!("test-raft1 SEED=2 RUNS=4 ARGS=--strict {ACTOR_SERVICES}"));
+    raft.assert_make_passes(&format!("test-raft1 SEED=2 RUNS=4 ARGS=--strict {services}"));
 }
 
 #[test]
 fn the_actor_stack_reaches_every_milestone() {
-    let raft = Solution::named("actor");
-    labs_of_actor_stack().for_each(|lab| assert_milestones_are_reached(&raft, ACTOR_SERVICES, lab));
+    let (raft, services) = actor_stack();
+    labs_of_actor_stack().for_each(|lab| assert_milestones_are_reached(&raft, &services, lab));
 }
 
 #[test]
