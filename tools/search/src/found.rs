@@ -48,10 +48,6 @@ pub(crate) struct FailureReport {
     events: PathBuf,
     schedule: PathBuf,
     replay: String,
-    /// The first line of the shrunk run's failure message, if it differs from the original message
-    /// in details such as numbers.
-    #[serde(skip)]
-    own_message: Option<String>,
     /// The result of the replay, if the replay did not reproduce the failure.
     otherwise: Option<String>,
 }
@@ -111,7 +107,6 @@ pub(crate) async fn replay_and_save(
         events,
         schedule,
         replay,
-        own_message: (is_same && otherwise != message).then(|| otherwise.clone()),
         otherwise: (!is_known).then_some(otherwise),
     })
 }
@@ -214,9 +209,6 @@ impl FailureReport {
             text += &format!(
                 "    NOT DETERMINISTIC: a replay of this schedule ended differently: {otherwise}\n"
             );
-        }
-        if let Some(message) = &self.own_message {
-            text += &format!("    this smaller run fails with: {}\n", shorten_message(message));
         }
         if !self.summary.is_empty() {
             text += &format!("    what then happens:\n{}", lines(&self.summary));
@@ -326,7 +318,6 @@ mod tests {
             events: "e.jsonl".into(),
             schedule: "e.schedule".into(),
             replay: "make test-4B".to_owned(),
-            own_message: None,
             otherwise: None,
         };
         let printed = report.format_as_text(900);

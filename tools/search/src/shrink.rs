@@ -102,8 +102,10 @@ pub(crate) async fn shrink(args: &cli::ShrinkArgs) -> io::Result<u8> {
     // If there was no time for even one replay, report the original run and its trace.
     let (schedule, traced) =
         smallest.map_or((recorded.clone(), Some(&*events)), |smallest| (smallest, None));
-    let found =
-        FailingSchedule { schedule: schedule.to_string(), failure: shrinker.failure.clone() };
+    let found = FailingSchedule {
+        schedule: schedule.to_string(),
+        failure: shrinker.smallest_failure.borrow().clone(),
+    };
     let mut report = replay_and_save(&case, args.seed, &found, traced).await?;
     report.is_unfinished = shrinker.is_unfinished.get();
     CommandResult::new(Some(report), shrinker.runs.get(), started.elapsed(), String::new())
@@ -122,7 +124,10 @@ struct Shrinker<'a> {
     folder: &'a Path,
     /// All decisions of the original run.
     recorded: &'a Schedule,
+    /// The failure of the original run.
     failure: Failure,
+    /// The failure of the smallest schedule so far. Its numbers may differ from the original's.
+    smallest_failure: std::cell::RefCell<Failure>,
     /// Whether the crashes and disconnections that the test itself injects may be removed too.
     with_test_faults: bool,
     runs: std::cell::Cell<u64>,
@@ -147,6 +152,7 @@ impl<'a> Shrinker<'a> {
             folder,
             recorded,
             with_test_faults: is_independent_of_test(&failure) || recorded.has_only_listed_faults(),
+            smallest_failure: failure.clone().into(),
             failure,
             runs: std::cell::Cell::new(1),
             // This stays true until every fault has been tried.
@@ -265,7 +271,7 @@ impl<'a> Shrinker<'a> {
     }
 
     /// Runs these schedules in parallel. Returns the index of the first one that fails like the
-    /// original run.
+    /// original run, which the caller must continue with.
     async fn first_equivalent_failure(
         &self,
         candidates: &[Vec<Decision>],
@@ -285,8 +291,13 @@ impl<'a> Shrinker<'a> {
         self.runs.set(self.runs.get() + plays.len() as u64);
         let wanted = failure_signature(&self.failure);
         let ended = join_all(plays).await;
-        let is_equivalent = |failure: &Failure| failure_signature(failure) == wanted;
-        Ok(ended.iter().position(|ended| ended.record.failure.as_ref().is_some_and(is_equivalent)))
+        for (index, run) in ended.into_iter().enumerate() {
+            if let Some(failure) = run.record.failure.filter(|it| failure_signature(it) == wanted) {
+                self.smallest_failure.replace(failure);
+                return Ok(Some(index));
+            }
+        }
+        Ok(None)
     }
 }
 

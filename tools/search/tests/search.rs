@@ -271,6 +271,24 @@ fn a_random_failure_shrinks_to_its_cause() {
     assert_contains_all(&passes, &["passes with SEED=1: there is nothing to shrink"]);
 }
 
+/// The original run fails after several calls, but the shrunk run may fail at another one.
+#[test]
+fn a_shrunk_report_begins_with_the_failure_of_the_shrunk_run() {
+    let lab = LabRunner::new();
+    let run = |command, more: &[&str]| {
+        let arguments = [&[command, "TestFixtureRepetition", "--seed=1"], more].concat();
+        run_lab_expecting_code(&lab, 1, &arguments)
+    };
+    let message = |report: &str| {
+        let (_, rest) = report.split_once("the counter was asked").expect("the message is printed");
+        rest.lines().next().map(str::to_owned)
+    };
+    let (original, shrunk) = (run("test", &[]), run("shrink", &[]));
+    let replayed = run("test", &["--schedule", &path_after_label(&shrunk, "schedule: ")]);
+    assert_ne!(message(&original), message(&replayed), "the test needs two different failures");
+    assert_eq!(message(&shrunk), message(&replayed), "{shrunk}");
+}
+
 /// If `lab test` finds no cause for a failure, it shrinks the run and prints the remaining faults.
 #[test]
 fn a_plain_run_shrinks_an_unexplained_failure() {
