@@ -1,5 +1,5 @@
-//! Executes one job (a test with one seed). Usually the test runs once. It runs twice if
-//! determinism is being checked, or if it fails and is repeated to record a trace.
+//! Executes one job (a test with one seed). Usually the test runs once. It runs again if
+//! determinism is being checked, or if it fails and the failure is explained at once.
 
 use protocol::{Clock, TraceMode};
 use runner::child::SectionEventCallback;
@@ -24,11 +24,15 @@ pub(crate) async fn execute_job(
     let hangs = session.hangs.record_if_hung(job, &outcome.record);
     match &session.plan.trace {
         Some(file) => outcome.trace = Some(file.clone()),
+        None if session.plan.explains_one_failure => {}
         None if hangs > 1 => {
             let note = "events: not kept, because this test has hung before; to record the trace, run the replay command below";
             outcome.notes.push(note.to_owned());
         }
         None => replay::rerun_failure_with_tracing(session, job, &mut outcome).await,
+    }
+    if session.plan.is_text_report_of_single_runs() && !session.plan.explains_one_failure {
+        replay::locate_tasks_before_failure(session, job, &mut outcome).await;
     }
     outcome
 }

@@ -5,21 +5,14 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     num::NonZeroU64,
-    path::PathBuf,
     time::Duration,
 };
 
-use diagnosis::{Diagnosis, diagnose};
-use protocol::{
-    Clock, Failure, FailureKind, TestCase, TestKind, course::lab_of_part,
-    shell::variables_for_make_command,
-};
-use runner::{select, suites};
-use trace::Trace;
+use protocol::{Clock, TestCase, TestKind, course::lab_of_part};
+use runner::suites;
 
 use super::{
     cli::OutputFormat,
-    failure::{cause_text, diagnosis_text},
     plan::{Job, Plan},
     report::JobOutcome,
 };
@@ -66,11 +59,7 @@ fn fully_selected_parts(plan: &Plan) -> BTreeSet<(&'static str, Option<&'static 
     plan.cases.iter().map(stage_of).filter(whole).collect()
 }
 
-/// How many failed extra tests are described in detail: 5 if the official tests passed, and 2 if
-/// they failed. Further failed tests are listed only by name.
-const DETAILED_FAILURES_MAX: [usize; 2] = [5, 2];
-
-/// The maximum length, in characters, of the list of test names after `also failed:`.
+/// The maximum length, in characters, of the list of test names after `failed:`.
 const FAILED_NAMES_CHARS_MAX: usize = 300;
 
 /// How many seeds each test is tried with, if there is time.
@@ -78,10 +67,14 @@ pub(super) const SEEDS_PER_EXTRA_TEST: u64 = 20;
 /// Returns how long the extra tests may continue after all requested runs have finished. `is_green`
 /// is true if all requested runs passed. The time is then short, because the user wants to move on,
 /// whereas after a failure the user wants to know the cause. Even after this time, every extra test
-/// finishes its first seed.
+/// is tried with its first seed.
 pub(super) fn extra_tests_time_limit(is_green: bool) -> Duration {
-    Duration::from_millis(if is_green { 200 } else { 2000 })
+    Duration::from_millis(if is_green { 200 } else { 500 })
 }
+
+/// How long a run of an extra test may take once a requested run has failed. The tests that show a
+/// cause are short, and the others would mostly hang for the same reason until their time limit.
+pub(super) const RUN_TIME_MAX_AFTER_FAILURE: Duration = Duration::from_secs(2);
 
 /// Collects the results of the automatic extra tests, and summarizes them in a few lines.
 #[derive(Default)]
@@ -90,28 +83,14 @@ pub(super) struct ExtraTestResults {
     tried: BTreeSet<&'static str>,
     /// The tests that passed or failed (and were not skipped) with at least one seed.
     played: BTreeSet<&'static str>,
-    failed: Vec<ExtraTestFailure>,
+    failed: BTreeSet<&'static str>,
     /// Tests that were skipped with some seed, and why.
     skipped: BTreeMap<&'static str, String>,
 }
 
-/// The first failed run of an extra test.
-struct ExtraTestFailure {
-    case: TestCase,
-    seed: u64,
-    /// The run's index in the plan.
-    position: u64,
-    message: String,
-    /// Whether the failure names a rule of the paper.
-    is_rule: bool,
-    /// The cause that the test itself has stated.
-    cause: Option<String>,
-    trace: Option<PathBuf>,
-}
-
 impl ExtraTestResults {
-    /// Records a finished run of an extra test. Only the first failure of each test is kept.
-    pub(super) fn add(&mut self, job: &Job, outcome: JobOutcome) {
+    /// Records a finished run of an extra test.
+    pub(super) fn add(&mut self, job: &Job, outcome: &JobOutcome) {
         let name = job.case.name;
         self.tried.insert(name);
         if let Some(why) = outcome.skip_reason() {
@@ -119,31 +98,14 @@ impl ExtraTestResults {
             return;
         }
         self.played.insert(name);
-        if outcome.passed() || self.failed.iter().any(|found| found.case.name == name) {
-            return;
+        if !outcome.passed() {
+            self.failed.insert(name);
         }
-        let Some(failure) = outcome.record.failure else { return };
-        let explanation =
-            failure.explanation().map(|line| format!("\n    {line}")).unwrap_or_default();
-        let cause = failure.stated_cause().map(str::to_owned);
-        let Failure { kind, message, file, line, .. } = failure;
-        // A violation of one of the paper's rules has no location in a test.
-        let is_rule = kind == FailureKind::Check && file.is_empty();
-        let place = if kind == FailureKind::Panic {
-            format!("panic at {file}:{line}: ")
-        } else {
-            String::new()
-        };
-        let message = place + message.lines().next().unwrap_or_default() + &explanation;
-        self.failed.push(ExtraTestFailure {
-            case: job.case,
-            seed: job.seed,
-            position: job.index,
-            message,
-            is_rule,
-            cause,
-            trace: outcome.trace,
-        });
+    }
+
+    /// Records a run that was stopped before it had a result.
+    pub(super) fn add_abandoned(&mut self, job: &Job) {
+        self.tried.insert(job.case.name);
     }
 
     /// Returns whether each of the extra tests has finished at least one run. `planned` is the
@@ -154,14 +116,8 @@ impl ExtraTestResults {
 
     /// Returns the summary of the extra tests, which is printed before the totals. `is_green` is
     /// true if all official tests passed. In that case the summary is empty unless every extra test
-    /// has finished a run, because the user may have interrupted the extra tests. `has_cause` is
-    /// true if the report of an official test has named a cause.
-    pub(super) fn into_summary_text(
-        mut self,
-        plan: &Plan,
-        is_green: bool,
-        has_cause: bool,
-    ) -> String {
+    /// has finished a run, because the user may have interrupted the extra tests.
+    pub(super) fn summary_text(&self, plan: &Plan, is_green: bool) -> String {
         let (all, planned) = (self.tried.len(), plan.beyond.len());
         if planned == 0 || (is_green && all < planned) || (!is_green && self.failed.is_empty()) {
             return String::new();
@@ -179,7 +135,6 @@ impl ExtraTestResults {
             let rest = self.skipped_tests_text() + &slow.unwrap_or_default();
             return format!("beyond the course: {played} {tests} {pass} too\n{rest}");
         }
-        let diagnosis = self.sort_and_diagnose_failures(has_cause);
         let points = if is_green {
             " (the official result is not affected, but your solution breaks a rule)"
         } else {
@@ -187,55 +142,12 @@ impl ExtraTestResults {
         };
         let count = self.failed.len();
         let fail = if count == 1 { "fails" } else { "fail" };
-        let mut text = format!("beyond the course: {count} of {played} {tests} {fail}{points}\n");
-        let (shown, others) =
-            self.failed.split_at(count.min(DETAILED_FAILURES_MAX[usize::from(!is_green)]));
-        for (position, ExtraTestFailure { case, seed, message, cause, .. }) in
-            shown.iter().enumerate()
-        {
-            text += &format!("  {} {}: {message}\n", case.part, case.name);
-            text.extend(cause.as_deref().map(cause_text));
-            text.extend(
-                diagnosis
-                    .as_ref()
-                    .filter(|found| position == 0 && (is_green || found.cause.is_some()))
-                    .map(diagnosis_text),
-            );
-            let name = select::unique_pattern_for_test(case, []);
-            text += &format!(
-                "    make test-{} TEST={name} SEED={seed}{}\n",
-                case.part,
-                variables_for_make_command()
-            );
-        }
-        if !others.is_empty() {
-            let names: Vec<&str> = others.iter().map(|found| found.case.name).collect();
-            text += &format!(
-                "  also failed: {}\n",
-                trace::truncate_with_ellipsis(&names.join(", "), FAILED_NAMES_CHARS_MAX)
-            );
-        }
+        let names = self.failed.iter().copied().collect::<Vec<_>>().join(", ");
+        let names = trace::truncate_with_ellipsis(&names, FAILED_NAMES_CHARS_MAX);
+        let text = format!(
+            "beyond the course: {count} of {played} {tests} {fail}{points}\n  failed: {names}\n"
+        );
         if is_green { text + &self.skipped_tests_text() } else { text }
-    }
-
-    /// Puts the failures that explain most first: those that name a rule or a cause. If no cause is
-    /// known yet, looks for one in the traces, and returns the diagnosis of the first failure.
-    fn sort_and_diagnose_failures(&mut self, has_cause: bool) -> Option<Diagnosis> {
-        self.failed.sort_by_key(|found| (!found.is_rule, found.cause.is_none(), found.position));
-        if has_cause || self.failed.first()?.cause.is_some() {
-            return None;
-        }
-        let services =
-            self.failed.iter().take_while(|found| lab_of_part(found.case.part).solution != "raft");
-        let mut diagnoses = services.enumerate().filter_map(|(index, found)| {
-            Some((index, diagnose(&Trace::read(found.trace.as_ref()?).ok()?)?))
-        });
-        let first = diagnoses.next()?;
-        let explained =
-            first.1.cause.is_none().then(|| diagnoses.find(|(_, other)| other.cause.is_some()));
-        let (index, diagnosis) = explained.flatten().unwrap_or(first);
-        self.failed[..=index].rotate_right(1);
-        Some(diagnosis)
     }
 
     /// Returns one line for each reason why tests were skipped. A line lists only the tests that

@@ -7,25 +7,35 @@ use std::{
 };
 
 use diagnosis::{Diagnosis, HistorySubject, diagnose};
-use protocol::{Failure, FailureKind, TestKind, course::edition_of, shell};
+use protocol::{Clock, Failure, FailureKind, RunRecord, TestKind, course::edition_of, shell};
 use runner::{
-    failure::{fail_line, failure_kind_name, format_failure_report, is_handout_todo_panic},
+    failure::{
+        fail_line, failure_heading, failure_kind_name, format_failure_message,
+        format_failure_report, is_handout_todo_panic, kind_line, step_line,
+    },
     output::{indented, wrap},
     replace::check_may_overwrite,
 };
 use trace::{Event, EventKind, Trace, truncate_with_ellipsis};
 
-use super::{last_events, plan::Job, replay, report::JobOutcome};
+use super::{
+    last_events,
+    plan::Job,
+    replay,
+    report::JobOutcome,
+    screen::{Explanation, Part},
+    task_lines,
+};
 
-/// The number of lines that the report of a failure should not exceed.
-const REPORT_LINES_MAX: usize = 25;
+/// The maximum number of lines in the report of a failure.
+const REPORT_LINES_MAX: usize = 20;
+/// The number of lines with the totals, which follow the last report of a command.
+const TOTALS_LINE_COUNT: usize = 2;
 /// The number of lines that a failure message may have on the screen.
 const MESSAGE_LINES_MAX: usize = 7;
 /// The maximum number of characters in one line of a failure message. It is high because one line
 /// may hold a whole explanation.
 const MESSAGE_LINE_CHARS_MAX: usize = 400;
-/// The number of source lines that are shown with the diagnosis of a hang.
-const SOURCE_LOCATIONS_MAX: usize = 3;
 /// The column at which sentences are wrapped.
 const WRAP_COLUMN: usize = 116;
 /// How many characters of two long values are shown before and after their first difference.
@@ -34,127 +44,252 @@ const CHARS_AROUND_DIFFERENCE: (usize, usize) = (30, 50);
 /// A run that takes more seconds than this cannot be repeated often enough for a brief shrink.
 const BRIEF_SHRINK_RUN_SECONDS_MAX: f64 = 0.5;
 
-/// The texts that describe one failed run.
+/// The trace of a failed run and its diagnosis.
+#[derive(Default)]
+pub(super) struct Findings {
+    trace: Option<Trace>,
+    diagnosis: Option<Diagnosis>,
+    /// The line that says why the trace cannot be read, or an empty string.
+    note: String,
+}
+
+impl Findings {
+    /// Reads and diagnoses the run's trace, if it has failed and has one.
+    pub(super) fn read(outcome: &JobOutcome) -> Self {
+        let failure = outcome.record.failure.as_ref();
+        let is_needed = failure.is_some_and(|failure| !is_handout_todo_panic(failure));
+        match outcome.trace.as_deref().filter(|_| is_needed).map(Trace::read) {
+            None => Self::default(),
+            Some(Ok(trace)) => {
+                Self { diagnosis: diagnose(&trace), trace: Some(trace), note: String::new() }
+            }
+            Some(Err(error)) => Self {
+                note: format!("    no diagnosis, because the trace cannot be read: {error}\n"),
+                ..Self::default()
+            },
+        }
+    }
+
+    pub(super) fn has_diagnosis(&self) -> bool {
+        self.diagnosis.is_some()
+    }
+
+    pub(super) fn has_diagnosed_cause(&self) -> bool {
+        self.diagnosis.as_ref().is_some_and(|found| found.cause.is_some())
+    }
+}
+
+/// The report of one failed run.
 #[derive(Default)]
 pub(super) struct Report {
-    /// The report for the terminal, beginning with Go's `--- FAIL` line.
-    pub(super) screen: String,
-    /// The first lines of `screen`: the `--- FAIL` line, and the `apply error` line if there is
-    /// one.
+    /// The `--- FAIL` line, after the `apply error` line if there is one.
     pub(super) heading: String,
-    /// The short form of the failure message: its first line (unless `heading` already contains
-    /// it), and any verdict lines in the format of the course's Lab 1 script.
-    pub(super) message: String,
-    /// The lines of `screen` between its heading and its commands.
-    pub(super) explanation: String,
+    explanation: Explanation,
+    /// The trace whose last events fill any room that is left, because nothing else is known.
+    undiagnosed_trace: Option<Trace>,
     /// The file with the full report.
     pub(super) file: Option<PathBuf>,
-    /// The lines that name the cause, if it is known.
-    pub(super) cause: Option<String>,
-    /// The run, if nothing explains its failure and it is short enough to be shrunk at once.
-    pub(super) unexplained: Option<Job>,
+    /// The lines about the trace's file.
+    trace_lines: String,
+    /// The line with the command that replays the run.
+    replay: String,
+    /// The line with the most useful other command, if there is one.
+    next: Option<String>,
+    /// Whether that command would find more than the replay, as `make why` and `make shrink` do.
+    needs_next: bool,
+    /// Whether nothing explains the failure, and the run is short enough to be shrunk at once.
+    pub(super) is_worth_shrinking: bool,
 }
 
 /// Builds the report of a failed run, and writes the full version to a file. Returns an empty
 /// report if the run passed.
 pub(super) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
-    let mut notes: String = outcome.notes.iter().map(|note| indented(note, 4)).collect();
-    let replay = format!("    replay: {}\n", replay_command_for_outcome(job, outcome));
-    let events = outcome.trace.as_ref().map(|file| format!("    events: {}\n", file.display()));
-    let events = events.unwrap_or_default();
-    let Some(failure) = &outcome.record.failure else {
-        if outcome.passed() {
-            return Report::default();
-        }
-        let heading = fail_line(job.case.name, outcome.record.seconds);
-        let screen = format!("{heading}{notes}{events}{replay}");
-        let explanation = notes.clone();
-        return Report { screen, heading, explanation, message: notes, ..Report::default() };
-    };
-    let file = outcome.trace.as_deref().filter(|_| !is_handout_todo_panic(failure));
-    let trace = file.and_then(|file| Some((file, read_trace(file, &mut notes)?)));
-    let diagnosis = trace.as_ref().and_then(|(_, trace)| diagnose(trace));
-    let whole = format_failure_report(job.case.name, failure) + &notes;
-    let mut evidence = trace.as_ref().map_or_else(String::new, |(_, trace)| {
-        last_events::describe_first_violation(trace, &whole)
-    });
-    evidence += &diagnosis.as_ref().map_or_else(String::new, diagnosis_text);
-    evidence.extend(failure.stated_cause().map(cause_text));
-    let cause =
-        diagnosis.as_ref().and_then(|found| found.cause.as_deref()).or(failure.stated_cause());
-    let needs_shrinking = cause.is_none()
-        && trace
-            .as_ref()
-            .is_some_and(|(_, trace)| may_depend_on_lost_messages(job, outcome, trace));
-    let why = trace
-        .as_ref()
-        .and_then(|(file, trace)| last_events::why_command_if_no_leader(trace, file, &whole));
-    let readable = trace.as_ref().map(|(file, _)| *file);
-    let mut commands = suggested_commands(job, outcome, failure, readable, why, diagnosis.as_ref());
-    commands.sort_by_key(|(name, _)| !(*name == "why" || needs_shrinking && *name == "shrink"));
-
-    let details = trace
-        .as_ref()
-        .map_or_else(String::new, |(_, trace)| last_events::full_report_details(trace));
-    let list: String =
-        commands.iter().map(|(name, line)| format!("    {name}: {line}\n")).collect();
-    let full = format!("{whole}{evidence}{details}{events}{replay}{list}");
-    let file = (!is_handout_todo_panic(failure)).then(|| save_full_report(job, &full)).flatten();
-
-    let mut ending = file
-        .as_ref()
-        .map_or_else(String::new, |file| format!("    full report: {}\n", file.display()));
-    ending += &(events
-        + &readable.and_then(|file| time_line_advice(job, file)).unwrap_or_default()
-        + &replay);
-    ending.extend(commands.first().map(|(_, line)| format!("    next: {line}\n")));
-    let lines = |text: &str| text.lines().count();
-    let room = REPORT_LINES_MAX.saturating_sub(lines(&notes) + lines(&evidence) + lines(&ending));
-    let short = shorten_for_screen(failure, diagnosis.as_ref(), room);
-    let mut screen = format_failure_report(job.case.name, &short) + &notes + &evidence;
-    if let (Some((_, trace)), None) = (&trace, &diagnosis)
-        && cause.is_none()
-    {
-        screen += &last_events::last_server_events(
-            trace,
-            REPORT_LINES_MAX.saturating_sub(lines(&screen) + lines(&ending)),
-        );
+    if outcome.passed() {
+        Report::default()
+    } else {
+        Report::new(job, outcome, Findings::read(outcome))
     }
-    let (heading, message) = heading_and_short_message(&screen, failure);
-    let is_short = outcome.record.wall_seconds < BRIEF_SHRINK_RUN_SECONDS_MAX;
-    let unexplained = (needs_shrinking && is_short).then_some(*job);
-    let (explanation, cause) = (screen[heading.len()..].to_owned(), cause.map(cause_text));
-    Report { screen: screen + &ending, heading, message, explanation, file, cause, unexplained }
 }
 
-/// Reads the trace of a failed run, or adds the reason why that is impossible to `notes`.
-fn read_trace(file: &Path, notes: &mut String) -> Option<Trace> {
-    let note = |error| format!("    no diagnosis, because the trace cannot be read: {error}\n");
-    Trace::read(file).map_err(|error| *notes += &note(error)).ok()
+impl Report {
+    /// Builds the report of a failed run, and writes the full version to a file.
+    pub(super) fn new(job: &Job, outcome: &JobOutcome, findings: Findings) -> Self {
+        let Findings { trace, diagnosis, note } = findings;
+        let mut notes =
+            outcome.notes.iter().map(|note| indented(note, 4)).collect::<String>() + &note;
+        let events = outcome.trace.as_ref().map(|file| format!("    events: {}\n", file.display()));
+        let mut report = Report {
+            heading: heading_and_short_message(job, outcome).0,
+            trace_lines: events.unwrap_or_default(),
+            replay: format!("    replay: {}\n", replay_command_for_outcome(job, outcome)),
+            ..Report::default()
+        };
+        let Some(failure) = &outcome.record.failure else {
+            report.explanation.add(Part::Notes, &notes);
+            return report;
+        };
+        let whole = format_failure_report(job.case.name, failure);
+        notes
+            .extend(trace.iter().map(|trace| last_events::describe_first_violation(trace, &whole)));
+        let cause = diagnosis.as_ref().and_then(|found| found.cause.as_deref());
+        let cause = cause.or(failure.stated_cause());
+        let has_cause = cause.is_some() || outcome.record.broken_rule.is_some();
+        let mut explanation = explain_failure(&outcome.record, failure, diagnosis.as_ref());
+        explanation.add(Part::Notes, &notes);
+        let diagnosed = add_diagnosis(&mut explanation, diagnosis.as_ref(), cause);
+        task_lines::add_tasks(&mut explanation, &outcome.record, diagnosis.as_ref(), has_cause);
+
+        let needs_shrinking = !has_cause
+            && trace.as_ref().is_some_and(|trace| may_depend_on_lost_messages(job, outcome, trace));
+        let readable = outcome.trace.as_deref().filter(|_| trace.is_some());
+        let why = trace.as_ref().zip(readable);
+        let why = why
+            .and_then(|(trace, file)| last_events::why_command_if_no_leader(trace, file, &whole));
+        report.needs_next = why.is_some() && !has_cause || needs_shrinking;
+        let mut commands =
+            suggested_commands(job, outcome, failure, readable, why, diagnosis.as_ref());
+        commands.sort_by_key(|(name, _)| !(*name == "why" || needs_shrinking && *name == "shrink"));
+        if !is_handout_todo_panic(failure) {
+            let details = trace.as_ref().map_or_else(String::new, last_events::full_report_details);
+            let tasks = task_lines::tasks_missing_from_places(&outcome.record, failure);
+            let mut full = [whole, tasks, notes, diagnosed, details].concat()
+                + &report.trace_lines
+                + &report.replay;
+            full.extend(commands.iter().map(|(name, line)| format!("    {name}: {line}\n")));
+            report.file = save_full_report(job, &full);
+        }
+        report.trace_lines.extend(readable.and_then(|file| time_line_advice(job, file)));
+        Report {
+            explanation,
+            undiagnosed_trace: trace.filter(|_| diagnosis.is_none() && cause.is_none()),
+            next: commands.first().map(|(_, line)| format!("    next: {line}\n")),
+            is_worth_shrinking: needs_shrinking
+                && outcome.record.wall_seconds < BRIEF_SHRINK_RUN_SECONDS_MAX,
+            ..report
+        }
+    }
+
+    /// Returns the whole report for the terminal, beginning with [`Report::heading`].
+    pub(super) fn screen(&self) -> String {
+        let next = self.next.as_deref().unwrap_or_default();
+        let ending = self.file_line() + &self.trace_lines + &self.replay + next;
+        let room =
+            REPORT_LINES_MAX.saturating_sub(self.heading.lines().count() + ending.lines().count());
+        format!("{}{}{ending}", self.heading, self.explanation(room))
+    }
+
+    /// Returns the report that ends a command with several tests. It repeats none of the course's
+    /// lines, because scripts count those. `faults` is the result of a brief shrink.
+    pub(super) fn last_screen(mut self, title: &str, faults: &str) -> String {
+        self.explanation.lines_mut(Part::Message).retain(|line| !is_lab_1_verdict_line(line));
+        let command = self.next.as_ref().filter(|_| self.needs_next).unwrap_or(&self.replay);
+        let ending = indented(faults, 4) + &self.file_line() + command;
+        let used = title.lines().count() + ending.lines().count() + TOTALS_LINE_COUNT;
+        format!("{title}{}{ending}", self.explanation.fit(REPORT_LINES_MAX.saturating_sub(used)))
+    }
+
+    /// Returns at most `room` lines with the message, the evidence and the cause.
+    pub(super) fn explanation(&self, room: usize) -> String {
+        let mut text = self.explanation.fit(room);
+        if let Some(trace) = &self.undiagnosed_trace {
+            text += &last_events::last_server_events(trace, room - text.lines().count());
+        }
+        text
+    }
+
+    fn file_line(&self) -> String {
+        self.file.iter().map(|file| format!("    full report: {}\n", file.display())).collect()
+    }
 }
 
-/// Returns [`Report::heading`] and [`Report::message`] for a report that begins with `screen`.
-fn heading_and_short_message(screen: &str, failure: &Failure) -> (String, String) {
-    let lines = |text: &str| text.lines().count();
-    let heading: String =
-        screen.split_inclusive('\n').take_while(|line| !line.starts_with(' ')).collect();
-    // For an apply error, the heading already contains the message, as in the course's tests.
-    let message = screen.lines().nth(lines(&heading)).filter(|_| lines(&heading) == 1);
-    let mut message = message
-        .map_or_else(String::new, |line| truncate_with_ellipsis(line, 2 * WRAP_COLUMN) + "\n");
-    let verdicts = failure.message.lines().skip(1).filter(|line| is_lab_1_verdict_line(line));
-    message.extend(verdicts.map(|line| indented(line, 8)));
-    (heading, message)
+/// Returns the course's lines for a failed run, and the short form of its message: the first line
+/// (unless the course's lines contain it), and the lines that the course's script for Lab 1 prints.
+pub(super) fn heading_and_short_message(job: &Job, outcome: &JobOutcome) -> (String, String) {
+    let Some(failure) = &outcome.record.failure else {
+        return (fail_line(job.case.name, outcome.record.seconds), String::new());
+    };
+    let short = Failure { message: shortened_message(&failure.message), ..failure.clone() };
+    let whole = format_failure_message(&short);
+    let mut lines = whole.lines();
+    let first = lines.next().filter(|_| failure.kind != FailureKind::Apply);
+    let first = first.map(|line| truncate_with_ellipsis(line, 2 * WRAP_COLUMN));
+    let of_script = lines.filter(|line| line.trim_start().starts_with("--- ")).map(str::to_owned);
+    let message = first.into_iter().chain(of_script).map(|line| line + "\n").collect();
+    (failure_heading(job.case.name, &short), message)
+}
+
+/// Returns the parts of an explanation that the run itself has reported, except its tasks.
+fn explain_failure(
+    record: &RunRecord,
+    failure: &Failure,
+    diagnosis: Option<&Diagnosis>,
+) -> Explanation {
+    // A diagnosed cause replaces a guessed one.
+    let has_cause = diagnosis.is_some_and(|found| found.cause.is_some());
+    let lines = failure.message.lines();
+    let lines =
+        lines.filter(|line| !(has_cause && line.starts_with(Failure::POSSIBLE_CAUSE_PREFIX)));
+    let message = shortened_message(&lines.collect::<Vec<_>>().join("\n"));
+    let step = truncate_with_ellipsis(&failure.step, 2 * WRAP_COLUMN);
+    let short = Failure { message, step, ..failure.clone() };
+    let mut explanation = Explanation::default();
+    explanation.add(Part::Message, &format_failure_message(&short));
+    explanation.add(Part::Kind, &kind_line(&short));
+    explanation.add(Part::Step, &step_line(&short));
+    if is_handout_todo_panic(failure) {
+        return explanation;
+    }
+    // The tasks are chosen separately, and the note about skipped checks follows the results.
+    let tasks = record.tasks.iter().map(|tasks| &tasks.sentence);
+    let elsewhere: Vec<&String> = tasks.chain(&record.unchecked).collect();
+    for place in failure.places.iter().filter(|place| !elsewhere.contains(place)) {
+        explanation.add(Part::Places, &indented(place, 4));
+    }
+    // A diagnosis or a stated cause is more precise than the servers' states. In real time there is
+    // no trace, so those states are the only evidence.
+    if diagnosis.is_none() && (failure.stated_cause().is_none() || record.clock == Clock::Real) {
+        let mut servers = failure.servers.clone();
+        servers.retain(|line| Some(line.as_str()) != failure.stated_cause());
+        // Say only once that Raft does not report its state.
+        let is_unknown = |line: &String| line.ends_with("the optional method status()");
+        servers.dedup_by(|one, other| is_unknown(one) && is_unknown(other));
+        explanation.add(Part::Servers, &indented(&servers.join("\n"), 4));
+    }
+    explanation
+}
+
+/// Adds the diagnosis and the cause to the explanation, and returns their whole text.
+fn add_diagnosis(
+    explanation: &mut Explanation,
+    diagnosis: Option<&Diagnosis>,
+    cause: Option<&str>,
+) -> String {
+    let mut facts = String::new();
+    if let Some(diagnosis) = diagnosis {
+        for (index, line) in
+            diagnosis.to_string().lines().take(1 + diagnosis.evidence.len()).enumerate()
+        {
+            let line = indented(line, 4);
+            explanation.add(if index == 0 { Part::Summary } else { Part::Evidence }, &line);
+            facts += &line;
+        }
+    }
+    let cause = cause.or(diagnosis.map(|_| Diagnosis::UNKNOWN_CAUSE_TEXT));
+    let cause = cause.map(|cause| wrap(cause, "    cause: ", &" ".repeat(11), WRAP_COLUMN));
+    let cause = cause.unwrap_or_default();
+    explanation.add(Part::Cause, &cause);
+    facts + &cause
 }
 
 /// Returns whether an official test has lost messages at random, and has failed without a panic
-/// or a broken rule that points to the bug.
+/// or a violated invariant that points to the bug.
 fn may_depend_on_lost_messages(job: &Job, outcome: &JobOutcome, trace: &Trace) -> bool {
     let is_loss = |event: &Event| matches!(event.kind(), EventKind::Drops { why, .. } if why.ends_with("lost"));
     let is_unexplained = |failure: &Failure| {
+        // A violated invariant has no location in a test.
+        let is_invariant = failure.kind == FailureKind::Check && failure.file.is_empty();
         failure.kind != FailureKind::Panic
-            && !failure.message.contains(Failure::EARLIER_WARNING_PREFIX)
-            && !failure.message.lines().next().is_some_and(|line| line.contains('§'))
+            && !is_invariant
             && replay::can_be_shrunk(job, outcome.record.clock, failure)
     };
     matches!(job.case.kind, TestKind::Official | TestKind::Fixture)
@@ -226,74 +361,10 @@ fn save_full_report(job: &Job, text: &str) -> Option<PathBuf> {
     Some(file)
 }
 
-/// Formats a diagnosis as indented lines.
-pub(super) fn diagnosis_text(diagnosis: &Diagnosis) -> String {
-    let text = diagnosis.to_string();
-    let facts: Vec<&str> = text.lines().take(1 + diagnosis.evidence.len()).collect();
-    indented(&facts.join("\n"), 4)
-        + &cause_text(diagnosis.cause.as_deref().unwrap_or(Diagnosis::UNKNOWN_CAUSE_TEXT))
-}
-
-/// Formats the cause of a failure as a `cause:` paragraph, indented and wrapped.
-pub(super) fn cause_text(cause: &str) -> String {
-    wrap(cause, "    cause: ", &" ".repeat(11), WRAP_COLUMN)
-}
-
-/// Returns the parts of a failure that belong on the screen, in about `room` lines.
-fn shorten_for_screen(failure: &Failure, diagnosis: Option<&Diagnosis>, room: usize) -> Failure {
-    let mut short = Failure { message: shortened_message(&failure.message), ..failure.clone() };
-    short.step = truncate_with_ellipsis(&failure.step, 2 * WRAP_COLUMN);
-    // Say only once that Raft does not report its state.
-    let mut unknown = 0;
-    short.servers.retain(|line| {
-        let is_unknown = line.ends_with("the optional method status()");
-        unknown += usize::from(is_unknown);
-        failure.stated_cause().is_none() && (!is_unknown || unknown == 1)
-    });
-    if let Some(diagnosis) = diagnosis {
-        // A diagnosis is more precise than the guessed causes and the servers' states, so omit
-        // those.
-        let lines = short.message.lines().filter(|line| {
-            diagnosis.cause.is_none() || !line.starts_with(Failure::POSSIBLE_CAUSE_PREFIX)
-        });
-        short.message = lines.take(room.saturating_sub(2).max(4)).collect::<Vec<_>>().join("\n");
-        short.places.retain(|line| shows_server_blocked_in_student_code(line, &diagnosis.blocked));
-        short.places.truncate(SOURCE_LOCATIONS_MAX);
-        short.servers.clear();
-    }
-    // Reserve room for the message and three more lines: `--- FAIL`, `kind:` and `during:`.
-    let room = room.saturating_sub(short.message.lines().count() + 3);
-    if diagnosis.is_none() && short.places.len() + short.servers.len() > room {
-        short.places.truncate(room.saturating_sub(short.servers.len()).max(room / 2));
-        short.servers.truncate(room - short.places.len());
-    }
-    short
-}
-
-/// Returns whether a line such as `server 1 waits at kvraft/src/server.rs:7` shows where one of the
-/// `blocked` servers waits in the student's code. If many servers wait at the same source line, the
-/// result is false, because that line is probably an idle loop.
-fn shows_server_blocked_in_student_code(line: &str, blocked: &[String]) -> bool {
-    let Some((owners, place)) =
-        line.split_once(" waits at ").or_else(|| line.split_once(" wait at "))
-    else {
-        return false;
-    };
-    let is_given = ["tests/", "labrpc/", "support/", "raft/given/"]
-        .iter()
-        .any(|folder| place.starts_with(folder));
-    let name =
-        |owner: &str| owner.trim_start_matches("server ").split(" (").next().map(str::to_owned);
-    let owners: Vec<String> = owners.split(", ").filter_map(name).collect();
-    !is_given
-        && owners.len() <= blocked.len().max(2)
-        && owners.iter().any(|owner| blocked.contains(owner))
-}
-
-/// Returns whether a line is one that the course's script for Lab 1 prints, such as
+/// Returns whether a line is the verdict of the course's script for Lab 1, such as
 /// `--- wc test: FAIL`.
 fn is_lab_1_verdict_line(line: &str) -> bool {
-    line.trim_start().starts_with("--- ")
+    line.trim_start().starts_with("--- ") && line.ends_with(" test: FAIL")
 }
 
 /// Limits the length and the number of a message's lines. An expected and a received value are
@@ -322,12 +393,13 @@ fn shortened_message(message: &str) -> String {
             lines[at] = if skipped > 0 { format!("…{rest}") } else { rest };
         }
     }
-    // Never truncate a message of Lab 1. That lab has no trace, so the message is the only
-    // evidence, and its last lines are the verdict in the format of the course's script.
-    if lines.len() > MESSAGE_LINES_MAX && !lines.iter().any(|line| is_lab_1_verdict_line(line)) {
+    if lines.len() > MESSAGE_LINES_MAX {
+        // Keep the last line of Lab 1, which is the verdict in the format of the course's script.
+        let verdict = lines.pop_if(|line| is_lab_1_verdict_line(line));
         let hidden = lines.len() - (MESSAGE_LINES_MAX - 1);
         lines.truncate(MESSAGE_LINES_MAX - 1);
         lines.push(format!("({hidden} more lines are in the full report)"));
+        lines.extend(verdict);
     }
     lines
         .iter()
@@ -368,31 +440,5 @@ mod tests {
             shortened_message("Get(0): expected:\nab\nreceived:\na"),
             "Get(0): expected:\nab\nreceived:\na"
         );
-    }
-
-    #[test]
-    fn the_largest_failure_fits_on_the_screen() {
-        let many = |count| vec!["x".repeat(5000); count];
-        let failure = Failure::new(FailureKind::TimeLimit, many(40).join("\n"), 1.0);
-        let failure =
-            Failure { step: "a step".into(), places: many(17), servers: many(12), ..failure };
-        assert_eq!(
-            format_failure_report("TestA", &shorten_for_screen(&failure, None, 21)).lines().count(),
-            21
-        );
-    }
-
-    #[test]
-    fn a_hang_shows_only_student_source_lines_of_blocked_servers() {
-        let blocked = ["server-100-1".to_owned(), "2".to_owned()];
-        for (line, is_shown) in [
-            ("server-100-1 (3 tasks) waits at shardkv/src/server.rs:7", true),
-            ("server 2 waits at kvraft/src/server.rs:7", true),
-            ("server-100-2 waits at shardkv/src/server.rs:7", false),
-            ("server-100-1 waits at labrpc/src/end.rs:7", false),
-            ("server-100-0, server-100-1, server-100-2 wait at shardkv/src/poll.rs:7", false),
-        ] {
-            assert_eq!(shows_server_blocked_in_student_code(line, &blocked), is_shown, "{line}");
-        }
     }
 }

@@ -14,7 +14,8 @@
 //! | `report` | defines the types that carry results |
 //! | `writers` | picks `official`, `soak` (with `table`), `summary`, `figure2` or `jsonl` |
 //! | `saved_results` | saves the results for `make progress` |
-//! | `failure` | formats a failure |
+//! | `last_screen` | chooses the one failure that a command with several tests explains |
+//! | `failure`, `task_lines`, `screen` | format a failure, and fit it into 20 lines |
 //!
 //! `next` checks milestones with the same workers. In addition, `hints` explains a test, `debug` opens one in a debugger, and `doctor` examines the
 //! machine. `scenario` acts out a question from the lectures. `logs` and `view` show a trace, using
@@ -39,6 +40,7 @@ mod hangs;
 mod hints;
 mod jsonl;
 mod last_events;
+mod last_screen;
 mod logs;
 mod next;
 mod official;
@@ -48,12 +50,14 @@ mod replay;
 mod report;
 mod saved_results;
 mod scenario;
+mod screen;
 mod session;
 mod smallest;
 mod soak;
 mod subcommands;
 mod summary;
 mod table;
+mod task_lines;
 mod traces;
 mod view;
 mod warnings;

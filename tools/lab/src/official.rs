@@ -16,17 +16,17 @@ use super::{
     plan::{Job, Plan},
     report::{JobOutcome, Reporter, Totals},
 };
-use crate::failure::{Report, build_and_save_report};
+use crate::failure::{build_and_save_report, heading_and_short_message};
 
 /// The number of lines that the results of a part should not exceed, however many tests fail. The
 /// `=== RUN` lines do not count.
 const OUTPUT_LINES_MAX: usize = 120;
-/// The number of lines that are reserved for the warnings, the extra tests and the totals.
-const LINES_RESERVED_FOR_SUMMARY: usize = 24;
+/// The number of lines that are reserved for the warnings, the extra tests and the last screen.
+const LINES_RESERVED_FOR_SUMMARY: usize = 32;
 
 /// Writes runs in the order of the plan, whatever order they finish in. The first unfinished run is
-/// written as it progresses, and later runs are buffered. Only the first failure gets a whole
-/// report.
+/// written as it progresses, and later runs are buffered. A failure gets a whole report here
+/// only if the plan has no other test.
 pub(super) struct GoTestReporter<W> {
     out: W,
     slots: Vec<BufferedRun>,
@@ -37,11 +37,9 @@ pub(super) struct GoTestReporter<W> {
     whole: Vec<&'static str>,
     /// The number of lines that have been written for the runs.
     lines: usize,
-    /// The number of failures that have been written.
-    failures: usize,
-    /// Whether the cause of one of the failures has already been written.
-    has_cause: bool,
-    /// The first failed run, if shrinking it may show why it fails.
+    /// Whether a failure gets only its message, because one is explained after the results.
+    is_brief: bool,
+    /// The failed run that has a whole report, if shrinking it may show why it fails.
     unexplained: Option<Job>,
 }
 
@@ -55,8 +53,8 @@ struct BufferedRun {
     /// The `=== RUN` line of a verbose run, until it has been written.
     run_line: Option<String>,
     text: String,
-    /// The failure report, which is written after `text`. `None` unless the run has failed.
-    report: Option<Report>,
+    /// The heading and the rest of the failure's report, which are written after `text`.
+    report: Option<(String, String)>,
     end: Option<RunResult>,
 }
 
@@ -102,8 +100,7 @@ impl<W: Write> GoTestReporter<W> {
             package,
             whole,
             lines: 0,
-            failures: 0,
-            has_cause: false,
+            is_brief: plan.explains_one_failure,
             unexplained: None,
         }
     }
@@ -138,32 +135,21 @@ impl<W: Write> GoTestReporter<W> {
         if let Some(line) = self.slots[index].run_line.take_if(|_| has_started) {
             self.out.write_all(line.as_bytes())?;
         }
-        if let Some(Report { screen, heading, message, cause, unexplained, .. }) =
-            self.slots[index].report.take()
-        {
+        if let Some((heading, message)) = self.slots[index].report.take() {
             // Count the lines that the whole output needs at least. Each remaining test takes two:
             // its title and its result.
             let needed = self.lines
                 + text.lines().count()
                 + 2 * (self.slots.len() - index)
                 + LINES_RESERVED_FOR_SUMMARY;
-            let is_first_cause = !self.has_cause && cause.is_some();
             // `go test -v` prints a test's messages before its `--- FAIL` line.
             let (before, after) =
                 if self.slots[index].is_verbose { ("", &*heading) } else { (&*heading, "") };
             text += before;
-            if self.failures == 0 {
-                self.unexplained = unexplained;
-                text += &screen[heading.len()..];
-            } else {
-                if needed < OUTPUT_LINES_MAX || is_first_cause {
-                    text += &message;
-                }
-                text.extend(cause.filter(|_| is_first_cause));
+            if needed < OUTPUT_LINES_MAX {
+                text += &message;
             }
             text += after;
-            self.has_cause |= is_first_cause;
-            self.failures += 1;
         }
         self.lines += text.lines().count();
         self.out.write_all(text.as_bytes())
@@ -223,7 +209,15 @@ impl<W: Write> Reporter for GoTestReporter<W> {
     ) -> io::Result<()> {
         let (passed, seconds) = (outcome.passed(), outcome.record.seconds);
         let skipped = outcome.skip_reason().is_some();
-        let report = (!passed).then(|| build_and_save_report(job, &outcome));
+        let report = (!passed).then(|| {
+            if self.is_brief {
+                return heading_and_short_message(job, &outcome);
+            }
+            let report = build_and_save_report(job, &outcome);
+            self.unexplained = report.is_worth_shrinking.then_some(*job);
+            let rest = report.screen().split_off(report.heading.len());
+            (report.heading, rest)
+        });
         let mut text = without_duplicate_panic_messages(
             &outcome.output.text(),
             outcome.record.failure.as_ref(),
@@ -240,24 +234,12 @@ impl<W: Write> Reporter for GoTestReporter<W> {
         self.write_ready_output()
     }
 
-    fn has_named_a_cause(&self) -> bool {
-        self.has_cause
-    }
-
     fn unexplained_run(&self) -> Option<Job> {
-        self.unexplained.filter(|_| !self.has_cause)
+        self.unexplained
     }
 
     fn on_all_runs_over(&mut self, totals: &Totals) -> io::Result<()> {
         self.write_remaining_output()?;
-        if self.failures > 1 {
-            let files = trace::failed_runs_folder().join("PART-TEST-SEED.txt");
-            writeln!(
-                self.out,
-                "only the first failure is explained above; each failure has a full report in {}",
-                files.display()
-            )?;
-        }
         if totals.interrupted.is_some() {
             self.out.write_all(totals.table.text().as_bytes())?;
         }

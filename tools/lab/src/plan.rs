@@ -95,6 +95,9 @@ pub(super) struct Plan {
     /// Extra tests that were not requested. Each is run once, and then with further seeds while
     /// there is time.
     pub(super) beyond: Vec<TestCase>,
+    /// If true, a failed run is not repeated at once, because one failure is chosen and explained
+    /// after all runs.
+    pub(super) explains_one_failure: bool,
 }
 
 /// One combination of test and seed.
@@ -147,9 +150,12 @@ impl Plan {
             format: if args.figure2 { OutputFormat::Figure2 } else { args.format },
             verbose: args.verbose,
             beyond: Vec::new(),
+            explains_one_failure: false,
         };
         plan.validate()?;
         plan.beyond = extra_tests::quick_extra_tests(&plan);
+        plan.explains_one_failure =
+            plan.is_text_report_of_single_runs() && plan.cases.len() + plan.beyond.len() > 1;
         Ok(plan)
     }
 
@@ -170,6 +176,7 @@ impl Plan {
             verbose: None,
             strict: false,
             beyond: Vec::new(),
+            explains_one_failure: true,
         }
     }
 
@@ -228,6 +235,11 @@ impl Plan {
         } else {
             Some(Queue::Ordinary)
         }
+    }
+
+    /// Returns whether each test runs once and the results are written as text.
+    pub(super) fn is_text_report_of_single_runs(&self) -> bool {
+        self.runs == NonZeroU64::MIN && self.format == OutputFormat::Text
     }
 
     /// Returns whether each test runs with many seeds and the results are written as text, without

@@ -1,5 +1,5 @@
 //! Replays a failed run. This file builds the commands that a user types, and repeats the run to
-//! record its trace.
+//! record its trace and to find its waiting tasks.
 
 use protocol::{
     Clock, Failure, FailureKind, TestCase, TestKind, TraceMode, course,
@@ -116,8 +116,10 @@ pub(super) async fn rerun_failure_with_tracing(
         // depend on it.
         Err(lost) => return outcome.notes.push(lost.to_string()),
     };
-    let FinishedRun { record, output } =
-        session.run(job, TraceMode::File(file.clone()), None).await;
+    // Only the report of a panic needs the senders' backtraces, which cost more than the requests.
+    let mode =
+        if failure.kind == FailureKind::Panic { TraceMode::File } else { TraceMode::Diagnosis };
+    let FinishedRun { record, output } = session.run(job, mode(file.clone()), None).await;
     let again = record.failure;
     // If the traced run could not write its whole trace, it printed a note. Copy that note, because
     // only the first run's output is shown.
@@ -146,12 +148,37 @@ pub(super) async fn rerun_failure_with_tracing(
     } else if let (Some(failure), Some(again)) = (&mut outcome.record.failure, again) {
         // Use the source locations from the traced run, which records more of them.
         failure.places = again.places;
+        outcome.record.tasks = record.tasks;
     }
     // If there is a page with the clients' history, also write the diagram that it links to.
     if let Some(Err(lost)) = view::write_diagram_if_history_page_exists(&file) {
         outcome.notes.push(lost.to_string());
     }
     outcome.trace = file.exists().then_some(file);
+}
+
+/// Finds where the tasks waited when one of the test's checks failed, for example because a call
+/// had not returned in time. The failed run cannot tell, because failing drops its servers. So the
+/// run is repeated, and stopped at the last tick of the clock before the failure.
+pub(super) async fn locate_tasks_before_failure(
+    session: &JobContext,
+    job: &Job,
+    outcome: &mut JobOutcome,
+) {
+    /// The resolution of the virtual clock is a millisecond, and deadlines are rounded up.
+    const SECONDS_BEFORE_FAILURE: f64 = 0.0015;
+    let record = &mut outcome.record;
+    let Some(failure) = record.failure.as_ref().filter(|it| it.kind == FailureKind::Check) else {
+        return;
+    };
+    let seconds = failure.seconds - SECONDS_BEFORE_FAILURE;
+    if record.clock == Clock::Virtual
+        && record.broken_rule.is_none()
+        && !outcome.fault
+        && seconds > 0.0
+    {
+        record.tasks = session.run_until(job, seconds).await.record.tasks;
+    }
 }
 
 /// Returns whether the run was stopped for taking too long.

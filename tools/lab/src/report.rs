@@ -11,7 +11,6 @@ use protocol::{RunRecord, Section};
 use runner::{
     child::{FinishedRun, SectionEvent},
     exit::{FAILED, HARNESS_FAULT, PASSED},
-    failure::is_handout_todo_panic,
     output::print_note,
     source::Output,
 };
@@ -31,6 +30,8 @@ pub(super) enum WorkerEvent {
     Step(u64, Box<SectionEvent>),
     /// A run was left out because its test has hung too often.
     LeftOut(Job),
+    /// A run of an unrequested extra test was stopped, because it took long after a failure.
+    Abandoned(Job),
     /// A run finished.
     Finished(Job, Box<JobOutcome>),
 }
@@ -62,6 +63,12 @@ impl From<FinishedRun> for JobOutcome {
 }
 
 impl JobOutcome {
+    /// Returns a copy without the run's output.
+    pub(super) fn without_output(&self) -> Self {
+        let (record, trace, notes) = (self.record.clone(), self.trace.clone(), self.notes.clone());
+        Self { record, output: Output::default(), trace, notes, fault: self.fault }
+    }
+
     pub(super) fn passed(&self) -> bool {
         self.record.failure.is_none() && !self.fault
     }
@@ -104,11 +111,12 @@ pub(super) struct Totals {
     pub(super) table: SummaryTable,
     /// The first run in the plan whose failure can be shrunk.
     pub(super) first: Option<Job>,
-    /// Whether a run called a function that a handout leaves unimplemented.
-    pub(super) is_unwritten: bool,
     warnings: Warnings,
-    /// The report of the unrequested extra tests.
+    /// The text before the totals: the summary of the unrequested extra tests, and the explanation
+    /// of one failure.
     pub(super) beyond: String,
+    /// Whether `beyond` ends with the explanation of a failure.
+    pub(super) has_last_screen: bool,
     /// The total duration, once all runs are over.
     took: Option<Duration>,
     /// The exit status for the signal that interrupted the runs.
@@ -131,9 +139,9 @@ impl Totals {
             compared: plan.check_determinism,
             table,
             first: None,
-            is_unwritten: false,
             warnings: Warnings::default(),
             beyond: String::new(),
+            has_last_screen: false,
             took: None,
             interrupted: None,
         }
@@ -155,7 +163,6 @@ impl Totals {
         self.differences += u64::from(
             outcome.record.failure.as_ref().is_some_and(crate::determinism::reports_nondeterminism),
         );
-        self.is_unwritten |= outcome.record.failure.as_ref().is_some_and(is_handout_todo_panic);
         self.table.add(passed, &outcome.record);
         self.warnings.record_run(job, outcome);
         self.stop_timer_if_complete();
@@ -226,7 +233,7 @@ impl Totals {
 
     /// Returns the last lines of a report for people. The very last line is meant for scripts.
     pub(super) fn closing_lines(&self) -> String {
-        let mut text = self.warnings.text(self.failed > 0) + &self.beyond;
+        let mut text = self.warnings.text(self.failed > 0 || self.has_last_screen) + &self.beyond;
         if self.finished_or_left_out_count() < self.planned {
             let why = if self.interrupted.is_some() {
                 "interrupted"
@@ -272,11 +279,6 @@ pub(super) trait Reporter {
         outcome: JobOutcome,
         totals: &Totals,
     ) -> io::Result<()>;
-    /// Returns whether the report so far names the cause of a failure.
-    fn has_named_a_cause(&self) -> bool {
-        false
-    }
-
     /// Returns the failed run that is worth shrinking briefly, because its cause is not known.
     fn unexplained_run(&self) -> Option<Job> {
         None

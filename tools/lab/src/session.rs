@@ -4,9 +4,10 @@ use std::{
     env, fs, io,
     path::{Path, PathBuf},
     process,
+    sync::atomic::AtomicBool,
 };
 
-use protocol::TraceMode;
+use protocol::{RunSpec, TraceMode};
 use runner::{
     child::{self, FinishedRun, SectionEventCallback},
     suites,
@@ -51,12 +52,20 @@ pub(crate) struct JobContext {
     /// The folder for traces that are only compared, and not kept.
     pub(crate) scratch: Option<TemporaryFolder>,
     pub(crate) hangs: HangCounts,
+    /// Whether one of the requested runs has failed.
+    pub(crate) has_failure: AtomicBool,
 }
 
 impl JobContext {
     pub(crate) fn new(plan: Plan) -> io::Result<Self> {
         let scratch = if plan.check_determinism { Some(TemporaryFolder::new()?) } else { None };
-        Ok(Self { plan, traces: TraceFileAllocator::new(), scratch, hangs: HangCounts::default() })
+        Ok(Self {
+            plan,
+            traces: TraceFileAllocator::new(),
+            scratch,
+            hangs: HangCounts::default(),
+            has_failure: AtomicBool::new(false),
+        })
     }
 
     /// Executes one run.
@@ -66,8 +75,22 @@ impl JobContext {
         trace: TraceMode,
         live: Option<&SectionEventCallback>,
     ) -> FinishedRun {
+        Self::run_spec(job, &self.plan.spec(job, trace), live).await
+    }
+
+    /// Executes a run without a trace, and ends it with a time-limit failure after `seconds`.
+    pub(crate) async fn run_until(&self, job: &Job, seconds: f64) -> FinishedRun {
+        let spec = RunSpec { seconds_max: Some(seconds), ..self.plan.spec(job, TraceMode::Off) };
+        Self::run_spec(job, &spec, None).await
+    }
+
+    async fn run_spec(
+        job: &Job,
+        spec: &RunSpec,
+        live: Option<&SectionEventCallback>,
+    ) -> FinishedRun {
         let suite =
             suites::suite_containing(&job.case).expect("every test in the plan belongs to a suite");
-        child::run(suite.command().into(), &self.plan.spec(job, trace), live).await
+        child::run(suite.command().into(), spec, live).await
     }
 }

@@ -156,6 +156,8 @@ mod tests {
             sentences: Vec::new(),
             warning: None,
             unchecked: None,
+            broken_rule: None,
+            tasks: Vec::new(),
         }
     }
 

@@ -21,13 +21,15 @@ use tokio::{
     runtime::{Builder, Runtime},
     sync::mpsc,
     task::JoinSet,
-    time::Instant,
+    time::{Instant, sleep_until, timeout},
 };
 
 use super::{
     attempt::execute_job,
     extra_tests::{self, ExtraTestResults},
+    last_screen::FailedRuns,
     plan::{Job, Plan, Queue},
+    replay,
     report::{JobOutcome, Reporter, Totals, WorkerEvent},
     saved_results::ResultSaver,
     session::JobContext,
@@ -99,12 +101,14 @@ async fn run_plan(plan: Plan) -> io::Result<u8> {
             .await;
     // Runs in progress are no longer needed. Dropping a run kills its process group.
     workers.shutdown().await;
-    let beyond = collected?;
-    totals.beyond = beyond.into_summary_text(
-        &session.plan,
-        totals.exit_code() == PASSED,
-        reporter.has_named_a_cause(),
-    );
+    let (beyond, failed) = collected?;
+    totals.beyond = beyond.summary_text(&session.plan, totals.exit_code() == PASSED);
+    if session.plan.explains_one_failure && totals.interrupted.is_none() {
+        let screen = failed.into_last_screen(&session, &mut signals).await?;
+        totals.beyond += &screen.text;
+        totals.has_last_screen = !screen.text.is_empty();
+        totals.faults += u64::from(screen.has_found_fault);
+    }
     if let Some(job) = reporter.unexplained_run().filter(|_| totals.interrupted.is_none()) {
         totals.beyond +=
             &smallest::find_needed_faults(&job, session.plan.jobs.get(), &mut signals).await?;
@@ -132,7 +136,7 @@ pub(super) async fn find_first_failure(
     drop(events);
     let mut finished = BTreeMap::new();
     for index in 0..session.plan.len() {
-        let (job, outcome) = loop {
+        let (job, mut outcome) = loop {
             if let Some(run) = finished.remove(&index) {
                 break run;
             }
@@ -146,6 +150,8 @@ pub(super) async fn find_first_failure(
         }
         if !outcome.passed() {
             workers.shutdown().await;
+            replay::rerun_failure_with_tracing(&session, &job, &mut outcome).await;
+            replay::locate_tasks_before_failure(&session, &job, &mut outcome).await;
             return Ok(Some((job, outcome)));
         }
     }
@@ -205,15 +211,22 @@ impl Worker {
     /// Executes `job` and sends its result. Returns false if the event channel is closed, so that
     /// the worker should stop.
     async fn run(&self, job: Job) -> bool {
-        let event = if self.session.hangs.should_skip(&job) {
+        let session = &*self.session;
+        let is_requested = session.plan.is_requested(&job);
+        let live = (self.steps && is_requested)
+            .then(|| section_event_forwarder(job.index, self.events.clone()));
+        let finished = async {
+            let outcome = execute_job(session, &job, live.as_deref()).await;
+            session.has_failure.fetch_or(is_requested && !outcome.passed(), Ordering::Relaxed);
+            WorkerEvent::Finished(job, Box::new(outcome))
+        };
+        let event = if session.hangs.should_skip(&job) {
             WorkerEvent::LeftOut(job)
+        } else if !is_requested && session.has_failure.load(Ordering::Relaxed) {
+            let limited = timeout(extra_tests::RUN_TIME_MAX_AFTER_FAILURE, finished);
+            limited.await.unwrap_or(WorkerEvent::Abandoned(job))
         } else {
-            let steps = self.steps && self.session.plan.is_requested(&job);
-            let live = steps.then(|| section_event_forwarder(job.index, self.events.clone()));
-            WorkerEvent::Finished(
-                job,
-                Box::new(execute_job(&self.session, &job, live.as_deref()).await),
-            )
+            finished.await
         };
         self.events.send(event).await.is_ok()
     }
@@ -234,31 +247,29 @@ fn section_event_forwarder(
 
 /// Processes events until all workers are done, a signal arrives, or the report cannot be written.
 /// The unrequested extra tests continue briefly after the others, unless the solution is
-/// unimplemented or the machine is at fault.
+/// unimplemented, the machine is at fault, or the cause of a failure is already evident.
 async fn collect_results(
     mut events: mpsc::Receiver<WorkerEvent>,
     plan: &Plan,
     signals: &mut TerminationSignals,
     reporter: &mut dyn Reporter,
     totals: &mut Totals,
-) -> io::Result<ExtraTestResults> {
-    let mut beyond = ExtraTestResults::default();
+) -> io::Result<(ExtraTestResults, FailedRuns)> {
+    let (mut beyond, mut failed) = (ExtraTestResults::default(), FailedRuns::default());
     let mut extra_deadline = None;
     let saver = ResultSaver::new(plan);
     while !totals.are_all_runs_over()
-        || (matches!(totals.exit_code(), PASSED | FAILED) && !totals.is_unwritten)
+        || totals.exit_code() == PASSED
+        || (totals.exit_code() == FAILED && !failed.has_evident_cause(plan))
     {
         if totals.are_all_runs_over() && extra_deadline.is_none() {
             extra_deadline = Some(
                 Instant::now() + extra_tests::extra_tests_time_limit(totals.exit_code() == PASSED),
             );
         }
-        if extra_deadline.is_some_and(|extra_deadline| extra_deadline <= Instant::now())
-            && beyond.each_test_ran_at_least_once(plan.beyond.len())
-        {
-            break;
-        }
+        let end = extra_deadline.filter(|_| beyond.each_test_ran_at_least_once(plan.beyond.len()));
         tokio::select! {
+            () = sleep_until(end.unwrap_or_else(Instant::now)), if end.is_some() => break,
             code = signals.next() => {
                 // A signal counts as an interruption only if requested runs are still unfinished.
                 totals.interrupted = (!totals.are_all_runs_over()).then_some(code);
@@ -267,20 +278,26 @@ async fn collect_results(
             event = events.recv() => match event {
                 None => break,
                 Some(WorkerEvent::Step(index, step)) => reporter.on_run_progress(index, *step)?,
+                Some(WorkerEvent::LeftOut(job)) if !plan.is_requested(&job) => beyond.add_abandoned(&job),
                 Some(WorkerEvent::LeftOut(job)) => {
                     totals.record_left_out_run(&job);
                     reporter.on_run_left_out(totals);
                 }
+                Some(WorkerEvent::Abandoned(job)) => beyond.add_abandoned(&job),
                 Some(WorkerEvent::Finished(job, outcome)) if plan.is_requested(&job) => {
+                    failed.add(&job, &outcome);
                     totals.record_run(&job, &outcome);
                     if let Some(saver) = &saver {
                         saver.save(plan, &job, &outcome);
                     }
                     reporter.on_run_finished(&job, *outcome, totals)?;
                 }
-                Some(WorkerEvent::Finished(job, outcome)) => beyond.add(&job, *outcome),
+                Some(WorkerEvent::Finished(job, outcome)) => {
+                    failed.add(&job, &outcome);
+                    beyond.add(&job, &outcome);
+                }
             },
         }
     }
-    Ok(beyond)
+    Ok((beyond, failed))
 }

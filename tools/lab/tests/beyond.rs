@@ -81,8 +81,8 @@ fn an_extra_test_that_fails_is_reported_and_not_counted() {
         &[
             "beyond the course: 1 of ",
             "the official result is not affected",
-            "  2A TestAbsentNewerTermInAppendReply2A: ",
-            "    make test-2A TEST=TestAbsentNewerTermInAppendReply2A SEED=1 RAFT=mine\n",
+            "look at this failure first: the extra test TestAbsentNewerTermInAppendReply2A\n",
+            "make test-2A TEST=TestAbsentNewerTermInAppendReply2A SEED=1 RAFT=mine\n",
         ],
     );
     assert!(printed.ends_with("runs: 3 passed, 0 failed\n"), "{printed}");
@@ -124,13 +124,13 @@ fn failed_extra_tests_are_also_reported_when_official_tests_fail() {
     assert_eq!(code, Some(1), "{printed}");
     assert_contains_all(
         &printed,
-        &["FAIL", "beyond the course: 1 of ", "  2B TestAbsentRefusedEntries2B: "],
+        &["FAIL", "beyond the course: 1 of ", "  failed: TestAbsentRefusedEntries2B\n"],
     );
     assert!(!printed.contains("the official result is not affected"), "{printed}");
 }
 
 /// A whole lab in which every test fails, the extra tests included, prints at most 120 lines. Only
-/// the first failure has a whole report.
+/// one failure has a whole report.
 #[test]
 fn a_part_in_which_every_test_fails_prints_at_most_120_lines() {
     let (code, printed) =
@@ -138,8 +138,8 @@ fn a_part_in_which_every_test_fails_prints_at_most_120_lines() {
     assert_eq!(code, Some(1), "{printed}");
     assert_contains_all(
         &printed,
-        &["runs: 0 passed, ", "  also failed: ", "only the first failure is explained"],
+        &["runs: 0 passed, ", "  failed: ", "to explain another failure, run it alone: make "],
     );
-    assert_eq!(printed.matches("    replay: ").count(), 1, "{printed}");
+    assert_eq!(printed.matches("    full report: ").count(), 1, "{printed}");
     assert!(printed.lines().count() <= 120, "{printed}");
 }

@@ -1,6 +1,8 @@
 //! Checks that failure messages say what each server did, without the reader needing the source.
 
-use test_support::{assert_contains_all, run_lab_expecting_code};
+use std::fs;
+
+use test_support::{LabRunner, assert_contains_all, output_to_string, run_lab_expecting_code};
 
 /// Runs a test that must fail, and returns the output.
 fn output_of_failing_test(test: &str) -> String {
@@ -72,4 +74,31 @@ fn a_report_says_why_its_trace_cannot_be_read_and_does_not_suggest_reading_it() 
         &["one is not two", "no diagnosis, because the trace cannot be read: not a trace"],
     );
     assert!(!report.contains("make logs"), "{report}");
+}
+
+/// The panic shows its own cause, so it is explained although it is not the first failure. Only its
+/// run is repeated with a trace.
+#[test]
+fn a_command_ends_with_its_most_useful_failure_in_at_most_20_lines() {
+    let lab = LabRunner::new();
+    let tests = ["TestFixtureIndex2B", "TestFixtureCheck", "TestFixtureTaskPanic"];
+    let printed = output_to_string(&lab.run(&[&["test", "--seed=1"], &tests[..]].concat()).stdout);
+    let (results, last) =
+        printed.split_once("look at this failure first: ").expect("one is chosen");
+    assert!(last.starts_with("TestFixtureTaskPanic\n") && last.lines().count() <= 20, "{printed}");
+    assert_eq!([results, last].map(|text| text.matches("--- FAIL").count()), [3, 0], "{printed}");
+    assert_contains_all(results, &["run it alone: make test-sim TEST=TestFixtureCheck SEED=1\n"]);
+    let files = fs::read_dir(lab.folder.path().join("lab")).expect("a trace is kept");
+    for name in files.map(|file| file.expect("it can be listed").file_name()) {
+        assert!(name.to_string_lossy().contains("TestFixtureTaskPanic"), "{}", name.display());
+    }
+}
+
+/// The test gives up after seconds, long before the time limit.
+#[test]
+fn a_check_that_times_out_shows_where_the_servers_wait() {
+    assert_contains_all(
+        &output_of_failing_test("TestFixtureAgreement2B"),
+        &[" at raft/src/node.rs:", "(not woken for "],
+    );
 }

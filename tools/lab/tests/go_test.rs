@@ -58,12 +58,14 @@ ok  \t6.824/labgob\t#s
 Test (2B): an index that is not the next one ...
 --- FAIL: TestFixtureIndex2B (#s)
     tests/suites/raft-suite/src/fixtures_messages.rs:#: got index 1 but expected 5
-…
-    replay: make test-2B TEST=TestFixtureIndex2B SEED=7
-    next: make logs FILE=* ARGS=--first-bad
 FAIL
 exit status 1
 FAIL\t6.824/raft\t#s
+look at this failure first: TestFixtureIndex2B
+    tests/suites/raft-suite/src/fixtures_messages.rs:#: got index 1 but expected 5
+…
+    full report: *
+    replay: make test-2B TEST=TestFixtureIndex2B SEED=7
 wall # s
 runs: 1 passed, 1 failed
 ";

@@ -83,7 +83,10 @@ fn a_timeout_reports_the_lines_where_the_test_and_the_servers_wait() {
         "self.applier.notified().await",
     );
     assert_contains_all(&text, &[&format!("    server 0, server 1, server 2 wait at {tick}\n")]);
-    assert_contains_all(&text, &[&format!("    server 0, server 1, server 2 wait at {apply}\n")]);
+    assert_contains_all(
+        &text,
+        &[&format!("    server 0, server 1, server 2 wait at {apply} (not woken for ")],
+    );
 }
 
 #[test]

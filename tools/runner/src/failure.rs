@@ -9,6 +9,19 @@ const TODO_PREFIX: &str = "not yet implemented: Lab ";
 
 /// Formats a failure, without the events and the replay command that the test framework adds.
 pub fn format_failure_report(name: &str, failure: &Failure) -> String {
+    let text = failure_heading(name, failure)
+        + &format_failure_message(failure)
+        + &kind_line(failure)
+        + &step_line(failure);
+    if is_handout_todo_panic(failure) {
+        // The servers' state is irrelevant to an unimplemented function.
+        return text;
+    }
+    failure.places.iter().chain(&failure.servers).fold(text, |text, line| text + &indented(line, 4))
+}
+
+/// Returns the lines that the course's tests print for this failure.
+pub fn failure_heading(name: &str, failure: &Failure) -> String {
     let mut text = String::new();
     if failure.kind == FailureKind::Apply {
         // The course's Go tests abort the whole package here, without a `--- FAIL` line. We print
@@ -16,19 +29,23 @@ pub fn format_failure_report(name: &str, failure: &Failure) -> String {
         let first = failure.message.lines().next().unwrap_or_default();
         text += &format!("apply error: {}\n", first.trim_start_matches("apply error: "));
     }
-    text += &fail_line(name, failure.seconds);
-    text += &format_failure_message(failure);
-    if failure.kind != FailureKind::Check {
-        text += &format!("    kind: {}\n", describe_failure_kind(failure));
+    text + &fail_line(name, failure.seconds)
+}
+
+/// Returns the line that explains the failure's kind, or an empty string for a failed check.
+pub fn kind_line(failure: &Failure) -> String {
+    match failure.kind {
+        FailureKind::Check => String::new(),
+        _ => format!("    kind: {}\n", describe_failure_kind(failure)),
     }
-    if !failure.step.is_empty() {
-        text += &format!("    during: {}\n", shorten_step_list(&failure.step));
+}
+
+/// Returns the line that names the steps that were in progress, or an empty string if none was.
+pub fn step_line(failure: &Failure) -> String {
+    match failure.step.as_str() {
+        "" => String::new(),
+        steps => format!("    during: {}\n", shorten_step_list(steps)),
     }
-    if is_handout_todo_panic(failure) {
-        // The servers' state is irrelevant to an unimplemented function.
-        return text;
-    }
-    failure.places.iter().chain(&failure.servers).fold(text, |text, line| text + &indented(line, 4))
 }
 
 /// Shortens the list of the steps that were in progress, which has one step for each client.
@@ -60,7 +77,7 @@ pub fn fail_line(name: &str, seconds: f64) -> String {
 
 /// Formats the message as Go does: the first line has four spaces and the source location, and
 /// further lines have eight spaces.
-fn format_failure_message(failure: &Failure) -> String {
+pub fn format_failure_message(failure: &Failure) -> String {
     let place = match failure.file.as_str() {
         "" => String::new(),
         file => format!("{file}:{}: ", failure.line),

@@ -239,6 +239,8 @@ fn empty_record(spec: &RunSpec, wall: Duration) -> RunRecord {
         sentences: Vec::new(),
         warning: None,
         unchecked: None,
+        broken_rule: None,
+        tasks: Vec::new(),
     }
 }
 

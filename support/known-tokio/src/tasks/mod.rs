@@ -7,9 +7,10 @@
 //!
 //! This module tracks tasks that this crate started, calls that are waiting for a reply, and
 //! handlers that have not replied yet. Tracking is invisible to tests, because it emits no events
-//! and uses no randomness or time. It is off until [`know_all`] is called.
+//! and uses no randomness or timers. It is off until [`know_all`] is called.
 
 mod blocking;
+mod cancelled;
 mod leaf;
 
 use std::{
@@ -18,18 +19,22 @@ use std::{
     collections::BTreeMap,
     future::Future,
     mem,
+    panic::Location,
     pin::Pin,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, Ordering},
     },
     task::{Context, Poll, Waker},
+    time::Duration,
 };
 
 pub use blocking::running_blocking_tasks;
 pub(crate) use blocking::track_blocking_task;
+pub use cancelled::{CancelledTasks, cancelled_tasks};
 use leaf::BacktraceWaker;
 use pin_project_lite::pin_project;
+use real::time::Instant;
 
 /// The maximum number of tasks that are asked where they wait. Asking more would only repeat the
 /// same locations.
@@ -71,6 +76,8 @@ struct RegistryEntry {
     nested: bool,
     waker: Waker,
     stacks: Option<Vec<Backtrace>>,
+    idle: Duration,
+    has_crashed: bool,
 }
 
 /// Locks and returns the global register of tracked futures.
@@ -93,6 +100,18 @@ pub struct Waiting {
     /// The backtraces of what the task waits for. There are several if it waits for several things
     /// at once.
     pub stacks: Vec<Backtrace>,
+    /// The time since the task was last polled, not counting the polls for this report.
+    pub idle: Duration,
+    /// Whether the task's server has crashed since the task began to wait.
+    pub has_crashed: bool,
+}
+
+/// Records that `server` has crashed, so that reports can tell its present tasks from those that
+/// it starts after a restart.
+pub fn record_crash(server: &str) {
+    for entry in lock_registry().entries.values_mut() {
+        entry.has_crashed |= entry.owner.as_deref() == Some(server);
+    }
 }
 
 /// Runs `act` on behalf of a server, so that tasks that it starts are attributed to that server.
@@ -123,15 +142,19 @@ pub fn apart<T>(act: impl FnOnce() -> T) -> T {
 /// Wraps a future so that a report of a hang can show where it waits, and which server or client
 /// created it.
 pub fn watched<F: Future>(future: F) -> Watched<F> {
-    Watched { future, owner: current_owner(), learns: false, key: None }
+    Watched::new(future, current_owner())
 }
 
 /// Tracks a spawned task. If the server or client that owns the task is unknown, the task takes the
 /// owner of the client end through which it made its latest RPC.
+#[track_caller]
 pub(crate) fn track_spawned_task<F: Future>(future: F) -> Watched<F> {
     let owner = current_owner();
     let learns = owner.is_none() || MAY_LEARN_OWNER.get();
-    Watched { future, owner, learns, key: None }
+    let mut task = Watched::new(future, owner);
+    task.learns = learns;
+    task.spawned_at = IS_TRACKING.load(Ordering::Relaxed).then_some(Location::caller());
+    task
 }
 
 /// Tracks the wait for the reply to an RPC, so that a report can show who is waiting. If the
@@ -143,7 +166,7 @@ pub fn track_rpc_call<F: Future>(
 ) -> Watched<F> {
     let owner =
         if IS_TRACKING.load(Ordering::Relaxed) { current_owner_or_else(end_owner) } else { None };
-    Watched { future, owner, learns: false, key: None }
+    Watched::new(future, owner)
 }
 
 #[doc(hidden)]
@@ -151,7 +174,7 @@ pub use self::track_rpc_call as watched_call;
 
 /// Tracks a server's handler for a request.
 pub fn watched_handler<F: Future>(future: F, server: Arc<str>) -> Watched<F> {
-    Watched { future, owner: Some(server), learns: false, key: None }
+    Watched::new(future, Some(server))
 }
 
 fn current_owner() -> TaskOwner {
@@ -180,15 +203,28 @@ pin_project! {
         learns: bool,
         // The future's key in the register, which it gets when it first has to wait.
         key: Option<u64>,
+        last_poll: Option<Instant>,
+        // Where the future was spawned, if it is a task and has not finished.
+        spawned_at: Option<&'static Location<'static>>,
     }
 
     impl<F> PinnedDrop for Watched<F> {
         fn drop(this: Pin<&mut Self>) {
             let entry = this.key.and_then(|key| lock_registry().entries.remove(&key));
+            let has_crashed = entry.as_ref().is_some_and(|entry| entry.has_crashed);
+            if let Some(spawned_at) = this.spawned_at.filter(|_| !has_crashed) {
+                cancelled::record_cancelled_task(spawned_at);
+            }
             // Drop the entry outside the lock, because dropping a task's last waker may drop the
             // task.
             drop(entry);
         }
+    }
+}
+
+impl<F> Watched<F> {
+    fn new(future: F, owner: TaskOwner) -> Self {
+        Watched { future, owner, learns: false, key: None, last_poll: None, spawned_at: None }
     }
 }
 
@@ -214,15 +250,15 @@ impl<F: Future> Future for Watched<F> {
                 None => this.future.poll(cx),
             }
         };
-        if polled.is_pending() {
-            match (asked, leaf) {
-                (Some(key), Some(leaf)) => move_backtraces_to_registry(key, this.owner, &leaf),
-                // Register only futures that wait. Most handlers never do.
-                _ if this.key.is_none() => {
-                    *this.key = Some(register_task(this.owner, cx.waker(), nested));
-                }
-                _ => {}
-            }
+        if polled.is_ready() {
+            *this.spawned_at = None;
+        } else if let (Some(key), Some(leaf)) = (asked, leaf) {
+            let idle = this.last_poll.map(|poll| poll.elapsed()).unwrap_or_default();
+            move_backtraces_to_registry(key, this.owner, idle, &leaf);
+        } else {
+            *this.last_poll = Some(Instant::now());
+            // Register only futures that wait. Most handlers never do.
+            this.key.get_or_insert_with(|| register_task(this.owner, cx.waker(), nested));
         }
         polled
     }
@@ -237,11 +273,12 @@ fn needs_more_backtraces(key: u64) -> bool {
 }
 
 /// Moves the backtraces that `leaf` has captured to the task's registry entry, and updates the
-/// entry's owner.
-fn move_backtraces_to_registry(key: u64, owner: &TaskOwner, leaf: &BacktraceWaker) {
+/// entry's owner and idle time.
+fn move_backtraces_to_registry(key: u64, owner: &TaskOwner, idle: Duration, leaf: &BacktraceWaker) {
     if let Some(entry) = lock_registry().entries.get_mut(&key) {
         // The task may have learned its owner since it was registered.
         entry.owner.clone_from(owner);
+        entry.idle = idle;
         entry.stacks.get_or_insert_default().extend(leaf.take_backtraces());
     }
 }
@@ -250,7 +287,14 @@ fn register_task(owner: &TaskOwner, waker: &Waker, nested: bool) -> u64 {
     let mut register = lock_registry();
     let key = register.next;
     register.next += 1;
-    let entry = RegistryEntry { owner: owner.clone(), nested, waker: waker.clone(), stacks: None };
+    let entry = RegistryEntry {
+        owner: owner.clone(),
+        nested,
+        waker: waker.clone(),
+        stacks: None,
+        idle: Duration::ZERO,
+        has_crashed: false,
+    };
     register.entries.insert(key, entry);
     key
 }
@@ -345,7 +389,8 @@ pub async fn waits() -> Vec<Waiting> {
     let waiting = keys.iter().filter_map(|key| {
         let entry = register.entries.get_mut(key)?;
         let stacks = entry.stacks.take()?;
-        Some(Waiting { owner: entry.owner.clone(), nested: entry.nested, stacks })
+        let RegistryEntry { nested, idle, has_crashed, .. } = *entry;
+        Some(Waiting { owner: entry.owner.clone(), nested, stacks, idle, has_crashed })
     });
     waiting.collect()
 }
@@ -366,6 +411,22 @@ mod tests {
         the_report_shows_the_line_at_which_a_task_waits().await;
         a_task_in_a_select_still_gets_the_first_event().await;
         only_a_task_without_an_owner_is_named_after_its_latest_call().await;
+        only_unfinished_tasks_of_living_servers_count_as_cancelled().await;
+    }
+
+    async fn only_unfinished_tasks_of_living_servers_count_as_cancelled() {
+        let (mut set, line) = (crate::task::JoinSet::new(), line!() + 3);
+        for (server, seconds) in [("finishes", 0), ("lives", 600), ("crashes", 600)] {
+            let task = real::time::sleep(Duration::from_secs(seconds));
+            on_behalf_of(server, || set.spawn(task));
+        }
+        set.join_next().await;
+        record_crash("crashes");
+        set.shutdown().await;
+        let here = cancelled_tasks()
+            .into_iter()
+            .find(|tasks| (tasks.spawned_at.file(), tasks.spawned_at.line()) == (file!(), line));
+        assert_eq!(here.map(|tasks| tasks.count), Some(1));
     }
 
     async fn only_a_task_without_an_owner_is_named_after_its_latest_call() {

@@ -6,6 +6,7 @@
 //! | `case` | a test's names and category |
 //! | `line` | the encoding of a message as one line |
 //! | `listing` | the list of tests in a suite |
+//! | `locations` | the source lines at which the tasks of a stuck run wait |
 //! | `run` | the messages between a run and its parent |
 //! | [`schedule`] | the list of a run's faults |
 //! | [`shell`] | the quoting of paths in printed commands |
@@ -22,6 +23,7 @@
 mod case;
 mod line;
 mod listing;
+mod locations;
 mod run;
 pub mod schedule;
 pub mod shell;
@@ -30,6 +32,7 @@ pub use case::{TestCase, TestKind};
 pub use course::{self, go_package_of_part};
 pub use line::JsonLine;
 pub use listing::{ListingError, TestListing};
+pub use locations::{TaskLocation, TaskState};
 pub use run::{
     Clock, Failure, FailureKind, FaultSelection, RuleStatistics, RunMessage, RunRecord, RunSpec,
     SearchParameters, SearchReport, SearchStartPoint, Section, TraceMode,

@@ -43,8 +43,11 @@ pub enum TraceMode {
     Hash,
     /// Every event is written to this file as a JSON line; the hash is kept too.
     File(PathBuf),
-    /// Like `File`, but faster, for a user who is waiting for a diagram. Requests do not capture a
-    /// backtrace when they are sent, so a panic report does not show the sender.
+    /// Like `File`, but faster, for the diagnosis of a failure other than a panic. Requests do not
+    /// capture a backtrace when they are sent, so a panic report does not show the sender.
+    Diagnosis(PathBuf),
+    /// Like `Diagnosis`, but faster still, for a user who is waiting for a diagram. The bytes of
+    /// log entries, snapshots and messages are not recorded.
     Picture(PathBuf),
 }
 
@@ -364,6 +367,13 @@ pub struct RunRecord {
     /// Which checks could not be made in this run, and how to enable them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unchecked: Option<String>,
+    /// The name of the rule behind a failed run's warning, whether that warning ended the run or
+    /// only preceded its failure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub broken_rule: Option<String>,
+    /// The tasks of a run that has reached its time limit, with the most suspicious first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tasks: Vec<crate::TaskLocation>,
 }
 
 #[cfg(test)]

@@ -69,7 +69,7 @@ struct ChecksState {
     strict: bool,
     invariants: Mutex<Invariants>,
     broken: Mutex<Option<BrokenRule>>,
-    warning: OnceLock<String>,
+    first_warning: OnceLock<BrokenRule>,
     explainers: Mutex<Vec<PossibleCauseFn>>,
     advisers: Mutex<Vec<SkippedChecksFn>>,
     counters: Mutex<Vec<RuleCountsFn>>,
@@ -144,7 +144,13 @@ impl Checks {
     /// Returns the run's first warning, if any. A strict run has none, because it treats warnings
     /// as failures.
     pub fn warning(&self) -> Option<&str> {
-        self.shared.warning.get().map(String::as_str)
+        let first = self.shared.first_warning.get().filter(|_| !self.shared.strict);
+        first.map(|warning| warning.message.as_str())
+    }
+
+    /// Returns the rule that the run's first warning is about, even if the run is strict.
+    pub(crate) fn rule_of_first_warning(&self) -> Option<&'static str> {
+        self.shared.first_warning.get().map(|warning| warning.rule)
     }
 
     /// Adds a function that suggests a possible, unproven cause when a test fails.
@@ -231,12 +237,11 @@ impl Checks {
         self.shared.violated.notify_one();
     }
 
-    /// Fails a strict run. In any other run, stores the violation as a warning if it is the first.
+    /// Stores the violation as a warning if it is the first, and fails a strict run.
     fn warn(&self, found: BrokenRule) {
+        self.shared.first_warning.get_or_init(|| found.clone());
         if self.shared.strict {
             self.fail(found);
-        } else {
-            self.shared.warning.get_or_init(|| found.message);
         }
     }
 }

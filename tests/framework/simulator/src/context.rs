@@ -11,7 +11,9 @@ use std::{
     time::Duration,
 };
 
-use protocol::{Clock, Failure, FailureKind, FaultSelection, RunMessage, RunSpec, Section};
+use protocol::{
+    Clock, Failure, FailureKind, FaultSelection, RunMessage, RunSpec, Section, TaskLocation,
+};
 use rand::{SeedableRng, rngs::SmallRng};
 use tokio::{sync::Notify, time::Instant};
 
@@ -48,6 +50,8 @@ pub(crate) struct RunState {
     notes: Lock<RunNotes>,
     scatter: Lock<SmallRng>,
     pub(crate) payloads: Lock<PreviousPayloads>,
+    /// Where the tasks were when the run was ended for making no progress.
+    pub(crate) stalled_tasks: Lock<Vec<TaskLocation>>,
     pub(crate) failed: Notify,
     skipped: AtomicBool,
     /// Whether the record of this run has been sent, or is about to be.
@@ -131,6 +135,7 @@ impl Sim {
             work: Lock::default(),
             notes: Lock::default(),
             payloads: Lock::default(),
+            stalled_tasks: Lock::default(),
             failed: Notify::new(),
             skipped: AtomicBool::new(false),
             reported: Once::new(),
@@ -321,7 +326,9 @@ impl Sim {
     /// one.
     pub(crate) fn note_violation(&self) {
         if let Some(broken) = self.shared.checks.take_violation() {
-            let earlier = self.shared.checks.warning().filter(|text| *text != broken.message);
+            // A warning about the same rule would only repeat the violation.
+            let is_other_rule = self.shared.checks.rule_of_first_warning() != Some(broken.rule);
+            let earlier = self.shared.checks.warning().filter(|_| is_other_rule);
             let message = match earlier {
                 Some(warning) => {
                     format!("{}\n{}{warning}", broken.message, Failure::EARLIER_WARNING_PREFIX)
@@ -403,7 +410,8 @@ impl Sim {
         message: String,
         standing: StallReport,
     ) {
-        let StallReport { test, places } = standing;
+        let StallReport { test, places, tasks } = standing;
+        *self.shared.stalled_tasks.lock() = tasks;
         let (file, line) = test.map_or_else(Default::default, |test| (test.file, test.line));
         self.note_failure_with(kind, message, &file, line, places);
     }

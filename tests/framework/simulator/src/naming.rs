@@ -24,7 +24,9 @@ impl Sim {
     /// Returns the file to which this run's events are written, if there is one.
     pub fn trace_file(&self) -> Option<PathBuf> {
         match &self.shared.spec.trace {
-            TraceMode::File(file) | TraceMode::Picture(file) => Some(file.clone()),
+            TraceMode::File(file) | TraceMode::Diagnosis(file) | TraceMode::Picture(file) => {
+                Some(file.clone())
+            }
             TraceMode::Off | TraceMode::Hash => None,
         }
     }

@@ -73,7 +73,7 @@ impl Sim {
     /// runs on the virtual clock, and not in the tests of Raft.
     pub fn records_payloads(&self) -> bool {
         let spec = &self.shared.spec;
-        matches!(spec.trace, TraceMode::File(_) | TraceMode::Hash)
+        matches!(spec.trace, TraceMode::File(_) | TraceMode::Diagnosis(_) | TraceMode::Hash)
             && spec.clock == Clock::Virtual
             && protocol::course::lab_of_part(&spec.part).solution != "raft"
     }

@@ -37,7 +37,7 @@ impl SourceLine {
         self.file == file && self.line == line
     }
 
-    fn is_in_lab_code(&self) -> bool {
+    pub(crate) fn is_in_lab_code(&self) -> bool {
         !self.file.starts_with("tests/")
             && !PROVIDED_CRATES.iter().any(|given| self.file.starts_with(given))
     }
@@ -84,6 +84,22 @@ pub(crate) fn is_in_thread_sleep(stack: &Backtrace) -> bool {
 fn has_sleep_frame(stack: &str) -> bool {
     let functions = stack.lines().filter_map(|line| Some(line.trim_start().split_once(": ")?.1));
     functions.into_iter().any(|name| name.starts_with("std::thread::") && name.ends_with("::sleep"))
+}
+
+/// Returns what a task is blocked by, if the backtrace shows that it waits for a tokio lock, a
+/// semaphore, or room in a channel.
+pub(crate) fn obstacle_in(stack: &Backtrace) -> Option<&'static str> {
+    // All of these wait in `batch_semaphore`. An inlined function is recognised by its file.
+    let stack = stack.to_string().replace('/', "::");
+    let (_, callers) = stack.split_once("sync::batch_semaphore")?;
+    let obstacles = [
+        ("sync::mutex", "a lock"),
+        ("sync::rwlock", "a lock"),
+        ("sync::mpsc", "room in a full channel"),
+        ("sync::semaphore", "a semaphore"),
+    ];
+    let found = obstacles.iter().filter_map(|(module, name)| Some((callers.find(module)?, *name)));
+    found.min().map(|(_, name)| name)
 }
 
 /// Captures the whole backtrace if `RUST_BACKTRACE=full` is set. `RUST_BACKTRACE=1` does not enable

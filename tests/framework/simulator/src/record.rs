@@ -28,6 +28,12 @@ fn send_run_record(sim: &Sim, recorder: Option<&Recorder>) {
         clock: spec.clock,
         warning: sim.checks().warning().filter(|_| failure.is_none()).map(str::to_owned),
         unchecked: sim.checks().skipped_checks_note(),
+        broken_rule: sim
+            .checks()
+            .rule_of_first_warning()
+            .filter(|_| failure.is_some())
+            .map(str::to_owned),
+        tasks: sim.shared.stalled_tasks.lock().clone(),
         failure,
         sections: sim.sections(),
         seconds: sim.now().as_secs_f64(),
@@ -74,13 +80,15 @@ pub(crate) fn report_start_failure(wire: &RunOutput, spec: &RunSpec, why: &str) 
         sentences: Vec::new(),
         warning: None,
         unchecked: None,
+        broken_rule: None,
+        tasks: Vec::new(),
     })));
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::MessageStorm;
+    use crate::checks::{Checks, MessageStorm};
 
     /// A failure is reported even if it occurs just before the run ends, and the first of several
     /// failures is the one reported. The test uses runs whose body has already succeeded.
@@ -118,5 +126,29 @@ mod tests {
         let sim = Sim::new_without_watchdog(1);
         report_run_once(&sim, None);
         assert!(!sim.run_output().has_failed(), "nothing has gone wrong");
+    }
+
+    /// `watch_state` and `get_state` both show two leaders, but in a different order.
+    #[test]
+    fn a_violation_quotes_only_the_warning_of_another_rule() {
+        let message = |warn: fn(&Checks)| {
+            let (spec, checks) =
+                (Sim::new_without_watchdog(1).shared.spec.clone(), Checks::new(false));
+            warn(&checks);
+            for server in ["1", "0"] {
+                checks.check_get_state_result(server, 7, true);
+            }
+            let sim = Sim::new(spec, "", RunOutput::terminal(), checks, None);
+            sim.note_violation();
+            sim.failure().expect("there are two leaders").message
+        };
+        let same = message(|checks| {
+            for server in ["0", "1"] {
+                checks.check_watch_state_update(server, 7, true);
+            }
+        });
+        assert_eq!(same.matches("Election Safety").count(), 1, "{same}");
+        let other = message(|checks| checks.report_warning("RequestVote 2", "two votes".into()));
+        assert!(other.ends_with("earlier in this run: two votes"), "{other}");
     }
 }

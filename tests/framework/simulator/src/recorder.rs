@@ -106,7 +106,7 @@ impl Recorder {
         let tape = match &spec.trace {
             TraceMode::Off => None,
             TraceMode::Hash => Some(tape(None)),
-            TraceMode::File(path) | TraceMode::Picture(path) => {
+            TraceMode::File(path) | TraceMode::Diagnosis(path) | TraceMode::Picture(path) => {
                 Some(tape(Some(create_trace_file(path, spec, schedule)?)))
             }
         };
@@ -135,6 +135,9 @@ impl Recorder {
         let krate = crate_of_target(target);
         if krate == "raft" && row.text(Name::Role).is_some() {
             SOLUTION_REPORTS_STATE.store(true, Ordering::Relaxed);
+        }
+        if krate == "tests" && row.text(Name::Event) == Some("crash") {
+            tasks::record_crash(row.text(Name::Server).unwrap_or_default());
         }
         // A crashed Raft instance may still emit events. Check a Raft event only if it has an
         // incarnation number, which distinguishes the crashed instance from the restarted one.

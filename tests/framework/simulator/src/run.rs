@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// No test may take longer than this on its own clock.
-const TIME_LIMIT: Duration = Duration::from_secs(120);
+pub(crate) const TIME_LIMIT: Duration = Duration::from_secs(120);
 /// The limit for Lab 1, which is what the course's script allows each process.
 const LAB_1_TIME_LIMIT: Duration = Duration::from_secs(180);
 
@@ -175,7 +175,7 @@ async fn run_test_body(case: Case, spec: RunSpec, wire: RunOutput, jumps: &Clock
 /// because no event was left, which is a deadlock.
 async fn note_time_limit(sim: &Sim, limit: Duration, jumps: &ClockJumps, body: impl Future) {
     let standstill = jumps.deadlocked_since();
-    let standing = waits::locate_waiting_tasks(body).await;
+    let standing = waits::locate_waiting_tasks(sim, body).await;
     let (kind, message) = match standstill {
         Some(since) => {
             let seconds = (sim.now() - since.elapsed()).as_secs_f64();

@@ -1,26 +1,34 @@
 //! Reports where a run's tasks are waiting once the run has stopped making progress.
 
-use std::{backtrace::Backtrace, collections::BTreeMap, future::Future, iter};
+use std::{
+    backtrace::Backtrace, cmp::Reverse, collections::BTreeMap, future::Future, iter, time::Duration,
+};
 
-use labrpc::tasks::{self, Waiting};
+use labrpc::tasks::{self, CancelledTasks, Waiting};
+use protocol::{TaskLocation, TaskState, course::lab_of_part};
 
 use crate::{
+    Sim,
     places::{self, RelevantFrames, SourceLine},
     system::stuck,
 };
 
 /// Printed instead of a location for a task that nothing can wake.
-const NO_WAKER_TEXT: &str = "a future that will never wake its task";
+const NO_WAKER_TEXT: &str = "for a future that will never wake its task";
 
 /// The hint that a report prints below the backtrace of a thread that was in `std::thread::sleep`.
 const THREAD_SLEEP_HINT: &str = "the thread sleeps in std::thread::sleep: that blocks all other tasks and stops virtual time; \
                      use tokio::time::sleep(…).await instead";
 
 /// The maximum number of servers or other task owners that one line of the report names.
-const OWNERS_PER_LINE_MAX: usize = 5;
+const OWNERS_PER_LINE_MAX: usize = 3;
 
 /// The maximum number of lines in the report of where tasks wait.
 const REPORT_LINES_MAX: usize = 16;
+
+/// A task that has not been woken for this long counts as idle. Heartbeats and election timers
+/// wake their tasks more often.
+const IDLE_TIME_MIN: Duration = Duration::from_secs(1);
 
 /// A description of a run that makes no progress.
 #[derive(Default)]
@@ -29,11 +37,27 @@ pub(crate) struct StallReport {
     pub(crate) test: Option<SourceLine>,
     /// A sentence for each relevant source line.
     pub(crate) places: Vec<String>,
+    /// The tasks that wait or were cancelled, with the most suspicious first.
+    pub(crate) tasks: Vec<TaskLocation>,
 }
+
+/// Where and how a task waits. Tasks that agree in this share a line of the report.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Wait {
+    state: TaskState,
+    /// The end of the sentence, such as `at raft/src/node.rs:7 for a lock`.
+    text: String,
+    solution_line: Option<(String, u32)>,
+}
+
+/// For each owner, the number of its tasks that share a [`Wait`], and their longest idle time.
+type Waiters = BTreeMap<Option<String>, (usize, Duration)>;
 
 /// Asks all tracked tasks where they are waiting. `body`, the test itself, must be polled so that
 /// it can answer.
-pub(crate) async fn locate_waiting_tasks(body: impl Future) -> StallReport {
+pub(crate) async fn locate_waiting_tasks(sim: &Sim, body: impl Future) -> StallReport {
+    let lab_folder = format!("{}/", lab_of_part(sim.part()).solution_folder);
+    let cancelled = describe_cancelled_tasks(sim, &lab_folder);
     let waiting = tokio::select! {
         biased;
         waiting = tasks::waits() => waiting,
@@ -45,10 +69,16 @@ pub(crate) async fn locate_waiting_tasks(body: impl Future) -> StallReport {
         .iter()
         .find(|task| task.owner.is_none() && !task.nested)
         .and_then(|task| task.stacks.first());
-    StallReport {
-        test: test.and_then(|stack| places::relevant_frames_of(stack).test),
-        places: describe_wait_locations(&waiting),
+    let test = test.and_then(|stack| places::relevant_frames_of(stack).test);
+    let mut tasks = describe_wait_locations(&waiting, &lab_folder);
+    let hidden = tasks.len().saturating_sub(REPORT_LINES_MAX);
+    let mut places: Vec<String> =
+        tasks.iter().take(REPORT_LINES_MAX).map(|tasks| tasks.sentence.clone()).collect();
+    if hidden > 0 {
+        places.push(format!("{hidden} more source lines with waiting tasks are not shown"));
     }
+    tasks.extend(cancelled);
+    StallReport { test, places, tasks }
 }
 
 /// Returns where the test's thread is running or blocked.
@@ -61,7 +91,7 @@ pub(crate) fn describe_test_thread_location() -> StallReport {
     if places::is_in_thread_sleep(&stack) {
         places.push(THREAD_SLEEP_HINT.to_owned());
     }
-    StallReport { test, places }
+    StallReport { test, places, tasks: Vec::new() }
 }
 
 /// Returns the innermost line of a lab or a test that the test's thread is executing.
@@ -80,73 +110,130 @@ pub(crate) fn most_sampled_line(looks: impl Iterator<Item = SourceLine>) -> Stal
     let sentence = most.map(|(place, times)| {
         format!("the test's thread was most often at {place} ({times} of {count} stack samples showed this line)")
     });
-    StallReport { test: None, places: sentence.into_iter().collect() }
+    StallReport { places: sentence.into_iter().collect(), ..StallReport::default() }
 }
 
-/// Returns a sentence for each location, listing the tasks that wait there.
-fn describe_wait_locations(waiting: &[Waiting]) -> Vec<String> {
-    let mut by_place: BTreeMap<String, BTreeMap<String, usize>> = BTreeMap::new();
+/// Describes the cancelled tasks that the tested lab has spawned, with the latest first.
+fn describe_cancelled_tasks(sim: &Sim, lab_folder: &str) -> Vec<TaskLocation> {
+    let mut all = tasks::cancelled_tasks();
+    all.retain(|tasks| tasks.spawned_at.file().starts_with(lab_folder));
+    all.sort_by_key(|tasks| Reverse(tasks.latest));
+    let describe = |CancelledTasks { spawned_at, count, latest }| {
+        let (file, line) = (places::normalize_path(spawned_at.file()), spawned_at.line());
+        let seconds = sim.now().saturating_sub(latest.elapsed()).as_secs_f64();
+        let sentence = match count {
+            1 => format!("a task was aborted at {seconds:.3} s; it was spawned at {file}:{line}"),
+            _ => format!(
+                "{count} tasks were aborted, the last at {seconds:.3} s; they were spawned at {file}:{line}"
+            ),
+        };
+        let (state, solution_line) = (TaskState::Cancelled, Some((file, line)));
+        TaskLocation { state, owners: Vec::new(), solution_line, sentence }
+    };
+    all.into_iter().map(describe).collect()
+}
+
+/// Groups the tasks by where and how they wait. Among equal states, the tested lab comes before the
+/// labs below it, and a line that few servers share comes before the idle loops of all servers.
+fn describe_wait_locations(waiting: &[Waiting], lab_folder: &str) -> Vec<TaskLocation> {
+    let mut groups: BTreeMap<Wait, Waiters> = BTreeMap::new();
     for task in waiting.iter().filter(|task| !task.nested) {
-        let owner = task.owner.as_deref().map_or_else(|| "the test".to_owned(), owner_display_name);
-        let mut seen: Vec<String> = task.stacks.iter().filter_map(format_wait_location).collect();
-        if task.stacks.is_empty() {
-            // Nothing has cloned the task's waker, so nothing can wake it.
-            seen.push(NO_WAKER_TEXT.to_owned());
-        }
-        seen.sort_unstable();
-        seen.dedup();
-        for place in seen {
-            *by_place.entry(place).or_default().entry(owner.clone()).or_default() += 1;
+        for wait in waits_of_task(task) {
+            let owner = task.owner.as_deref().map(str::to_owned);
+            let (count, idle) = groups.entry(wait).or_default().entry(owner).or_default();
+            (*count, *idle) = (*count + 1, task.idle.max(*idle));
         }
     }
-    let hidden = by_place.len().saturating_sub(REPORT_LINES_MAX);
-    let mut lines: Vec<String> =
-        by_place.into_iter().take(REPORT_LINES_MAX).map(format_report_line).collect();
-    // Move the test's lines to the front. The lines are sorted by source path so far, which does
-    // not put the test first.
-    lines.sort_by_key(|line| !line.starts_with("the test"));
-    if hidden > 0 {
-        lines.push(format!("{hidden} more source lines with waiting tasks are not shown"));
+    let mut groups: Vec<_> = groups.into_iter().collect();
+    groups.sort_by_key(|(Wait { state, solution_line, .. }, waiters)| {
+        let is_in_lab =
+            solution_line.as_ref().is_some_and(|(file, _)| file.starts_with(lab_folder));
+        (solution_line.is_none(), *state, !is_in_lab, waiters.len())
+    });
+    let describe = |(wait, waiters): (Wait, Waiters)| TaskLocation {
+        sentence: format_sentence(&wait, &waiters),
+        state: wait.state,
+        owners: waiters.into_keys().flatten().collect(),
+        solution_line: wait.solution_line,
+    };
+    groups.into_iter().map(describe).collect()
+}
+
+/// Returns one entry for each source line at which the task waits.
+fn waits_of_task(task: &Waiting) -> Vec<Wait> {
+    let state = |is_blocked| match task {
+        Waiting { has_crashed: true, .. } => TaskState::Crashed,
+        _ if is_blocked => TaskState::Blocked,
+        Waiting { idle, .. } if *idle >= IDLE_TIME_MIN => TaskState::Idle,
+        _ => TaskState::Active,
+    };
+    if task.stacks.is_empty() {
+        // Nothing has cloned the task's waker, so nothing can wake it.
+        return vec![Wait { state: state(false), text: NO_WAKER_TEXT.into(), solution_line: None }];
     }
-    lines
+    let mut waits: Vec<Wait> = Vec::new();
+    for stack in &task.stacks {
+        let Some((text, solution_line, is_blocked)) = describe_stack(stack) else { continue };
+        waits.push(Wait { state: state(is_blocked), text, solution_line });
+    }
+    // A `select!` that also waits for something else is not blocked, so keep its other entry.
+    waits.sort_by_key(|wait| (wait.solution_line.clone(), Reverse(wait.state), wait.text.clone()));
+    waits.dedup_by(|one, other| {
+        one == other || one.solution_line.is_some() && one.solution_line == other.solution_line
+    });
+    waits
+}
+
+/// Returns [`Wait::text`] and [`Wait::solution_line`] for a backtrace, and whether it is blocked.
+fn describe_stack(stack: &Backtrace) -> Option<(String, Option<(String, u32)>, bool)> {
+    let RelevantFrames { places, test } = places::relevant_frames_of(stack);
+    let innermost = places.first()?;
+    let obstacle = places::obstacle_in(stack);
+    // The caller of a blocked function may be the one that holds the lock.
+    let caller = places.get(1).filter(|_| obstacle.is_some()).or(test.as_ref());
+    let caller = caller.filter(|caller| !caller.is_at(&innermost.file, innermost.line));
+    let text = format!(
+        "at {}:{}{}{}",
+        innermost.file,
+        innermost.line,
+        obstacle.map(|obstacle| format!(" for {obstacle}")).unwrap_or_default(),
+        caller.map(|at| format!(", called from {}:{}", at.file, at.line)).unwrap_or_default()
+    );
+    let line = innermost.is_in_lab_code().then(|| (innermost.file.clone(), innermost.line));
+    Some((text, line, obstacle.is_some()))
 }
 
 /// Returns the display name of a task's owner. An owner that is just a number is a server, so `0`
 /// becomes `server 0`.
-fn owner_display_name(owner: &str) -> String {
-    let is_number = owner.bytes().all(|byte| byte.is_ascii_digit());
-    if is_number { format!("server {owner}") } else { owner.to_owned() }
+fn owner_display_name(owner: Option<&str>) -> String {
+    match owner {
+        None => "the test".to_owned(),
+        Some(owner) if owner.bytes().all(|byte| byte.is_ascii_digit()) => format!("server {owner}"),
+        Some(owner) => owner.to_owned(),
+    }
 }
 
-/// Formats the innermost relevant source line of a backtrace, followed by the test's line if that
-/// is different.
-fn format_wait_location(stack: &Backtrace) -> Option<String> {
-    let RelevantFrames { places, test } = places::relevant_frames_of(stack);
-    let innermost = places.into_iter().next()?;
-    let test = test.filter(|test| *test != innermost);
-    Some(
-        test.map_or_else(
-            || innermost.to_string(),
-            |test| format!("{innermost}, called from {test}"),
-        ),
-    )
-}
-
-/// Formats one line of the report, such as `server 0 waits at raft/src/node.rs:7`. `owners` maps
-/// each owner to the number of its tasks that wait there.
-fn format_report_line((place, owners): (String, BTreeMap<String, usize>)) -> String {
-    let several = |(owner, tasks): (&String, &usize)| match tasks {
-        1 => owner.clone(),
-        tasks => format!("{owner} ({tasks} tasks)"),
+/// Formats one line of the report, such as `server 0 waits at raft/src/node.rs:7`.
+fn format_sentence(wait: &Wait, waiters: &Waiters) -> String {
+    let name = |(owner, (count, _)): (&Option<String>, &(usize, Duration))| match count {
+        1 => owner_display_name(owner.as_deref()),
+        _ => format!("{} ({count} tasks)", owner_display_name(owner.as_deref())),
     };
-    let verb = if owners.len() == 1 { "waits" } else { "wait" };
-    let named: Vec<String> = owners.iter().take(OWNERS_PER_LINE_MAX).map(several).collect();
-    let more = match owners.len() - named.len() {
+    let verb = if waiters.len() == 1 { "waits" } else { "wait" };
+    let named: Vec<String> = waiters.iter().take(OWNERS_PER_LINE_MAX).map(name).collect();
+    let more = match waiters.len() - named.len() {
         0 => String::new(),
         more => format!(" and {more} more"),
     };
-    let at = if place == NO_WAKER_TEXT { "for" } else { "at" };
-    format!("{}{more} {verb} {at} {place}", named.join(", "))
+    let idle = waiters.values().map(|(_, idle)| *idle).min().unwrap_or_default();
+    let remark = if wait.state == TaskState::Crashed {
+        " (left over from before a crash)".to_owned()
+    } else if wait.solution_line.is_some() && idle >= IDLE_TIME_MIN {
+        format!(" (not woken for {} s)", idle.as_secs())
+    } else {
+        String::new()
+    };
+    format!("{}{more} {verb} {}{remark}", named.join(", "), wait.text)
 }
 
 #[cfg(test)]
@@ -173,8 +260,10 @@ mod tests {
     #[test]
     fn a_long_list_of_waiting_servers_is_truncated() {
         let line = |owners: &[&str]| {
-            let owners = owners.iter().map(|owner| (owner_display_name(owner), 1)).collect();
-            format_report_line(("raft/src/node.rs:7".into(), owners))
+            let waiter = |owner: &&str| (Some((*owner).to_owned()), (1, Duration::ZERO));
+            let text = "at raft/src/node.rs:7".into();
+            let wait = Wait { state: TaskState::Active, text, solution_line: None };
+            format_sentence(&wait, &owners.iter().map(waiter).collect())
         };
         assert_eq!(line(&["0"]), "server 0 waits at raft/src/node.rs:7");
         assert_eq!(
@@ -183,7 +272,7 @@ mod tests {
         );
         let twelve: Vec<String> = (10..22).map(|number| number.to_string()).collect();
         let twelve: Vec<&str> = twelve.iter().map(String::as_str).collect();
-        let expected = "server 10, server 11, server 12, server 13, server 14 and 7 more wait at raft/src/node.rs:7";
+        let expected = "server 10, server 11, server 12 and 9 more wait at raft/src/node.rs:7";
         assert_eq!(line(&twelve), expected);
     }
 }

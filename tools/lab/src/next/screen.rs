@@ -11,7 +11,7 @@ use runner::{
 };
 
 use crate::{
-    failure::{Report, build_and_save_report, replay_command_for_outcome},
+    failure::{build_and_save_report, replay_command_for_outcome},
     plan::Job,
     report::JobOutcome,
 };
@@ -98,7 +98,7 @@ pub(super) fn failed_run(job: &Job, run: &JobOutcome, outcome: Outcome) -> Strin
     let file = report.file.as_ref().map(|file| format!("report: {}\n", file.display()));
     format!(
         "The test `{test}` shows instead:\n{}\n{}replay: {}\n",
-        shortened_explanation(&report),
+        report.explanation(EXPLANATION_LINES_MAX),
         file.unwrap_or_default(),
         replay_command_for_outcome(job, run)
     )
@@ -107,21 +107,6 @@ pub(super) fn failed_run(job: &Job, run: &JobOutcome, outcome: Outcome) -> Strin
 /// Describes a failure of the present code that another command has seen.
 pub(super) fn earlier_failure(replay: &str) -> String {
     format!("One of these tests has failed with the present code.\n\nreplay: {replay}\n")
-}
-
-/// Returns the beginning of the explanation, but never without the cause.
-fn shortened_explanation(report: &Report) -> String {
-    let first_lines =
-        |count| report.explanation.split_inclusive('\n').take(count).collect::<String>();
-    let text = first_lines(EXPLANATION_LINES_MAX);
-    match &report.cause {
-        Some(cause) if !text.contains(cause) => {
-            first_lines(EXPLANATION_LINES_MAX.saturating_sub(cause.lines().count() + 1))
-                + "    …\n"
-                + cause
-        }
-        _ => text,
-    }
 }
 
 fn lab_heading(step: &Step) -> String {

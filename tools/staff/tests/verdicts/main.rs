@@ -1,8 +1,10 @@
-//! Checks the verdicts and reports that Rafts of other designs get. Run by `make test-fixtures`.
+//! Checks the verdicts and reports that other designs get. Run by `make test-fixtures`.
 //!
-//! Each patch in this folder changes `tests/solutions/classic-raft`: it adds a valid design choice,
-//! or a bug whose report was once misleading. The tests call `make` as a student would.
+//! Each patch in this folder changes crates in `tests/solutions`: it adds valid design choices, or
+//! bugs whose reports matter. Where a patch has several bugs, they share a build, and the variable
+//! `MISTAKE` selects one. The tests call `make` as a student would.
 
+mod last_screen;
 mod ordinary;
 mod spring_2026;
 mod stacks;
@@ -10,8 +12,8 @@ mod stacks;
 use std::{
     fs,
     path::{Path, PathBuf},
-    process::Command,
-    sync::{Mutex, MutexGuard, PoisonError},
+    process::{Command, Output},
+    sync::{Mutex, MutexGuard, OnceLock, PoisonError},
 };
 
 use test_support::{PlayPage, assert_contains_all, output_to_string};
@@ -37,6 +39,47 @@ fn run_successfully(command: &mut Command) {
     assert!(output.status.success(), "{command:?}: {}", output_to_string(&output.stderr));
 }
 
+/// Replaces `copy` with a copy of this crate of `tests/solutions`.
+fn copy_solution(name: &str, copy: &Path) {
+    if copy.exists() {
+        fs::remove_dir_all(copy).expect("the previous copy can be removed");
+    }
+    let original = workspace().join("tests/solutions").join(name);
+    run_successfully(Command::new("cp").arg("-RL").arg(original).arg(copy));
+}
+
+/// Applies the patch with this name to a folder in cargo's scratch directory.
+fn apply_patch(name: &str, folder: &Path) {
+    let patch = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/verdicts/{name}.patch"));
+    let mut git = Command::new("git");
+    // Inside a repository, git would resolve the paths against that repository's root.
+    git.env("GIT_CEILING_DIRECTORIES", env!("CARGO_TARGET_TMPDIR"));
+    run_successfully(git.arg("apply").arg(patch).current_dir(folder));
+}
+
+/// Patches copies of several crates of one design, and returns the folder of each copy.
+fn patch_crates<const N: usize>(design: &str, crates: [&str; N], patch: &str) -> [String; N] {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(patch);
+    fs::create_dir_all(&folder).expect("the folder can be made");
+    let copies = crates.map(|name| {
+        let copy = folder.join(name);
+        copy_solution(&format!("{design}-{name}"), &copy);
+        copy.strip_prefix(workspace()).unwrap_or(&copy).display().to_string()
+    });
+    apply_patch(patch, &folder);
+    copies
+}
+
+/// Returns the actor Raft, and the variables that select the actor services. They contain planted
+/// bugs, but are correct unless `MISTAKE` selects one. All tests share this one build.
+fn actor_stack() -> (Solution, String) {
+    static COPIES: OnceLock<[String; 4]> = OnceLock::new();
+    let crates = ["raft", "kvsrv1", "kvraft1", "shardkv1"];
+    let [raft, kvsrv1, kvraft1, shardkv1] =
+        COPIES.get_or_init(|| patch_crates("actor", crates, "actor-mistakes"));
+    (Solution::named(raft), format!("KVSRV1={kvsrv1} KVRAFT1={kvraft1} SHARDKV1={shardkv1}"))
+}
+
 impl Solution {
     fn named(name: &str) -> Self {
         Solution {
@@ -47,40 +90,25 @@ impl Solution {
 
     /// Returns a copy of the classic Raft with these patches applied.
     fn patched(patches: &[&str]) -> Self {
-        let scratch = Path::new(env!("CARGO_TARGET_TMPDIR"));
-        let folder = scratch.join("patched-raft");
+        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("patched-raft");
         let solution = Solution::named(&folder.to_string_lossy());
-        if folder.exists() {
-            fs::remove_dir_all(&folder).expect("the previous copy can be removed");
-        }
-        run_successfully(
-            Command::new("cp")
-                .arg("-R")
-                .arg(workspace().join("tests/solutions/classic-raft"))
-                .arg(&folder),
-        );
-        for patch in patches {
-            let patch =
-                Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/verdicts/{patch}.patch"));
-            // Inside a repository, git would resolve the paths against that repository's root.
-            let mut git = Command::new("git");
-            run_successfully(
-                git.arg("apply")
-                    .arg(patch)
-                    .current_dir(&folder)
-                    .env("GIT_CEILING_DIRECTORIES", scratch),
-            );
-        }
+        copy_solution("classic-raft", &folder);
+        patches.iter().for_each(|patch| apply_patch(patch, &folder));
         solution
+    }
+
+    /// Runs `make` with these arguments.
+    fn make(&self, arguments: &str) -> Output {
+        let mut make = Command::new("make");
+        make.args(arguments.split(' ')).arg(format!("RAFT={}", self.raft)).current_dir(workspace());
+        make.env_remove("MAKEFLAGS").output().expect("make can be started")
     }
 
     /// Runs `make` with these arguments, checks whether it succeeds, and returns its standard
     /// output.
     #[track_caller]
     fn run_make(&self, arguments: &str, succeeds: bool) -> String {
-        let mut make = Command::new("make");
-        make.args(arguments.split(' ')).arg(format!("RAFT={}", self.raft)).current_dir(workspace());
-        let output = make.env_remove("MAKEFLAGS").output().expect("make can be started");
+        let output = self.make(arguments);
         let printed = output_to_string(&output.stdout);
         assert_eq!(
             output.status.success(),

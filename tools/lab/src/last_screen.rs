@@ -1,0 +1,176 @@
+//! Chooses the most useful of a command's failures, and explains it at the end of the output.
+//!
+//! Explaining a failure takes a traced repetition and a diagnosis, which cost several times as much
+//! as the run. So only the few failures that might be chosen are repeated.
+
+use std::{cmp::Reverse, io, time::Duration};
+
+use protocol::{FailureKind, course::lab_of_part};
+use runner::{failure::is_todo_panic, signals::TerminationSignals};
+
+use super::{
+    failure::{Findings, Report, replay_command_for_outcome},
+    plan::{Job, Plan},
+    replay,
+    report::JobOutcome,
+    session::JobContext,
+    smallest,
+};
+
+/// In search of a cause, this many failures after the first are repeated unless they are costly.
+const FURTHER_RUNS_MIN: usize = 2;
+/// More failures are repeated while their first runs have together taken at most this many seconds.
+const FURTHER_RUNS_SECONDS_MAX: f64 = 1.0;
+
+/// How useful a failure promises to be before it is repeated. The most useful come first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Promise {
+    /// The framework or the machine is at fault, so the other failures may mean nothing.
+    Fault,
+    /// The run has reached a `todo!`.
+    Unwritten,
+    /// A server has broken a rule. The causes that tests state assume that none has.
+    BrokenRule,
+    /// The test has stated the cause, or the failure is at a line of the solution.
+    Evident,
+    /// The referee suspects Raft of something, and Raft is the tested lab.
+    Suspected,
+    /// Only a diagnosis can show the cause.
+    Unknown,
+    /// The same, and the run is long.
+    Costly,
+}
+
+impl Promise {
+    fn of(outcome: &JobOutcome) -> Self {
+        let failure = outcome.record.failure.as_ref();
+        let Some(failure) = failure.filter(|_| !outcome.is_framework_or_machine_fault()) else {
+            return Self::Fault;
+        };
+        match failure.kind {
+            _ if is_todo_panic(failure) => Self::Unwritten,
+            _ if outcome.record.broken_rule.is_some() => Self::BrokenRule,
+            _ if failure.stated_cause().is_some() => Self::Evident,
+            FailureKind::Panic | FailureKind::Hang | FailureKind::Storm => Self::Evident,
+            FailureKind::TimeLimit | FailureKind::Slow => Self::Costly,
+            _ if is_raft(&outcome.record.part) && failure.explanation().is_some() => {
+                Self::Suspected
+            }
+            _ => Self::Unknown,
+        }
+    }
+}
+
+/// The first failed run of each test, whether or not the test was requested.
+#[derive(Default)]
+pub(super) struct FailedRuns(Vec<(Job, JobOutcome)>);
+
+/// The end of a failed command's output.
+#[derive(Default)]
+pub(super) struct LastScreen {
+    pub(super) text: String,
+    /// Whether a requested run has turned out not to be deterministic when it was repeated.
+    pub(super) has_found_fault: bool,
+}
+
+impl FailedRuns {
+    /// Keeps the run if it is its test's first failure.
+    pub(super) fn add(&mut self, job: &Job, outcome: &JobOutcome) {
+        if !outcome.passed() && self.0.iter().all(|(other, _)| other.case != job.case) {
+            self.0.push((*job, outcome.without_output()));
+        }
+    }
+
+    /// Returns whether the failure of a requested run shows its cause without a diagnosis.
+    pub(super) fn has_evident_cause(&self, plan: &Plan) -> bool {
+        self.0
+            .iter()
+            .any(|(job, run)| plan.is_requested(job) && Promise::of(run) <= Promise::Evident)
+    }
+
+    /// Explains the most useful failure, if there is one.
+    pub(super) async fn into_last_screen(
+        mut self,
+        session: &JobContext,
+        signals: &mut TerminationSignals,
+    ) -> io::Result<LastScreen> {
+        self.0.sort_by_key(|(job, _)| job.index);
+        let replay =
+            |(job, run): &(Job, JobOutcome)| (job.index, replay_command_for_outcome(job, run));
+        let commands: Vec<_> = self.0.iter().take(2).map(replay).collect();
+        let chosen = tokio::select! {
+            _ = signals.next() => None,
+            chosen = self.choose(session) => chosen,
+        };
+        let Some((job, outcome, findings)) = chosen else { return Ok(LastScreen::default()) };
+        let report = Report::new(&job, &outcome, findings);
+        let faults = if report.is_worth_shrinking {
+            smallest::find_needed_faults(&job, session.plan.jobs.get(), signals).await?
+        } else {
+            String::new()
+        };
+        let other = commands.iter().find(|(index, _)| *index != job.index);
+        let other =
+            other.map(|(_, line)| format!("to explain another failure, run it alone: {line}\n"));
+        let is_requested = session.plan.is_requested(&job);
+        let test = if is_requested { "" } else { "the extra test " };
+        let title = format!("look at this failure first: {test}{}\n", job.case.name);
+        Ok(LastScreen {
+            text: other.unwrap_or_default() + &report.last_screen(&title, &faults),
+            has_found_fault: outcome.fault && is_requested,
+        })
+    }
+
+    /// Returns the most promising failure. If that needs a diagnosis, returns a failure whose
+    /// diagnosis names a cause instead, or else the first that has a diagnosis.
+    async fn choose(mut self, session: &JobContext) -> Option<(Job, JobOutcome, Findings)> {
+        self.0.sort_by_key(|(job, outcome)| {
+            let promise = Promise::of(outcome);
+            // The course's tests get harder, so the first is best. Among extra tests, and for a
+            // diagnosis, the shortest run is the cheapest to trace and the easiest to follow.
+            let needs_diagnosis = promise > Promise::Evident && !is_raft(job.case.part);
+            let is_by_length = needs_diagnosis || !session.plan.is_requested(job);
+            let length =
+                is_by_length.then(|| Duration::try_from_secs_f64(outcome.record.seconds).ok());
+            (promise, length, job.index)
+        });
+        let mut runs = self.0.into_iter();
+        let mut best = trace_and_diagnose(session, runs.next()?).await;
+        let mut seconds_left = FURTHER_RUNS_SECONDS_MAX;
+        let rank = |(job, _, found): &(Job, JobOutcome, Findings)| {
+            (found.has_diagnosed_cause(), found.has_diagnosis(), Reverse(job.index))
+        };
+        // Only services have diagnoses.
+        for (tried, (job, outcome)) in runs.filter(|(job, _)| !is_raft(job.case.part)).enumerate() {
+            if Promise::of(&best.1) <= Promise::Evident || best.2.has_diagnosed_cause() {
+                break;
+            }
+            let is_certain = tried < FURTHER_RUNS_MIN && Promise::of(&outcome) < Promise::Costly;
+            if is_certain || outcome.record.wall_seconds <= seconds_left {
+                seconds_left -= outcome.record.wall_seconds;
+                let next = trace_and_diagnose(session, (job, outcome)).await;
+                if rank(&next) > rank(&best) || Promise::of(&next.1) == Promise::Fault {
+                    best = next;
+                }
+            }
+        }
+        replay::locate_tasks_before_failure(session, &best.0, &mut best.1).await;
+        Some(best)
+    }
+}
+
+fn is_raft(part: &str) -> bool {
+    lab_of_part(part).solution == "raft"
+}
+
+async fn trace_and_diagnose(
+    session: &JobContext,
+    (job, mut outcome): (Job, JobOutcome),
+) -> (Job, JobOutcome, Findings) {
+    // A hang would take as long again, and its first run has already shown where it is.
+    if outcome.trace.is_none() && !outcome.record.failure.as_ref().is_some_and(replay::is_hang) {
+        replay::rerun_failure_with_tracing(session, &job, &mut outcome).await;
+    }
+    let findings = Findings::read(&outcome);
+    (job, outcome, findings)
+}

@@ -1,0 +1,115 @@
+//! Chooses the waiting and cancelled tasks that a report shows, and quotes their source lines.
+
+use std::fs;
+
+use diagnosis::Diagnosis;
+use protocol::{Failure, FailureKind, RunRecord, TaskLocation, TaskState};
+use runner::workspace;
+
+use super::screen::{Explanation, Part};
+
+/// The maximum number of characters that are quoted of a source line.
+const CODE_CHARS_MAX: usize = 70;
+/// The maximum number of lines about cancelled tasks. Correct solutions cancel tasks too.
+const CANCELLED_LINES_MAX: usize = 1;
+/// The maximum number of lines about tasks that nothing connects with a failed check or a
+/// diagnosis.
+const UNINVOLVED_LINES_MAX: usize = 3;
+
+/// Adds the tasks of a failed run to its explanation.
+pub(super) fn add_tasks(
+    explanation: &mut Explanation,
+    record: &RunRecord,
+    diagnosis: Option<&Diagnosis>,
+    has_cause: bool,
+) {
+    let Some(failure) = &record.failure else { return };
+    let stuck = diagnosis.map_or(&[][..], |found| &found.blocked);
+    let (involved, mut others) = partition_tasks(&record.tasks, stuck);
+    let has_stalled = matches!(failure.kind, FailureKind::TimeLimit | FailureKind::Deadlock);
+    // A violated invariant has no location in a test, and has nothing to do with waiting.
+    if has_cause || !has_stalled && failure.file.is_empty() {
+        others.clear();
+    } else if !has_stalled || diagnosis.is_some() {
+        others.retain(|tasks| tasks.solution_line.is_some() && tasks.state != TaskState::Crashed);
+        // A diagnosis without a stuck server is usually about a wrong result.
+        let may_be_stuck = has_stalled || diagnosis.is_none() || !stuck.is_empty();
+        others.retain(|tasks| may_be_stuck || tasks.state == TaskState::Idle);
+        others.truncate(UNINVOLVED_LINES_MAX);
+    }
+    for (part, lines) in [(Part::InvolvedTasks, involved), (Part::OtherTasks, others)] {
+        for tasks in lines {
+            explanation.add(part, &format_with_code(tasks));
+        }
+    }
+}
+
+/// Returns a line for all tasks that the failure itself does not list, for the full report.
+pub(super) fn tasks_missing_from_places(record: &RunRecord, failure: &Failure) -> String {
+    let missing = record.tasks.iter().filter(|tasks| !failure.places.contains(&tasks.sentence));
+    missing.map(|tasks| format_with_code(tasks) + "\n").collect()
+}
+
+/// Returns the solution's tasks that may have to do with the failure, and all other waiting tasks.
+/// The former are blocked, were cancelled, or belong to a server that is `stuck` or has a blocked
+/// task, because one of those may hold what the blocked task waits for.
+fn partition_tasks<'a>(
+    all: &'a [TaskLocation],
+    stuck: &[String],
+) -> (Vec<&'a TaskLocation>, Vec<&'a TaskLocation>) {
+    let in_state = |state| {
+        all.iter().filter(move |tasks| tasks.state == state && tasks.solution_line.is_some())
+    };
+    let blocked_owners = in_state(TaskState::Blocked).flat_map(|tasks| &tasks.owners);
+    let owners: Vec<&String> = blocked_owners.chain(stuck).collect();
+    let mut involved: Vec<_> = in_state(TaskState::Blocked).collect();
+    // The test's calls only queue up behind the servers.
+    involved.sort_by_key(|tasks| tasks.owners.is_empty());
+    involved.extend(in_state(TaskState::Cancelled).take(CANCELLED_LINES_MAX));
+    let waiting = [TaskState::Idle, TaskState::Active, TaskState::Crashed].into_iter();
+    let waiting = waiting.flat_map(in_state);
+    involved.extend(waiting.filter(|tasks| tasks.owners.iter().any(|name| owners.contains(&name))));
+    let is_other =
+        |tasks: &&TaskLocation| tasks.state != TaskState::Cancelled && !involved.contains(tasks);
+    let others = all.iter().filter(is_other).collect();
+    (involved, others)
+}
+
+/// Returns the indented sentence about the tasks, followed by their line of the solution.
+fn format_with_code(tasks: &TaskLocation) -> String {
+    let code = tasks.solution_line.as_ref().and_then(|(file, line)| {
+        let source = fs::read_to_string(workspace::find_root()?.join(file)).ok()?;
+        let code = source.lines().nth(usize::try_from(*line).ok()?.checked_sub(1)?)?;
+        Some(format!(": `{}`", trace::truncate_with_ellipsis(code.trim(), CODE_CHARS_MAX)))
+    });
+    format!("    {}{}", tasks.sentence, code.unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn blocked_tasks_come_first_and_involve_the_other_tasks_of_their_servers() {
+        let tasks = |sentence: &str, state, owner: &str| TaskLocation {
+            state,
+            owners: vec![owner.to_owned()],
+            solution_line: (sentence != "test").then(|| ("kvraft/src/lib.rs".to_owned(), 1)),
+            sentence: sentence.to_owned(),
+        };
+        let all = [
+            tasks("lock", TaskState::Blocked, "0"),
+            tasks("stuck", TaskState::Idle, "1"),
+            tasks("healthy", TaskState::Idle, "2"),
+            tasks("holder", TaskState::Active, "0"),
+            tasks("test", TaskState::Blocked, "2"),
+            tasks("aborted", TaskState::Cancelled, ""),
+            tasks("aborted earlier", TaskState::Cancelled, ""),
+        ];
+        let (involved, others) = partition_tasks(&all, &["1".to_owned()]);
+        let [involved, others] = [involved, others]
+            .map(|list| list.iter().map(|tasks| tasks.sentence.as_str()).collect::<Vec<_>>());
+        assert_eq!(involved, ["lock", "aborted", "stuck", "holder"]);
+        assert_eq!(others, ["healthy", "test"]);
+    }
+}

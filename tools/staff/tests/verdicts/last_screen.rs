@@ -1,0 +1,27 @@
+//! Checks that the report of a mistake in async code shows the learner's own lines.
+
+use test_support::assert_contains_all;
+
+use crate::actor_stack;
+
+/// Returns the output of one test of the actor stack with this mistake.
+fn report_of(mistake: &str, part: &str, test: &str) -> String {
+    let (raft, services) = actor_stack();
+    raft.assert_make_fails(&format!("test-{part} TEST={test} SEED=1 MISTAKE={mistake} {services}"))
+}
+
+/// The test's own timeout ends this run, and the tasks of Raft keep running.
+#[test]
+fn a_deadlock_on_two_channels_shows_both_sends() {
+    let report = report_of("bounded-deadlock", "rsm1", "TestLeaderPartition4A");
+    for send in ["`to_proposer.send(", "`to_driver.send("] {
+        let line = report.lines().find(|line| line.contains(send));
+        assert!(line.is_some_and(|line| line.contains("for room in a full channel")), "{report}");
+    }
+}
+
+#[test]
+fn a_dropped_join_set_shows_where_its_tasks_were_spawned() {
+    let report = report_of("joinset-dropped", "shardkv1", "TestFirstMove5A");
+    assert_contains_all(&report, &[" aborted", "`moves.spawn("]);
+}
