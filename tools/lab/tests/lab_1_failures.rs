@@ -1,5 +1,4 @@
-//! A failed test of Lab 1 names the broken rule or the unassigned task before it shows the wrong
-//! output.
+//! A failed test of Lab 1 names the broken rule, the programs' errors and the unfinished tasks.
 //!
 //! These tests run the real `lab` and suite. Scripts replace the coordinator and the worker, and
 //! produce the symptoms of a bug.
@@ -84,12 +83,11 @@ echo 'error: Reduce(0): cannot read mr-1-0: No such file' >&2; exit 1"#
     assert_contains_in_order(
         &printed,
         &[
-            "reduce task 0 was given out before map task 1 was done",
-            "no reduce task may start before all map tasks are done (§3.1)",
             "cannot read mr-1-0: No such file",
             "--- wc output is not the same as mr-correct-wc.txt",
             "is missing in the output",
             "--- wc test: FAIL",
+            "cause: reduce task 0 was given out before map task 1 was done",
         ],
     );
     let message = printed.split("wc output is not").next().unwrap_or_default();
@@ -118,4 +116,23 @@ echo '{{"at":'$now',"worker":7,"event":"Left"}}' >> "$MR_JOURNAL""#
         ],
     );
     assert!(!printed.contains("no more lines"), "{printed}");
+}
+
+/// The coordinator does not notice that the worker has gone, and `anyhow` prints several lines.
+#[test]
+fn the_report_shows_the_whole_error_of_a_worker_that_has_exited() {
+    let coordinator = format!(
+        r#"{LOG_JOB_START_COMMAND}
+until [ -s pid ]; do sleep 0.1; done; sleep 1
+echo '{{"at":'$now',"worker":'$(head -1 pid)',"event":{{"Given":{{"Map":6}}}}}}' >> "$MR_JOURNAL""#
+    );
+    let worker = r"printf 'Error: opening mr-7-0\n\nCaused by:\n    No such file\n' >&2
+exec 2>&-; echo $$ >> pid; exit 1";
+    assert_contains_all(
+        &run_wc_test_with_scripts(&coordinator, worker),
+        &[
+            "(has exited): Error: opening mr-7-0: No such file\n",
+            "which has exited without reporting it",
+        ],
+    );
 }

@@ -12,7 +12,7 @@ use std::{
 };
 
 use mapreduce::corpus;
-use protocol::Section;
+use protocol::{Failure, Section};
 use simulator::{Sim, StepGuard};
 
 use super::{
@@ -73,7 +73,7 @@ impl JobHarness {
         sim.set_server_state_reporter(move || {
             let kept = test_folder::keep(&folder)
                 .map(|()| format!("the job's files and logs are kept in {}", folder.display()));
-            kept.into_iter().chain(reported.report(&clock)).collect()
+            reported.report(&clock).into_iter().chain(kept).collect()
         });
         let counted = started.clone();
         sim.set_work_done_reporter(move || counted.describe_job_progress());
@@ -329,20 +329,20 @@ impl JobHarness {
     }
 
     /// Fails with the course's message unless `holds` is true. The message is preceded by the
-    /// causes: the rule that was broken, and the programs' error messages.
+    /// programs' error messages, and followed by the rule that was broken.
     #[track_caller]
     pub fn check(&self, holds: bool, message: &str) {
         if !holds {
-            let causes = self
-                .started
-                .describe_broken_rule()
-                .into_iter()
-                .chain(self.started.error_messages());
-            let causes: String = causes.map(|cause| format!("--- {cause}\n")).collect();
+            let errors = self.started.error_messages();
+            let mut lines: Vec<String> =
+                errors.iter().map(|error| format!("--- {error}")).collect();
+            lines.push(message.to_owned());
+            let rule = self.started.describe_broken_rule();
+            lines.extend(rule.map(|rule| format!("{}{rule}", Failure::CAUSE_PREFIX)));
             if prints_script_lines(&self.sim) {
-                self.sim.fail(format!("{causes}{message}\n--- {} test: FAIL", self.name));
+                lines.push(format!("--- {} test: FAIL", self.name));
             }
-            self.sim.fail(format!("{causes}{message}"));
+            self.sim.fail(lines.join("\n"));
         }
     }
 

@@ -18,11 +18,15 @@ use super::{
 };
 
 /// The maximum number of characters shown of a process's last message.
-const OUTPUT_TAIL_MAX: usize = 200;
+const OUTPUT_TAIL_MAX: usize = 400;
+/// The number of last lines that are shown of a process that has printed no recognisable error.
+const OUTPUT_TAIL_LINES: usize = 3;
 /// The maximum number of lines of one kind that are printed. The rest are only counted.
 const LINES_MAX: usize = 12;
 /// The prefix of the programs' error messages.
 const ERROR_MESSAGE_PREFIX: &str = "error: ";
+/// The prefix with which Rust prints the error that `main` returns.
+const MAIN_ERROR_PREFIX: &str = "Error: ";
 
 /// The list of processes. Clones share the same list.
 #[derive(Clone, Default)]
@@ -146,20 +150,28 @@ impl ProcessList {
     }
 
     /// Describes the job's progress, and the last message of each process that is still running or
-    /// has failed.
+    /// has failed. Processes that have printed something come first, because a screen is short.
     pub(super) fn report(&self, sim: &Sim) -> Vec<String> {
         let since_1970 =
             SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
         let now = sim.now().as_secs_f64();
         let began = since_1970 - now;
-        let mut lines = Vec::new();
+        let (mut lines, mut quiet, mut exited) = (Vec::new(), Vec::new(), Vec::new());
+        for one in self.0.lock().iter() {
+            match one.last_message() {
+                _ if one.end == ExitState::Settled => {}
+                Some(message) => lines.push(one.describe(&message)),
+                None => quiet.push(one.describe("(no output)")),
+            }
+            exited.extend(u32::try_from(one.pid).ok().filter(|_| one.has_exited()));
+        }
+        let mut lines = truncate_lines(lines);
         for entries in self.read_journals() {
             let Some(work) = JobProgress::new(&entries) else { continue };
             lines.extend(work.describe_broken_rule());
-            lines.extend(truncate_lines(work.describe_progress(|at| at - began, now)));
+            lines.extend(truncate_lines(work.describe_progress(|at| at - began, now, &exited)));
         }
-        let said = self.0.lock().iter().filter_map(ProcessRecord::output_tail).collect();
-        lines.extend(truncate_lines(said));
+        lines.extend(truncate_lines(quiet));
         lines
     }
 
@@ -174,18 +186,17 @@ impl ProcessList {
         }
         let list = self.0.lock();
         let left = |program: &str| {
-            let is_left = |one: &&ProcessRecord| {
-                one.program == program && one.end == ExitState::Unknown && !one.is_silent
-            };
-            list.iter().filter(is_left).count()
+            list.iter().filter(|one| one.program == program && !one.has_exited()).count()
         };
-        // A coordinator of another design writes no journal, but it exits when all tasks are done.
+        // Without a journal, it is not known whether the tasks are done.
+        let done =
+            if works.is_empty() { "no coordinator is running" } else { "all tasks are done" };
         match (left(COORDINATOR), left(WORKER)) {
             (1.., _) if works.is_empty() => String::new(),
             (1.., _) => "all tasks are done, but the coordinator has not ended".to_owned(),
             (0, 0) => String::new(),
-            (0, 1) => "all tasks are done, but a worker has not ended".to_owned(),
-            (0, workers) => format!("all tasks are done, but {workers} workers have not ended"),
+            (0, 1) => format!("{done}, but a worker has not ended"),
+            (0, workers) => format!("{done}, but {workers} workers have not ended"),
         }
     }
 
@@ -196,28 +207,43 @@ impl ProcessList {
 }
 
 impl ProcessRecord {
-    /// Describes the process and its last message for a report. Returns `None` if there is nothing
-    /// to report.
-    fn output_tail(&self) -> Option<String> {
+    fn has_exited(&self) -> bool {
+        self.is_silent || self.end != ExitState::Unknown
+    }
+
+    /// Formats the process, whether it has exited, and its last message.
+    fn describe(&self, message: &str) -> String {
         let how = match self.end {
-            ExitState::Settled => return None,
-            ExitState::Unknown => String::new(),
             ExitState::Bad(status) => format!(" ({status})"),
+            _ if self.has_exited() => " (has exited)".to_owned(),
+            _ => String::new(),
         };
+        let message: String = message.chars().take(OUTPUT_TAIL_MAX).collect();
+        format!("{} {}{how}: {message}", self.program, self.pid)
+    }
+
+    /// Returns the process's panic or last error in one line, or else the end of its output.
+    fn last_message(&self) -> Option<String> {
         let text = fs::read_to_string(&self.log).ok()?;
-        let last = match panics::first_panic_in_log(&text) {
-            Some(panic) => format!("panicked at {}:{}", panic.file, panic.line),
-            None => output_tail(&text).unwrap_or("(no output)").to_owned(),
-        };
-        let last = last.chars().take(OUTPUT_TAIL_MAX).collect::<String>();
-        Some(format!("{} {}{how}: {last}", self.program, self.pid))
+        match panics::first_panic_in_log(&text) {
+            Some(panic) => Some(format!("panicked at {}:{}", panic.file, panic.line)),
+            None => last_error_or_lines(&text),
+        }
     }
 }
 
-/// Returns a program's last error message, or else its last line. The lines after an error message
-/// are only advice.
-fn output_tail(text: &str) -> Option<&str> {
-    text.lines().rfind(|line| line.starts_with(ERROR_MESSAGE_PREFIX)).or(text.lines().last())
+/// Returns a program's last error message with its causes, or else its last lines, as one line.
+fn last_error_or_lines(text: &str) -> Option<String> {
+    let lines: Vec<&str> = text.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+    if let Some(start) = lines.iter().rposition(|line| line.starts_with(MAIN_ERROR_PREFIX)) {
+        // `anyhow` prints the causes below a heading.
+        let parts = lines[start..].iter().filter(|line| **line != "Caused by:");
+        return Some(parts.copied().collect::<Vec<_>>().join(": "));
+    }
+    // The lines after such an error message are only advice.
+    let error = lines.iter().rfind(|line| line.starts_with(ERROR_MESSAGE_PREFIX));
+    let last = lines.rchunks(OUTPUT_TAIL_LINES).next()?;
+    Some(error.map_or_else(|| last.join(" | "), |error| (*error).to_owned()))
 }
 
 /// Keeps the first `LINES_MAX` lines, and replaces the others with a line that counts them.

@@ -65,14 +65,20 @@ impl<'a> JobProgress<'a> {
 
     /// Describes the job's progress and the worker of each assigned but unfinished task. `seconds`
     /// converts seconds since 1970 to the test's time, and `now` is the test's current time.
-    pub(super) fn describe_progress(&self, seconds: impl Fn(f64) -> f64, now: f64) -> Vec<String> {
+    /// `exited` has the process IDs of the workers that have exited.
+    pub(super) fn describe_progress(
+        &self,
+        seconds: impl Fn(f64) -> f64,
+        now: f64,
+        exited: &[u32],
+    ) -> Vec<String> {
         let done: BTreeSet<Task> = self.finished_tasks().collect();
         let mut lines = vec![self.describe_task_counts()];
         let given: BTreeSet<Task> = self.assigned_tasks().collect();
         lines.extend(
             given
                 .difference(&done)
-                .filter_map(|task| self.describe_last_assignment(*task, &seconds, now)),
+                .filter_map(|task| self.describe_last_assignment(*task, &seconds, now, exited)),
         );
         lines
     }
@@ -101,6 +107,7 @@ impl<'a> JobProgress<'a> {
         task: Task,
         seconds: &impl Fn(f64) -> f64,
         now: f64,
+        exited: &[u32],
     ) -> Option<String> {
         let at = self.entries.iter().rposition(|entry| entry.event == Event::Given(task))?;
         let Entry { at: when, worker, .. } = self.entries[at];
@@ -114,7 +121,10 @@ impl<'a> JobProgress<'a> {
             _ => false,
         });
         Some(match end.clone().next() {
-            None => format!("{text}, which still has it"),
+            None if exited.contains(&number) => {
+                format!("{text}, which has exited without reporting it")
+            }
+            None => format!("{text}, which has not reported it"),
             Some(Entry { at, event, .. }) => {
                 let what =
                     if *event == Event::Left { "died" } else { "gave it back with an error" };
@@ -176,17 +186,18 @@ mod tests {
     #[test]
     fn reports_a_task_that_was_not_reassigned() {
         let map = Task::Map(1);
-        let described = |end: Option<(f64, u32, Event)>| {
+        let described = |end: Option<(f64, u32, Event)>, exited| {
             let given = (103.25, 7, Event::Given(map));
             let entries = journal_entries(&[vec![given], end.into_iter().collect()].concat());
             JobProgress::new(&entries)
                 .expect("the journal records the start of the job")
-                .describe_progress(|at| at - 99.0, 120.0)
+                .describe_progress(|at| at - 99.0, 120.0, &[exited])
         };
-        let dead = described(Some((103.5, 7, Event::Left)));
+        let dead = described(Some((103.5, 7, Event::Left)), 7);
         let expected = "map task 1 was given to worker 7 at 4.2 s, which died at 4.5 s; the task has not been reassigned for 115.5 s";
         assert_eq!(dead, ["tasks done: 0 of 2 maps, 0 of 1 reduces", expected]);
-        assert!(described(Some((103.5, 8, Event::Left)))[1].ends_with("which still has it"));
-        assert_eq!(described(Some((103.5, 7, Event::Reported(map)))).len(), 1);
+        assert!(described(Some((103.5, 8, Event::Left)), 8)[1].ends_with("has not reported it"));
+        assert!(described(None, 7)[1].ends_with("has exited without reporting it"));
+        assert_eq!(described(Some((103.5, 7, Event::Reported(map))), 7).len(), 1);
     }
 }
