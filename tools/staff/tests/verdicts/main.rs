@@ -4,6 +4,7 @@
 //! bugs whose reports matter. Where a patch has several bugs, they share a build, and the variable
 //! `MISTAKE` selects one. The tests call `make` as a student would.
 
+mod last_screen;
 mod ordinary;
 mod spring_2026;
 mod stacks;
