@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// No test may take longer than this on its own clock.
-pub(crate) const TIME_LIMIT: Duration = Duration::from_secs(120);
+const TIME_LIMIT: Duration = Duration::from_secs(120);
 /// The limit for Lab 1, which is what the course's script allows each process.
 const LAB_1_TIME_LIMIT: Duration = Duration::from_secs(180);
 

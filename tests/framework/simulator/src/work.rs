@@ -5,24 +5,19 @@
 //! complete as many as the fastest solution, at a CPU cost that grows with their square.
 //!
 //! Those clients wait for the work between their operations. Within an operation, a clerk waits
-//! only after minutes of work, or if the whole service is stuck ([`Sim::throttle_costly_call`]).
-//! The servers' messages and timers are never delayed, so the cost can neither cause an election
-//! nor fail a speed test.
+//! only after minutes of work ([`Sim::throttle_costly_call`]). The servers' messages and timers are
+//! never delayed, so the cost can neither cause an election nor fail a speed test.
 //!
 //! The course's clients are slow but never idle, so they take part in every event, however short.
 //! Where that matters, a test suspends the waits with [`Sim::keep_clients_busy_during`].
 
 use std::{future::poll_fn, pin::pin, sync::Arc, task::ready, time::Duration};
 
-use futures::future::Either;
 use labrpc::{Network, tasks};
 use protocol::Clock;
-use tokio::{
-    sync::Notify,
-    time::{sleep, timeout},
-};
+use tokio::{sync::Notify, time::timeout};
 
-use crate::{Sim, run::TIME_LIMIT};
+use crate::Sim;
 
 /// The cost of a byte of Raft state that is saved, or of a byte that is sent. The page *Figures*
 /// has the measurement in Go from which it is derived.
@@ -36,23 +31,12 @@ const SUSPENSION_MAX: Duration = Duration::from_secs(1);
 /// By how much the work during one call may exceed the call's duration before its clerk is
 /// throttled. This is the course's time limit for a whole test.
 const CALL_BACKLOG_MAX: Duration = Duration::from_secs(120);
-/// A service is stuck if no call has returned for this long. No official test keeps all its clients
-/// waiting for as long, or times a call for as long.
-const STUCK_TIME_MIN: Duration = Duration::from_secs(15);
-/// The retries of stuck clerks are costly once the servers have saved this many bytes for them.
-const STUCK_SAVED_BYTES_MIN: u64 = 8 << 20;
-/// Clerks whose retries are costly run only in the last of this many seconds.
-const STUCK_CYCLE_SECONDS: u64 = 10;
-/// No clerk pauses this close to the time limit, so that the report describes its usual behaviour.
-const FINAL_TIME_WITHOUT_PAUSES: Duration = Duration::from_secs(5);
 
 /// Tracks how long the servers of a run would be busy if they shared one CPU.
 #[derive(Default)]
 pub(crate) struct WorkMeter {
     networks: Vec<Network>,
     saved_bytes: u64,
-    /// When a clerk's call last began or returned, and the value of `saved_bytes` at that time.
-    last_progress: (Duration, u64),
     /// The part of the total cost that `busy_until` includes.
     charged_cost: Duration,
     /// The time at which the work will be finished, or the time of the last update if that is later.
@@ -81,20 +65,6 @@ impl WorkMeter {
         self.charged_cost += cost;
         self.busy_until = (self.busy_until + cost).clamp(now, now + BACKLOG_MAX);
         self.busy_until - now
-    }
-
-    fn record_progress(&mut self, now: Duration) {
-        self.last_progress = (now, self.saved_bytes);
-    }
-
-    /// Returns how long a clerk pauses at `now`, if the service is stuck and retries are costly.
-    fn pause_of_stuck_clerk(&self, now: Duration) -> Option<Duration> {
-        let (since, saved_before) = self.last_progress;
-        let is_costly = now >= since + STUCK_TIME_MIN
-            && self.saved_bytes - saved_before >= STUCK_SAVED_BYTES_MIN;
-        let cycle_end = (now.as_secs() / STUCK_CYCLE_SECONDS + 1) * STUCK_CYCLE_SECONDS;
-        let end = Duration::from_secs(cycle_end - 1).min(TIME_LIMIT - FINAL_TIME_WITHOUT_PAUSES);
-        (is_costly && now < end).then(|| end - now)
     }
 }
 
@@ -126,26 +96,14 @@ impl Sim {
     /// A clerk that is refused for ever may add a log entry with every retry. In the course, the
     /// retries slow down as the log grows, and the test times out. Without the waits, the run would
     /// reach its CPU time limit first, and would be reported as too slow instead of as a hang.
-    ///
-    /// Once the service is stuck and its logs keep growing, the clerk also pauses for nine seconds
-    /// in ten, and retries as usual in the tenth. Strict runs have no such pauses, because extra
-    /// tests limit the time for a recovery from long faults.
     pub async fn throttle_costly_call<T>(&self, call: impl Future<Output = T>) -> T {
         let total_cost = || self.shared.work.lock().total_cost();
         let (start, cost_before) = (self.now(), total_cost());
         let (mut call, mut pause) = (pin!(call), None);
-        let may_pause = self.clock() == Clock::Virtual && !self.checks().is_strict();
-        self.shared.work.lock().record_progress(start);
-        let output = poll_fn(|context| {
-            if pause.is_none() {
-                let now = self.now();
-                let stuck = self.shared.work.lock().pause_of_stuck_clerk(now);
-                let cost_max = now.saturating_sub(start) + CALL_BACKLOG_MAX;
-                if let Some(time) = stuck.filter(|_| may_pause) {
-                    pause = Some(Box::pin(Either::Left(sleep(time))));
-                } else if total_cost() - cost_before > cost_max {
-                    pause = Some(Box::pin(Either::Right(self.wait_for_servers_work())));
-                }
+        poll_fn(|context| {
+            let cost_max = self.now().saturating_sub(start) + CALL_BACKLOG_MAX;
+            if pause.is_none() && total_cost() - cost_before > cost_max {
+                pause = Some(Box::pin(self.wait_for_servers_work()));
             }
             // The report of a hang must show the clerk's own line, and not the pause.
             if let Some(pause) = pause.as_mut().filter(|_| !tasks::are_asked()) {
@@ -154,9 +112,7 @@ impl Sim {
             pause = None;
             call.as_mut().poll(context)
         })
-        .await;
-        self.shared.work.lock().record_progress(self.now());
-        output
+        .await
     }
 
     /// Runs a step that the clients must not miss, such as the move of their shard. Until the step
@@ -219,20 +175,6 @@ mod tests {
             sim.throttle_costly_call(retry).await;
             assert_eq!(sim.now().as_secs(), expected_seconds, "{work_seconds} s per attempt");
         }
-    }
-
-    #[test]
-    fn a_clerk_pauses_only_after_a_long_and_costly_time_without_progress() {
-        let pause = |progress, saved_bytes, now| {
-            let mut meter = WorkMeter { saved_bytes: 1 << 30, ..WorkMeter::default() };
-            meter.record_progress(Duration::from_secs(progress));
-            meter.saved_bytes += saved_bytes;
-            meter.pause_of_stuck_clerk(Duration::from_secs(now)).map(|time| time.as_secs())
-        };
-        let much = STUCK_SAVED_BYTES_MIN;
-        assert_eq!([pause(6, much, 20), pause(5, much - 1, 20)], [None; 2]);
-        let pauses = [20, 28, 29, 30, 110, 115, 119].map(|now| pause(5, much, now));
-        assert_eq!(pauses, [Some(9), Some(1), None, Some(9), Some(5), None, None]);
     }
 
     /// The step begins while the client waits after its first operation. The client then completes
