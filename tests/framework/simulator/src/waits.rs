@@ -171,11 +171,8 @@ fn waits_of_task(task: &Waiting) -> Vec<Wait> {
         // Nothing has cloned the task's waker, so nothing can wake it.
         return vec![Wait { state: state(false), text: NO_WAKER_TEXT.into(), solution_line: None }];
     }
-    let mut waits: Vec<Wait> = Vec::new();
-    for stack in &task.stacks {
-        let Some((text, solution_line, is_blocked)) = describe_stack(stack) else { continue };
-        waits.push(Wait { state: state(is_blocked), text, solution_line });
-    }
+    let mut waits: Vec<Wait> =
+        task.stacks.iter().filter_map(|stack| wait_in_stack(stack, state)).collect();
     // A `select!` that also waits for something else is not blocked, so keep its other entry.
     waits.sort_by_key(|wait| (wait.solution_line.clone(), Reverse(wait.state), wait.text.clone()));
     waits.dedup_by(|one, other| {
@@ -184,8 +181,8 @@ fn waits_of_task(task: &Waiting) -> Vec<Wait> {
     waits
 }
 
-/// Returns [`Wait::text`] and [`Wait::solution_line`] for a backtrace, and whether it is blocked.
-fn describe_stack(stack: &Backtrace) -> Option<(String, Option<(String, u32)>, bool)> {
+/// Returns where a backtrace waits. `state` gets whether a lock or a full channel blocks it.
+fn wait_in_stack(stack: &Backtrace, state: impl Fn(bool) -> TaskState) -> Option<Wait> {
     let RelevantFrames { places, test } = places::relevant_frames_of(stack);
     let innermost = places.first()?;
     let obstacle = places::obstacle_in(stack);
@@ -199,8 +196,9 @@ fn describe_stack(stack: &Backtrace) -> Option<(String, Option<(String, u32)>, b
         obstacle.map(|obstacle| format!(" for {obstacle}")).unwrap_or_default(),
         caller.map(|at| format!(", called from {}:{}", at.file, at.line)).unwrap_or_default()
     );
-    let line = innermost.is_in_lab_code().then(|| (innermost.file.clone(), innermost.line));
-    Some((text, line, obstacle.is_some()))
+    let solution_line =
+        innermost.is_in_lab_code().then(|| (innermost.file.clone(), innermost.line));
+    Some(Wait { state: state(obstacle.is_some()), text, solution_line })
 }
 
 /// Returns the display name of a task's owner. An owner that is just a number is a server, so `0`
