@@ -67,9 +67,6 @@ fn build_trace(events: &[Value]) -> Trace {
     Trace::from_reader(&text[..]).expect("the trace has a header")
 }
 
-/// Asserts that `text` contains each of `parts`.
-#[track_caller]
-
 /// Returns the events of a Put at group 100, whose shards are then assigned to group 101.
 fn put_then_move_events() -> Vec<Value> {
     let mut events = vec![
