@@ -2,6 +2,7 @@
 //! detect work copied from another student or from our solutions.
 
 use std::{
+    borrow::Cow,
     collections::{BTreeSet, HashSet},
     fs,
     path::Path,
@@ -25,9 +26,39 @@ pub(super) const COPIED_LINES_PERCENT_MIN: usize = 50;
 
 /// Returns the sorted hashes of the student's own lines, ignoring comments and indentation.
 pub(super) fn student_line_hashes(files: &Files, pristine: &Files) -> Vec<u64> {
-    let ours: HashSet<u64> = line_hashes(pristine, "").collect();
-    let own: BTreeSet<u64> = line_hashes(files, "").filter(|line| !ours.contains(line)).collect();
+    let mut own: BTreeSet<u64> = line_hashes(files, "").collect();
+    // The workspace has 200,000 lines, so hash only those that may be in the submission.
+    let mut checksums = Vec::new();
+    for text in sources(files, "") {
+        checksums.extend(text.lines().map(checksum));
+    }
+    checksums.sort_unstable();
+    for text in sources(pristine, "") {
+        for line in text.lines() {
+            if line.len() >= LINE_LENGTH_MIN
+                && checksums.binary_search(&checksum(line)).is_ok()
+                && let Some(hash) = hash_line(line)
+            {
+                own.remove(&hash);
+            }
+        }
+    }
     own.into_iter().collect()
+}
+
+/// Returns a cheap checksum that is the same for all lines with the same [`hash_line`]. This crate
+/// is not optimised, so an index is much faster than an iterator.
+fn checksum(line: &str) -> u64 {
+    let (bytes, mut sum, mut index) = (line.as_bytes(), 0, 0);
+    while index < bytes.len() {
+        match bytes[index] {
+            b'/' if bytes.get(index + 1) == Some(&b'/') => break,
+            byte @ b'!'..=b'~' => sum = (sum * 131 + byte as u64) % (1 << 48),
+            _ => {}
+        }
+        index += 1;
+    }
+    sum
 }
 
 /// If a submission mostly matches one of our solutions of this lab, returns a sentence for staff
@@ -82,16 +113,18 @@ pub(super) fn copied_solution_note(
     })
 }
 
-/// Returns the hashes of the lines of all Rust files in this folder.
-fn line_hashes(files: &Files, folder: &str) -> impl Iterator<Item = u64> {
+/// Returns the texts of all Rust files in this folder.
+fn sources<'a>(files: &'a Files, folder: &str) -> impl Iterator<Item = Cow<'a, str>> {
     let is_source = move |path: &Path| {
         path.starts_with(folder) && path.extension().is_some_and(|kind| kind == "rs")
     };
-    let texts = files
-        .iter()
-        .filter(move |(path, _)| is_source(path))
-        .map(|(_, bytes)| String::from_utf8_lossy(bytes));
-    texts.flat_map(|text| text.lines().filter_map(hash_line).collect::<Vec<_>>())
+    let found = files.iter().filter(move |(path, _)| is_source(path));
+    found.map(|(_, bytes)| String::from_utf8_lossy(bytes))
+}
+
+/// Returns the hashes of the lines of all Rust files in this folder.
+fn line_hashes(files: &Files, folder: &str) -> impl Iterator<Item = u64> {
+    sources(files, folder).flat_map(|text| text.lines().filter_map(hash_line).collect::<Vec<_>>())
 }
 
 /// Hashes a line without its comment and whitespace, or returns `None` if it is too short to

@@ -188,10 +188,11 @@ impl GradingFixture {
     }
 
     /// Returns the grading command with isolation turned off. Most tests are about something else,
-    /// and isolation would need one more program for each submission.
+    /// and isolation would need one more program for each submission. Naming the workspace leaves
+    /// out the slow search for copies of our solutions.
     pub(crate) fn command(&self) -> Command {
         let mut command = self.command_with_default_options();
-        command.arg("--isolate=never");
+        command.args(["--isolate=never", "--workspace"]).arg(workspace());
         command
     }
 

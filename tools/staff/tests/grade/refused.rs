@@ -117,8 +117,12 @@ fn an_invalid_policy_is_reported_with_a_line_number() {
 #[test]
 fn a_folder_that_is_not_there_is_a_usage_error() {
     let rig = GradingFixture::empty();
-    let output =
-        rig.command().arg("--workspace").arg(rig.root()).output().expect("lab can be started");
+    let output = rig
+        .command_with_default_options()
+        .arg("--workspace")
+        .arg(rig.root())
+        .output()
+        .expect("lab can be started");
     assert_eq!(output.status.code(), Some(2), "{}", stdout_and_stderr(&output));
     std::fs::remove_dir(rig.submission_folder()).expect("it is empty");
     let output = rig.command().output().expect("lab can be started");
