@@ -56,9 +56,12 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
         );
         pass_tests(workspace, lab);
         let tested = start.format_elapsed_times();
-        hand_in_and_grade(workspace, lab);
+        run_make(workspace, 0, &["hand-in", "ARGS=--only-archive"]);
+        if is_graded(&scope, lab) {
+            grade_archive(workspace, lab);
+        }
         assert_eq!(run_shell(workspace, "git status --short"), "", "{lab}");
-        println!("{lab}: tested after {tested}, graded after {}", start.format_elapsed_times());
+        println!("{lab}: tested after {tested}, done after {}", start.format_elapsed_times());
     }
     // A page tests this lab on a Raft from another folder, which lacks the learner's item.
     for lab in scope.students_labs().filter(|lab| *lab == Lab::KVRAFT) {
@@ -158,8 +161,13 @@ fn pass_tests(workspace: &Workspace, lab: Lab) {
     }
 }
 
-fn hand_in_and_grade(workspace: &Workspace, lab: Lab) {
-    run_make(workspace, 0, &["hand-in", "ARGS=--only-archive"]);
+/// Returns whether the journey grades this lab's archive. It grades the last lab, whose archive
+/// contains those that it builds on, and MapReduce, on which none builds.
+fn is_graded(scope: &HandoutScope, lab: Lab) -> bool {
+    !lab.course_table_entry().simulated || scope.students_labs().last() == Some(lab)
+}
+
+fn grade_archive(workspace: &Workspace, lab: Lab) {
     let folder = workspace.folder.join("hand-in");
     let policy = folder.join("policy.toml");
     fs::write(&policy, short_policy(lab)).expect("it can be written");

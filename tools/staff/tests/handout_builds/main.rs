@@ -14,7 +14,7 @@
 //! | `omitted` | keeps cargo's choice of features the same in all handouts |
 //! | `results` | checks which tests fail, and with which messages |
 //! | `commands` | checks the other commands |
-//! | `journey` | does a whole course in one workspace, and grades each hand-in |
+//! | `journey` | does a whole course in one workspace, and hands in each lab |
 //! | `milestones` | checks `make next` during that journey |
 //! | `page_commands` | tries every command on the pages of a whole course |
 //! | `play` | checks that `make play-2A` follows the student's edits |
