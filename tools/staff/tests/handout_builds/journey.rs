@@ -36,14 +36,15 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
     let raft = scope.students_labs().find(|lab| lab.folder() == Lab::RAFT.folder());
     let raft = raft.expect("every course has Raft");
     let blank_raft = read(&workspace.folder.join("raft/src/lib.rs"));
-    // Each edit costs a build, so only one edition checks how `make next` follows edits.
-    let follows_edits = edition == Edition::default();
+    // Only one edition runs the tests on the solved labs and follows edits, which takes minutes.
+    // `make test-fixtures` runs the same solutions on the tests of both.
+    let is_thorough = edition == Edition::default();
     for lab in scope.students_labs() {
         edit_library(workspace, lab, |text| text + BROKEN_LINE);
     }
     for lab in scope.students_labs() {
         check_blank_lab(workspace, lab);
-        if lab == raft && follows_edits {
+        if lab == raft && is_thorough {
             milestones::check_failed_attempt(workspace, lab);
         }
         paste_solution(workspace, lab);
@@ -54,7 +55,9 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
             workspace,
             "git add --all && git -c user.name=Ada -c user.email=ada@example.org -c commit.gpgsign=false commit -qm Lab",
         );
-        pass_tests(workspace, lab);
+        if is_thorough {
+            pass_tests(workspace, lab);
+        }
         let tested = start.format_elapsed_times();
         run_make(workspace, 0, &["hand-in", "ARGS=--only-archive"]);
         if is_graded(&scope, lab) {
@@ -70,11 +73,11 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
     // By now nearly all programs that the commands need have been built.
     page_commands::check_commands_on_pages(workspace, &handout, &scope);
     println!("{}: commands tried after {}", edition.year(), start.format_elapsed_times());
-    edit_library(workspace, raft, |text| text + BROKEN_LINE);
-    let progress = run_make(workspace, 0, &["progress"]);
-    let on_raft = scope.steps().into_iter().skip_while(|step| step.lab().solution != "raft");
-    assert_eq!(progress.matches("passed, but not run").count(), on_raft.count(), "{progress}");
-    if follows_edits {
+    if is_thorough {
+        edit_library(workspace, raft, |text| text + BROKEN_LINE);
+        let progress = run_make(workspace, 0, &["progress"]);
+        let on_raft = scope.steps().into_iter().skip_while(|step| step.lab().solution != "raft");
+        assert_eq!(progress.matches("passed, but not run").count(), on_raft.count(), "{progress}");
         milestones::check_regression(workspace, raft, blank_raft);
     }
 }
@@ -111,8 +114,7 @@ fn check_blank_lab(workspace: &Workspace, lab: Lab) {
     let scope = HandoutScope::blank(lab);
     workspace.compile(&scope);
     milestones::check_blank_lab(workspace, lab);
-    let mut tested = lab.prerequisites().map(Lab::name).chain(["labrpc"]).collect();
-    let failed = results::run_tests_and_check_results(workspace, &scope, &mut tested);
+    let failed = results::run_tests_and_check_results(workspace, &scope);
     assert_contains_all(&run_make(workspace, 0, &["progress"]), &["FAILED", "SEED="]);
     if lab.course_table_entry().simulated {
         let test = format!("TEST={}", failed["test"].as_str().expect("a run has a test"));

@@ -6,7 +6,7 @@
 //! are written into the same folder, so that cargo rebuilds only what differs.
 //!
 //! `teaching/handout.rs` shows that the earlier labs in a handout are the reference's. Their tests
-//! therefore run only in the first handout that has them.
+//! are therefore not repeated here.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -68,13 +68,12 @@ const ONLY_TYPE_CHECKED: [&str; 9] = [
 #[test]
 fn handouts_build_and_their_unwritten_parts_fail() {
     let workspace = Workspace::new();
-    let mut tested = Vec::new();
     // Continue after a failure, so that one slow run shows every handout that is broken.
     let mut failed = Vec::new();
     for (name, scope) in
         handouts_in_build_order().into_iter().filter(|(name, _)| is_check_selected(name))
     {
-        let check = AssertUnwindSafe(|| check_handout(&workspace, &name, &scope, &mut tested));
+        let check = AssertUnwindSafe(|| check_handout(&workspace, &name, &scope));
         if panic::catch_unwind(check).is_err() {
             failed.push(name);
         }
@@ -96,13 +95,8 @@ fn handouts_build_and_their_unwritten_parts_fail() {
     assert!(failed.is_empty(), "these handouts failed: {}", failed.join(" "));
 }
 
-/// Writes, builds and checks one handout. `tested` lists the labs whose tests have passed already.
-fn check_handout(
-    workspace: &Workspace,
-    name: &str,
-    scope: &HandoutScope,
-    tested: &mut Vec<&'static str>,
-) {
+/// Writes, builds and checks one handout.
+fn check_handout(workspace: &Workspace, name: &str, scope: &HandoutScope) {
     let start = Stopwatch::start();
     let handout = Handout::new(&workspace.reference, scope).expect("a handout");
     workspace.synchronize_files(handout.files(), scope);
@@ -112,7 +106,7 @@ fn check_handout(
     }
     let third_party = workspace.compile(scope);
     let built = start.format_elapsed_times();
-    let failed_run = results::run_tests_and_check_results(workspace, scope, tested);
+    let failed_run = results::run_tests_and_check_results(workspace, scope);
     let tested = start.format_elapsed_times();
     if FULLY_CHECKED.contains(&name) {
         workspace.run_cargo(&["check", "--workspace", "--all-targets"]);

@@ -12,26 +12,16 @@ use crate::workspace::Workspace;
 /// The maximum length of a failure report in lines, because a student will not read a longer one.
 const REPORT_LINES_MAX: usize = 40;
 
-/// Runs the tests of the handout's lab, and of the earlier labs that are not yet in `tested`, and
-/// checks each result. Returns a failed run of the first part, on the virtual clock if possible.
-pub(super) fn run_tests_and_check_results(
-    workspace: &Workspace,
-    scope: &HandoutScope,
-    tested: &mut Vec<&'static str>,
-) -> Value {
+/// Runs the tests of the handout's lab, and checks each result. Returns a failed run of the first
+/// part, on the virtual clock if possible.
+pub(super) fn run_tests_and_check_results(workspace: &Workspace, scope: &HandoutScope) -> Value {
     let (lab, parts) = (scope.lab(), scope.parts());
-    let mut earlier: Vec<&str> = lab.prerequisites().map(Lab::name).chain(["labrpc"]).collect();
-    // With `--kvraft=course` the earlier labs are other code, which must pass as well.
-    if scope.kvraft_kind() == KvraftKind::Course {
-        earlier.retain(|name| *name != Lab::RAFT.name() && *name != "labrpc");
-    } else {
-        earlier.retain(|name| !tested.contains(name));
-        tested.extend(&earlier);
-    }
+    // With `--kvraft=course` the earlier services are not the reference's, so they are tested too.
+    let is_other_code = |lab: &Lab| scope.kvraft_kind() == KvraftKind::Course && *lab != Lab::RAFT;
+    let earlier = lab.prerequisites().filter(is_other_code).map(Lab::name);
     let parts_of = |name| Lab::named(name).map_or(vec![name], |lab| lab.parts().to_vec());
     // HANDOUT.md promises that `make test-labgob` passes.
-    let patterns: Vec<&str> =
-        earlier.into_iter().chain(["labgob", lab.name()]).flat_map(parts_of).collect();
+    let patterns: Vec<&str> = earlier.chain(["labgob", lab.name()]).flat_map(parts_of).collect();
     let runs = run_tests_once(workspace, &patterns);
     let (to_be_written, finished): (Vec<_>, Vec<_>) =
         runs.iter().partition(|run| parts.iter().any(|part| run["part"] == **part));
