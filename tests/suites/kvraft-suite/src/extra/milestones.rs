@@ -120,6 +120,8 @@ async fn restart_from_snapshot_3b(sim: Sim) {
 /// Error: the service ignores a snapshot that arrives on the apply channel.
 async fn leader_from_snapshot_3b(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, false, Some(RAFT_STATE_BYTES_MAX)).begin_with_test_title();
+    // With DISK=1, a server whose disk is empty takes part only after all others have answered it.
+    sleep(FIRST_ELECTION_TIME).await;
     cfg.partition(&[0, 1], &[2]);
     put_and_fill_log(&cfg, &[0, 1]).await;
     cfg.partition(&[0, 2], &[1]);
