@@ -100,7 +100,12 @@ pub(crate) fn check_workspace(request: &MakeInvocation) -> Result {
     // Cargo chooses features for the selected packages together. The labs are selected as in
     // `make test`, so that both targets use the same compiled tests.
     test_command_for_labs(&build).arg("--no-run").run()?;
-    let of_others = test_command_for_other_packages(&build).args(SKIP_LAB_TESTS).run();
+    let mut others = test_command_for_other_packages(&build);
+    // These variables are meant for the labs' tests, but some cargo tests call `make` themselves.
+    for name in ["MAKEFLAGS", "ARGS", "RUN", "RUNS", "SEED", "TEST"] {
+        others.env_remove(name);
+    }
+    let of_others = others.args(SKIP_LAB_TESTS).run();
     test_command_for_labs(&build).run().and(of_others)?;
     let mut request = request.clone();
     if !request.has_arg("--extra") {
