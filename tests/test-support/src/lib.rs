@@ -16,6 +16,7 @@ mod saved;
 mod skip;
 mod stage;
 mod visit;
+mod yaml;
 
 pub use browser::load_page_in_browser;
 pub use command::{
@@ -29,3 +30,4 @@ pub use saved::text_in_each_encoding;
 pub use skip::skip;
 pub use stage::{PlayPage, PlayServer, for_each_play_page};
 pub use visit::BrowserPage;
+pub use yaml::{Yaml, parse_yaml};

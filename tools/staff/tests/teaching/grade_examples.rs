@@ -9,9 +9,9 @@ use std::{
     process::{Command, Stdio},
 };
 
-use saphyr::{LoadableYamlNode, Yaml};
 use serde_json::Value;
 use tempfile::TempDir;
+use test_support::{Yaml, parse_yaml};
 
 fn examples_folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/examples")
@@ -139,10 +139,7 @@ fn the_class_script_generates_forty_submissions() {
 }
 
 fn read_yaml_example(name: &str) -> Yaml<'static> {
-    let text: &'static str = read_example(name).leak();
-    let mut documents = Yaml::load_from_str(text).unwrap_or_else(|error| panic!("{name}: {error}"));
-    assert_eq!(documents.len(), 1, "{name}");
-    documents.remove(0)
+    parse_yaml(name, read_example(name).leak())
 }
 
 fn steps<'a>(workflow: &'a Yaml<'a>, job: &str) -> &'a [Yaml<'a>] {
