@@ -80,6 +80,17 @@ pub async fn build_unit_tests(
     build_and_return_executable(command).await
 }
 
+/// The name and the parent folder of each large crate of ours that `Cargo.toml` optimises by name.
+const CRATES_OPTIMISED_BY_NAME: [(&str, &str); 7] = [
+    ("labrpc", "."),
+    ("raft", "."),
+    ("kvraft", "."),
+    ("protocol", "tests/framework"),
+    ("referee", "tests/framework"),
+    ("simulator", "tests/framework"),
+    ("trace", "tests/framework"),
+];
+
 /// Builds these programs with full debug information, and our own crates without optimization. The
 /// artifacts are kept next to the usual ones in `shared`.
 ///
@@ -95,6 +106,12 @@ pub async fn build_for_debugger(
     command.env("CARGO_BUILD_BUILD_DIR", shared).env("CARGO_TARGET_DIR", target);
     let _lock = reveal_hidden_changes(root).await;
     command.env("CARGO_PROFILE_DEV_DEBUG", "full").env("CARGO_PROFILE_DEV_OPT_LEVEL", "0");
+    // A setting for one crate overrides the profile's. Cargo warns about a crate that is absent.
+    for (name, folder) in CRATES_OPTIMISED_BY_NAME {
+        if root.join(folder).join(name).is_dir() {
+            command.arg(format!("--config=profile.dev.package.{name}.opt-level=0"));
+        }
+    }
     build_and_return_folder(command).await
 }
 
