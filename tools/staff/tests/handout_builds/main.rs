@@ -43,12 +43,12 @@ use nix::sys::{
     time::TimeValLike,
 };
 use protocol::course::Edition;
-use staff::handout::{Handout, HandoutScope, Lab};
+use staff::handout::{Handout, HandoutScope, HandoutStyle, Lab};
 
 use workspace::Workspace;
 
-/// One handout of each kind, in which all commands are tried and all targets are type-checked. In the
-/// others, only the lab's tests are built and run.
+/// One handout of each kind, in which all commands are tried. In the others, only the lab's tests
+/// are built and run.
 const FULLY_CHECKED: [&str; 4] = ["1", "blank-2", "4A", "blank-4B"];
 
 /// The handouts whose blank labs the journeys test. They are only type-checked, to show that they
@@ -109,7 +109,10 @@ fn check_handout(workspace: &Workspace, name: &str, scope: &HandoutScope) {
     let failed_run = results::run_tests_and_check_results(workspace, scope);
     let tested = start.format_elapsed_times();
     if FULLY_CHECKED.contains(&name) {
-        workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
+        // The journeys check all targets of the blank labs.
+        if scope.style() == HandoutStyle::Guided {
+            workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
+        }
         commands::check_commands_on_failed_test(workspace, scope, &failed_run);
     }
     println!(
