@@ -176,7 +176,10 @@ const ACTOR_STACK_SETTINGS: &[&str] =
 pub(crate) fn test_alternative_solutions(request: &MakeInvocation) -> Result {
     let classic = request.with_settings(CLASSIC_STACK_SETTINGS);
     request.run_targets(&["lint-others"])?;
-    classic.with_default("RUNS", "5").run_targets(&["test-2", "test-3", "test-4"])?;
+    // The tests in `verdicts` include one run of each of these tests.
+    if request.variable_text("RUNS") != "1" {
+        classic.with_default("RUNS", "5").run_targets(&["test-2", "test-3", "test-4"])?;
+    }
     classic.with_settings(&["FAULTS=1"]).run_targets(&["explore-2", "explore-3", "explore-4"])?;
     // The tests in `verdicts` call make themselves and choose their own number of runs, so they
     // must not inherit `RUNS`.
