@@ -32,7 +32,7 @@ use crate::{
 /// The features that make the labs' tests use the storage and front end of the real servers.
 pub(crate) const DISK_FEATURES: &str = "cluster/disk,kvraft-suite/redis,shardkv-suite/servers";
 /// The environment variable that overrides how much cargo optimises.
-pub(crate) const OPT_LEVEL_VARIABLE: &str = "CARGO_PROFILE_DEV_OPT_LEVEL";
+const OPT_LEVEL_VARIABLE: &str = "CARGO_PROFILE_DEV_OPT_LEVEL";
 /// The folder of the alternative solutions, which have short names such as `RAFT=classic`.
 const SOLUTIONS_FOLDER: &str = "tests/solutions";
 

@@ -1,9 +1,9 @@
 //! The targets for the real servers, which talk over TCP and store their data on disk.
 
-use std::{env, process::Command};
+use std::process::Command;
 
 use crate::{
-    build::{BuildConfiguration, OPT_LEVEL_VARIABLE, refuse_replacements},
+    build::{BuildConfiguration, refuse_replacements},
     process::{CommandRunExt, Failure, NO_MATCH_EXIT_CODE, Result, is_installed},
     request::{MakeInvocation, format_option},
 };
@@ -73,12 +73,6 @@ pub(crate) fn test_cluster(request: &MakeInvocation) -> Result {
     // the dependencies.
     let tests = || {
         let mut cargo = build.cargo_command("test");
-        // `Cargo.toml` optimises these crates for the simulation, whatever the variable says.
-        if let Ok(level @ 0..=3) = env::var(OPT_LEVEL_VARIABLE).unwrap_or_default().parse::<u8>() {
-            for name in ["labrpc", "raft-storage", "raft", "kvraft"] {
-                cargo.arg(format!("--config=profile.dev.package.{name}.opt-level={level}"));
-            }
-        }
         let packages = [
             "labrpc",
             "raft-storage",
