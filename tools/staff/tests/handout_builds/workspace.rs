@@ -8,7 +8,6 @@ use std::{
 
 use runner::build;
 use staff::handout::{HandoutScope, Lab, find_workspace_root};
-use tempfile::TempDir;
 use test_support::output_to_string;
 use toml_edit::{DocumentMut, value};
 use xtask::files::FolderSynchronizer;
@@ -23,9 +22,6 @@ pub(super) struct Workspace {
     pub(super) folder: PathBuf,
     build: PathBuf,
     target: PathBuf,
-    /// Contains `folder`. Inside the build directory, cargo would record other paths for the
-    /// sources, and `make hand-in` could not reuse the compiled framework.
-    _parent: TempDir,
     /// A lock file that makes concurrent checks of handouts wait for this one.
     _lock: File,
 }
@@ -36,18 +32,15 @@ impl Workspace {
         let directories =
             build::query_cargo_directories(&reference).expect("cargo knows the workspace");
         // Use spaces, a quote and a non-ASCII letter, as students' folder names may do.
-        let name = "hand outs it's ü";
-        let parent = TempDir::with_prefix(name).expect("a temporary folder can be made");
-        let own = directories.target_dir.join(name);
+        let own = directories.target_dir.join("hand outs it's ü");
         fs::create_dir_all(&own).expect("the folder is writable");
         let lock = File::create(own.join("lock")).expect("the folder is writable");
         lock.lock().expect("files can be locked");
         Workspace {
             reference,
-            folder: parent.path().canonicalize().expect("it exists").join("workspace"),
+            folder: own.join("workspace"),
             build: directories.build_dir,
             target: own.join("target"),
-            _parent: parent,
             _lock: lock,
         }
     }
