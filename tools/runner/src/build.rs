@@ -80,7 +80,7 @@ pub async fn build_unit_tests(
     build_and_return_executable(command).await
 }
 
-/// The name and the parent folder of each large crate of ours that `Cargo.toml` optimises by name.
+/// Our large crates that have their own `opt-level` in `Cargo.toml`, each with its parent folder.
 const CRATES_OPTIMISED_BY_NAME: [(&str, &str); 7] = [
     ("labrpc", "."),
     ("raft", "."),
@@ -106,7 +106,8 @@ pub async fn build_for_debugger(
     command.env("CARGO_BUILD_BUILD_DIR", shared).env("CARGO_TARGET_DIR", target);
     let _lock = reveal_hidden_changes(root).await;
     command.env("CARGO_PROFILE_DEV_DEBUG", "full").env("CARGO_PROFILE_DEV_OPT_LEVEL", "0");
-    // A setting for one crate overrides the profile's. Cargo warns about a crate that is absent.
+    // The variable above does not affect crates that have their own level in `Cargo.toml`. A handout
+    // may lack some of them, and cargo would warn about those.
     for (name, folder) in CRATES_OPTIMISED_BY_NAME {
         if root.join(folder).join(name).is_dir() {
             command.arg(format!("--config=profile.dev.package.{name}.opt-level=0"));

@@ -109,7 +109,7 @@ fn check_handout(workspace: &Workspace, name: &str, scope: &HandoutScope) {
     let failed_run = results::run_tests_and_check_results(workspace, scope);
     let tested = start.format_elapsed_times();
     if FULLY_CHECKED.contains(&name) {
-        // The journeys check all targets of the blank labs.
+        // The module `journey` runs the same `cargo check` on the blank labs.
         if scope.style() == HandoutStyle::Guided {
             workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
         }

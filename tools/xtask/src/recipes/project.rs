@@ -176,7 +176,7 @@ const ACTOR_STACK_SETTINGS: &[&str] =
 pub(crate) fn test_alternative_solutions(request: &MakeInvocation) -> Result {
     let classic = request.with_settings(CLASSIC_STACK_SETTINGS);
     request.run_targets(&["lint-others"])?;
-    // The tests in `verdicts` include one run of each of these tests.
+    // `verdicts`, below, already runs Labs 2 to 4 once on the classic stack.
     if request.variable_text("RUNS") != "1" {
         classic.with_default("RUNS", "5").run_targets(&["test-2", "test-3", "test-4"])?;
     }
