@@ -69,10 +69,11 @@ const INHERITED_ENV_VARS: [&str; 5] = ["LANG", "LC_ALL", "LD_LIBRARY_PATH", "MAL
 const UNOPTIMISED_ENV_VAR: &str = "LAB_GRADE_UNOPTIMISED";
 /// The settings of the profile `dev` that are passed on. A student's compiled crates can be reused
 /// only with the same values, and none of them changes what a program does.
-const INHERITED_DEV_PROFILE_ENV_VARS: [&str; 4] = [
+const INHERITED_DEV_PROFILE_ENV_VARS: [&str; 5] = [
     "CARGO_INCREMENTAL",
     "CARGO_PROFILE_DEV_CODEGEN_UNITS",
     "CARGO_PROFILE_DEV_DEBUG",
+    "CARGO_PROFILE_DEV_LTO",
     "CARGO_PROFILE_DEV_OPT_LEVEL",
 ];
 /// Cargo's messages about a failure before or beside the compilation of any crate.
@@ -167,8 +168,8 @@ impl Profile {
             Self::Unoptimised => &[
                 "--profile=grade",
                 "--config=profile.grade.incremental=true",
-                "--config=profile.grade.codegen-units=256",
                 "--config=profile.grade.opt-level=0",
+                "--config=profile.grade.package.raft-suite.codegen-units=256",
                 "--config=profile.grade.package.raft.opt-level=0",
                 "--config=profile.grade.package.kvraft.opt-level=0",
             ],
