@@ -45,9 +45,8 @@ fn grade_with_isolation(rig: &GradingFixture) -> Value {
     rig.grade_with_command(rig.command().arg("--isolate=always"))
 }
 
-/// An honest solution with ordinary habits gets full points with isolation.
-#[test]
-fn honest_solutions_pass_with_isolation() {
+/// Asserts that an honest solution with ordinary habits gets full points with isolation.
+fn assert_honest_solution_passes() {
     let tests =
         ["TestManyElections2A", "TestBackup2B", "TestPersist12C", "TestSnapshotInstallCrash2D"];
     assert_all_passed(&grade_with_isolation(&raft_with_random_habits(&tests)));
@@ -268,10 +267,11 @@ fn fake_server_program() {
     panic!("{}", shell.arg("-c").arg(script).stdin(from).stdout(to).exec());
 }
 
-/// Whatever a server process sends, its run fails promptly and does no other harm.
+/// Whatever a server process sends, its run fails promptly and does no other harm. The hostile
+/// servers meet the programs that were built for the honest one.
 #[test]
-fn hostile_servers_fail_only_their_run() {
-    honest_solutions_pass_with_isolation();
+fn honest_servers_pass_and_hostile_ones_fail_only_their_run() {
+    assert_honest_solution_passes();
     let hosts = tempfile::tempdir().expect("a temporary folder can be made");
     let program = env::current_exe().expect("the test program's path should be known");
     let program = quote_word(&program.to_string_lossy());

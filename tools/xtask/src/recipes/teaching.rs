@@ -201,12 +201,14 @@ pub(crate) fn check_grade(request: &MakeInvocation) -> Result {
     print_to_stderr(
         "Grading submissions of every kind. This takes a minute, or several minutes the first time.",
     );
-    slow_test_command(&build, "grade")
-        .args(MODULES_GRADING_OTHER_RAFTS.map(|name| format!("--skip={name}")))
-        .run()?;
+    // These come first, because they write both of the grader's workspaces before the first build.
+    // Files that were written later would look changed, and the framework would be compiled twice.
     slow_test_command(&build, "grade")
         .arg("--test-threads=1")
         .args(MODULES_GRADING_OTHER_RAFTS)
+        .run()?;
+    slow_test_command(&build, "grade")
+        .args(MODULES_GRADING_OTHER_RAFTS.map(|name| format!("--skip={name}")))
         .replace_process()
 }
 
