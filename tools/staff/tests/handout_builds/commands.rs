@@ -124,10 +124,10 @@ fn check_search(workspace: &Workspace, scope: &HandoutScope, failed: &[&str]) {
 }
 
 /// Checks that Lab 3 passes with `RAFT=stand-in`, which replaces Raft with a shared in-memory log,
-/// and runs that crate's own tests. The log needs no majority, so the test of a server in a
-/// minority is left out.
+/// and runs that crate's own tests. The selected tests of Lab 3 cover every kind of fault.
 fn check_stand_in_raft(workspace: &Workspace) {
-    const TEST_SELECTION: &str = "TEST=Test(Basic|Speed|Concurrent|Unreliable|UnreliableOneKey|ManyPartitions.*|Persist.*)3A";
+    const TEST_SELECTION: &str =
+        "TEST=Test(Basic|Speed|UnreliableOneKey|PersistPartitionUnreliable)3A";
     run_make(workspace, 0, &["test-3A", "RAFT=stand-in", TEST_SELECTION]);
     let copy = workspace.folder_of_copy_with_replacements("tests-solutions-stand-in-raft");
     workspace.run_cargo_in(

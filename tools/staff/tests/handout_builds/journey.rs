@@ -36,8 +36,8 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
     let raft = scope.students_labs().find(|lab| lab.folder() == Lab::RAFT.folder());
     let raft = raft.expect("every course has Raft");
     let blank_raft = read(&workspace.folder.join("raft/src/lib.rs"));
-    // Only one edition runs the tests on the solved labs and follows edits, which takes minutes.
-    // `make test-fixtures` runs the same solutions on the tests of both.
+    // Only one edition tests a solved Raft, follows edits and grades archives, which takes minutes.
+    // `make test-fixtures` runs the same solutions on all tests of both.
     let is_thorough = edition == Edition::default();
     for lab in scope.students_labs() {
         edit_library(workspace, lab, |text| text + BROKEN_LINE);
@@ -55,12 +55,12 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
             workspace,
             "git add --all && git -c user.name=Ada -c user.email=ada@example.org -c commit.gpgsign=false commit -qm Lab",
         );
-        if is_thorough {
-            pass_tests(workspace, lab);
+        if lab == raft && is_thorough {
+            pass_tests_of_raft(workspace, lab);
         }
         let tested = start.format_elapsed_times();
         run_make(workspace, 0, &["hand-in", "ARGS=--only-archive"]);
-        if is_graded(&scope, lab) {
+        if is_thorough && is_graded(&scope, lab) {
             grade_archive(workspace, lab);
         }
         assert_eq!(run_shell(workspace, "git status --short"), "", "{lab}");
@@ -76,8 +76,8 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
     if is_thorough {
         edit_library(workspace, raft, |text| text + BROKEN_LINE);
         let progress = run_make(workspace, 0, &["progress"]);
-        let on_raft = scope.steps().into_iter().skip_while(|step| step.lab().solution != "raft");
-        assert_eq!(progress.matches("passed, but not run").count(), on_raft.count(), "{progress}");
+        let steps = raft.course_table_entry().steps().count();
+        assert_eq!(progress.matches("passed, but not run").count(), steps, "{progress}");
         milestones::check_regression(workspace, raft, blank_raft);
     }
 }
@@ -137,30 +137,24 @@ fn paste_solution(workspace: &Workspace, lab: Lab) {
     edit_library(workspace, lab, |text| text + &item);
 }
 
-/// Runs the commands that `make progress` suggests, until it says that the lab passes.
-fn pass_tests(workspace: &Workspace, lab: Lab) {
-    let row = lab.course_table_entry();
-    // MapReduce's tests wait for a minute, so they run only once, in grading.
-    if !row.simulated {
-        return;
-    }
+/// Runs the commands that `make progress` suggests, until it says that Raft passes.
+fn pass_tests_of_raft(workspace: &Workspace, raft: Lab) {
+    let row = raft.course_table_entry();
     for step in row.steps() {
         let target = format!("test-{}", step.name);
         assert_contains_all(&run_make(workspace, 0, &["progress"]), &[step.page, &target]);
         run_make(workspace, 0, &[&target, "SEED=1"]);
     }
     assert_contains_all(&run_make(workspace, 0, &["progress"]), &["make hand-in"]);
-    milestones::check_solved_lab(workspace, lab);
-    if lab.folder() == Lab::RAFT.folder() {
-        let number = row.number;
-        run_make(workspace, 0, &[&format!("soak-{number}A"), "SEED=1", "RUNS=2"]);
-        run_make(workspace, 0, &[&format!("explore-{number}A"), "SEED=1", "FAULTS=0"]);
-        run_make(
-            workspace,
-            0,
-            &[&format!("test-{number}B"), "SEED=1", &format!("TEST=TestMine{number}B")],
-        );
-    }
+    milestones::check_solved_lab(workspace, raft);
+    let number = row.number;
+    run_make(workspace, 0, &[&format!("soak-{number}A"), "SEED=1", "RUNS=2"]);
+    run_make(workspace, 0, &[&format!("explore-{number}A"), "SEED=1", "FAULTS=0"]);
+    run_make(
+        workspace,
+        0,
+        &[&format!("test-{number}B"), "SEED=1", &format!("TEST=TestMine{number}B")],
+    );
 }
 
 /// Returns whether the journey grades this lab's archive. It grades the last lab, whose archive
@@ -185,8 +179,8 @@ fn grade_archive(workspace: &Workspace, lab: Lab) {
     );
 }
 
-/// Returns a policy with one run of each test. A simulated lab has just passed all its tests, so
-/// only the first of each step is graded.
+/// Returns a policy with one run of each test. In a simulated lab, it has only the first test of
+/// each step.
 fn short_policy(lab: Lab) -> String {
     let (row, mut policy) = (lab.course_table_entry(), "[defaults]\nruns = 1\n".to_owned());
     if row.simulated {

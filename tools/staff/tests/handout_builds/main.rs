@@ -43,7 +43,7 @@ use nix::sys::{
     time::TimeValLike,
 };
 use protocol::course::Edition;
-use staff::handout::{Handout, HandoutScope, HandoutStyle, Lab};
+use staff::handout::{Handout, HandoutScope, Lab};
 
 use workspace::Workspace;
 
@@ -109,8 +109,8 @@ fn check_handout(workspace: &Workspace, name: &str, scope: &HandoutScope) {
     let failed_run = results::run_tests_and_check_results(workspace, scope);
     let tested = start.format_elapsed_times();
     if FULLY_CHECKED.contains(&name) {
-        // The module `journey` runs the same `cargo check` on the blank labs.
-        if scope.style() == HandoutStyle::Guided {
+        // This guided handout has the most labs. `journey` runs the same check on the blank labs.
+        if name == "4A" {
             workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
         }
         commands::check_commands_on_failed_test(workspace, scope, &failed_run);

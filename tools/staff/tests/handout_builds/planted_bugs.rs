@@ -95,9 +95,10 @@ pub(super) fn check_planted_bugs(workspace: &Workspace) {
         };
         says(named("look"), cause);
         says(&format!("{} LEVEL=2", named("hint")), &[hint]);
-        says(named("explore"), cause);
-        says(&format!("{} SECONDS=5", named("shrink")), cause);
+        // The slow commands are tried on one bug.
         if mistake == "early" {
+            says(named("explore"), cause);
+            says(&format!("{} SECONDS=5", named("shrink")), cause);
             let part = says("make test-4B SEED=1", &["cause: "]);
             assert!(part.lines().count() <= 120, "{part}");
         }
