@@ -77,7 +77,7 @@ fn tools_do_not_depend_on_labs() {
 }
 
 /// The dev profile optimises exactly the third-party crates that the simulated suites link, and the
-/// grader's hash function.
+/// few in which grading and the handout generator spend their time.
 #[test]
 fn dependencies_of_the_suites_are_optimised() {
     // Lab 1 runs in real time, so optimisation would not speed up its tests.
@@ -102,7 +102,9 @@ fn dependencies_of_the_suites_are_optimised() {
         .iter()
         .filter(|(_, entry)| entry.get("opt-level").and_then(toml_edit::Item::as_integer) > Some(0))
         .map(|(name, _)| name.to_owned())
-        .filter(|name| !ours.contains(name) && name != "sha2")
+        .filter(|name| {
+            !ours.contains(name) && !["regex-lite", "sha2", "zlib-rs"].contains(&&**name)
+        })
         .collect();
     assert_eq!(
         optimised, linked,
