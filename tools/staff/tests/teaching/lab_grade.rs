@@ -100,9 +100,22 @@ fn grade_compare_lists_submissions_whose_points_differ() {
 }
 
 /// Runs `lab` in a folder, and returns its exit code and standard output.
+/// Returns the options of `lab grade-all` for a cache in `folder` that looks built. Empty submissions
+/// need no build, but the command would first copy the workspace's, which has gigabytes.
+fn options_for_no_build(folder: &Path) -> [&'static str; 2] {
+    let target = folder.join("cache/slot-1/target");
+    fs::create_dir_all(&target).expect("made");
+    fs::write(target.join("built"), "").expect("written");
+    ["--cache=cache", "--jobs=1"]
+}
+
 fn run_lab_in(folder: &Path, arguments: &[&str]) -> (Option<i32>, String) {
     let mut command = Command::new(test_support::lab_program_path());
-    let output = command.args(arguments).current_dir(folder).output().expect("lab can be started");
+    command.args(arguments).current_dir(folder);
+    if arguments[0] == "grade-all" {
+        command.args(options_for_no_build(folder));
+    }
+    let output = command.output().expect("lab can be started");
     (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
@@ -150,6 +163,7 @@ fn clicking_a_column_heading_sorts_the_table() {
         let mut command = Command::new(test_support::lab_program_path());
         command
             .args(["grade-all", "in", "--out", "out", "--shard", shard])
+            .args(options_for_no_build(folder.path()))
             .current_dir(folder.path());
         let output = command.output().expect("lab can be started");
         assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
