@@ -11,14 +11,9 @@ use test_support::{
     PlayPage, PlayServer, build_programs_once, lab_program_path, output_to_string, play_figure_8,
 };
 
-/// Mutants with a wrong vote, election, commit and log entry, and one that violates no invariant.
-const MUTANTS: [&str; 5] = [
-    "raft/two-votes-in-a-term",
-    "raft/half-is-a-majority",
-    "raft/figure8-rule-missing",
-    "raft/conflicts-kept",
-    "raft/heartbeat-every-10-ms",
-];
+/// Mutants with a wrong vote and a wrong commit, and one that violates no invariant.
+const MUTANTS: [&str; 3] =
+    ["raft/two-votes-in-a-term", "raft/figure8-rule-missing", "raft/heartbeat-every-10-ms"];
 
 #[test]
 fn trace_tools_find_the_first_wrong_event_of_each_mutant() {

@@ -26,6 +26,9 @@ use crate::{
 /// The line that keeps a lab from compiling until its turn has come.
 const BROKEN_LINE: &str = "compile_error!(\"half written\");\n";
 
+/// The labs whose archives are graded: one that runs real processes, and one that builds on another.
+const GRADED_LABS: [Lab; 2] = [Lab::MAPREDUCE, Lab::KVRAFT];
+
 pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
     let (start, scope) = (Stopwatch::start(), HandoutScope::course(edition));
     let handout = Handout::new(&workspace.reference, &scope).expect("a handout");
@@ -60,7 +63,7 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
         }
         let tested = start.format_elapsed_times();
         run_make(workspace, 0, &["hand-in", "ARGS=--only-archive"]);
-        if is_thorough && is_graded(&scope, lab) {
+        if is_thorough && GRADED_LABS.contains(&lab) {
             grade_archive(workspace, lab);
         }
         assert_eq!(run_shell(workspace, "git status --short"), "", "{lab}");
@@ -155,12 +158,6 @@ fn pass_tests_of_raft(workspace: &Workspace, raft: Lab) {
         0,
         &[&format!("test-{number}B"), "SEED=1", &format!("TEST=TestMine{number}B")],
     );
-}
-
-/// Returns whether the journey grades this lab's archive. It grades the last lab, whose archive
-/// contains those that it builds on, and MapReduce, on which none builds.
-fn is_graded(scope: &HandoutScope, lab: Lab) -> bool {
-    !lab.course_table_entry().simulated || scope.students_labs().last() == Some(lab)
 }
 
 fn grade_archive(workspace: &Workspace, lab: Lab) {
