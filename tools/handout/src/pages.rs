@@ -151,7 +151,7 @@ another service could reuse. You may copy code from it, or from your own solutio
 
 const GENERAL_ADVICE: &str = "
 To get newer tests, commit your work. If you cloned this workspace from your course, run
-`git pull --no-rebase --no-edit`. Otherwise pull the repository that it was made from, and run
+`git pull --no-rebase --ff --no-edit`. Otherwise pull the repository that it was made from, and run
 `make -C that-folder update OUT=\"$PWD\"` here. Your code stays as it is.
 
 The line `unused` in your lab's `Cargo.toml`, under `[lints.rust]`, turns off warnings about code that

@@ -67,7 +67,7 @@ fn the_documented_pull_works_for_a_student_who_has_committed() {
         &format!(
             "echo '// mine' >> student/raft/src/lib.rs; git -C student commit -qam Raft
             echo '// new' >> course/labrpc/src/lib.rs; git -C course commit -qam Update
-            cd student
+            cd student; git config merge.ff only
             {pull}
             grep '// new' labrpc/src/lib.rs; grep '// mine' raft/src/lib.rs"
         ),
