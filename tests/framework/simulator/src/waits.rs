@@ -48,6 +48,8 @@ struct Wait {
     /// The end of the sentence, such as `at raft/src/node.rs:7 for a lock`.
     text: String,
     solution_line: Option<(String, u32)>,
+    /// Whether the task runs only the solution's code, and none of a test.
+    is_solution_task: bool,
 }
 
 /// For each owner, the number of its tasks that share a [`Wait`], and their longest idle time.
@@ -169,7 +171,13 @@ fn waits_of_task(task: &Waiting) -> Vec<Wait> {
     };
     if task.stacks.is_empty() {
         // Nothing has cloned the task's waker, so nothing can wake it.
-        return vec![Wait { state: state(false), text: NO_WAKER_TEXT.into(), solution_line: None }];
+        let text = NO_WAKER_TEXT.into();
+        return vec![Wait {
+            state: state(false),
+            text,
+            solution_line: None,
+            is_solution_task: false,
+        }];
     }
     let mut waits: Vec<Wait> =
         task.stacks.iter().filter_map(|stack| wait_in_stack(stack, state)).collect();
@@ -198,13 +206,16 @@ fn wait_in_stack(stack: &Backtrace, state: impl Fn(bool) -> TaskState) -> Option
     );
     let solution_line =
         innermost.is_in_lab_code().then(|| (innermost.file.clone(), innermost.line));
-    Some(Wait { state: state(obstacle.is_some()), text, solution_line })
+    let is_solution_task = test.is_none();
+    Some(Wait { state: state(obstacle.is_some()), text, solution_line, is_solution_task })
 }
 
 /// Returns the display name of a task's owner. An owner that is just a number is a server, so `0`
-/// becomes `server 0`.
-fn owner_display_name(owner: Option<&str>) -> String {
+/// becomes `server 0`. A task has no owner if the test has spawned it, or if the solution has done
+/// so in a call from the test, as a controller may.
+fn owner_display_name(owner: Option<&str>, wait: &Wait) -> String {
     match owner {
+        None if wait.is_solution_task => "your code".to_owned(),
         None => "the test".to_owned(),
         Some(owner) if owner.bytes().all(|byte| byte.is_ascii_digit()) => format!("server {owner}"),
         Some(owner) => owner.to_owned(),
@@ -214,8 +225,8 @@ fn owner_display_name(owner: Option<&str>) -> String {
 /// Formats one line of the report, such as `server 0 waits at raft/src/node.rs:7`.
 fn format_sentence(wait: &Wait, waiters: &Waiters) -> String {
     let name = |(owner, (count, _)): (&Option<String>, &(usize, Duration))| match count {
-        1 => owner_display_name(owner.as_deref()),
-        _ => format!("{} ({count} tasks)", owner_display_name(owner.as_deref())),
+        1 => owner_display_name(owner.as_deref(), wait),
+        _ => format!("{} ({count} tasks)", owner_display_name(owner.as_deref(), wait)),
     };
     let verb = if waiters.len() == 1 { "waits" } else { "wait" };
     let named: Vec<String> = waiters.iter().take(OWNERS_PER_LINE_MAX).map(name).collect();
@@ -260,7 +271,12 @@ mod tests {
         let line = |owners: &[&str]| {
             let waiter = |owner: &&str| (Some((*owner).to_owned()), (1, Duration::ZERO));
             let text = "at raft/src/node.rs:7".into();
-            let wait = Wait { state: TaskState::Active, text, solution_line: None };
+            let wait = Wait {
+                state: TaskState::Active,
+                text,
+                solution_line: None,
+                is_solution_task: true,
+            };
             format_sentence(&wait, &owners.iter().map(waiter).collect())
         };
         assert_eq!(line(&["0"]), "server 0 waits at raft/src/node.rs:7");

@@ -25,3 +25,13 @@ fn a_dropped_join_set_shows_where_its_tasks_were_spawned() {
     let report = report_of("joinset-dropped", "shardkv1", "TestFirstMove5A");
     assert_contains_all(&report, &[" aborted", "`moves.spawn("]);
 }
+
+/// The controller runs in the test's task, so a task that it spawns belongs to no server.
+#[test]
+fn a_task_of_the_controller_is_not_called_the_test() {
+    let report = report_of("notified-too-early", "shardkv1", "TestFirstMove5A");
+    for (code, waiter) in [("start.notified()", "your code"), ("task.await", "the test")] {
+        let line = report.lines().find(|line| line.contains(code)).unwrap_or_default();
+        assert!(line.trim_start().starts_with(&format!("{waiter} waits at ")), "{report}");
+    }
+}
