@@ -11,7 +11,7 @@ use test_support::{
     PlayPage, PlayServer, build_programs_once, lab_program_path, output_to_string, play_figure_8,
 };
 
-/// Mutants with a wrong vote and a wrong commit, and one that violates no invariant.
+/// One mutant that votes twice, one that commits too early, and one that violates no invariant.
 const MUTANTS: [&str; 3] =
     ["raft/two-votes-in-a-term", "raft/figure8-rule-missing", "raft/heartbeat-every-10-ms"];
 

@@ -99,9 +99,9 @@ fn grade_compare_lists_submissions_whose_points_differ() {
     assert_eq!(lab(&["grade-compare", "old/graded/bob", "new/graded/bob"]).0, Some(1));
 }
 
-/// Runs `lab` in a folder, and returns its exit code and standard output.
-/// Returns the options of `lab grade-all` for a cache in `folder` that looks built. Empty submissions
-/// need no build, but the command would first copy the workspace's, which has gigabytes.
+/// Creates a dummy build cache in `folder`, and returns the options that make `lab grade-all` use it.
+/// With an empty cache, the command would first copy gigabytes of compiled crates, which the empty
+/// submissions of these tests do not need.
 fn options_for_no_build(folder: &Path) -> [&'static str; 2] {
     let target = folder.join("cache/slot-1/target");
     fs::create_dir_all(&target).expect("made");
@@ -109,6 +109,7 @@ fn options_for_no_build(folder: &Path) -> [&'static str; 2] {
     ["--cache=cache", "--jobs=1"]
 }
 
+/// Runs `lab` in a folder, and returns its exit code and standard output.
 fn run_lab_in(folder: &Path, arguments: &[&str]) -> (Option<i32>, String) {
     let mut command = Command::new(test_support::lab_program_path());
     command.args(arguments).current_dir(folder);
