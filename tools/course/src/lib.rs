@@ -10,13 +10,11 @@
 //! keep each of them on one line.
 
 mod editions;
-mod milestones;
 mod steps;
 
 use std::path::{Path, PathBuf};
 
 pub use editions::{Edition, EditionProperties};
-pub use milestones::{Check, Milestone};
 pub use steps::{STEPS, Step, name_selects_test, steps_selected_by};
 
 /// One lab of the course, or the foundation that all labs share.

@@ -4,10 +4,7 @@
 //! a step such as 4C consists of the tests in those packages whose names end in `4C`. Both editions
 //! have a step 3A, so a pattern names a step with its year: `2026-3A`, or `2026-3` for all of Lab 3.
 
-use crate::{
-    Edition, Lab, Milestone, lab_of_part,
-    milestones::{kvraft, kvraft1, kvsrv1, mapreduce, raft, shardctrler, shardkv, shardkv1},
-};
+use crate::{Edition, Lab, lab_of_part};
 
 /// A group of tests that the course asks a learner to pass before going on.
 #[derive(Debug, PartialEq, Eq)]
@@ -20,35 +17,33 @@ pub struct Step {
     pub parts: &'static [&'static str],
     /// The page that explains the step, relative to the workspace root.
     pub page: &'static str,
-    /// The step's milestones, in order. The last one is its official tests.
-    pub milestones: &'static [Milestone],
 }
 
 /// The steps of all editions, in the course's order.
 #[rustfmt::skip]
 pub const STEPS: [Step; 22] = [
-    Step::new("1", "coordinator and workers", &["1"], "docs/src/lab-1.md", mapreduce::SPRING_2022),
-    Step::new("2A", "leader election", &["2A"], "docs/src/raft-election.md", raft::ELECTION),
-    Step::new("2B", "the log", &["2B"], "docs/src/raft-log.md", raft::LOG),
-    Step::new("2C", "persistence", &["2C"], "docs/src/raft-persistence.md", raft::PERSISTENCE),
-    Step::new("2D", "snapshots", &["2D"], "docs/src/raft-snapshots.md", raft::SNAPSHOTS),
-    Step::new("3A", "clerks and servers", &["3A"], "docs/src/lab-3.md", kvraft::SERVICE),
-    Step::new("3B", "snapshots", &["3B"], "docs/src/lab-3.md", kvraft::SNAPSHOTS),
-    Step::new("4A", "configurations", &["4A"], "docs/src/lab-4a.md", shardctrler::CONFIGURATIONS),
-    Step::new("4B", "moving shards", &["4B"], "docs/src/lab-4b.md", shardkv::MOVING_SHARDS),
-    Step::new("mr", "coordinator and workers", &["mr"], "docs/src/lab-1.md", mapreduce::SPRING_2026),
-    Step::new("kvsrv1", "versioned puts", &["kvsrv1"], "docs/src/2026-lab-2.md", kvsrv1::PUTS),
-    Step::new("lock1", "the lock", &["lock1"], "docs/src/2026-lab-2.md", kvsrv1::LOCK),
-    Step::new("3A", "leader election", &["raft1"], "docs/src/raft-election.md", raft::ELECTION),
-    Step::new("3B", "the log", &["raft1"], "docs/src/raft-log.md", raft::LOG),
-    Step::new("3C", "persistence", &["raft1"], "docs/src/raft-persistence.md", raft::PERSISTENCE),
-    Step::new("3D", "snapshots", &["raft1"], "docs/src/raft-snapshots.md", raft::SNAPSHOTS),
-    Step::new("4A", "the state machine", &["rsm1"], "docs/src/2026-lab-4.md", kvraft1::STATE_MACHINE),
-    Step::new("4B", "clerks and servers", &["kvraft1"], "docs/src/2026-lab-4.md", kvraft1::SERVICE),
-    Step::new("4C", "snapshots", &["rsm1", "kvraft1"], "docs/src/2026-lab-4.md", kvraft1::SNAPSHOTS),
-    Step::new("5A", "moving shards", &["shardkv1"], "docs/src/2026-lab-5.md", shardkv1::MOVING_SHARDS),
-    Step::new("5B", "controllers that fail", &["shardkv1"], "docs/src/2026-lab-5.md", shardkv1::FAILING_CONTROLLERS),
-    Step::new("5C", "controllers that compete", &["shardkv1"], "docs/src/2026-lab-5.md", shardkv1::COMPETING_CONTROLLERS),
+    Step::new("1", "coordinator and workers", &["1"], "docs/src/lab-1.md"),
+    Step::new("2A", "leader election", &["2A"], "docs/src/raft-election.md"),
+    Step::new("2B", "the log", &["2B"], "docs/src/raft-log.md"),
+    Step::new("2C", "persistence", &["2C"], "docs/src/raft-persistence.md"),
+    Step::new("2D", "snapshots", &["2D"], "docs/src/raft-snapshots.md"),
+    Step::new("3A", "clerks and servers", &["3A"], "docs/src/lab-3.md"),
+    Step::new("3B", "snapshots", &["3B"], "docs/src/lab-3.md"),
+    Step::new("4A", "configurations", &["4A"], "docs/src/lab-4a.md"),
+    Step::new("4B", "moving shards", &["4B"], "docs/src/lab-4b.md"),
+    Step::new("mr", "coordinator and workers", &["mr"], "docs/src/lab-1.md"),
+    Step::new("kvsrv1", "versioned puts", &["kvsrv1"], "docs/src/2026-lab-2.md"),
+    Step::new("lock1", "the lock", &["lock1"], "docs/src/2026-lab-2.md"),
+    Step::new("3A", "leader election", &["raft1"], "docs/src/raft-election.md"),
+    Step::new("3B", "the log", &["raft1"], "docs/src/raft-log.md"),
+    Step::new("3C", "persistence", &["raft1"], "docs/src/raft-persistence.md"),
+    Step::new("3D", "snapshots", &["raft1"], "docs/src/raft-snapshots.md"),
+    Step::new("4A", "the state machine", &["rsm1"], "docs/src/2026-lab-4.md"),
+    Step::new("4B", "clerks and servers", &["kvraft1"], "docs/src/2026-lab-4.md"),
+    Step::new("4C", "snapshots", &["rsm1", "kvraft1"], "docs/src/2026-lab-4.md"),
+    Step::new("5A", "moving shards", &["shardkv1"], "docs/src/2026-lab-5.md"),
+    Step::new("5B", "controllers that fail", &["shardkv1"], "docs/src/2026-lab-5.md"),
+    Step::new("5C", "controllers that compete", &["shardkv1"], "docs/src/2026-lab-5.md"),
 ];
 
 impl Step {
@@ -57,9 +52,8 @@ impl Step {
         title: &'static str,
         parts: &'static [&'static str],
         page: &'static str,
-        milestones: &'static [Milestone],
     ) -> Self {
-        Self { name, title, parts, page, milestones }
+        Self { name, title, parts, page }
     }
 
     /// Returns the lab that the step belongs to.

@@ -55,6 +55,7 @@ const SUPPORT_CRATES: &[(&str, &[&str])] = &[
     ("tests/suites/my-tests", &[]),
     ("tools/check", &["3", "kvsrv1"]),
     ("tools/course", &[]),
+    ("tools/milestones", &[]),
     ("tools/grading", &[]),
     ("tools/handout", &[]),
     ("tools/lab", &[]),

@@ -30,13 +30,14 @@ const UNCOPIED_FOLDERS: [&str; 3] = ["docs/book", "tests/solutions", "tests/muta
 const MARKER_CRATE_NAME: &str = "workspace-copy-marker";
 /// The crates, and folders of crates, that work the same whichever workspace compiled them. The
 /// labs do too. Other crates, such as the handout generator, read files of their own workspace.
-const FRAMEWORK_CRATE_FOLDERS: [&str; 10] = [
+const FRAMEWORK_CRATE_FOLDERS: [&str; 11] = [
     "labgob",
     "labrpc",
     "support",
     "tests/framework",
     "tools/course",
     "tools/lab",
+    "tools/milestones",
     "tools/play",
     "tools/runner",
     "tools/search",

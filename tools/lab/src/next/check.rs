@@ -3,10 +3,8 @@
 use std::{io, num::NonZeroUsize, path::PathBuf};
 
 use console::Term;
-use protocol::{
-    TestCase,
-    course::{Check, Milestone, Step},
-};
+use milestones::Milestone;
+use protocol::{TestCase, course::Step};
 use runner::{
     failure::is_todo_panic,
     seed, suites,
@@ -92,7 +90,7 @@ impl Checker {
     ) -> Option<MilestoneResult> {
         let root = self.root.as_ref().filter(|_| self.seed.is_none())?;
         let current = saved.filter(|saved| saved.code == self.code).cloned();
-        if milestone.check != Check::Official {
+        if !milestone.is_last_of(step) {
             return current;
         }
         let status = Status::read(root, step);
@@ -102,7 +100,7 @@ impl Checker {
                 return current;
             }
             Status::Current { failures, .. } => (
-                outcome_of_failure(saved.map(|saved| saved.outcome), milestone, false),
+                outcome_of_failure(saved.map(|saved| saved.outcome), true, false),
                 screen::earlier_failure(failures.first()?),
             ),
             _ => return None,
@@ -120,7 +118,7 @@ impl Checker {
         saved: Option<&MilestoneResult>,
     ) -> Option<Outcome> {
         let has_passed = |root: &PathBuf| {
-            milestone.check == Check::Official
+            milestone.is_last_of(step)
                 && Status::read(root, step) == Status::Outdated { had_passed: true }
         };
         let passed = self.root.as_ref().is_some_and(has_passed).then_some(Outcome::Reached);
@@ -139,7 +137,7 @@ impl Checker {
         let earlier = self.earlier_outcome(step, milestone, saved);
         let tests = tests_of_milestone(step, milestone).unwrap_or_default();
         let plan = Plan::once(tests, seed, self.jobs);
-        let saver = ResultSaver::new(&plan).filter(|_| milestone.check == Check::Official);
+        let saver = ResultSaver::new(&plan).filter(|_| milestone.is_last_of(step));
         let _line = StatusLine::show(&format!("checking {}: {}", step.name, milestone.title));
         let (outcome, report) = match workers::find_first_failure(plan, saver).await? {
             None => (Outcome::Reached, String::new()),
@@ -153,7 +151,7 @@ impl Checker {
             }
             Some((job, run)) => {
                 let is_unwritten = run.record.failure.as_ref().is_some_and(is_todo_panic);
-                let outcome = outcome_of_failure(earlier, milestone, is_unwritten);
+                let outcome = outcome_of_failure(earlier, milestone.is_last_of(step), is_unwritten);
                 (outcome, screen::failed_run(&job, &run, outcome))
             }
         };
@@ -162,30 +160,26 @@ impl Checker {
 }
 
 /// Classifies a failed check. `is_unwritten` is true if the run reached a `todo!`.
-fn outcome_of_failure(
-    earlier: Option<Outcome>,
-    milestone: &Milestone,
-    is_unwritten: bool,
-) -> Outcome {
+fn outcome_of_failure(earlier: Option<Outcome>, is_official: bool, is_unwritten: bool) -> Outcome {
     match earlier {
         Some(Outcome::Reached | Outcome::Broken) => Outcome::Broken,
         _ if is_unwritten => Outcome::NotBegun,
         // The official tests often fail because of a bug in the work so far.
-        None if milestone.check != Check::Official => Outcome::NotBegun,
+        None if !is_official => Outcome::NotBegun,
         _ => Outcome::Failed,
     }
 }
 
 /// Returns the tests of a milestone's check, or `None` if one of them has not been built.
 fn tests_of_milestone(step: &Step, milestone: &Milestone) -> Option<Vec<TestCase>> {
-    let Check::Tests(names) = milestone.check else {
+    if milestone.is_last_of(step) {
         return Some(tests_of_step(step)).filter(|tests| !tests.is_empty());
-    };
+    }
     let all = suites::cases();
-    let find = |name: &str| {
-        all.iter().find(|case| case.name == name && step.parts.contains(&case.part)).copied()
-    };
-    names.iter().map(|name| find(&format!("{name}{}", step.name)).or_else(|| find(name))).collect()
+    let of_step = all.iter().filter(|case| step.parts.contains(&case.part));
+    let find =
+        |name: &&str| milestones::find_test(step, name, of_step.clone(), |case| case.name).copied();
+    milestone.rules.iter().flat_map(|rule| rule.tests).map(find).collect()
 }
 
 /// A line that a terminal shows until this value is dropped.
@@ -218,13 +212,12 @@ mod tests {
     #[test]
     fn a_failure_is_a_task_until_the_learner_has_tried_it() {
         use Outcome::{Broken, Failed, NotBegun, Reached};
-        let outcomes = |check, is_unwritten| {
-            let milestone = Milestone { title: "", task: "", section: "", check };
+        let outcomes = |is_official, is_unwritten| {
             [None, Some(NotBegun), Some(Failed), Some(Reached), Some(Broken)]
-                .map(|earlier| outcome_of_failure(earlier, &milestone, is_unwritten))
+                .map(|earlier| outcome_of_failure(earlier, is_official, is_unwritten))
         };
-        assert_eq!(outcomes(Check::Tests(&[]), false), [NotBegun, Failed, Failed, Broken, Broken]);
-        assert_eq!(outcomes(Check::Official, false), [Failed, Failed, Failed, Broken, Broken]);
-        assert_eq!(outcomes(Check::Official, true), [NotBegun, NotBegun, NotBegun, Broken, Broken]);
+        assert_eq!(outcomes(false, false), [NotBegun, Failed, Failed, Broken, Broken]);
+        assert_eq!(outcomes(true, false), [Failed, Failed, Failed, Broken, Broken]);
+        assert_eq!(outcomes(true, true), [NotBegun, NotBegun, NotBegun, Broken, Broken]);
     }
 }

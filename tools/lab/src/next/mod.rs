@@ -5,7 +5,8 @@ mod screen;
 
 use std::io;
 
-use protocol::course::{Check, Milestone, Step};
+use milestones::{Milestone, milestones_of};
+use protocol::course::Step;
 use runner::{
     exit::{FAILED, PASSED},
     output::{print_line, print_note},
@@ -56,7 +57,10 @@ fn milestones<'a>(
     steps: &'a [&'static Step],
 ) -> impl Iterator<Item = (&'static Step, usize, &'static Milestone)> + 'a {
     steps.iter().flat_map(|&step| {
-        step.milestones.iter().enumerate().map(move |(index, milestone)| (step, index, milestone))
+        milestones_of(step)
+            .iter()
+            .enumerate()
+            .map(move |(index, milestone)| (step, index, milestone))
     })
 }
 
@@ -78,9 +82,10 @@ async fn show_next_milestone(
 /// Prints one line about the first milestone that is not known to be reached, if there is one.
 async fn name_next_milestone(checker: &Checker, steps: &[&'static Step]) -> io::Result<u8> {
     for (step, index, milestone) in milestones(steps) {
-        let is_reached = match milestone.check {
-            Check::Official => checker.has_passed_official_tests(step),
-            Check::Tests(_) => checker.check(step, milestone).await?.outcome == Outcome::Reached,
+        let is_reached = if milestone.is_last_of(step) {
+            checker.has_passed_official_tests(step)
+        } else {
+            checker.check(step, milestone).await?.outcome == Outcome::Reached
         };
         if !is_reached {
             return print_line(&screen::one_line(step, index)).map(|()| PASSED);
@@ -91,7 +96,7 @@ async fn name_next_milestone(checker: &Checker, steps: &[&'static Step]) -> io::
 
 async fn list_all_results(checker: &Checker, steps: &[&'static Step]) -> io::Result<u8> {
     let mut code = PASSED;
-    for (step, _, milestone) in milestones(steps).filter(|(.., it)| it.check != Check::Official) {
+    for (step, _, milestone) in milestones(steps).filter(|(step, _, it)| !it.is_last_of(step)) {
         let result = checker.check(step, milestone).await?;
         let is_reached = result.outcome == Outcome::Reached;
         let word = if is_reached { "passed" } else { "FAILED" };

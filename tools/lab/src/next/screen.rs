@@ -1,5 +1,6 @@
 //! The texts of `lab next`.
 
+use milestones::milestones_of;
 use protocol::{FailureKind, course::Step};
 use runner::{
     failure::is_todo_panic,
@@ -29,7 +30,7 @@ pub(super) fn open_milestone(
     result: &MilestoneResult,
 ) -> String {
     let earlier = steps.iter().take_while(|earlier| **earlier != step);
-    let (milestone, number) = (&step.milestones[index], index + 1);
+    let (milestone, number) = (&milestones_of(step)[index], index + 1);
     let heading = match result.outcome {
         Outcome::Broken => format!("Milestone {number} has passed before, but fails now."),
         Outcome::Failed => format!("Milestone {number} is not reached yet."),
@@ -68,7 +69,7 @@ pub(super) fn all_reached(steps: &[&Step], kind: WorkspaceKind) -> String {
 
 /// Names a milestone, for `lab watch`.
 pub(super) fn one_line(step: &Step, index: usize) -> String {
-    let (title, count) = (step.milestones[index].title, step.milestones.len());
+    let (title, count) = (milestones_of(step)[index].title, milestones_of(step).len());
     format!(
         "milestone {} of {count} in {}: {title} (`make next` explains it)",
         index + 1,
@@ -119,7 +120,7 @@ fn finished_step(step: &Step) -> String {
         "Part {}, {}: all {} milestones reached\n",
         step.name,
         step.title,
-        step.milestones.len()
+        milestones_of(step).len()
     )
 }
 

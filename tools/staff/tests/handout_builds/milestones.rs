@@ -1,6 +1,6 @@
 //! Checks `make next` in a whole course, before and after a lab is written.
 
-use protocol::course::Check;
+use milestones::milestones_of;
 use staff::handout::Lab;
 use test_support::assert_contains_all;
 
@@ -21,7 +21,7 @@ fn make_next(workspace: &Workspace, lab: Lab, code: i32, settings: &[&str]) -> S
 /// builds on work.
 pub(super) fn check_blank_lab(workspace: &Workspace, lab: Lab) {
     let step = lab.course_table_entry().steps().next().expect("every lab has a step");
-    let first = &step.milestones[0];
+    let first = &milestones_of(step)[0];
     let (task, section) = (make_next(workspace, lab, 0, &[]), format!("#{}", first.section));
     assert_contains_all(&task, &[first.title, "Milestone 1 is next.", step.page, &section]);
     assert_eq!(make_next(workspace, lab, 0, &[]), task);
@@ -30,7 +30,7 @@ pub(super) fn check_blank_lab(workspace: &Workspace, lab: Lab) {
     }
     let mut expected = Vec::new();
     for step in lab.course_table_entry().steps() {
-        let own = step.milestones.iter().filter(|milestone| milestone.check != Check::Official);
+        let own = milestones_of(step).iter().filter(|milestone| !milestone.is_last_of(step));
         expected.extend(own.map(|milestone| format!("FAILED  {}  {}", step.name, milestone.title)));
     }
     let printed = make_next(workspace, lab, 2, &["ARGS=--all", "SEED=1"]);
@@ -51,7 +51,7 @@ pub(super) fn check_failed_attempt(workspace: &Workspace, lab: Lab) {
     assert_contains_all(&make_next(workspace, lab, 2, &[]), &["not reached yet", "replay: make "]);
     let step = lab.course_table_entry().steps().next().expect("every lab has a step");
     let watched = check_watch(workspace, step.name, "SEED=1");
-    assert_contains_all(&watched, &["next is milestone 1 of", step.milestones[0].title]);
+    assert_contains_all(&watched, &["next is milestone 1 of", milestones_of(step)[0].title]);
 }
 
 /// Checks that a solution whose official tests have passed reaches every milestone.

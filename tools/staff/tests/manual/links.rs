@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use milestones::milestones_of;
 use protocol::course::STEPS;
 use staff::handout::{anchors, resolve_link_target};
 
@@ -52,8 +53,8 @@ fn no_link_is_dead() {
 fn every_milestone_has_a_section_on_the_page_of_its_step() {
     for step in &STEPS {
         let anchors = anchors(&read_page(step.page).text);
-        assert!(!step.milestones.is_empty(), "step {} has no milestones", step.name);
-        for milestone in step.milestones {
+        assert!(!milestones_of(step).is_empty(), "step {} has no milestones", step.name);
+        for milestone in milestones_of(step) {
             let count = anchors.iter().filter(|anchor| *anchor == milestone.section).count();
             assert_eq!(count, 1, "headings for {}#{}", step.page, milestone.section);
         }

@@ -271,6 +271,7 @@ const FRAMEWORK_CRATES: &[&str] = &[
     "tests/isolation/shardkv1-host",
     "tests/suites/ground-suite",
     "tools/course",
+    "tools/milestones",
     "tools/runner",
 ];
 

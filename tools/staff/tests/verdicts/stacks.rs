@@ -1,6 +1,7 @@
 //! Checks that the tests and the milestones accept every correct design that we have.
 
-use protocol::course::{Check, LABS, Lab, lab_of_crate};
+use milestones::milestones_of;
+use protocol::course::{LABS, Lab, lab_of_crate};
 use test_support::assert_contains_all;
 
 use crate::{
@@ -21,7 +22,7 @@ fn assert_milestones_are_reached(raft: &Solution, services: &str, lab: &Lab) {
     let arguments = format!("next LAB={} ARGS=--all SEED=1 {services}", lab.name);
     let output = raft.assert_make_passes(arguments.trim_end());
     for step in lab.steps() {
-        for milestone in step.milestones.iter().filter(|it| it.check != Check::Official) {
+        for milestone in milestones_of(step).iter().filter(|it| !it.is_last_of(step)) {
             assert_contains_all(&output, &[&format!("passed  {}  {}", step.name, milestone.title)]);
         }
     }

@@ -2,7 +2,8 @@
 
 use std::{cmp::Ordering, fs, io, path::Path};
 
-use course::{Milestone, Step};
+use course::Step;
+use milestones::{Milestone, milestones_of};
 
 use super::{CodeVersion, results_folder, write_result};
 
@@ -82,9 +83,9 @@ fn file_name(milestone: &Milestone) -> String {
 /// of the last milestone. Also returns whether the results that were used are those of `code`.
 pub fn first_not_reached(root: &Path, step: &Step, code: CodeVersion) -> (usize, bool) {
     let results =
-        step.milestones.iter().map(|milestone| MilestoneResult::read(root, step, milestone));
+        milestones_of(step).iter().map(|milestone| MilestoneResult::read(root, step, milestone));
     let reached = results.map_while(|result| result.filter(|it| it.outcome == Outcome::Reached));
-    let reached: Vec<_> = reached.take(step.milestones.len() - 1).collect();
+    let reached: Vec<_> = reached.take(milestones_of(step).len() - 1).collect();
     (reached.len(), reached.iter().all(|result| result.code == code))
 }
 
@@ -98,5 +99,5 @@ pub fn checklist(step: &Step, current: usize) -> String {
         };
         format!("  [{mark}] {}. {}\n", index + 1, milestone.title)
     };
-    step.milestones.iter().enumerate().map(line).collect()
+    milestones_of(step).iter().enumerate().map(line).collect()
 }

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use ::milestones::milestones_of;
 use course::{Lab, Step};
 use xtask::{
     progress::{
@@ -109,7 +110,7 @@ fn print_milestones_and_commands(step: &Step, status: &Status) {
         milestones::first_not_reached(root, step, CodeVersion::read(root, step.lab()));
     let age = if is_current { "" } else { ", as last checked before your latest changes" };
     print(format_args!("The milestones of {}{age}:\n{}", step.name, checklist(step, index)));
-    print(format_args!("read: {}#{}", step.page, step.milestones[index].section));
+    print(format_args!("read: {}#{}", step.page, milestones_of(step)[index].section));
     let tests = match status {
         Status::Current { failures, .. } if !failures.is_empty() => failures[0].clone(),
         _ => format!("make test-{}", step.name),

@@ -1,6 +1,6 @@
 //! The milestones of the lab whose solution is the crate `shardkv1`.
 
-use super::{Check, Milestone};
+use crate::{Milestone, Rule};
 
 pub(crate) const MOVING_SHARDS: &[Milestone] = &[
     Milestone {
@@ -8,7 +8,11 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         task: "Let init_config store the first configuration in the key/value server, and let \
                query read it from there.",
         section: "the-configuration-is-stored",
-        check: Check::Tests(&["TestInitQuery5A"]),
+        rules: &[Rule {
+            id: "the-configuration-is-stored",
+            statement: "The configuration is stored.",
+            tests: &["TestInitQuery5A"],
+        }],
     },
     Milestone {
         title: "One group serves all keys",
@@ -16,14 +20,22 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                the clerk find the key's group in the configuration, and remember each group's \
                leader.",
         section: "one-group-serves-all-keys",
-        check: Check::Tests(&["TestStaticOneShardGroup5A", "TestLostReplies5A"]),
+        rules: &[Rule {
+            id: "one-group-serves-all-keys",
+            statement: "One group serves all keys.",
+            tests: &["TestStaticOneShardGroup5A", "TestLostReplies5A"],
+        }],
     },
     Milestone {
         title: "Shards move to a new group",
         task: "In change_config_to, freeze each moving shard at its old group, install it at the \
                new one, and delete it at the old one. Then publish the configuration.",
         section: "shards-move-to-a-new-group",
-        check: Check::Tests(&["TestFirstMove5A"]),
+        rules: &[Rule {
+            id: "shards-move-to-a-new-group",
+            statement: "Shards move to a new group.",
+            tests: &["TestFirstMove5A"],
+        }],
     },
     Milestone {
         title: "A Put that meets a freeze is not lost",
@@ -31,14 +43,22 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                request, and let the clerk then query again and retry. Snapshots must keep the \
                state of each shard.",
         section: "a-put-that-meets-a-freeze-is-not-lost",
-        check: Check::Tests(&["TestFrozenShard5A", "TestMoveAfterRestart5A"]),
+        rules: &[Rule {
+            id: "a-put-that-meets-a-freeze-is-not-lost",
+            statement: "A Put that meets a freeze is not lost.",
+            tests: &["TestFrozenShard5A", "TestMoveAfterRestart5A"],
+        }],
     },
     Milestone {
         title: "A clerk follows its shard",
         task: "Let the clerk also query again when a group is silent. Return Error::Maybe instead \
                of Error::Version if an earlier attempt at any group may have been executed.",
         section: "a-clerk-follows-its-shard",
-        check: Check::Tests(&["TestOvertakenClerk5A"]),
+        rules: &[Rule {
+            id: "a-clerk-follows-its-shard",
+            statement: "A clerk follows its shard.",
+            tests: &["TestOvertakenClerk5A"],
+        }],
     },
     Milestone {
         title: "Late and repeated steps do no harm",
@@ -46,14 +66,18 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                recognise late and repeated steps. The controller must complete its change \
                although any one reply is lost.",
         section: "late-and-repeated-steps-do-no-harm",
-        check: Check::Tests(&["TestLateSteps5A", "TestLostControllerReplies5A"]),
+        rules: &[Rule {
+            id: "late-and-repeated-steps-do-no-harm",
+            statement: "Late and repeated steps do no harm.",
+            tests: &["TestLateSteps5A", "TestLostControllerReplies5A"],
+        }],
     },
     Milestone {
         title: "Moves pass the official tests",
         task: "Check that deleted shards leave the snapshots, and that shards which do not move \
                stay available while many groups join and leave.",
         section: "moves-pass-the-official-tests",
-        check: Check::Official,
+        rules: &[],
     },
 ];
 
@@ -63,21 +87,29 @@ pub(crate) const FAILING_CONTROLLERS: &[Milestone] = &[
         task: "Store the next configuration before you move any shard. Let init_controller carry \
                out a change that is stored but not yet published.",
         section: "a-successor-finds-an-unfinished-change",
-        check: Check::Tests(&["TestStoredChange5B"]),
+        rules: &[Rule {
+            id: "a-successor-finds-an-unfinished-change",
+            statement: "A successor finds an unfinished change.",
+            tests: &["TestStoredChange5B"],
+        }],
     },
     Milestone {
         title: "A successor continues from any step",
         task: "Let init_controller complete a change in which some shards are already frozen, \
                installed or deleted, without losing their keys.",
         section: "a-successor-continues-from-any-step",
-        check: Check::Tests(&["TestInterruptedChange5B", "TestStoredChange5B"]),
+        rules: &[Rule {
+            id: "a-successor-continues-from-any-step",
+            statement: "A successor continues from any step.",
+            tests: &["TestInterruptedChange5B", "TestStoredChange5B"],
+        }],
     },
     Milestone {
         title: "Recovery passes the official tests",
         task: "Let a change wait for as long as a group that it needs is down, and complete it \
                within two seconds after that group restarts.",
         section: "recovery-passes-the-official-tests",
-        check: Check::Official,
+        rules: &[],
     },
 ];
 
@@ -88,7 +120,11 @@ pub(crate) const COMPETING_CONTROLLERS: &[Milestone] = &[
                has lost, or whose number is already used, must return without moving shards for \
                it.",
         section: "only-one-proposal-wins",
-        check: Check::Tests(&["TestOutdatedProposal5C", "TestCompetingProposals5C"]),
+        rules: &[Rule {
+            id: "only-one-proposal-wins",
+            statement: "Only one proposal wins.",
+            tests: &["TestOutdatedProposal5C", "TestCompetingProposals5C"],
+        }],
     },
     Milestone {
         title: "A replaced controller does no harm",
@@ -96,13 +132,17 @@ pub(crate) const COMPETING_CONTROLLERS: &[Milestone] = &[
                must not publish its old configuration, and must return even if a group that it \
                needs is gone.",
         section: "a-replaced-controller-does-no-harm",
-        check: Check::Tests(&["TestSupersededController5C", "TestLateControllerRequests5C"]),
+        rules: &[Rule {
+            id: "a-replaced-controller-does-no-harm",
+            statement: "A replaced controller does no harm.",
+            tests: &["TestSupersededController5C", "TestLateControllerRequests5C"],
+        }],
     },
     Milestone {
         title: "Competing controllers pass the official tests",
         task: "Check that every call returns and no key is lost when four controllers compete, or \
                a replaced one returns, while the network loses messages.",
         section: "competing-controllers-pass-the-official-tests",
-        check: Check::Official,
+        rules: &[],
     },
 ];

@@ -1,6 +1,6 @@
 //! The milestones of the lab whose solution is the crate `raft`.
 
-use super::{Check, Milestone};
+use crate::{Milestone, Rule};
 
 pub(crate) const ELECTION: &[Milestone] = &[
     Milestone {
@@ -9,7 +9,11 @@ pub(crate) const ELECTION: &[Milestone] = &[
                the term. When the timer expires, the server begins the next term and sends \
                RequestVote to all other servers at once. The replies do not matter yet.",
         section: "ask-for-votes",
-        check: Check::Tests(&["TestAsksForVotes"]),
+        rules: &[Rule {
+            id: "ask-for-votes",
+            statement: "A server asks for votes.",
+            tests: &["TestAsksForVotes"],
+        }],
     },
     Milestone {
         title: "A majority elects a leader",
@@ -17,7 +21,11 @@ pub(crate) const ELECTION: &[Milestone] = &[
                candidate becomes the leader once a majority, including itself, has voted for it \
                in its current term.",
         section: "win-an-election",
-        check: Check::Tests(&["TestMajorityElects"]),
+        rules: &[Rule {
+            id: "win-an-election",
+            statement: "A majority elects a leader.",
+            tests: &["TestMajorityElects"],
+        }],
     },
     Milestone {
         title: "Heartbeats keep the leader in office",
@@ -25,7 +33,11 @@ pub(crate) const ELECTION: &[Milestone] = &[
                server at once when it wins, and then at most ten times per second. A server that \
                hears from the leader of its term follows it and resets its election timer.",
         section: "send-heartbeats",
-        check: Check::Tests(&["TestInitialElection", "TestQuietLeader"]),
+        rules: &[Rule {
+            id: "send-heartbeats",
+            statement: "Heartbeats keep the leader in office.",
+            tests: &["TestInitialElection", "TestQuietLeader"],
+        }],
     },
     Milestone {
         title: "A successor replaces a lost leader",
@@ -33,21 +45,29 @@ pub(crate) const ELECTION: &[Milestone] = &[
                calls to it. The old leader must step down when it sees the newer term, even if it \
                sees it only in a reply.",
         section: "replace-a-lost-leader",
-        check: Check::Tests(&["TestReElection", "TestNewerTermInAppendReply"]),
+        rules: &[Rule {
+            id: "replace-a-lost-leader",
+            statement: "A successor replaces a lost leader.",
+            tests: &["TestReElection", "TestNewerTermInAppendReply"],
+        }],
     },
     Milestone {
         title: "Old messages do no harm",
         task: "Count a vote only in the term in which it was requested. Granting a vote must \
                reset the election timer, and refusing one must not.",
         section: "ignore-old-messages",
-        check: Check::Tests(&["TestLateVotes", "TestVotePutsElectionOff", "TestRefusedVotes"]),
+        rules: &[Rule {
+            id: "ignore-old-messages",
+            statement: "Old messages do no harm.",
+            tests: &["TestLateVotes", "TestVotePutsElectionOff", "TestRefusedVotes"],
+        }],
     },
     Milestone {
         title: "Seven servers elect leaders",
         task: "Pass the official tests, in which up to three of seven servers are cut off. Each \
                election must end within five seconds, even if the votes are split at first.",
         section: "the-official-tests",
-        check: Check::Official,
+        rules: &[],
     },
 ];
 
@@ -58,7 +78,11 @@ pub(crate) const LOG: &[Milestone] = &[
                `start` appends an entry and returns its index, beginning with 1. On any other \
                server, it refuses the command.",
         section: "accept-a-command",
-        check: Check::Tests(&["TestLeaderAccepts"]),
+        rules: &[Rule {
+            id: "accept-a-command",
+            statement: "The leader accepts commands.",
+            tests: &["TestLeaderAccepts"],
+        }],
     },
     Milestone {
         title: "The leader commits a command",
@@ -66,14 +90,22 @@ pub(crate) const LOG: &[Milestone] = &[
                majority has an entry of the leader's term, the leader commits it and sends it on \
                its apply channel.",
         section: "commit-on-the-leader",
-        check: Check::Tests(&["TestLeaderCommits"]),
+        rules: &[Rule {
+            id: "commit-on-the-leader",
+            statement: "The leader commits a command.",
+            tests: &["TestLeaderCommits"],
+        }],
     },
     Milestone {
         title: "Every server delivers the commands",
         task: "Tell the followers the leader's commit index. Every server sends each committed \
                entry on its apply channel once, in order, even if the service is slow to take it.",
         section: "deliver-on-every-server",
-        check: Check::Tests(&["TestBasicAgree", "TestConcurrentStarts", "TestCommitWhileBusy"]),
+        rules: &[Rule {
+            id: "deliver-on-every-server",
+            statement: "Every server delivers the commands.",
+            tests: &["TestBasicAgree", "TestConcurrentStarts", "TestCommitWhileBusy"],
+        }],
     },
     Milestone {
         title: "A follower catches up",
@@ -81,14 +113,22 @@ pub(crate) const LOG: &[Milestone] = &[
                tries again from an earlier index. A server refuses its vote to a candidate whose \
                log is behind its own.",
         section: "catch-up",
-        check: Check::Tests(&["TestFailAgree"]),
+        rules: &[Rule {
+            id: "catch-up",
+            statement: "A follower catches up.",
+            tests: &["TestFailAgree"],
+        }],
     },
     Milestone {
         title: "Only conflicting entries are replaced",
         task: "A follower deletes entries that conflict with the leader's, and no others, even if \
                a request arrives late. A leader counts no acknowledgement from an earlier term.",
         section: "replace-conflicting-entries",
-        check: Check::Tests(&["TestRejoin", "TestFailNoAgree", "TestLatePrefix", "TestOldAcks"]),
+        rules: &[Rule {
+            id: "replace-conflicting-entries",
+            statement: "Only conflicting entries are replaced.",
+            tests: &["TestRejoin", "TestFailNoAgree", "TestLatePrefix", "TestOldAcks"],
+        }],
     },
     Milestone {
         title: "Replication is quick and economical",
@@ -96,7 +136,7 @@ pub(crate) const LOG: &[Milestone] = &[
                conflicting entries. Send waiting commands together, and retry at once after a \
                rejection.",
         section: "the-official-tests",
-        check: Check::Official,
+        rules: &[],
     },
 ];
 
@@ -106,14 +146,22 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
         task: "Save the term and the vote with the persister whenever either changes, before any \
                message leaves. Let `make` read them back.",
         section: "save-the-term-and-the-vote",
-        check: Check::Tests(&["TestTermSurvives"]),
+        rules: &[Rule {
+            id: "save-the-term-and-the-vote",
+            statement: "The term survives a crash.",
+            tests: &["TestTermSurvives"],
+        }],
     },
     Milestone {
         title: "The log survives a crash",
         task: "Save and restore the log too, on the leader as well as on the followers. A \
                restarted server delivers its commands again from index 1.",
         section: "save-the-log",
-        check: Check::Tests(&["TestPersist1", "TestPersist2", "TestPersist3"]),
+        rules: &[Rule {
+            id: "save-the-log",
+            statement: "The log survives a crash.",
+            tests: &["TestPersist1", "TestPersist2", "TestPersist3"],
+        }],
     },
     Milestone {
         title: "A crash at any moment loses nothing",
@@ -121,20 +169,28 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
                term of a rejected request. Commit an entry of an older term only by committing a \
                later entry of the leader's own term.",
         section: "crash-at-any-moment",
-        check: Check::Tests(&[
-            "TestCommittedSurvives",
-            "TestVoteSurvivesCrash",
-            "TestReplacedEntrySaved",
-            "TestRefusalSavesTerm",
-            "TestFigure8Scripted",
-        ]),
+        rules: &[Rule {
+            id: "crash-at-any-moment",
+            statement: "A crash at any moment loses nothing.",
+            tests: &[
+                "TestCommittedSurvives",
+                "TestVoteSurvivesCrash",
+                "TestReplacedEntrySaved",
+                "TestRefusalSavesTerm",
+                "TestFigure8Scripted",
+            ],
+        }],
     },
     Milestone {
         title: "The leader backs up quickly",
         task: "Let a rejection say where the logs may still match, so that the leader skips a \
                whole term of conflicting entries at once.",
         section: "back-up-quickly",
-        check: Check::Tests(&["TestLongConflict"]),
+        rules: &[Rule {
+            id: "back-up-quickly",
+            statement: "The leader backs up quickly.",
+            tests: &["TestLongConflict"],
+        }],
     },
     Milestone {
         title: "Raft works on an unreliable network",
@@ -142,7 +198,7 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
                seconds. Keep sending while replies are outstanding, and let no late reply move an \
                index backwards.",
         section: "the-official-tests",
-        check: Check::Official,
+        rules: &[],
     },
 ];
 
@@ -153,14 +209,22 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
                remembers that entry's index and term, and saves the snapshot together with the \
                Raft state.",
         section: "trim-the-log",
-        check: Check::Tests(&["TestLogTrimmed"]),
+        rules: &[Rule {
+            id: "trim-the-log",
+            statement: "A snapshot trims the log.",
+            tests: &["TestLogTrimmed"],
+        }],
     },
     Milestone {
         title: "A server restarts from its snapshot",
         task: "After a restart, the service reads the snapshot itself. Raft continues with the \
                entry after the snapshot, and keeps the snapshot when it saves again.",
         section: "restart-from-a-snapshot",
-        check: Check::Tests(&["TestResumesAfterTrim"]),
+        rules: &[Rule {
+            id: "restart-from-a-snapshot",
+            statement: "A server restarts from its snapshot.",
+            tests: &["TestResumesAfterTrim"],
+        }],
     },
     Milestone {
         title: "A lagging follower gets a snapshot",
@@ -168,25 +232,33 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
                InstallSnapshot instead. The follower saves the snapshot, and delivers it before \
                the entries that follow it.",
         section: "send-a-snapshot",
-        check: Check::Tests(&["TestSnapshotBasic", "TestSnapshotInstall", "TestOneBehind"]),
+        rules: &[Rule {
+            id: "send-a-snapshot",
+            statement: "A lagging follower gets a snapshot.",
+            tests: &["TestSnapshotBasic", "TestSnapshotInstall", "TestOneBehind"],
+        }],
     },
     Milestone {
         title: "Late snapshots do no harm",
         task: "A snapshot must not roll the service back, or remove matching entries that follow \
                it. A follower must accept entries that begin inside its snapshot.",
         section: "ignore-late-snapshots",
-        check: Check::Tests(&[
-            "TestLateSnapshot",
-            "TestEntriesBehindSnapshot",
-            "TestEntriesBelowSnapshot",
-            "TestSnapshotInstallUnreliable",
-        ]),
+        rules: &[Rule {
+            id: "ignore-late-snapshots",
+            statement: "Late snapshots do no harm.",
+            tests: &[
+                "TestLateSnapshot",
+                "TestEntriesBehindSnapshot",
+                "TestEntriesBelowSnapshot",
+                "TestSnapshotInstallUnreliable",
+            ],
+        }],
     },
     Milestone {
         title: "Snapshots survive crashes and lost messages",
         task: "Pass the official tests, which combine snapshots with crashes and an unreliable \
                network. A follower must save a snapshot from the leader before it replies.",
         section: "the-official-tests",
-        check: Check::Official,
+        rules: &[],
     },
 ];

@@ -1,6 +1,6 @@
 //! The milestones of the lab whose solution is the crate `shardkv`.
 
-use super::{Check, Milestone};
+use crate::{Milestone, Rule};
 
 pub(crate) const MOVING_SHARDS: &[Milestone] = &[
     Milestone {
@@ -9,7 +9,11 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                without snapshots for now. Let the clerk ask the controller which group owns a key, \
                and send its request to that group's servers.",
         section: "one-group-serves-all-shards",
-        check: Check::Tests(&["TestOneGroup4B"]),
+        rules: &[Rule {
+            id: "one-group-serves-all-shards",
+            statement: "One group serves all shards.",
+            tests: &["TestOneGroup4B"],
+        }],
     },
     Milestone {
         title: "A group serves only its own shards",
@@ -17,7 +21,11 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                its servers at the same point in their log. It rejects requests for shards that it \
                does not own, and the clerk then asks the controller again.",
         section: "a-group-serves-only-its-own-shards",
-        check: Check::Tests(&["TestWrongGroup4B", "TestLostShard4B"]),
+        rules: &[Rule {
+            id: "a-group-serves-only-its-own-shards",
+            statement: "A group serves only its own shards.",
+            tests: &["TestWrongGroup4B", "TestLostShard4B"],
+        }],
     },
     Milestone {
         title: "A shard moves with its data",
@@ -25,7 +33,11 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                new group, by pulling or by pushing. Retry if the other group does not know of the \
                change yet. The new group serves the shard only once the data has arrived.",
         section: "a-shard-moves-with-its-data",
-        check: Check::Tests(&["TestShardsMove4B"]),
+        rules: &[Rule {
+            id: "a-shard-moves-with-its-data",
+            statement: "A shard moves with its data.",
+            tests: &["TestShardsMove4B"],
+        }],
     },
     Milestone {
         title: "No write is lost or repeated",
@@ -33,7 +45,11 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                old owner has executed must reach the new owner, which must not execute it again if \
                the clerk resends it.",
         section: "no-write-is-lost-or-repeated",
-        check: Check::Tests(&["TestLaggingGroup4B", "TestLostReply4B"]),
+        rules: &[Rule {
+            id: "no-write-is-lost-or-repeated",
+            statement: "No write is lost or repeated.",
+            tests: &["TestLaggingGroup4B", "TestLostReply4B"],
+        }],
     },
     Milestone {
         title: "Changes can follow each other quickly",
@@ -41,13 +57,17 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                owner. Its current data must reach each owner in turn, and two groups must never \
                wait for each other forever. A late request of an earlier transfer changes nothing.",
         section: "changes-can-follow-each-other-quickly",
-        check: Check::Tests(&[
-            "TestStaticShards",
-            "TestJoinLeave",
-            "TestRejoinStrict4B",
-            "TestBothWaysStrict4B",
-            "TestLateTransferStrict4B",
-        ]),
+        rules: &[Rule {
+            id: "changes-can-follow-each-other-quickly",
+            statement: "Changes can follow each other quickly.",
+            tests: &[
+                "TestStaticShards",
+                "TestJoinLeave",
+                "TestRejoinStrict4B",
+                "TestBothWaysStrict4B",
+                "TestLateTransferStrict4B",
+            ],
+        }],
     },
     Milestone {
         title: "Groups recover from crashes",
@@ -55,21 +75,29 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                a step that is repeated changes nothing. A clerk also asks the controller again if \
                a whole group is silent.",
         section: "groups-recover-from-crashes",
-        check: Check::Tests(&[
-            "TestSnapshot",
-            "TestMissChange",
-            "TestWaitingClientsStrict4B",
-            "TestCrashedHandOverStrict4B",
-            "TestRepeatedTransferStrict4B",
-            "TestSilentGroupStrict4B",
-        ]),
+        rules: &[Rule {
+            id: "groups-recover-from-crashes",
+            statement: "Groups recover from crashes.",
+            tests: &[
+                "TestSnapshot",
+                "TestMissChange",
+                "TestWaitingClientsStrict4B",
+                "TestCrashedHandOverStrict4B",
+                "TestRepeatedTransferStrict4B",
+                "TestSilentGroupStrict4B",
+            ],
+        }],
     },
     Milestone {
         title: "The old owner deletes its copy",
         task: "Once the new owner has committed a shard, and no earlier, remove the shard's data \
                from every server of the old owner. This is the course's first challenge.",
         section: "the-old-owner-deletes-its-copy",
-        check: Check::Tests(&["TestChallenge1Delete"]),
+        rules: &[Rule {
+            id: "the-old-owner-deletes-its-copy",
+            statement: "The old owner deletes its copy.",
+            tests: &["TestChallenge1Delete"],
+        }],
     },
     Milestone {
         title: "Shards stay available during a change",
@@ -77,6 +105,6 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                soon as it arrives, even if another source is down. This is the second challenge. \
                The other official tests add concurrent clients and lost messages.",
         section: "shards-stay-available-during-a-change",
-        check: Check::Official,
+        rules: &[],
     },
 ];

@@ -1,0 +1,83 @@
+//! The milestones into which each step is divided, and their rules, for `make next`.
+//!
+//! A milestone prescribes behaviour and never design. Its rules must hold in every correct solution
+//! that has only the work of this and the earlier milestones. Milestones have no effect on official
+//! verdicts or on points.
+
+mod kvraft;
+mod kvraft1;
+mod kvsrv1;
+mod mapreduce;
+mod raft;
+mod shardctrler;
+mod shardkv;
+mod shardkv1;
+
+use course::Step;
+
+/// A task of one to four hours. It is reached if all of its rules hold.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Milestone {
+    /// What works once the milestone is reached, such as `A server asks for votes`.
+    pub title: &'static str,
+    /// What the learner adds, in up to three sentences. Each requirement in it is one of `rules`.
+    pub task: &'static str,
+    /// The anchor of the section on the step's page that explains the milestone and its rules.
+    pub section: &'static str,
+    /// The rules, in the order in which they are checked.
+    pub rules: &'static [Rule],
+}
+
+/// A requirement whose violation can be observed from outside a solution.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Rule {
+    /// A short name that no other rule has, such as `one-vote-per-term`.
+    pub id: &'static str,
+    /// The rule in one sentence. The milestone's section has the same sentence in bold.
+    pub statement: &'static str,
+    /// The official or extra tests that fail without the rule. See [`find_test`] for their names.
+    pub tests: &'static [&'static str],
+}
+
+impl Milestone {
+    /// Returns whether the milestone ends `step`, and so also requires the step's official tests.
+    pub fn is_last_of(&self, step: &Step) -> bool {
+        milestones_of(step).last() == Some(self)
+    }
+}
+
+/// Returns the milestones of a step, in order.
+pub fn milestones_of(step: &Step) -> &'static [Milestone] {
+    let lab = step.lab();
+    let by_step: &[&[Milestone]] = match lab.solution {
+        "mapreduce" => &[mapreduce::JOBS],
+        "raft" => &[raft::ELECTION, raft::LOG, raft::PERSISTENCE, raft::SNAPSHOTS],
+        "kvraft" => &[kvraft::SERVICE, kvraft::SNAPSHOTS],
+        "shardctrler" => &[shardctrler::CONFIGURATIONS],
+        "shardkv" => &[shardkv::MOVING_SHARDS],
+        "kvsrv1" => &[kvsrv1::PUTS, kvsrv1::LOCK],
+        "kvraft1" => &[kvraft1::STATE_MACHINE, kvraft1::SERVICE, kvraft1::SNAPSHOTS],
+        "shardkv1" => &[
+            shardkv1::MOVING_SHARDS,
+            shardkv1::FAILING_CONTROLLERS,
+            shardkv1::COMPETING_CONTROLLERS,
+        ],
+        _ => &[],
+    };
+    lab.steps().zip(by_step).find(|(own, _)| *own == step).map_or(&[], |(_, list)| list)
+}
+
+/// Returns the test that a rule of `step` calls `name`, among the `tests` of the step's parts.
+///
+/// One name serves every edition. It may omit the step's name at its end, as in `TestReElection`,
+/// and `TestFirstTask` also names the test `first task`.
+pub fn find_test<T>(
+    step: &Step,
+    name: &str,
+    tests: impl Iterator<Item = T> + Clone,
+    name_of: impl Fn(&T) -> &str,
+) -> Option<T> {
+    let squeezed = |name: &str| name.trim_start_matches("Test").replace(' ', "").to_lowercase();
+    let find = |name: &str| tests.clone().find(|test| squeezed(name_of(test)) == squeezed(name));
+    find(&format!("{name}{}", step.name)).or_else(|| find(name))
+}
