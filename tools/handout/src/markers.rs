@@ -119,6 +119,7 @@ impl<'a> Adapter<'a> {
         let scope = self.scope;
         let holds = match condition.split_whitespace().collect::<Vec<_>>()[..] {
             ["reference"] => Some(false),
+            ["guidance"] => Some(true),
             ["guided"] => Some(scope.style() == HandoutStyle::Guided),
             ["edition", year] => Edition::of_year(year).map(|it| it == scope.lab().edition()),
             ["lab", ref names @ ..] if !names.is_empty() => names
