@@ -8,7 +8,7 @@
 //! | `futex` | defines `syscall`: a thread observes where it waits for a mutex and unlocks it, and virtual deadlines become timeouts | the unit tests of `preemption` and `run` |
 //! | `cpu` | reads CPU-time clocks | its unit test |
 //! | `asleep` | distinguishes a thread that sleeps from one that waits for a CPU | its unit test |
-//! | `stuck` | takes the stack of the test's thread in a signal handler | `cargo test -p lab --test limits --test hangs` |
+//! | `stuck` | takes the stack of the test's thread in a signal handler | `cargo test -p lab -- limits hangs` |
 //! | `fork`, `board` | fork a run, and share counters between the forks | `cargo test -p search` |
 //! | `sealed` | closes the run's memory to other processes | `make check-grade`, `cheats::child_processes_cannot_inspect_their_run` |
 
