@@ -60,6 +60,7 @@ const SUPPORT_CRATES: &[(&str, &[&str])] = &[
     ("tools/handout", &[]),
     ("tools/lab", &[]),
     ("tools/play", &[]),
+    ("tools/progress", &[]),
     ("tools/runner", &[]),
     ("tools/search", &[]),
     ("tools/watch", &[]),

@@ -139,17 +139,23 @@ pub(super) struct NextArgs {
     /// A lab, or one of its parts
     #[arg(value_name = "LAB")]
     pub(super) name: String,
-    /// Check again, with this seed [default: a random one, but a check that failed keeps its seed]
+    /// Check again, starting with this seed [default: a random one]
     #[arg(long, value_name = "S")]
     pub(super) seed: Option<u64>,
     /// Maximum number of parallel runs [default: the number of cores]
     #[arg(long, value_name = "J")]
     pub(super) jobs: Option<NonZeroUsize>,
-    /// Try every milestone before the official tests, even after a failure, and list the results
+    /// Go on without these rules, until they hold; their milestones stay open
+    #[arg(long, value_name = "RULE", value_delimiter = ',')]
+    pub(super) skip: Vec<String>,
+    /// Try the rules of every milestone, even after a failure, list the results, and save nothing
     #[arg(long)]
     pub(super) all: bool,
+    /// Check only the rules of the milestone whose section has this anchor, and save nothing
+    #[arg(long, value_name = "ANCHOR", conflicts_with = "all")]
+    pub(super) milestone: Option<String>,
     /// Only name the next milestone, and leave out the official tests (used by `lab watch`)
-    #[arg(long, hide = true, conflicts_with = "all")]
+    #[arg(long, hide = true, conflicts_with_all = ["all", "milestone"])]
     pub(super) brief: bool,
 }
 

@@ -14,7 +14,7 @@ use runner::bar::Bar;
 use super::{
     failure::replay_command_for_outcome,
     plan::{Job, Plan},
-    progress, replay,
+    progress_bar, replay,
     report::{JobOutcome, Reporter, Totals},
 };
 
@@ -67,7 +67,7 @@ impl RuleResults {
 
 impl<W: Write> Figure2Reporter<W> {
     pub(super) fn new(out: W, plan: &Plan) -> Self {
-        Self { out, bar: progress::new_progress_bar(plan), rows: Vec::new(), unexplained: None }
+        Self { out, bar: progress_bar::new_progress_bar(plan), rows: Vec::new(), unexplained: None }
     }
 }
 
@@ -82,7 +82,7 @@ impl<W: Write> Reporter for Figure2Reporter<W> {
         mut outcome: JobOutcome,
         totals: &Totals,
     ) -> io::Result<()> {
-        progress::advance(&self.bar, totals);
+        progress_bar::advance(&self.bar, totals);
         let sentences = std::mem::take(&mut outcome.record.sentences);
         if outcome.record.failure.is_some() && !sentences.iter().any(|sentence| sentence.broken) {
             self.unexplained.get_or_insert_with(|| replay_command_for_outcome(job, &outcome));
@@ -116,7 +116,7 @@ impl<W: Write> Reporter for Figure2Reporter<W> {
     }
 
     fn on_run_left_out(&mut self, totals: &Totals) {
-        progress::advance(&self.bar, totals);
+        progress_bar::advance(&self.bar, totals);
     }
 
     fn on_all_runs_over(&mut self, totals: &Totals) -> io::Result<()> {

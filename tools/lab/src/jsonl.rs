@@ -12,7 +12,7 @@ use trace::Trace;
 use super::{
     confidence::failure_rate_upper_bound,
     plan::{Job, Plan},
-    progress,
+    progress_bar,
     report::{JobOutcome, Reporter, Totals, print_closing_lines},
 };
 use crate::failure::replay_command_for_outcome;
@@ -101,7 +101,7 @@ struct Summary {
 
 impl<W: Write> JsonlReporter<W> {
     pub(super) fn new(out: W, plan: &Plan) -> Self {
-        Self { out, bar: progress::new_progress_bar(plan), seed: plan.seed }
+        Self { out, bar: progress_bar::new_progress_bar(plan), seed: plan.seed }
     }
 
     fn write(&mut self, line: &impl Serialize) -> io::Result<()> {
@@ -142,12 +142,12 @@ impl<W: Write> Reporter for JsonlReporter<W> {
             output: if passed { String::new() } else { output },
         };
         self.write(&line)?;
-        progress::advance(&self.bar, totals);
+        progress_bar::advance(&self.bar, totals);
         Ok(())
     }
 
     fn on_run_left_out(&mut self, totals: &Totals) {
-        progress::advance(&self.bar, totals);
+        progress_bar::advance(&self.bar, totals);
     }
 
     fn on_all_runs_over(&mut self, totals: &Totals) -> io::Result<()> {

@@ -10,9 +10,11 @@ use runner::{failure::is_todo_panic, signals::TerminationSignals};
 
 use super::{
     failure::{Findings, Report, replay_command_for_outcome},
+    next,
     plan::{Job, Plan},
     replay,
     report::JobOutcome,
+    saved_results::is_official,
     session::JobContext,
     smallest,
 };
@@ -114,16 +116,41 @@ impl FailedRuns {
             other.map(|(_, line)| format!("to explain another failure, run it alone: {line}\n"));
         let is_requested = session.plan.is_requested(&job);
         let test = if is_requested { "" } else { "the extra test " };
-        let title = format!("look at this failure first: {test}{}\n", job.case.name);
+        let rule = next::rule_checked_by(&job.case).map(|(_, lines)| lines).unwrap_or_default();
+        let title = format!("look at this failure first: {test}{}\n{rule}", job.case.name);
         Ok(LastScreen {
             text: other.unwrap_or_default() + &report.last_screen(&title, &faults),
             has_found_fault: outcome.fault && is_requested,
         })
     }
 
-    /// Returns the most promising failure. If that needs a diagnosis, returns a failure whose
-    /// diagnosis names a cause instead, or else the first that has a diagnosis.
+    /// If an official test of a whole part has failed, returns the failed run of the first rule
+    /// whose check fails. Such a check arranges one race, so it explains more than a diagnosis.
+    async fn failed_rule(&self, plan: &Plan) -> Option<(Job, JobOutcome)> {
+        let is_settled = self.0.iter().any(|(_, run)| Promise::of(run) <= Promise::Unwritten);
+        let (failed, _) = self.0.iter().find(|(job, _)| is_official(&job.case))?;
+        if is_settled || plan.beyond.is_empty() {
+            return None;
+        }
+        if lab_of_part(failed.case.part).simulated {
+            let (job, run) = next::first_failed_rule(plan, &failed.case).await?;
+            // The run is not one of this plan's, so it counts as unrequested.
+            return Some((Job { index: u64::MAX, ..job }, run));
+        }
+        // Further runs in real time would take minutes, so choose among those that have failed.
+        let extra = self.0.iter().filter(|(job, _)| !is_official(&job.case));
+        let of_rules = extra.filter_map(|run| Some((next::rule_checked_by(&run.0.case)?.0, run)));
+        let (_, (job, run)) = of_rules.min_by_key(|(position, _)| *position)?;
+        Some((*job, run.without_output()))
+    }
+
+    /// Returns the failure of a rule, or else the most promising failure. If that needs a
+    /// diagnosis, returns a failure whose diagnosis names a cause instead, or else the first that
+    /// has a diagnosis.
     async fn choose(mut self, session: &JobContext) -> Option<(Job, JobOutcome, Findings)> {
+        if let Some(run) = self.failed_rule(&session.plan).await {
+            self.0 = vec![run];
+        }
         self.0.sort_by_key(|(job, outcome)| {
             let promise = Promise::of(outcome);
             // The course's tests get harder, so the first is best. Among extra tests, and for a

@@ -45,7 +45,7 @@ mod logs;
 mod next;
 mod official;
 mod plan;
-mod progress;
+mod progress_bar;
 mod replay;
 mod report;
 mod saved_results;

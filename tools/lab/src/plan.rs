@@ -77,6 +77,8 @@ pub(super) struct Plan {
     pub(super) runs: NonZeroU64,
     /// Seed of the first run of every test.
     pub(super) seed: u64,
+    /// If this is not empty, it has the seed of each of `cases`, and whether that run is strict.
+    listed_runs: Vec<(u64, bool)>,
     pub(super) clock: Clock,
     /// The number of parallel runs.
     pub(super) jobs: NonZeroUsize,
@@ -140,6 +142,7 @@ impl Plan {
             cases: group_by_package(cases),
             runs: args.runs,
             seed: args.seed.unwrap_or_else(seed::random),
+            listed_runs: Vec::new(),
             clock: args.clock,
             jobs: args.jobs.unwrap_or_else(cpu_core_count),
             timeout: args.timeout,
@@ -159,13 +162,14 @@ impl Plan {
         Ok(plan)
     }
 
-    /// Plans one run of each of these tests on the virtual clock.
-    pub(super) fn once(cases: Vec<TestCase>, seed: u64, jobs: Option<NonZeroUsize>) -> Self {
+    /// Plans these runs on the virtual clock. Each has a test, a seed, and whether it is strict.
+    pub(super) fn of_runs(runs: &[(TestCase, u64, bool)], jobs: Option<NonZeroUsize>) -> Self {
         Self {
-            cases,
+            cases: runs.iter().map(|(case, ..)| *case).collect(),
             whole: Vec::new(),
             runs: NonZeroU64::MIN,
-            seed,
+            seed: 0,
+            listed_runs: runs.iter().map(|(_, seed, strict)| (*seed, *strict)).collect(),
             clock: Clock::Virtual,
             jobs: jobs.unwrap_or_else(cpu_core_count),
             timeout: None,
@@ -203,15 +207,12 @@ impl Plan {
         if index >= asked && (is_last || round >= extra_tests::SEEDS_PER_EXTRA_TEST) {
             return None;
         }
-        let case = *cases.get(usize::try_from(place).ok()?)?;
-        let strict = self.strict || case.kind.is_strict();
-        Some(Job {
-            index,
-            case,
-            seed: self.seed.wrapping_add(round),
-            schedule: self.schedule,
-            strict,
-        })
+        let place = usize::try_from(place).ok()?;
+        let case = *cases.get(place)?;
+        let listed = self.listed_runs.get(place).copied();
+        let (seed, strict) = listed.unwrap_or((self.seed.wrapping_add(round), self.strict));
+        let strict = strict || case.kind.is_strict();
+        Some(Job { index, case, seed, schedule: self.schedule, strict })
     }
 
     /// Returns whether the user requested this run.

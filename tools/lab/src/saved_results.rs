@@ -1,81 +1,178 @@
-//! Saves the results of a learner's runs, for `make progress`.
+//! Saves the results of a learner's runs with the crate `progress`, and reads them back.
 
 use std::path::PathBuf;
 
-use protocol::{TestCase, TestKind, course::Step, shell::variables_for_make_command};
+use milestones::{Milestone, Rule, milestones_of};
+use progress::{Attempt, Build, CodeVersion, FailingRun, Outcome, StepProgress, TestRecord};
+use protocol::{
+    Clock, TestCase, TestKind,
+    course::{Lab, Step},
+    shell::variables_for_make_command,
+};
 use runner::{
     suites,
-    workspace::{
-        self, WorkspaceKind,
-        progress::{CodeVersion, TestResult},
-    },
+    workspace::{self, WorkspaceKind},
 };
 
 use super::{
     plan::{Job, Plan},
-    replay::replay_command,
+    replay::{is_hang, replay_command},
     report::JobOutcome,
 };
 
-/// Returns the root of the learner's workspace, if the plan runs that workspace's present code in the
-/// ordinary way. Only such results are saved.
-pub(super) fn root_for_results(plan: &Plan) -> Option<PathBuf> {
-    let is_ordinary = plan.schedule.is_none()
-        && variables_for_make_command().is_empty()
-        && plan.suites().iter().all(|suite| suite.source_changed_since_build().is_none());
-    let root = workspace::find_root().filter(|_| is_ordinary)?;
-    (WorkspaceKind::of(&root) != WorkspaceKind::Reference).then_some(root)
+/// Returns whether the test is one of those that decide whether its step passes.
+pub(super) fn is_official(case: &TestCase) -> bool {
+    matches!(case.kind, TestKind::Official | TestKind::Threaded)
 }
 
 /// Returns the tests that decide whether a step passes.
 pub(super) fn tests_of_step(step: &Step) -> Vec<TestCase> {
     let mut tests = suites::cases();
-    tests.retain(|case| {
-        matches!(case.kind, TestKind::Official | TestKind::Threaded)
-            && step.contains_test(case.part, case.name)
-    });
+    tests.retain(|case| is_official(case) && step.contains_test(case.part, case.name));
     tests
 }
 
-/// Saves the results of the tests that decide whether a step passes.
-pub(super) struct ResultSaver {
+/// Returns the tests of one of a step's rules, or `None` if one of them has not been built.
+pub(super) fn tests_of_rule(step: &Step, rule: &Rule) -> Option<Vec<TestCase>> {
+    let all = suites::all().iter().flat_map(|suite| &suite.listing.tests);
+    let of_step = all.filter(|case| step.parts.contains(&case.part));
+    let find = |name: &&str| milestones::find_test(step, name, of_step.clone(), |case| case.name);
+    rule.tests.iter().map(|name| find(name).copied()).collect()
+}
+
+/// The saved results of one of the learner's labs. A result that cannot be written is only shown as
+/// not run, so writing never fails.
+pub(super) struct SavedResults {
     root: PathBuf,
-    /// The steps that the plan touches, each with its tests and its code at the start of the runs.
-    steps: Vec<(&'static Step, Vec<TestCase>, CodeVersion)>,
+    /// The programs that this process runs, or `None` if it is not known what they were built from.
+    /// No result is then current or saved.
+    build: Option<Build>,
+}
+
+impl SavedResults {
+    /// Returns `None` unless `lab` is the learner's, and runs on the workspace's own crates.
+    pub(super) fn open(lab: &Lab) -> Option<Self> {
+        let root = workspace::find_root().filter(|_| variables_for_make_command().is_empty())?;
+        if !WorkspaceKind::of(&root).learners_labs().contains(&lab) {
+            return None;
+        }
+        let suite = suites::all().iter().find(|suite| suite.name == lab.suite)?;
+        let build = Build::identify(&root, lab, &suites::folder().ok()?);
+        Some(Self { root, build: build.filter(|_| !suite.was_replaced()) })
+    }
+
+    /// Returns the version of the code that is tested, unless a build has replaced that code.
+    pub(super) fn code(&self) -> Option<CodeVersion> {
+        self.build.as_ref().filter(|build| build.is_in_place()).map(|build| build.code)
+    }
+
+    pub(super) fn read(&self, step: &'static Step) -> StepProgress {
+        StepProgress::read(&self.root, step, self.code())
+    }
+
+    /// Remembers the seed of a run that has failed, or forgets the seed of one that has not.
+    pub(super) fn save_run(&self, step: &Step, job: &Job, outcome: &JobOutcome) {
+        self.update(step, &job.case, |record, code| {
+            if outcome.passed() {
+                return record.remove_failure(job.seed, job.strict);
+            }
+            // On the real clock a seed does not determine the run, so one is as good as several.
+            if job.case.real_clock {
+                record.failing.clear();
+            }
+            let replay = replay_command(job, Clock::Virtual, false);
+            record.add_failure(FailingRun { code, seed: job.seed, strict: job.strict, replay });
+        });
+    }
+
+    /// Saves that a test has passed all the runs that a milestone requires of it.
+    pub(super) fn save_pass(&self, step: &Step, case: &TestCase) {
+        self.update(step, case, |record, code| record.passed_with = Some(code));
+    }
+
+    fn update(
+        &self,
+        step: &Step,
+        case: &TestCase,
+        edit: impl FnOnce(&mut TestRecord, CodeVersion),
+    ) {
+        let Some(code) = self.code() else { return };
+        let old = TestRecord::read(&self.root, step, case.part, case.name);
+        let mut record = old.clone();
+        edit(&mut record, code);
+        if record != old {
+            let decides_step = is_official(case) && step.contains_test(case.part, case.name);
+            record.official_count = decides_step.then(|| tests_of_step(step).len());
+            record.save(&self.root, step).ok();
+        }
+    }
+
+    pub(super) fn last_attempt(&self, step: &Step, milestone: &Milestone) -> Option<Attempt> {
+        Attempt::read(&self.root, step, milestone)
+    }
+
+    pub(super) fn save_attempt(&self, step: &Step, milestone: &Milestone, outcome: Outcome) {
+        if let Some(code) = self.code() {
+            Attempt { outcome, code }.save(&self.root, step, milestone).ok();
+        }
+    }
+
+    pub(super) fn set_skipped(&self, step: &Step, id: &str, is_skipped: bool) {
+        progress::set_skipped(&self.root, step, id, is_skipped).ok();
+    }
+
+    /// Makes the lab of `step` the one at which `make next` continues.
+    fn mark_as_tested_last(&self, step: &Step) {
+        progress::mark_as_tested_last(&self.root, step).ok();
+    }
+}
+
+/// Saves the runs of `lab test` that matter to a milestone.
+pub(super) struct ResultSaver(Vec<TestedStep>);
+
+/// A step whose results a plan affects.
+struct TestedStep {
+    step: &'static Step,
+    results: SavedResults,
+    /// The step's official tests, and the tests of its rules.
+    tests: Vec<TestCase>,
 }
 
 impl ResultSaver {
-    /// Returns `None` unless the plan runs the workspace's present code in the ordinary way.
-    pub(super) fn new(plan: &Plan) -> Option<Self> {
-        let root = root_for_results(plan)?;
-        let labs = WorkspaceKind::of(&root).learners_labs();
+    /// Returns a saver that does nothing unless the plan runs the tests as `lab next` would.
+    pub(super) fn new(plan: &Plan) -> Self {
+        let is_ordinary = plan.schedule.is_none() && plan.clock == Clock::Virtual;
         let mut steps = Vec::new();
-        for step in labs.iter().flat_map(|lab| lab.steps()) {
-            let is_in_step = |case: &TestCase| step.contains_test(case.part, case.name);
-            if plan.cases.iter().any(is_in_step) {
-                steps.push((step, tests_of_step(step), CodeVersion::read(&root, step.lab())));
+        for step in protocol::course::STEPS.iter().filter(|_| is_ordinary) {
+            let is_tested = plan.cases.iter().any(|case| step.parts.contains(&case.part));
+            let Some(results) = is_tested.then(|| SavedResults::open(step.lab())).flatten() else {
+                continue;
+            };
+            let rules = milestones_of(step).iter().flat_map(|milestone| milestone.rules);
+            let mut tests = tests_of_step(step);
+            tests.extend(rules.filter_map(|rule| tests_of_rule(step, rule)).flatten());
+            if plan.cases.iter().any(|case| tests.contains(case)) {
+                results.mark_as_tested_last(step);
+                steps.push(TestedStep { step, results, tests });
             }
         }
-        Some(Self { root, steps })
+        Self(steps)
     }
 
-    /// Saves the result of one run, unless the machine or the framework was at fault.
+    /// Saves one run, unless its failure may be due to the machine, the framework or `--timeout`.
     pub(super) fn save(&self, plan: &Plan, job: &Job, outcome: &JobOutcome) {
-        let failure = outcome.record.failure.as_ref();
-        if failure.is_some_and(|failure| failure.kind.is_framework_or_machine_fault()) {
+        let is_cut_short = outcome.record.failure.as_ref().is_some_and(is_hang);
+        if outcome.is_framework_or_machine_fault() || (is_cut_short && plan.timeout.is_some()) {
             return;
         }
-        let passed = failure.is_none();
-        // Further passes add nothing to the first, and would slow down a long series of runs.
-        if passed && job.seed != plan.seed {
-            return;
-        }
-        for (step, tests, code) in &self.steps {
-            let Some(index) = tests.iter().position(|case| *case == job.case) else { continue };
-            let (code, replay) = (*code, replay_command(job, plan.clock, false));
-            let result = TestResult { code, index, tests_in_step: tests.len(), passed, replay };
-            // A result that cannot be saved is shown as not run, which must not fail the test.
-            result.save(&self.root, step).ok();
+        for TestedStep { step, results, .. } in
+            self.0.iter().filter(|it| it.tests.contains(&job.case))
+        {
+            results.save_run(step, job, outcome);
+            // The extra tests of a rule need several runs, which only `lab next` counts.
+            if is_official(&job.case) && outcome.passed() && outcome.skip_reason().is_none() {
+                results.save_pass(step, &job.case);
+            }
         }
     }
 }

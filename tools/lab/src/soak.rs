@@ -11,7 +11,7 @@ use runner::{
 use super::{
     confidence, failure,
     plan::{Job, Plan},
-    progress,
+    progress_bar,
     report::{JobOutcome, Reporter, Totals},
 };
 
@@ -29,7 +29,7 @@ pub(super) struct ManyRunsReporter<W> {
 
 impl<W: Write> ManyRunsReporter<W> {
     pub(super) fn new(out: W, plan: &Plan) -> Self {
-        Self { out, bar: progress::new_progress_bar(plan) }
+        Self { out, bar: progress_bar::new_progress_bar(plan) }
     }
 }
 
@@ -51,7 +51,7 @@ impl<W: Write> Reporter for ManyRunsReporter<W> {
         outcome: JobOutcome,
         totals: &Totals,
     ) -> io::Result<()> {
-        progress::advance(&self.bar, totals);
+        progress_bar::advance(&self.bar, totals);
         if outcome.passed() {
             return Ok(());
         }
@@ -65,7 +65,7 @@ impl<W: Write> Reporter for ManyRunsReporter<W> {
     }
 
     fn on_run_left_out(&mut self, totals: &Totals) {
-        progress::advance(&self.bar, totals);
+        progress_bar::advance(&self.bar, totals);
     }
 
     fn on_all_runs_over(&mut self, totals: &Totals) -> io::Result<()> {

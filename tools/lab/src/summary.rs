@@ -11,7 +11,7 @@ use runner::bar::Bar;
 use super::{
     failure,
     plan::{Job, Plan},
-    progress,
+    progress_bar,
     report::{JobOutcome, Reporter, Totals},
 };
 
@@ -101,7 +101,7 @@ impl<W: Write> Reporter for SummaryReporter<W> {
         outcome: JobOutcome,
         totals: &Totals,
     ) -> io::Result<()> {
-        progress::advance(&self.bar, totals);
+        progress_bar::advance(&self.bar, totals);
         let row = self.rows.iter_mut().find(|row| row.lab == lab_of_part(job.case.part));
         let row = row.expect("each lab of the plan has a row");
         let counts = row.counts(job.case.kind);
@@ -122,7 +122,7 @@ impl<W: Write> Reporter for SummaryReporter<W> {
     }
 
     fn on_run_left_out(&mut self, totals: &Totals) {
-        progress::advance(&self.bar, totals);
+        progress_bar::advance(&self.bar, totals);
     }
 
     fn on_all_runs_over(&mut self, totals: &Totals) -> io::Result<()> {

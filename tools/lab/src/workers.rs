@@ -29,7 +29,6 @@ use super::{
     extra_tests::{self, ExtraTestResults},
     last_screen::FailedRuns,
     plan::{Job, Plan, Queue},
-    replay,
     report::{JobOutcome, Reporter, Totals, WorkerEvent},
     saved_results::ResultSaver,
     session::JobContext,
@@ -124,38 +123,37 @@ async fn run_plan(plan: Plan) -> io::Result<u8> {
     Ok(totals.exit_code())
 }
 
-/// Executes the runs of `plan` without reporting them, and returns the first run in the plan's order
-/// that fails. The later runs are abandoned.
-pub(super) async fn find_first_failure(
+/// Executes the runs of `plan` without reporting them, and passes them to `on_finished` in the
+/// plan's order, up to the first that fails. The later runs are abandoned.
+pub(super) async fn run_until_first_failure(
     plan: Plan,
-    saver: Option<ResultSaver>,
-) -> io::Result<Option<(Job, JobOutcome)>> {
+    mut on_finished: impl FnMut(Job, JobOutcome),
+) -> io::Result<()> {
     let session = Arc::new(JobContext::new(plan)?);
     let (events, mut receiver) = mpsc::channel(EVENT_CHANNEL_CAPACITY);
     let mut workers = start_workers(&session, &events, false);
     drop(events);
     let mut finished = BTreeMap::new();
     for index in 0..session.plan.len() {
-        let (job, mut outcome) = loop {
+        let (job, outcome) = loop {
             if let Some(run) = finished.remove(&index) {
                 break run;
             }
-            let Some(WorkerEvent::Finished(job, outcome)) = receiver.recv().await else {
-                return Err(io::Error::other("the test framework has lost a run"));
+            match receiver.recv().await {
+                Some(WorkerEvent::Finished(job, run)) => finished.insert(job.index, (job, *run)),
+                // A run is left out only after an earlier one has hung, which ends this loop.
+                Some(_) => continue,
+                None => return Err(io::Error::other("the test framework has lost a run")),
             };
-            finished.insert(job.index, (job, *outcome));
         };
-        if let Some(saver) = &saver {
-            saver.save(&session.plan, &job, &outcome);
-        }
-        if !outcome.passed() {
-            workers.shutdown().await;
-            replay::rerun_failure_with_tracing(&session, &job, &mut outcome).await;
-            replay::locate_tasks_before_failure(&session, &job, &mut outcome).await;
-            return Ok(Some((job, outcome)));
+        let has_failed = !outcome.passed();
+        on_finished(job, outcome);
+        if has_failed {
+            break;
         }
     }
-    Ok(None)
+    workers.shutdown().await;
+    Ok(())
 }
 
 /// Starts as many workers as runs may execute in parallel. Each worker takes the next job when it
@@ -287,13 +285,12 @@ async fn collect_results(
                 Some(WorkerEvent::Finished(job, outcome)) if plan.is_requested(&job) => {
                     failed.add(&job, &outcome);
                     totals.record_run(&job, &outcome);
-                    if let Some(saver) = &saver {
-                        saver.save(plan, &job, &outcome);
-                    }
+                    saver.save(plan, &job, &outcome);
                     reporter.on_run_finished(&job, *outcome, totals)?;
                 }
                 Some(WorkerEvent::Finished(job, outcome)) => {
                     failed.add(&job, &outcome);
+                    saver.save(plan, &job, &outcome);
                     beyond.add(&job, &outcome);
                 }
             },

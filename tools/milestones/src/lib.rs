@@ -36,6 +36,7 @@ pub struct Rule {
     /// The rule in one sentence. The milestone's section has the same sentence in bold.
     pub statement: &'static str,
     /// The official or extra tests that fail without the rule. See [`find_test`] for their names.
+    /// No other rule of the milestone has one of them.
     pub tests: &'static [&'static str],
 }
 

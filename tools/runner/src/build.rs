@@ -13,6 +13,7 @@ use tokio::{process::Command, task::spawn_blocking};
 use xtask::{
     cargo::{JSON_MESSAGES_FLAG, Metadata, last_executable},
     freshness,
+    recording::Recording,
 };
 
 /// Returns the programs that these suites need: the suites themselves, and the programs they start.
@@ -41,8 +42,14 @@ pub fn cargo_build_arguments<'a>(programs: &[&'a str]) -> Vec<&'a str> {
 /// # Errors
 /// If cargo cannot be started.
 pub async fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>> {
-    let _lock = reveal_hidden_changes(root).await;
-    build_and_return_folder(cargo_command(root, &cargo_build_arguments(programs))).await
+    let lock = reveal_hidden_changes(root).await;
+    let recording = lock.as_ref().and_then(|_| Recording::start(root));
+    let command = cargo_command(root, &cargo_build_arguments(programs));
+    let folder = build_and_return_folder(command).await?;
+    if let Some((recording, folder)) = recording.zip(folder.as_ref()) {
+        recording.finish(folder, programs);
+    }
+    Ok(folder)
 }
 
 /// Like `build`, but for a copy of a workspace. The copy's crates must have a different version

@@ -88,6 +88,11 @@ impl Suite {
         command
     }
 
+    /// Returns whether a build has replaced the program since its tests were listed.
+    pub fn was_replaced(&self) -> bool {
+        self.image.differs_from(&self.location)
+    }
+
     /// Returns a source file that was changed after the program was built, if any. The program then
     /// does not contain those changes.
     pub fn source_changed_since_build(&self) -> Option<PathBuf> {
@@ -111,13 +116,16 @@ impl OpenExecutable {
         Ok(OpenExecutable { path, file })
     }
 
+    fn differs_from(&self, other: &Path) -> bool {
+        let stamp = |file: fs::Metadata| (file.len(), file.mtime(), file.mtime_nsec());
+        self.file.metadata().map(stamp).ok() != fs::metadata(other).map(stamp).ok()
+    }
+
     /// Without `/proc`, a rebuild replaces the program for all later runs. This function prints a
     /// note the first time that it detects a replaced program.
     fn note_if_replaced(&self) {
         static NOTED: Once = Once::new();
-        if let (Ok(opened), Ok(current)) = (self.file.metadata(), fs::metadata(&self.path))
-            && (opened.len(), opened.mtime()) != (current.len(), current.mtime())
-        {
+        if self.differs_from(&self.path) {
             NOTED.call_once(|| {
                 print_note("note: the tests were rebuilt; the remaining runs use the new code");
             });
@@ -133,7 +141,8 @@ pub fn all() -> &'static [Suite] {
 
 /// Returns the tests of all suites, in the course's order.
 pub fn cases() -> Vec<TestCase> {
-    tests_in_suites(all())
+    static CASES: OnceLock<Vec<TestCase>> = OnceLock::new();
+    CASES.get_or_init(|| tests_in_suites(all())).clone()
 }
 
 /// Returns all tests of these suites. A test that every suite contains is listed once.

@@ -7,7 +7,6 @@ use std::{
 
 pub use xtask::{
     files::{is_hidden_or_editor_file, list_source_entries},
-    progress,
     workspace::WorkspaceKind,
 };
 

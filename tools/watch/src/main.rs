@@ -132,7 +132,14 @@ impl WatchState {
             Ok(tests) => tests,
             Err(error_output) => return Ok(Some(forward_error(&error_output))),
         };
-        let runs = self.memory.plan_runs(&tests, self.args.seed.unwrap_or_else(seed::random));
+        // With `--seed`, the user asks for that seed alone.
+        let saved = if self.args.seed.is_some() {
+            Vec::new()
+        } else {
+            round::saved_failing_runs(&self.root)
+        };
+        let runs =
+            self.memory.plan_runs(&saved, &tests, self.args.seed.unwrap_or_else(seed::random));
         let (mut skipped, mut warned) = (BTreeSet::new(), BTreeSet::new());
         for run in &runs {
             let output = programs::run(&self.root, folder, run, self.args.clock.name()).await?;

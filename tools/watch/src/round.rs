@@ -1,11 +1,30 @@
 //! Chooses the order and the seeds of the runs in a round. A round is the sequence of test runs
 //! that follows one build.
 
+use std::path::Path;
+
+use progress::TestRecord;
+use protocol::course::Lab;
+use runner::workspace::WorkspaceKind;
+
 /// A test, named as `part/name`, and a seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Run {
     pub(super) test: String,
     pub(super) seed: u64,
+}
+
+/// Returns the failing runs that are saved in a learner's workspace, apart from those that failed
+/// only because of `--strict`.
+pub(super) fn saved_failing_runs(root: &Path) -> Vec<Run> {
+    let steps = WorkspaceKind::of(root).learners_labs().into_iter().flat_map(Lab::steps);
+    let mut runs = Vec::new();
+    for record in steps.flat_map(|step| TestRecord::read_all(root, step)) {
+        let test = format!("{}/{}", record.part, record.name);
+        let failing = record.failing.iter().filter(|run| !run.strict);
+        runs.extend(failing.map(|run| Run { test: test.clone(), seed: run.seed }));
+    }
+    runs
 }
 
 /// Remembers the run that failed after an earlier build.
@@ -16,15 +35,18 @@ pub(super) struct FailedRunTracker {
 
 impl FailedRunTracker {
     /// Returns the runs to perform after a build. The run that failed comes first, with its old
-    /// seed, to show whether it is fixed. All tests follow in the course's order.
-    pub(super) fn plan_runs(&self, tests: &[String], seed: u64) -> Vec<Run> {
-        let again = self.failing.iter().filter(|run| tests.contains(&run.test)).cloned();
+    /// seed, to show whether it is fixed. Then come the `saved` runs that have failed in other
+    /// commands, and all tests in the course's order.
+    pub(super) fn plan_runs(&self, saved: &[Run], tests: &[String], seed: u64) -> Vec<Run> {
+        let again = self.failing.iter().chain(saved).filter(|run| tests.contains(&run.test));
         let all = tests.iter().map(|test| Run { test: test.clone(), seed });
-        let mut runs: Vec<Run> = again.collect();
-        let first = runs.first().cloned();
-        // Skip a second run of the failed test with the same seed, because it would give the same
-        // result.
-        runs.extend(all.filter(|run| first.as_ref() != Some(run)));
+        let mut runs: Vec<Run> = Vec::new();
+        for run in again.cloned().chain(all) {
+            // A second run with the same seed would give the same result.
+            if !runs.contains(&run) {
+                runs.push(run);
+            }
+        }
         runs
     }
 
@@ -58,7 +80,7 @@ mod tests {
 
     #[test]
     fn without_an_earlier_failure_all_tests_run_in_order() {
-        let runs = FailedRunTracker::default().plan_runs(&tests(), 7);
+        let runs = FailedRunTracker::default().plan_runs(&[], &tests(), 7);
         assert_eq!(runs, [run("2A/A", 7), run("2A/B", 7), run("2A/C", 7)]);
     }
 
@@ -68,10 +90,22 @@ mod tests {
         assert!(memory.record_result(&run("2A/A", 7), true));
         assert!(!memory.record_result(&run("2A/B", 7), false), "no run may follow a failure");
         assert_eq!(
-            memory.plan_runs(&tests(), 8),
+            memory.plan_runs(&[], &tests(), 8),
             [run("2A/B", 7), run("2A/A", 8), run("2A/B", 8), run("2A/C", 8)]
         );
-        assert_eq!(memory.plan_runs(&tests(), 7), [run("2A/B", 7), run("2A/A", 7), run("2A/C", 7)]);
+        assert_eq!(
+            memory.plan_runs(&[], &tests(), 7),
+            [run("2A/B", 7), run("2A/A", 7), run("2A/C", 7)]
+        );
+    }
+
+    #[test]
+    fn seeds_that_failed_in_other_commands_are_tried_again() {
+        let saved = [run("2A/C", 3), run("2B/D", 4), run("2A/A", 7)];
+        assert_eq!(
+            FailedRunTracker::default().plan_runs(&saved, &tests(), 7),
+            [run("2A/C", 3), run("2A/A", 7), run("2A/B", 7), run("2A/C", 7)]
+        );
     }
 
     #[test]
@@ -79,15 +113,15 @@ mod tests {
         let mut memory = FailedRunTracker::default();
         memory.record_result(&run("2A/B", 7), false);
         memory.record_result(&run("2A/B", 8), true);
-        assert_eq!(memory.plan_runs(&tests(), 8)[0], run("2A/B", 7));
+        assert_eq!(memory.plan_runs(&[], &tests(), 8)[0], run("2A/B", 7));
         memory.record_result(&run("2A/B", 7), true);
-        assert_eq!(memory.plan_runs(&tests(), 9)[0], run("2A/A", 9));
+        assert_eq!(memory.plan_runs(&[], &tests(), 9)[0], run("2A/A", 9));
     }
 
     #[test]
     fn a_failed_test_that_no_longer_exists_is_not_run_again() {
         let mut memory = FailedRunTracker::default();
         memory.record_result(&run("2A/Old", 7), false);
-        assert_eq!(memory.plan_runs(&tests(), 8)[0], run("2A/A", 8));
+        assert_eq!(memory.plan_runs(&[], &tests(), 8)[0], run("2A/A", 8));
     }
 }

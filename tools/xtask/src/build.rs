@@ -12,11 +12,12 @@ use std::{
 use xtask::{
     cargo::{self, Metadata},
     copy::{
-        REAL_FOLDERS_VARIABLE, Replacement, WorkspaceCopy, describe_real_folders,
-        parse_real_folders,
+        COPIES_FOLDER, REAL_FOLDERS_VARIABLE, Replacement, WorkspaceCopy, copy_name,
+        describe_real_folders, parse_real_folders,
     },
     files::{WORKSPACE_RECORD_FILE, create_target_folder},
     freshness::{self, hash_of},
+    recording::Recording,
     reuse,
     targets::REAL_SERVER_TESTS_FOLDER,
 };
@@ -104,8 +105,7 @@ impl BuildConfiguration {
             build.features = Some(format!("{DISK_FEATURES},kvraft/read-index,shardkv/servers"));
             build.clean_if_moved()?;
         } else if !replacements.is_empty() {
-            build =
-                build.prepare_build_of_copy(&workspace_copy_name(&replacements), &replacements)?;
+            build = build.prepare_build_of_copy(&copy_name(&replacements), &replacements)?;
             let folders = describe_real_folders(&replacements);
             build.environment.push((REAL_FOLDERS_VARIABLE, folders.into()));
         }
@@ -135,7 +135,7 @@ impl BuildConfiguration {
 
     /// Copies the workspace with these crates replaced, and prepares the build of that copy.
     fn prepare_build_of_copy(&self, name: &str, replacements: &[Replacement]) -> Result<Self> {
-        let folder = self.metadata.target_dir.join("with-labs").join(name);
+        let folder = self.metadata.target_dir.join(COPIES_FOLDER).join(name);
         let build =
             Self { root: folder.join("workspace"), ..self.in_target_dir(folder.join("target")) };
         // Another workspace may share the build directory, and have a copy of the same name.
@@ -254,7 +254,10 @@ impl BuildConfiguration {
         names: &[&str],
         flags: &[&str],
     ) -> Result<BuiltPrograms> {
-        let _lock = freshness::reveal_or_warn(&self.metadata);
+        let lock = freshness::reveal_or_warn(&self.metadata);
+        // Without the lock, cargo may overlook changes. Other settings build other programs.
+        let is_ordinary = lock.is_some() && self.environment.is_empty();
+        let recording = is_ordinary.then(|| Recording::start(&self.root)).flatten();
         let mut cargo = self.plain_cargo_command("build");
         // With `--workspace`, third-party crates get the same features whichever programs are
         // built, so each of them is compiled only once.
@@ -267,6 +270,9 @@ impl BuildConfiguration {
         let folder = folder.ok_or_else(|| {
             Failure::new(BUILD_FAILED_EXIT_CODE, "cargo did not report any program")
         })?;
+        if let Some(recording) = recording {
+            recording.finish(&folder, names);
+        }
         Ok(BuiltPrograms { folder, environment: self.environment.clone() })
     }
 }
@@ -343,26 +349,4 @@ fn describe_alternative_solutions(name: &str) -> String {
     } else {
         format!(", nor one of these names: {}", names.join(", "))
     }
-}
-
-/// Returns a name for the copy of the workspace with these replacements. The name is valid both as
-/// a file name and as part of a package's version number.
-fn workspace_copy_name(replacements: &[Replacement]) -> String {
-    const NAME_LENGTH_MAX: usize = 150;
-    let folders: Vec<_> = replacements.iter().map(|other| other.folder.to_string_lossy()).collect();
-    let joined = folders
-        .iter()
-        .map(|folder| folder.trim_matches('/'))
-        .collect::<Vec<_>>()
-        .join("-")
-        .replace('/', "-");
-    let name: String = joined
-        .chars()
-        .map(|c| if c.is_ascii_alphanumeric() { c } else { '-' })
-        .take(NAME_LENGTH_MAX)
-        .collect();
-    if name == joined {
-        return name;
-    }
-    format!("{name}-{:08x}", hash_of(&folders) >> 32)
 }

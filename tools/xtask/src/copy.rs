@@ -19,6 +19,7 @@ use std::{
 
 use crate::{
     files::{self, FolderSynchronizer, OriginalPathByCopyPath},
+    freshness::hash_of,
     old_layouts,
 };
 
@@ -30,7 +31,7 @@ const UNCOPIED_FOLDERS: [&str; 3] = ["docs/book", "tests/solutions", "tests/muta
 const MARKER_CRATE_NAME: &str = "workspace-copy-marker";
 /// The crates, and folders of crates, that work the same whichever workspace compiled them. The
 /// labs do too. Other crates, such as the handout generator, read files of their own workspace.
-const FRAMEWORK_CRATE_FOLDERS: [&str; 11] = [
+const FRAMEWORK_CRATE_FOLDERS: [&str; 12] = [
     "labgob",
     "labrpc",
     "support",
@@ -39,6 +40,7 @@ const FRAMEWORK_CRATE_FOLDERS: [&str; 11] = [
     "tools/lab",
     "tools/milestones",
     "tools/play",
+    "tools/progress",
     "tools/runner",
     "tools/search",
     "tools/xtask",
@@ -51,6 +53,31 @@ pub struct Replacement {
     pub name: &'static str,
     /// The folder with its manifest: absolute, or relative to the root of the workspace.
     pub folder: PathBuf,
+}
+
+/// The folder, in the target folder, that has one folder for each copy.
+pub const COPIES_FOLDER: &str = "with-labs";
+
+/// Returns a name for the copy of the workspace with these replacements. The name is valid both as
+/// a file name and as part of a package's version number.
+pub fn copy_name(replacements: &[Replacement]) -> String {
+    const NAME_LENGTH_MAX: usize = 150;
+    let folders: Vec<_> = replacements.iter().map(|other| other.folder.to_string_lossy()).collect();
+    let joined = folders
+        .iter()
+        .map(|folder| folder.trim_matches('/'))
+        .collect::<Vec<_>>()
+        .join("-")
+        .replace('/', "-");
+    let name: String = joined
+        .chars()
+        .map(|c| if c.is_ascii_alphanumeric() { c } else { '-' })
+        .take(NAME_LENGTH_MAX)
+        .collect();
+    if name == joined {
+        return name;
+    }
+    format!("{name}-{:08x}", hash_of(&folders) >> 32)
 }
 
 /// The environment variable in which the driver passes [`describe_real_folders`] to `lab`.

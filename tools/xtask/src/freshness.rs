@@ -10,12 +10,13 @@
 
 use std::{
     collections::HashMap,
-    fs::{self, File},
+    fs::{self, File, TryLockError},
     hash::{DefaultHasher, Hash, Hasher},
     io::{self, Write},
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
-    time::SystemTime,
+    thread,
+    time::{Duration, SystemTime},
 };
 
 use crate::{cargo::Metadata, files};
@@ -25,6 +26,12 @@ type Time = i128;
 
 /// How long an editor may take between writing a file and giving it its name or permissions.
 const SAVE_NANOS_MAX: Time = 50_000_000;
+
+/// The files that cargo locks during a build, in the folder of a profile.
+const CARGO_LOCK_FILES: [&str; 2] = [".cargo-lock", ".cargo-build-lock"];
+/// How often, and at which interval, we look at a lock before we say that we wait for it.
+const LOCK_POLLS: u32 = 20;
+const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Touches the sources whose changes cargo could miss, and updates the record. Returns a lock that
 /// keeps another workspace from doing the same during the caller's build.
@@ -39,6 +46,7 @@ pub fn reveal_hidden_changes(workspace: &Metadata) -> io::Result<Option<File>> {
     files::create_target_folder(&workspace.build_dir)?;
     let path = record_path(workspace);
     let lock = File::create(path.with_extension("lock"))?;
+    announce_wait_for_other_build(&lock, &workspace.build_dir);
     // Like cargo, go on without the lock on a file system that has no locks.
     lock.lock().ok();
     let mut text = format!("{}\n", hash_of(&workspace.root));
@@ -58,6 +66,24 @@ pub fn reveal_hidden_changes(workspace: &Metadata) -> io::Result<Option<File>> {
     // End with a write, so that `scan_sources` does not mistake the rename for a restore.
     writeln!(file)?;
     Ok(Some(lock))
+}
+
+/// Prints a line if another build holds our lock or cargo's for more than a moment. Cargo would
+/// say so itself, but not with `--quiet`.
+fn announce_wait_for_other_build(our_lock: &File, build_dir: &Path) {
+    let cargos = CARGO_LOCK_FILES.map(|name| File::open(build_dir.join("debug").join(name)));
+    let is_held = |lock: &File| match lock.try_lock() {
+        Ok(()) => lock.unlock().is_err(),
+        Err(error) => matches!(error, TryLockError::WouldBlock),
+    };
+    for _ in 0..LOCK_POLLS {
+        if !cargos.iter().flatten().chain([our_lock]).any(is_held) {
+            return;
+        }
+        thread::sleep(LOCK_POLL_INTERVAL);
+    }
+    let note = "note: waiting for another cargo, perhaps your editor's, to finish its build";
+    writeln!(io::stderr(), "{note}").ok();
 }
 
 /// Calls [`reveal_hidden_changes`]. A failure is only a warning, so that a workspace with read-only
@@ -197,8 +223,7 @@ fn list_sources(workspace: &Metadata) -> Vec<(PathBuf, Time, Time)> {
 /// Returns when cargo first built anything here, which is when it created a profile's lock file.
 fn time_of_first_build(build_dir: &Path) -> Option<Time> {
     let profiles = fs::read_dir(build_dir).ok()?.flatten().map(|entry| entry.path());
-    let locks =
-        profiles.flat_map(|path| [path.join(".cargo-lock"), path.join(".cargo-build-lock")]);
+    let locks = profiles.flat_map(|path| CARGO_LOCK_FILES.map(|name| path.join(name)));
     locks.filter_map(|lock| Some(times_of(&lock)?.0)).min()
 }
 

@@ -13,7 +13,7 @@ pub mod grading_warnings;
 mod json;
 pub mod labs;
 pub mod old_layouts;
-pub mod progress;
+pub mod recording;
 pub mod reuse;
 pub mod targets;
 pub mod workspace;

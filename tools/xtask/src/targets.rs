@@ -143,7 +143,8 @@ const STUDENT_TARGETS: &[Target] = &[
             ("LAB=3", "go to this lab (default: the one that you tested last)"),
             ("SEED=4711", "check again, with this seed"),
             ("JOBS=1", "how many test runs execute in parallel"),
-            ("ARGS=--all", "try every milestone before the official tests, and list the results"),
+            ("ARGS=--skip=RULE", "go on without this rule; its milestone stays open"),
+            ("ARGS=--all", "try the rules of every milestone, and list the results"),
         ]),
     Target::new("progress", "Show which parts and milestones pass, without running anything"),
     Target::new("test-PART", "Run the official tests of a part, then the quick extra tests")

@@ -69,7 +69,9 @@ impl Workspace {
             .write("storage/Cargo.toml", "[package]\nname = \"raft-storage\"\nedition = \"2024\"");
         workspace.write("storage/src/lib.rs", "");
         fs::create_dir(workspace.root.join("tools")).expect("it can be made");
-        for name in ["Makefile", "tools/course", "tools/milestones", "tools/xtask"] {
+        for name in
+            ["Makefile", "tools/course", "tools/milestones", "tools/progress", "tools/xtask"]
+        {
             symlink(repository_root().join(name), workspace.root.join(name))
                 .expect("a link can be made");
         }

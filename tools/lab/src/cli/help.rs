@@ -30,12 +30,13 @@ corresponding options. An empty variable counts as unset.
 
 /// The end of `lab next --help`.
 pub(super) const NEXT_HELP: &str = "\
-`make next` chooses the lab, builds it, and runs this command. A check is repeated only after the
-code of the lab or of an earlier lab has changed. Milestones do not affect verdicts or points.
+`make next` chooses the lab, builds it, and runs this command. Each test of a rule must pass on four
+seeds, and an official test or a test of Lab 1 on one. A seed that has failed is tried again until
+it passes. Milestones do not affect verdicts or points.
 
 Exit codes:
   0    the lab is finished, or the next milestone is a task that you have not begun
-  1    your attempt at a milestone fails, or an earlier milestone fails again";
+  1    your attempt at a milestone fails, your code panics or hangs, or an earlier milestone fails";
 
 /// The end of `lab logs --help`.
 pub(super) const LOGS_HELP: &str = "\

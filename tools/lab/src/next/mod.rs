@@ -1,47 +1,74 @@
 //! `lab next`: checks the milestones of a lab in order, and shows the first that is not reached.
+//!
+//! | file | job |
+//! | --- | --- |
+//! | `walk` | chooses the milestones to check, and tells a new task from a failed attempt |
+//! | `check` | decides whether the rules of one milestone hold |
+//! | `runs` | runs their tests on a fixed number of seeds |
+//! | `screen` | has the texts |
 
 mod check;
+mod runs;
 mod screen;
+mod walk;
 
 use std::io;
 
-use milestones::{Milestone, milestones_of};
-use protocol::course::Step;
+use milestones::Rule;
+use progress::Outcome;
+use protocol::{
+    TestCase,
+    course::{Step, lab_of_part},
+};
 use runner::{
     exit::{FAILED, PASSED},
     output::{print_line, print_note},
+    seed,
     signals::TerminationSignals,
     usage::exit_if_dry_run,
-    workspace::{self, WorkspaceKind, progress::milestones::Outcome},
+    workspace::{self, WorkspaceKind},
 };
 
-use self::check::Checker;
-use super::{cli::NextArgs, plan::RequestError, workers};
+use self::{
+    check::{Checker, Place, Scope, Unmet},
+    runs::Evidence,
+};
+use super::{
+    cli::NextArgs,
+    plan::{Job, Plan, RequestError},
+    replay,
+    report::JobOutcome,
+    saved_results::{SavedResults, tests_of_rule},
+    session::JobContext,
+    workers,
+};
 
 /// Runs `lab next`, and returns its exit status.
 pub(super) fn run(args: &NextArgs) -> io::Result<u8> {
     let kind =
         workspace::find_root().map_or(WorkspaceKind::Reference, |root| WorkspaceKind::of(&root));
-    let mut steps = kind.steps_named(&args.name);
-    let Some(lab) = steps.first().map(|step| step.lab()) else {
-        let reason = format!("`{}` is not one of this workspace's labs or parts", args.name);
-        return Ok(RequestError::Usage(reason).print());
-    };
-    steps.retain(|step| step.lab() == lab);
-    let checker = match Checker::new(&steps, args) {
-        Ok(checker) => checker,
-        Err(refusal) => return Ok(refusal.print()),
+    let Request { steps, places, skipped } = match Request::new(args, kind) {
+        Ok(request) => request,
+        Err(reason) => return Ok(RequestError::Usage(reason).print()),
     };
     exit_if_dry_run();
+    // These two options look ahead, so their failures must not count as attempts.
+    let looks_ahead = args.all || args.milestone.is_some();
+    let saved = if looks_ahead { None } else { SavedResults::open(steps[0].lab()) };
+    let mut checker =
+        Checker::new(saved, &steps, args.seed.unwrap_or_else(seed::random), args.jobs);
+    checker.reuses_passes = args.seed.is_none();
+    skipped.iter().for_each(|(step, id)| checker.set_skipped(step, id, true));
     workers::new_runtime(1)?.block_on(async {
         let mut signals = TerminationSignals::new()?;
         let work = async {
-            if args.all {
-                list_all_results(&checker, &steps).await
+            if looks_ahead {
+                list_results(&mut checker, &places, args.milestone.is_some()).await
             } else if args.brief {
-                name_next_milestone(&checker, &steps).await
+                let place = walk::first_open_milestone_for_watch(&mut checker, &steps).await?;
+                place.map_or(Ok(()), |place| print_line(&screen::one_line(place))).map(|()| PASSED)
             } else {
-                show_next_milestone(&checker, &steps, kind).await
+                show_next_milestone(&mut checker, &steps, kind).await
             }
         };
         tokio::select! {
@@ -52,59 +79,140 @@ pub(super) fn run(args: &NextArgs) -> io::Result<u8> {
     })
 }
 
-/// Returns the milestones of these steps in order, each with its step and its index in that step.
-fn milestones<'a>(
-    steps: &'a [&'static Step],
-) -> impl Iterator<Item = (&'static Step, usize, &'static Milestone)> + 'a {
-    steps.iter().flat_map(|&step| {
-        milestones_of(step)
-            .iter()
-            .enumerate()
-            .map(move |(index, milestone)| (step, index, milestone))
-    })
+/// What the command line selects.
+struct Request {
+    /// The steps, which belong to one lab. There is at least one.
+    steps: Vec<&'static Step>,
+    places: Vec<Place>,
+    /// The requirements that `--skip` names.
+    skipped: Vec<(&'static Step, String)>,
+}
+
+impl Request {
+    /// Checks the arguments, and that all tests have been built.
+    fn new(args: &NextArgs, kind: WorkspaceKind) -> Result<Self, String> {
+        let mut steps = kind.steps_named(&args.name);
+        let Some(lab) = steps.first().map(|step| step.lab()) else {
+            return Err(format!("`{}` is not one of this workspace's labs or parts", args.name));
+        };
+        steps.retain(|step| step.lab() == lab);
+        let mut places = Place::all(&steps);
+        if let Some(anchor) = &args.milestone {
+            let anchors: Vec<_> = places.iter().map(|place| place.milestone.section).collect();
+            places.retain(|place| place.milestone.section == anchor);
+            if places.is_empty() {
+                let anchors = anchors.join(", ");
+                return Err(format!("there is no milestone `{anchor}`; there are {anchors}"));
+            }
+        }
+        let (mut runs, mut skipped) = (Vec::new(), Vec::new());
+        for place in &places {
+            let requirements = place.requirements().ok_or_else(|| {
+                format!(
+                    "the tests of the milestone `{}` are not in this build; run `make next LAB={}`",
+                    place.milestone.title, lab.name
+                )
+            })?;
+            for requirement in requirements {
+                runs.extend(requirement.tests.iter().map(|case| (*case, 0, false)));
+                if args.skip.contains(&requirement.id) {
+                    skipped.push((place.step, requirement.id));
+                }
+            }
+        }
+        if let Some(id) = args.skip.iter().find(|id| skipped.iter().all(|(_, known)| known != *id))
+        {
+            return Err(format!("Lab {} has no rule `{id}` among these milestones", lab.label()));
+        }
+        workers::warn_about_machine_and_build(&Plan::of_runs(&runs, args.jobs));
+        Ok(Self { steps, places, skipped })
+    }
 }
 
 async fn show_next_milestone(
-    checker: &Checker,
+    checker: &mut Checker,
     steps: &[&'static Step],
     kind: WorkspaceKind,
 ) -> io::Result<u8> {
-    for (step, index, milestone) in milestones(steps) {
-        let result = checker.check(step, milestone).await?;
-        if result.outcome != Outcome::Reached {
-            print_line(&screen::open_milestone(steps, step, index, &result))?;
-            return Ok(if result.outcome == Outcome::NotBegun { PASSED } else { FAILED });
-        }
+    let Some(mut stop) = walk::first_open_milestone(checker, steps).await? else {
+        return print_line(&screen::all_reached(checker, steps, kind)).map(|()| PASSED);
+    };
+    let is_task = stop.outcome == Outcome::NotBegun;
+    if !is_task {
+        trace_failure(&mut stop.unmet).await?;
     }
-    print_line(&screen::all_reached(steps, kind)).map(|()| PASSED)
+    print_line(&screen::open_milestone(checker, steps, &stop))?;
+    Ok(if is_task { PASSED } else { FAILED })
 }
 
-/// Prints one line about the first milestone that is not known to be reached, if there is one.
-async fn name_next_milestone(checker: &Checker, steps: &[&'static Step]) -> io::Result<u8> {
-    for (step, index, milestone) in milestones(steps) {
-        let is_reached = if milestone.is_last_of(step) {
-            checker.has_passed_official_tests(step)
-        } else {
-            checker.check(step, milestone).await?.outcome == Outcome::Reached
-        };
-        if !is_reached {
-            return print_line(&screen::one_line(step, index)).map(|()| PASSED);
-        }
-    }
-    Ok(PASSED)
-}
-
-async fn list_all_results(checker: &Checker, steps: &[&'static Step]) -> io::Result<u8> {
+/// Checks the rules of each milestone, and prints one line for each. If `explains` is true, a
+/// failure gets its full screen.
+async fn list_results(checker: &mut Checker, places: &[Place], explains: bool) -> io::Result<u8> {
     let mut code = PASSED;
-    for (step, _, milestone) in milestones(steps).filter(|(step, _, it)| !it.is_last_of(step)) {
-        let result = checker.check(step, milestone).await?;
-        let is_reached = result.outcome == Outcome::Reached;
-        let word = if is_reached { "passed" } else { "FAILED" };
-        print_line(&format!("{word}  {}  {}", step.name, milestone.title))?;
-        if !is_reached {
-            result.report.lines().for_each(print_note);
-            code = FAILED;
+    let has_rules = |place: &&Place| !place.milestone.rules.is_empty();
+    if !places.iter().any(|place| has_rules(&place)) {
+        print_note("note: there are no rules to check; `make next` runs the official tests");
+    }
+    for &place in places.iter().filter(has_rules) {
+        let unmet = checker.check(place, Scope::Rules).await?;
+        let word = match unmet {
+            Some(_) => "FAILED",
+            None if checker.has_skipped_rule(place.step, place.milestone) => "open  ",
+            None => "passed",
+        };
+        print_line(&format!("{word}  {}  {}", place.step.name, place.milestone.title))?;
+        let Some(mut unmet) = unmet else { continue };
+        code = FAILED;
+        if explains {
+            trace_failure(&mut unmet).await?;
+            print_line(screen::failed_check(checker, &unmet).trim_end())?;
+        } else {
+            screen::failed_check_in_brief(&unmet).lines().for_each(print_note);
         }
     }
     Ok(code)
+}
+
+/// Repeats the failed run to collect the evidence for its report.
+async fn trace_failure(unmet: &mut Unmet) -> io::Result<()> {
+    // A hang would take as long again, and its first run has already shown where it is.
+    if let Evidence::Failure(job, run) = &mut unmet.evidence
+        && !run.record.failure.as_ref().is_some_and(replay::is_hang)
+    {
+        let session = JobContext::new(Plan::of_runs(&[], None))?;
+        replay::rerun_failure_with_tracing(&session, job, run).await;
+        replay::locate_tasks_before_failure(&session, job, run).await;
+    }
+    unmet.fail_if_code_is_not_at_fault()
+}
+
+/// Checks the rules of the steps up to the one that contains the official test `failed`, and
+/// returns the first run of an extra test that fails. This is for `lab test`.
+pub(super) async fn first_failed_rule(plan: &Plan, failed: &TestCase) -> Option<(Job, JobOutcome)> {
+    let lab = lab_of_part(failed.part);
+    let last = lab.steps().position(|step| step.contains_test(failed.part, failed.name))?;
+    let steps: Vec<_> = lab.steps().take(last + 1).collect();
+    let mut checker = Checker::new(SavedResults::open(lab), &steps, plan.seed, Some(plan.jobs));
+    for place in Place::all(&steps) {
+        // If a rule cannot be checked, the official test's own failure is explained instead.
+        if let Some(Unmet { evidence: Evidence::Failure(job, run), .. }) =
+            checker.check(place, Scope::ExtraTests).await.ok()?
+        {
+            return Some((job, *run));
+        }
+    }
+    None
+}
+
+/// Returns the position of the first rule that `case` checks among the rules of its lab, and the
+/// lines that name this rule in the output of `lab test`.
+pub(super) fn rule_checked_by(case: &TestCase) -> Option<(usize, String)> {
+    let steps: Vec<_> = lab_of_part(case.part).steps().collect();
+    let with_place = |place: Place| place.milestone.rules.iter().map(move |rule| (place, rule));
+    let checks = |place: &Place, rule: &Rule| {
+        tests_of_rule(place.step, rule).is_some_and(|tests| tests.contains(case))
+    };
+    let mut rules = Place::all(&steps).into_iter().flat_map(with_place).enumerate();
+    let (position, (place, rule)) = rules.find(|(_, (place, rule))| checks(place, rule))?;
+    Some((position, screen::rule_and_section(place, rule)))
 }

@@ -24,13 +24,15 @@ pub(super) fn check_blank_lab(workspace: &Workspace, lab: Lab) {
     let first = &milestones_of(step)[0];
     let (task, section) = (make_next(workspace, lab, 0, &[]), format!("#{}", first.section));
     assert_contains_all(&task, &[first.title, "Milestone 1 is next.", step.page, &section]);
-    assert_eq!(make_next(workspace, lab, 0, &[]), task);
+    // The same code gets the same task. Only the test's story may differ, in real time.
+    let head = task.split("\nThe ").next().unwrap_or_default();
+    assert_contains_all(&make_next(workspace, lab, 0, &[]), &[head, "--skip=", "replay: make "]);
     if lab.name() == "mr" {
         assert_readme_shows(workspace, &task);
     }
     let mut expected = Vec::new();
     for step in lab.course_table_entry().steps() {
-        let own = milestones_of(step).iter().filter(|milestone| !milestone.is_last_of(step));
+        let own = milestones_of(step).iter().filter(|milestone| !milestone.rules.is_empty());
         expected.extend(own.map(|milestone| format!("FAILED  {}  {}", step.name, milestone.title)));
     }
     let printed = make_next(workspace, lab, 2, &["ARGS=--all", "SEED=1"]);

@@ -6,6 +6,7 @@
 //! | `commands` | are targets, options and exit codes those of the Makefile and of `--help`? |
 //! | `names` | does everything exist that a page names? |
 //! | `links` | does every link and milestone lead to a file and a section? |
+//! | `rules` | are the bold sentences of each milestone's section exactly its rules? |
 //! | `chapters` | is each chapter complete, and does it quote the sources exactly? |
 //! | `facts`, `shown` | are events, scenarios, detecting tests and output those of real runs? |
 //! | `crates`, `clock_rules` | do cargo, make, CI and clippy agree with each other? |
@@ -20,4 +21,5 @@ mod figures;
 mod links;
 mod names;
 mod pages;
+mod rules;
 mod shown;

@@ -272,6 +272,7 @@ const FRAMEWORK_CRATES: &[&str] = &[
     "tests/suites/ground-suite",
     "tools/course",
     "tools/milestones",
+    "tools/progress",
     "tools/runner",
 ];
 

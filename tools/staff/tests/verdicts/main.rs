@@ -2,10 +2,12 @@
 //!
 //! Each patch in this folder changes crates in `tests/solutions`: it adds valid design choices, or
 //! bugs whose reports matter. Where a patch has several bugs, they share a build, and the variable
-//! `MISTAKE` selects one. The tests call `make` as a student would.
+//! `MISTAKE` selects one. The patches in `violations` break the rules of the milestones in that way.
+//! Most tests call `make` as a student would.
 
 mod last_screen;
 mod ordinary;
+mod rules;
 mod spring_2026;
 mod stacks;
 
@@ -16,7 +18,9 @@ use std::{
     sync::{Mutex, MutexGuard, OnceLock, PoisonError},
 };
 
+use protocol::course::{self, Lab};
 use test_support::{PlayPage, assert_contains_all, output_to_string};
+use xtask::copy::Replacement;
 
 /// A lock on the folder that all tests patch. Sharing the folder means that only Raft and the
 /// crates that depend on it are rebuilt.
@@ -48,13 +52,16 @@ fn copy_solution(name: &str, copy: &Path) {
     run_successfully(Command::new("cp").arg("-RL").arg(original).arg(copy));
 }
 
+fn patch_file(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/verdicts/{name}.patch"))
+}
+
 /// Applies the patch with this name to a folder in cargo's scratch directory.
 fn apply_patch(name: &str, folder: &Path) {
-    let patch = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/verdicts/{name}.patch"));
     let mut git = Command::new("git");
     // Inside a repository, git would resolve the paths against that repository's root.
     git.env("GIT_CEILING_DIRECTORIES", env!("CARGO_TARGET_TMPDIR"));
-    run_successfully(git.arg("apply").arg(patch).current_dir(folder));
+    run_successfully(git.arg("apply").arg(patch_file(name)).current_dir(folder));
 }
 
 /// Patches copies of several crates of one design, and returns the folder of each copy.
@@ -68,6 +75,35 @@ fn patch_crates<const N: usize>(design: &str, crates: [&str; N], patch: &str) ->
     });
     apply_patch(patch, &folder);
     copies
+}
+
+/// Copies the classic solution of `lab`, and plants the violations of its rules.
+fn classic_crate_with_violations(lab: &Lab) -> Replacement {
+    let (name, folder) = (lab.solution, Path::new(env!("CARGO_TARGET_TMPDIR")).join("classic"));
+    let (copy, patch) = (folder.join(name), format!("violations/{name}"));
+    fs::create_dir_all(&folder).expect("the folder can be made");
+    copy_solution(&format!("classic-{name}"), &copy);
+    if patch_file(&patch).exists() {
+        apply_patch(&patch, &folder);
+    }
+    Replacement { name, folder: copy.strip_prefix(workspace()).unwrap_or(&copy).to_owned() }
+}
+
+/// Returns the classic solutions of all simulated labs. They contain planted bugs, but are correct
+/// unless `MISTAKE` selects one.
+fn classic_crates() -> &'static [Replacement] {
+    static COPIES: OnceLock<Vec<Replacement>> = OnceLock::new();
+    COPIES.get_or_init(|| course::replaceable_labs().map(classic_crate_with_violations).collect())
+}
+
+/// Returns the classic Raft, and the variables that select the classic services. All tests share
+/// this one build of [`classic_crates`].
+fn classic_stack() -> (Solution, String) {
+    let (raft, services): (Vec<_>, Vec<_>) =
+        classic_crates().iter().partition(|copy| copy.name == "raft");
+    let variable = |it: &Replacement| format!("{}={}", it.name.to_uppercase(), it.folder.display());
+    let services: Vec<_> = services.into_iter().map(variable).collect();
+    (Solution::named(&raft[0].folder.to_string_lossy()), services.join(" "))
 }
 
 /// Returns the actor Raft, and the variables that select the actor services. They contain planted

@@ -3,18 +3,14 @@
 use serde_json::Value;
 use test_support::assert_contains_all;
 
-use crate::Solution;
-
-/// The variables that select the classic solution of every lab except Raft.
-pub(crate) const CLASSIC_SERVICES: &str = "KVRAFT=classic SHARDCTRLER=classic SHARDKV=classic \
-                                           KVSRV1=classic KVRAFT1=classic SHARDKV1=classic";
+use crate::{Solution, classic_stack};
 
 /// Runs `make` on the classic solutions, asserts that it has nothing to say against them, and returns
 /// its output.
 #[track_caller]
 fn assert_stack_is_accepted(arguments: &str) -> String {
-    let output =
-        Solution::named("classic").assert_make_passes(&format!("{arguments} {CLASSIC_SERVICES}"));
+    let (raft, services) = classic_stack();
+    let output = raft.assert_make_passes(&format!("{arguments} {services}"));
     assert_no_remarks(arguments, &output);
     output
 }

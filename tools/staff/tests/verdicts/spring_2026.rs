@@ -3,21 +3,12 @@
 //! Each line of the two tables has a mistake, the part and the test that notice it, and the ID of
 //! its cause. `none` means that the report must give only facts.
 
-use std::{path::Path, sync::OnceLock};
+use std::path::Path;
 
 use serde_json::Value;
 use test_support::assert_contains_all;
 
-use crate::{Solution, actor_stack, ordinary::assert_no_remarks, patch_crates};
-
-/// Returns the classic Raft, and the variables that select classic services with planted bugs.
-fn classic_stack() -> (Solution, String) {
-    static COPIES: OnceLock<[String; 3]> = OnceLock::new();
-    let crates = ["kvsrv1", "kvraft1", "shardkv1"];
-    let [kvsrv1, kvraft1, shardkv1] =
-        COPIES.get_or_init(|| patch_crates("classic", crates, "mistakes-of-2026"));
-    (Solution::named("classic"), format!("KVSRV1={kvsrv1} KVRAFT1={kvraft1} SHARDKV1={shardkv1}"))
-}
+use crate::{Solution, actor_stack, classic_stack, ordinary::assert_no_remarks};
 
 /// Runs one test with a mistake, and returns the JSON line of that run.
 fn run_with_mistake(

@@ -4,10 +4,7 @@ use milestones::milestones_of;
 use protocol::course::{LABS, Lab, lab_of_crate};
 use test_support::assert_contains_all;
 
-use crate::{
-    Solution, actor_stack,
-    ordinary::{CLASSIC_SERVICES, assert_no_remarks},
-};
+use crate::{Solution, actor_stack, classic_stack, ordinary::assert_no_remarks};
 
 /// Returns the simulated labs of the edition for which the actor stack was written.
 fn labs_of_actor_stack() -> impl Iterator<Item = &'static Lab> {
@@ -15,14 +12,14 @@ fn labs_of_actor_stack() -> impl Iterator<Item = &'static Lab> {
     edition.labs().filter(|lab| lab.simulated)
 }
 
-/// Asserts that a lab reaches all milestones that have checks of their own. `services` has the
-/// variables that replace other crates than Raft.
+/// Asserts that all rules of a lab hold, which a test that is only skipped does not show.
+/// `services` has the variables that replace other crates than Raft.
 #[track_caller]
 fn assert_milestones_are_reached(raft: &Solution, services: &str, lab: &Lab) {
     let arguments = format!("next LAB={} ARGS=--all SEED=1 {services}", lab.name);
     let output = raft.assert_make_passes(arguments.trim_end());
     for step in lab.steps() {
-        for milestone in milestones_of(step).iter().filter(|it| !it.is_last_of(step)) {
+        for milestone in milestones_of(step).iter().filter(|it| !it.rules.is_empty()) {
             assert_contains_all(&output, &[&format!("passed  {}  {}", step.name, milestone.title)]);
         }
     }
@@ -47,9 +44,9 @@ fn the_actor_stack_reaches_every_milestone() {
 
 #[test]
 fn the_classic_stack_reaches_every_milestone() {
-    let raft = Solution::named("classic");
+    let (raft, services) = classic_stack();
     for lab in LABS.iter().filter(|lab| lab.simulated) {
-        assert_milestones_are_reached(&raft, CLASSIC_SERVICES, lab);
+        assert_milestones_are_reached(&raft, &services, lab);
     }
 }
 

@@ -2,15 +2,12 @@
 
 use std::path::Path;
 
-use ::milestones::milestones_of;
-use course::{Lab, Step};
-use xtask::{
-    progress::{
-        CodeVersion, Status, lab_tested_last,
-        milestones::{self, checklist},
-    },
-    workspace::WorkspaceKind,
+use ::progress::{
+    CodeVersion, Standing, Status, StepProgress, checklist, lab_tested_last, next_step,
 };
+use course::Lab;
+use milestones::milestones_of;
+use xtask::workspace::WorkspaceKind;
 
 use super::{
     lab::{check_replacements, warn_about_grading},
@@ -22,14 +19,12 @@ use crate::{
     request::MakeInvocation,
 };
 
-const ALL_PARTS_PASS: &str = "All parts pass. `make soak-PART` looks for rare failures.";
-
 /// The saved results of all steps that the learner writes.
 struct Overview {
     labs: Vec<&'static Lab>,
     /// The lab that was tested last, or else the first one.
     current: &'static Lab,
-    steps: Vec<(&'static Step, Status)>,
+    steps: Vec<StepProgress>,
 }
 
 impl Overview {
@@ -42,10 +37,33 @@ impl Overview {
                  `make handout LAB=2026 OUT=folder`, and run `make {target}` there"
             )));
         };
-        let steps = labs.iter().flat_map(|lab| lab.steps());
-        let steps = steps.map(|step| (step, Status::read(root, step))).collect();
+        let mut steps = Vec::new();
+        for lab in &labs {
+            let code = CodeVersion::of_sources(root, lab);
+            steps.extend(lab.steps().map(|step| StepProgress::read(root, step, code)));
+        }
         Ok(Self { labs, current, steps })
     }
+
+    /// Prints that no lab is left, apart from those that the learner has left unfinished.
+    fn print_end_of_course(&self) {
+        let mut unfinished: Vec<_> =
+            self.steps.iter().filter(|it| !it.status().passes()).map(|it| it.step.lab()).collect();
+        unfinished.dedup();
+        for label in unfinished.iter().map(|lab| lab.label()) {
+            print(format_args!(
+                "Lab {label} is not finished. To return to it: make next LAB={label}"
+            ));
+        }
+        let parts = if unfinished.is_empty() { "All parts" } else { "All other parts" };
+        print(format_args!("{parts} pass. `make soak-PART` looks for rare failures."));
+    }
+}
+
+/// Returns whether every check of the step passes with the present code, or is skipped.
+fn is_checked(progress: &StepProgress) -> bool {
+    let mut milestones = milestones_of(progress.step).iter();
+    milestones.all(|milestone| progress.standing_of_milestone(milestone) == Standing::Passes)
 }
 
 /// Implements `make next`: builds the lab that the learner is working on, and starts `lab next`.
@@ -53,12 +71,16 @@ pub(crate) fn check_milestones(request: &MakeInvocation) -> Result {
     let lab = if request.get("LAB").is_some() {
         lab_named(&request.variable_text("LAB"))?
     } else {
-        let Overview { current, steps, .. } = Overview::read("next")?;
-        let Some((step, _)) = next_step(&steps, current) else {
-            print(ALL_PARTS_PASS);
+        let overview = Overview::read("next")?;
+        // The official tests alone do not end the current lab, because a rule may still fail.
+        let is_done = |it: &StepProgress| {
+            is_checked(it) || (it.step.lab() != overview.current && it.status().passes())
+        };
+        let Some(next) = next_step(&overview.steps, overview.current, is_done) else {
+            overview.print_end_of_course();
             return Ok(());
         };
-        step.lab()
+        next.step.lab()
     };
     check_replacements(request, lab.parts[0])?;
     warn_about_grading(lab.parts[0]);
@@ -82,57 +104,61 @@ fn lab_named(name: &str) -> Result<&'static Lab> {
 
 /// Implements `make progress`. It only reads files, so it works even if no lab compiles.
 pub(crate) fn show() -> Result {
-    let Overview { labs, current, steps } = Overview::read("progress")?;
-    let next = next_step(&steps, current);
+    let overview = Overview::read("progress")?;
+    let Overview { labs, current, steps } = &overview;
+    let next = next_step(steps, current, |it| it.status().passes() || is_checked(it));
     for lab in labs {
         print(format_args!("Lab {}: {} ({}/src)", lab.label(), lab.title, lab.solution_folder));
-        for (step, status) in steps.iter().filter(|(step, _)| step.lab() == lab) {
-            let mark = if next.is_some_and(|(next, _)| next == step) { '>' } else { ' ' };
-            print(format_args!("{mark} {:7} {:25} {}", step.name, step.title, describe(status)));
+        for progress in steps.iter().filter(|it| it.step.lab() == *lab) {
+            let step = progress.step;
+            let mark = if next.is_some_and(|next| next.step == step) { '>' } else { ' ' };
+            let state = describe(&progress.status()) + &describe_open_milestones(progress);
+            print(format_args!("{mark} {:7} {:25} {state}", step.name, step.title));
         }
     }
     print("");
-    if next.is_none_or(|(step, _)| step.lab() != current) {
+    if steps.iter().filter(|it| it.step.lab() == *current).all(|it| it.status().passes()) {
         let (label, name) = (current.label(), current.name);
-        print(format_args!("Lab {label} passes. To pack and grade it: make hand-in LAB={name}"));
+        print(format_args!(
+            "Lab {label} passes its official tests. To pack and grade it: make hand-in LAB={name}"
+        ));
     }
     match next {
-        None => print(ALL_PARTS_PASS),
-        Some((step, status)) => print_milestones_and_commands(step, status),
+        None => overview.print_end_of_course(),
+        Some(next) => print_milestones_and_commands(next),
     }
     Ok(())
 }
 
 /// Prints the milestones of the step that comes next, and what to read and run.
-fn print_milestones_and_commands(step: &Step, status: &Status) {
-    let root = Path::new(".");
-    let (index, is_current) =
-        milestones::first_not_reached(root, step, CodeVersion::read(root, step.lab()));
+fn print_milestones_and_commands(progress: &StepProgress) {
+    let (step, all) = (progress.step, milestones_of(progress.step));
+    let standings = all[..all.len() - 1].iter().map(|it| progress.standing_of_milestone(it));
+    let reached: Vec<_> = standings.take_while(|standing| *standing != Standing::Open).collect();
+    let is_current = !reached.contains(&Standing::PassedEarlier);
     let age = if is_current { "" } else { ", as last checked before your latest changes" };
-    print(format_args!("The milestones of {}{age}:\n{}", step.name, checklist(step, index)));
-    print(format_args!("read: {}#{}", step.page, milestones_of(step)[index].section));
-    let tests = match status {
+    let list = checklist(step, reached.len(), |milestone| progress.has_skipped_rule(milestone));
+    print(format_args!("The milestones of {}{age}:\n{list}", step.name));
+    print(format_args!("read: {}#{}", step.page, all[reached.len()].section));
+    let tests = match progress.status() {
         Status::Current { failures, .. } if !failures.is_empty() => failures[0].clone(),
         _ => format!("make test-{}", step.name),
     };
     print(format_args!("run:  make next\n  or: {tests}"));
 }
 
-/// Returns the first step that does not pass. The search starts at the lab that the learner is
-/// working on, so that somebody who skips MapReduce is not sent back to it until the end.
-fn next_step<'a>(
-    steps: &'a [(&'static Step, Status)],
-    current: &Lab,
-) -> Option<&'a (&'static Step, Status)> {
-    let from_current = steps.iter().skip_while(|(step, _)| step.lab() != current);
-    let next = from_current.chain(steps).find(|(_, status)| !status.passes())?;
-    // Every edit outdates a lab's finished steps, so repeat those only when the others pass.
-    let unfinished = steps.iter().find(|(step, status)| {
-        step.lab() == next.0.lab()
-            && !status.passes()
-            && *status != Status::Outdated { had_passed: true }
-    });
-    unfinished.or(Some(next))
+/// Lists the milestones that the official tests of a step would hide, because those have passed.
+fn describe_open_milestones(progress: &StepProgress) -> String {
+    let is_open = |milestone| {
+        progress.has_skipped_rule(milestone)
+            || progress.standing_of_milestone(milestone) == Standing::Open
+    };
+    let open = milestones_of(progress.step).iter().zip(1..).filter(|(it, _)| is_open(it));
+    let numbers: Vec<String> = open.map(|(_, number): (_, usize)| number.to_string()).collect();
+    if numbers.is_empty() || !(progress.had_passed() || is_checked(progress)) {
+        return String::new();
+    }
+    format!("; open milestones: {}", numbers.join(", "))
 }
 
 fn describe(status: &Status) -> String {

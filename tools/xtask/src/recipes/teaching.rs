@@ -5,7 +5,7 @@ use std::{ffi::OsStr, fs, path::Path, process::Command};
 use course::{Edition, MY_TESTS_SUITE};
 use xtask::{
     assignment::{Assignment, Naming},
-    labs, progress,
+    labs,
     workspace::WorkspaceKind,
 };
 

@@ -1,0 +1,29 @@
+//! A learner's saved results. Only this crate reads and writes the folder `.progress`.
+//!
+//! | file | job |
+//! | --- | --- |
+//! | `builds` | records the sources from which each program was built, and derives their version |
+//! | `records` | stores a test's latest pass and its failing seeds |
+//! | `attempts` | stores what a milestone's last check showed, and which rules are skipped |
+//! | `step` | decides what the saved results prove about a step and its milestones |
+//! | `choice` | chooses the lab and the step that come next |
+//! | `folder` | names and writes the files |
+//!
+//! A result is saved with the [`CodeVersion`] of the programs that ran, whatever has happened to
+//! the sources since their build. It is current only while the sources have that version. A result
+//! that cannot be read counts as missing.
+
+mod attempts;
+mod builds;
+mod choice;
+mod folder;
+mod records;
+mod step;
+#[cfg(test)]
+mod tests;
+
+pub use attempts::{Attempt, Outcome, official_tests_id, set_skipped};
+pub use builds::{Build, BuildStart, CodeVersion, sources_of_program};
+pub use choice::{lab_tested_last, mark_as_tested_last, next_step};
+pub use records::{FailingRun, TestRecord};
+pub use step::{Standing, Status, StepProgress, checklist};
