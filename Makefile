@@ -18,7 +18,7 @@ TARGETS := help $(sort $(foreach verb,test soak watch,$(addprefix $(verb)-,$(LAB
 	check-workspace check-grade check-zoo check-disks check-explore check-handout check-compat \
 	verify fix lint-others docs torture bench bench-build bench-cluster bench-peers bench-engines
 
-VARIABLES := AT BASE CHECK CLASS CLOCK CORPUS DATA DISK FAULTS FILE FROM INDEX ISOLATE JOBS \
+VARIABLES := AT BASE CHECK CLASS CLOCK CORPUS DATA DISK FAULTS FILE FROM GUIDANCE INDEX ISOLATE JOBS \
 	LAB LEVEL MINUTES NOT OUT PART POLICY ROUNDS RUNS SCHEDULE SECONDS SEED \
 	SERVER SHARD STYLE SUBMISSION SUBMISSIONS TEST TRACE
 # RAFT, KVRAFT, SHARDCTRLER, SHARDKV and others are named after the crates that they replace.

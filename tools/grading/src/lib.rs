@@ -23,8 +23,8 @@
 //! separate `lab`, which is started only for single runs, each in a sandbox. A run's record is
 //! accepted only if it comes back with that run's secret.
 //!
-//! `batch`, `step` and `compare` need the feature `staff`. It is off in a handout, so that a
-//! student's first `make hand-in` compiles neither them nor their dependencies.
+//! `batch`, `step` and `compare` need the feature `staff`. A handout omits them, and a student's
+//! first `make hand-in` does not compile their dependencies.
 
 // Some shared functions are called only by the staff's commands.
 #![cfg_attr(not(feature = "staff"), allow(dead_code))]

@@ -14,13 +14,13 @@ type Chapter = (&'static str, &'static str, &'static str);
 
 /// The chapters in every handout.
 const COMMON_CHAPTERS: [Chapter; 11] = [
-    ("start", "Getting started", "what to install, and how to work through a lab"),
-    ("from-go", "From Go to Rust", "the course's Go idioms in Rust, and where `println!` prints"),
-    ("rust-patterns", "Rust patterns", "timers, requests to all peers, and waiting for results"),
-    ("hand-in", "Handing in", "what to submit, how it is graded, and how to preview your points"),
-    ("debugging", "Debugging", "how to find the cause of a failed run"),
-    ("network", "The network", "what can happen to a message, virtual time, and replays"),
-    ("trace", "Traces", "the events that a failed run records, and their fields"),
+    ("start", "Getting started", "the effort of each lab, updates, and platforms"),
+    ("from-go", "From Go to Rust", "Go's idioms in Rust, and where `println!` prints"),
+    ("rust-patterns", "Rust patterns", "timers, parallel requests, and waiting"),
+    ("hand-in", "Handing in", "what to submit, and how it is graded"),
+    ("debugging", "Debugging", "finding the cause of a failed run"),
+    ("network", "The network", "lost messages, virtual time, and replays"),
+    ("trace", "Traces", "the events that a run records"),
     ("your-own-test", "Your own tests", "how to add a test"),
     ("commands", "Commands", "the targets of `make` and their variables"),
     ("glossary", "Glossary", "the terms that these pages use"),
@@ -29,13 +29,19 @@ const COMMON_CHAPTERS: [Chapter; 11] = [
 
 /// The chapter for labs that run in the simulator.
 const SEARCH_CHAPTER: Chapter =
-    ("search", "Searching", "how to shrink a failure, and find bugs that need only a few faults");
+    ("search", "Searching", "shrinking a failure, and trying all faults");
 
 /// The chapters for the handouts that contain Raft.
 const RAFT_CHAPTERS: [Chapter; 2] = [
-    ("play", "Playing", "how to watch your servers in a browser, crash them and drop messages"),
-    ("statistics", "Statistics", "how the numbers after `Passed` compare with the course's"),
+    ("play", "Playing", "watching and crashing your servers in a browser"),
+    ("statistics", "Statistics", "the numbers after `Passed`"),
 ];
+
+/// The chapter that comes with Raft's guidance.
+const QUESTIONS_CHAPTER: Chapter =
+    ("questions", "Questions", "answers to questions of the lectures");
+/// The recorded runs of our Raft, which come with its guidance too.
+pub(crate) const DEMO_FILE: &str = "docs/demo.html";
 
 /// The schedule files that the documentation's examples replay, each with the lab whose test it is
 /// for.
@@ -52,15 +58,22 @@ fn general_chapters(scope: &HandoutScope) -> impl Iterator<Item = Chapter> {
         .into_iter()
         .chain(scope.contains(Lab::RAFT).then_some(RAFT_CHAPTERS).into_iter().flatten())
         .chain(lab.simulated.then_some(SEARCH_CHAPTER))
+        .chain(has_guidance_for_raft(scope).then_some(QUESTIONS_CHAPTER))
 }
 
-/// Returns the files to be handed out: chapters, all pictures, and schedules.
+/// Returns whether the handout contains Raft with its guidance.
+pub(crate) fn has_guidance_for_raft(scope: &HandoutScope) -> bool {
+    scope.contains(Lab::RAFT) && scope.has_guidance(Lab::RAFT)
+}
+
+/// Returns the files to be handed out: chapters, the demo, all pictures, and schedules.
 pub(crate) fn files(scope: &HandoutScope) -> Vec<PathBuf> {
     let labs = scope.labs().map(Lab::course_table_entry);
     let own = labs.flat_map(|lab| lab.steps().map(|step| step.page).chain([lab.task_page]));
     let general = general_chapters(scope).map(|(name, ..)| format!("{CHAPTERS_FOLDER}/{name}.md"));
     let schedules = EXAMPLE_SCHEDULE_FILES.iter().filter(|(lab, _)| scope.contains(*lab));
     let pages = own.map(str::to_owned).chain(general).map(PathBuf::from);
+    let pages = pages.chain(has_guidance_for_raft(scope).then(|| DEMO_FILE.into()));
     pages.chain([IMAGES_FOLDER.into()]).chain(schedules.map(|(_, file)| file.into())).collect()
 }
 

@@ -35,6 +35,10 @@ pub struct Options {
     /// Which solution of Lab 3 a blank handout of Lab 4A or 4B contains
     #[arg(long, value_enum, ignore_case = true, value_name = "KIND", default_value = "layers")]
     kvraft: KvraftKind,
+    /// Which labs come with the milestones, hints and pages that answer their design questions: full,
+    /// none, or a list such as 1,2. With --update, these labs are added [default: full, or as before]
+    #[arg(long, value_name = "LABS")]
+    guidance: Option<String>,
     /// The folder of the handout. Without --update, it must be empty or not exist yet
     #[arg(value_name = "DIR")]
     dir: PathBuf,
@@ -48,12 +52,22 @@ fn years_and_labs() -> PossibleValuesParser {
 }
 
 impl Options {
-    /// Returns the lab, parts and style that the options select.
+    /// Returns the lab, parts, style and guidance that the options select.
     ///
     /// # Errors
     /// Fails if no such handout exists.
     pub fn scope(&self) -> Result<HandoutScope, Error> {
-        let Some(name) = &self.lab else { return update::scope_of_handout(&self.dir) };
+        match (&self.lab, self.guidance.as_deref()) {
+            (Some(name), setting) => {
+                self.new_scope(name)?.without_guidance().with_guidance(setting.unwrap_or("full"))
+            }
+            (None, Some(setting)) => update::scope_of_handout(&self.dir)?.with_guidance(setting),
+            (None, None) => update::scope_of_handout(&self.dir),
+        }
+    }
+
+    /// Returns the scope of a new handout of the lab or year `name`, apart from its guidance.
+    fn new_scope(&self, name: &str) -> Result<HandoutScope, Error> {
         if let Some(edition) = Edition::of_year(name) {
             let is_blank = self.part.is_none()
                 && self.style != Some(HandoutStyle::Guided)
@@ -67,8 +81,9 @@ impl Options {
         if !lab.parts().iter().copied().any(is_part) {
             return Err(no_such_part());
         }
-        let default =
-            if lab.has_guided_style() { HandoutStyle::Guided } else { HandoutStyle::Blank };
+        let is_guided = lab.has_guided_style()
+            && self.guidance.as_ref().is_none_or(|setting| setting.eq_ignore_ascii_case("full"));
+        let default = if is_guided { HandoutStyle::Guided } else { HandoutStyle::Blank };
         let scope = match self.style.unwrap_or(default) {
             HandoutStyle::Guided => {
                 HandoutScope::guided(lab, part).ok_or(Error::NoGuidedStyle(lab))?
@@ -107,6 +122,9 @@ The handout of a whole course has every lab of that year blank, and no solution.
 The handout of one lab contains that lab, its tests, and our solutions of the labs that it builds
 on. In a guided handout, each function that you write has a todo! that says what it
 must do. A blank handout has only the lab's interface. HANDOUT.md explains how to start.
+
+--guidance=none omits the answers to the design questions. After the deadline of Lab 2, for example,
+--update --guidance=2 adds those of that lab and of the labs that it builds on.
 
 The files are taken from the workspace that lab was built from.
 

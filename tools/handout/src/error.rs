@@ -39,6 +39,12 @@ pub enum Error {
     /// `--kvraft=course` was requested for a handout that is not a blank one of Lab 4A or 4B.
     #[error("--kvraft=course works only for a blank handout of Lab 4A or 4B")]
     NoPlainKvraft,
+    /// A guided handout was requested without guidance.
+    #[error("a guided handout shows our design, so only the blank style can omit the guidance")]
+    GuidedWithoutGuidance,
+    /// `--guidance` names something other than the handout's labs, which are listed.
+    #[error("the guidance must be full, none, or some of the labs {labs}, but not `{0}`", labs = .1.join(","))]
+    NoSuchGuidance(String, Vec<String>),
     /// No function has a `// lab:` comment for these parts, so there is nothing for the student to
     /// write.
     #[error("part {} cannot be handed out, because no function has a `// lab:` comment for it", .0.join(", "))]

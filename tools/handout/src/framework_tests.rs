@@ -6,7 +6,7 @@
 use std::path::Path;
 
 use crate::{
-    Error, Files, HandoutScope,
+    Error, Files, HandoutScope, Lab,
     features::{TEST_PSEUDO_FEATURE, remove_feature_gated_code},
     manifest,
 };
@@ -16,7 +16,7 @@ const OFFICIAL_TESTS_FILE: &str = "tests/official.rs";
 
 /// Removes the tests and benchmarks of all crates except the labs.
 pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Error> {
-    let is_framework = |folder: &&str| scope.students_labs().all(|lab| lab.folder() != *folder);
+    let is_framework = |folder: &&str| Lab::ALL.iter().all(|lab| lab.folder() != *folder);
     for folder in scope.folders().into_iter().filter(is_framework).map(Path::new) {
         let [tests, benches, examples, manifest] =
             ["tests", "benches", "examples", "Cargo.toml"].map(|name| folder.join(name));

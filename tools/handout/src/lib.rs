@@ -25,6 +25,7 @@
 //! | `rules`, `archive` | add the course's rules, and let a student grade as the course will |
 //! | `manifest`, `framework_tests` | adapt Cargo's files, and remove the framework's own tests |
 //! | `pages`, `markers` | write the first pages, and adapt the others as their markers say |
+//! | `guidance` | removes the answers to the design questions from tables, hints and tests |
 //! | `searches` | lets editors' searches and GitHub's diffs pass over the framework |
 //! | `references` | finds what a page mentions and the handout lacks |
 //! | [`update`] | brings a started handout up to date |
@@ -39,6 +40,7 @@ mod error;
 mod examples;
 mod features;
 mod framework_tests;
+mod guidance;
 mod lab;
 mod manifest;
 mod mark;
@@ -102,6 +104,9 @@ impl Handout {
     pub fn new(workspace: &Path, scope: &HandoutScope) -> Result<Handout, Error> {
         let mut handout = Self::read_without_solution(workspace, scope, |_| true)?;
         handout.adapt_workspace_files(scope)?;
+        if !scope.has_full_guidance() {
+            guidance::remove(&mut handout.files, scope)?;
+        }
         handout.add_first_pages(scope);
         handout.adapt_pages(workspace, scope)?;
         let has_stub = |part: &&str| handout.stubs.iter().any(|(_, stub)| stub.part == **part);
@@ -121,6 +126,21 @@ impl Handout {
     /// Fails if `workspace` is not the reference.
     pub fn lab_folder_only(workspace: &Path, scope: &HandoutScope) -> Result<Handout, Error> {
         Self::read_without_solution(workspace, scope, |path| path.starts_with(scope.lab().folder()))
+    }
+
+    /// Does [`Handout::check_pages`] without making the handout. This is much faster, but overlooks
+    /// references to the code that a handout cuts out.
+    ///
+    /// # Errors
+    /// Fails if a page has a mistake, or the files of `workspace` cannot be read.
+    pub fn check_pages_quickly(workspace: &Path, scope: &HandoutScope) -> Result<(), Error> {
+        let files = workspace::read(workspace, scope);
+        let files = files.map_err(|error| Error::Io(workspace.to_path_buf(), error))?;
+        let (stubs, removed, pages) = Default::default();
+        let mut handout = Handout { files, stubs, removed, scope: *scope, pages };
+        handout.add_first_pages(scope);
+        handout.adapt_pages(workspace, scope)?;
+        handout.check_pages()
     }
 
     /// Reads the reference's files that `is_wanted` selects, and removes the code that students
@@ -144,7 +164,9 @@ impl Handout {
                 &[features::TEST_PSEUDO_FEATURE],
             )?;
         }
-        if scope.is_course() {
+        features::remove_feature_gated_code(&mut files, Path::new("tools/grading"), &["staff"])?;
+        // The framework's own tests quote the guidance.
+        if scope.is_course() || !scope.has_full_guidance() {
             framework_tests::remove(&mut files, scope)?;
         }
         let (stubs, removed, pages) = Default::default();
@@ -313,7 +335,7 @@ impl Handout {
         let paths = self.files.keys().filter(|path| references::is_page(path));
         for path in paths.cloned().collect::<Vec<_>>() {
             let Some(text) = self.file_text(&path)? else { continue };
-            let page = markers::adapt(&blank::redirect_paths(text, scope), scope);
+            let page = markers::adapt(&path, &blank::redirect_paths(text, scope), scope);
             self.files.insert(path.clone(), page.text.clone().into());
             self.pages.insert(path, page);
         }

@@ -71,6 +71,11 @@ pub(crate) fn adapt_workspace(
     // Limit `cargo test` to the student's labs, because all the rest takes minutes.
     workspace["default-members"] = value(scope.students_labs().map(Lab::folder).collect::<Array>());
     workspace["metadata"] = value(record_of(scope));
+    if let Some(labs) = scope.released_labs() {
+        let names: Vec<&str> = labs.into_iter().map(Lab::name).collect();
+        let setting = if names.is_empty() { "none".to_owned() } else { names.join(",") };
+        workspace["metadata"]["guidance"] = value(setting);
+    }
     // Only `cargo package` needs the version of a crate that has a path.
     let crates = workspace["dependencies"].as_table_like_mut().into_iter();
     for (_, entry) in crates.flat_map(TableLike::iter_mut) {
@@ -133,6 +138,14 @@ fn name_of(choice: &impl ValueEnum) -> Value {
 /// Returns the scope of a handout, given its workspace's `Cargo.toml`. Returns `None` for the full
 /// repository, and for released handouts of one lab, which record at most the lab.
 pub fn recorded_scope(manifest: &[u8]) -> Option<HandoutScope> {
+    let scope = recorded_scope_with_full_guidance(manifest)?;
+    match recorded_field(manifest, "guidance") {
+        Some(setting) => scope.without_guidance().with_guidance(&setting).ok(),
+        None => Some(scope),
+    }
+}
+
+fn recorded_scope_with_full_guidance(manifest: &[u8]) -> Option<HandoutScope> {
     if let Some(edition) = edition_of_course_workspace(manifest) {
         return Some(HandoutScope::course(edition));
     }

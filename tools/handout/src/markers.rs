@@ -1,7 +1,7 @@
 //! Adapts a page to a handout by following the markers in it, which are HTML comments.
 //! `tools/staff/README.md` describes them. The text between the markers is never interpreted.
 
-use std::sync::LazyLock;
+use std::{path::Path, sync::LazyLock};
 
 use protocol::course::{Edition, Lab as LabRow};
 use regex_lite::{Captures, Regex};
@@ -33,15 +33,17 @@ struct OpenSection<'a> {
 /// The state of one pass over a page.
 struct Adapter<'a> {
     scope: &'a HandoutScope,
+    /// Whether the plain condition `guidance` holds on this page.
+    has_guidance: bool,
     page: AdaptedPage,
     sections: Vec<OpenSection<'a>>,
     line_number: usize,
 }
 
 /// Omits the passages that are not meant for `scope`, and fills in the names of steps.
-pub(crate) fn adapt(source: &str, scope: &HandoutScope) -> AdaptedPage {
-    let mut adapter =
-        Adapter { scope, page: AdaptedPage::default(), sections: Vec::new(), line_number: 0 };
+pub(crate) fn adapt(path: &Path, source: &str, scope: &HandoutScope) -> AdaptedPage {
+    let (has_guidance, page) = (has_guidance(path, scope), AdaptedPage::default());
+    let mut adapter = Adapter { scope, has_guidance, page, sections: Vec::new(), line_number: 0 };
     let (mut is_code, mut steps_of_block) = (false, Vec::new());
     for line in source.lines() {
         adapter.line_number += 1;
@@ -71,6 +73,19 @@ pub(crate) fn adapt(source: &str, scope: &HandoutScope) -> AdaptedPage {
     page.mistakes.extend(sections.iter().map(|open| (open.line, unclosed(open))));
     page.text = page.text.trim_end().to_owned() + "\n";
     page
+}
+
+/// Returns whether the handout has the guidance of the lab that a page belongs to. A general page
+/// belongs to all labs.
+fn has_guidance(page: &Path, scope: &HandoutScope) -> bool {
+    let is_owner = |lab: &Lab| {
+        page.starts_with(lab.folder())
+            || lab.course_table_entry().pages.iter().any(|own| page == Path::new(own))
+    };
+    match scope.labs().find(is_owner) {
+        Some(lab) => scope.has_guidance(lab),
+        None => scope.labs().all(|lab| scope.has_guidance(lab)),
+    }
 }
 
 impl<'a> Adapter<'a> {
@@ -119,7 +134,9 @@ impl<'a> Adapter<'a> {
         let scope = self.scope;
         let holds = match condition.split_whitespace().collect::<Vec<_>>()[..] {
             ["reference"] => Some(false),
-            ["guidance"] => Some(true),
+            ["guidance"] => Some(self.has_guidance),
+            ["guidance", name] => Lab::named(name).map(|lab| scope.has_guidance(lab)),
+            ["no", "guidance"] => Some(!self.has_guidance),
             ["guided"] => Some(scope.style() == HandoutStyle::Guided),
             ["edition", year] => Edition::of_year(year).map(|it| it == scope.lab().edition()),
             ["lab", ref names @ ..] if !names.is_empty() => names
@@ -169,6 +186,10 @@ pub(crate) fn rename_steps(text: &str, names: &[&str], edition: Edition) -> Opti
 mod tests {
     use super::*;
 
+    fn adapt(source: &str, scope: &HandoutScope) -> AdaptedPage {
+        super::adapt(Path::new("docs/src/general.md"), source, scope)
+    }
+
     fn blank(name: &str) -> HandoutScope {
         HandoutScope::blank(Lab::named(name).expect("a lab"))
     }
@@ -200,6 +221,24 @@ Functions.
                 assert_eq!((&*adapted.text, &*adapted.source_lines), (expected, lines));
                 assert_eq!(adapted.mistakes, []);
             }
+        }
+    }
+
+    #[test]
+    fn guidance_belongs_to_the_lab_of_its_page() {
+        let page = "own <!-- only guidance -->\nnone <!-- only no guidance -->\n\
+                    raft <!-- only guidance 2 -->\n";
+        let course = HandoutScope::course(Edition::Spring2026).without_guidance();
+        for (setting, path, expected) in [
+            ("none", "raft/README.md", "none\n"),
+            ("3", "docs/src/raft-log.md", "own\nraft\n"),
+            ("3", "docs/src/2026-lab-4.md", "none\nraft\n"),
+            ("4", "docs/src/2026-lab-2.md", "own\nraft\n"),
+            ("5", "docs/src/general.md", "none\nraft\n"),
+            ("1,5", "docs/src/general.md", "own\nraft\n"),
+        ] {
+            let scope = course.with_guidance(setting).expect("a valid setting");
+            assert_eq!(super::adapt(path.as_ref(), page, &scope).text, expected, "{path}");
         }
     }
 

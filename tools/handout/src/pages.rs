@@ -16,7 +16,7 @@ pub(crate) fn readme(scope: &HandoutScope) -> String {
             "You write part {parts}. Its types and functions are provided, without their bodies."
         ),
     };
-    let folder = lab.folder();
+    let (folder, demo) = (lab.folder(), demo_paragraph(scope));
     let earlier = match lab.prerequisites().next() {
         Some(_) => " The labs that it builds on are already solved.",
         None => "",
@@ -24,8 +24,8 @@ pub(crate) fn readme(scope: &HandoutScope) -> String {
     format!(
         "# {lab}: {title}\n\n{task}{earlier} Your files are in `{folder}/src`.\n\n\
          {REQUIREMENTS}\n\n\
-         ```\nmake next          # checks your code, and says what to do next\n\
-         make help          # lists all commands\n```\n\n\
+         ```\nmake next\n```\n\n\
+         That command checks your code, and says what to do next. `make help` lists the others.{demo}\n\n\
          | page | contents |\n| --- | --- |\n\
          | [HANDOUT.md](HANDOUT.md) | how to start, and which pages to read |\n\
          | [{page}]({page}) | the task, the interface and the rules |\n"
@@ -48,11 +48,12 @@ pub(crate) fn render_task_page(scope: &HandoutScope, stubs: &[(&Path, &Stub)]) -
     if scope.kvraft_kind() == KvraftKind::Course {
         steps += PLAIN_KVRAFT_PARAGRAPH;
     }
-    let mut page = format!("# Your task: {lab}\n{steps}\n```\n");
-    let mut command = |command: &str, comment: &str| {
-        page += &format!("make {command:<16} # {comment}\n");
+    steps += &withheld_guidance_paragraph(scope);
+    let mut page =
+        format!("# Your task: {lab}\n{steps}\n| command | what it does |\n| --- | --- |\n");
+    let mut command = |command: &str, effect: &str| {
+        page += &format!("| `make {command}` | {effect} |\n");
     };
-    command("doctor", "checks that this machine has everything you need");
     command("next", "checks your code, and says what to do next");
     command("progress", "shows the milestones, and which of them you have reached");
     command("test-labgob", "tests the provided serialization library; this passes already");
@@ -60,9 +61,8 @@ pub(crate) fn render_task_page(scope: &HandoutScope, stubs: &[(&Path, &Stub)]) -
         command(&format!("test-{}", step.name), "fails until you have written this part");
     }
     command(&format!("watch-{first}"), "runs the tests whenever you save, the failed ones first");
-    command("hint TEST=NAME", "explains what a test checks and why it usually fails");
+    command("hint TEST=NAME", "explains a test");
     command("hand-in", "creates the archive to submit, and shows its points");
-    page += "```\n";
     if lab.prerequisites().next().is_some() {
         let variable = |lab: Lab| format!(" {}=folder", lab.solution_crate_name().to_uppercase());
         let variables: String = lab.prerequisites().map(variable).collect();
@@ -104,6 +104,7 @@ pub(crate) fn course_readme(scope: &HandoutScope) -> String {
         .replace("REQUIREMENTS", REQUIREMENTS)
         .replace("ROWS\n", &rows)
         .replace("PROVIDED", &provided.join(", "))
+        .replace("DEMO", &demo_paragraph(scope))
 }
 
 /// Returns `HANDOUT.md` of a whole course.
@@ -112,8 +113,33 @@ pub(crate) fn course_task_page(scope: &HandoutScope) -> String {
     let page = include_str!("course-task.txt")
         .replace("SECOND_LAB", &after_first.unwrap_or_default())
         .replace("EDITION", scope.lab().edition().properties().name)
-        .replace("FIRST", &format!("{:5}", scope.steps()[0].name));
+        .replace("WITHHELD\n", &(withheld_guidance_paragraph(scope) + "\n"))
+        .replace("FIRST", scope.steps()[0].name);
     page + &general_advice(scope)
+}
+
+/// Returns the invitation to the recorded demo, if the handout has it.
+fn demo_paragraph(scope: &HandoutScope) -> String {
+    if !chapters::has_guidance_for_raft(scope) {
+        return String::new();
+    }
+    let file = chapters::DEMO_FILE;
+    format!(" During the first build, open [{file}]({file}) in a browser, and crash a Raft leader.")
+}
+
+/// Returns a paragraph that names the student's labs without guidance, if there are any.
+fn withheld_guidance_paragraph(scope: &HandoutScope) -> String {
+    let withheld = scope.students_labs().filter(|lab| !scope.has_guidance(*lab));
+    let labels: Vec<_> = withheld.map(|lab| lab.course_table_entry().label()).collect();
+    if labels.is_empty() {
+        return String::new();
+    }
+    format!(
+        "\nYour course has left out the guidance for Lab{} {}. No page answers the design questions \
+         there, and the only milestone of each part is its official tests.\n",
+        if labels.len() > 1 { "s" } else { "" },
+        labels.join(", ")
+    )
 }
 
 /// Returns the end of every task page.
@@ -150,15 +176,16 @@ another service could reuse. You may copy code from it, or from your own solutio
 ";
 
 const GENERAL_ADVICE: &str = "
-To get newer tests, commit your work. If you cloned this workspace from your course, run
-`git pull --no-rebase --ff --no-edit`. Otherwise pull the repository that it was made from, and run
-`make -C that-folder update OUT=\"$PWD\"` here. Your code stays as it is.
+To get newer tests, commit your work and run `git pull --no-rebase --ff --no-edit`, or
+[update the workspace](docs/src/start.md#update-a-workspace) if you made it yourself.
 
 The line `unused` in your lab's `Cargo.toml`, under `[lints.rust]`, turns off warnings about code that
 nothing calls yet. Delete it when you are done.
 
-Keep your solution private. Courses that use these labs ask students not to publish solutions.
+Keep your solution private, because courses ask their students not to publish solutions.
 
-## Further reading
+## For later
+
+You need none of these pages to begin.
 
 ";

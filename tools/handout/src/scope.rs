@@ -4,7 +4,7 @@
 use clap::ValueEnum;
 use protocol::course::{Edition, Step};
 
-use crate::Lab;
+use crate::{Error, Lab};
 
 /// How much of the design a handout provides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -23,6 +23,15 @@ pub enum KvraftKind {
     Layers,
     /// A plain key/value service with nothing to reuse, like that of the course's students
     Course,
+}
+
+/// Which labs come with their guidance: the milestones, hints and passages that answer their design
+/// questions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Guidance {
+    Full,
+    /// Whether each lab of [`Lab::ALL`] has been released.
+    Released([bool; Lab::ALL.len()]),
 }
 
 /// The folders of the crates that belong to no lab, each with the labs that need it. If no lab is
@@ -77,6 +86,7 @@ pub struct HandoutScope {
     first_part: usize,
     style: HandoutStyle,
     kvraft: KvraftKind,
+    guidance: Guidance,
 }
 
 impl HandoutScope {
@@ -100,6 +110,7 @@ impl HandoutScope {
             first_part: 0,
             style: HandoutStyle::Blank,
             kvraft: KvraftKind::Layers,
+            guidance: Guidance::Full,
         }
     }
 
@@ -131,6 +142,63 @@ impl HandoutScope {
         let is_possible =
             self.builds_on(Lab::KVRAFT) && self.style == HandoutStyle::Blank && !self.is_course;
         is_possible.then_some(HandoutScope { kvraft: KvraftKind::Course, ..self })
+    }
+
+    /// Returns this scope without any guidance.
+    pub fn without_guidance(self) -> HandoutScope {
+        HandoutScope { guidance: Guidance::Released([false; Lab::ALL.len()]), ..self }
+    }
+
+    /// Applies a setting of `--guidance`: `full`, `none`, or a list of labs whose guidance is added.
+    ///
+    /// # Errors
+    /// Fails if the handout has no such lab, or if a guided handout would lack guidance.
+    pub fn with_guidance(mut self, setting: &str) -> Result<HandoutScope, Error> {
+        match &*setting.to_lowercase() {
+            "full" => self.guidance = Guidance::Full,
+            "none" => self = self.without_guidance(),
+            _ => setting.split(',').try_for_each(|name| self.release_guidance(name.trim()))?,
+        }
+        let is_possible = self.style == HandoutStyle::Blank || self.has_full_guidance();
+        is_possible.then_some(self).ok_or(Error::GuidedWithoutGuidance)
+    }
+
+    /// Adds the guidance of the labs with this name or number in the handout's edition.
+    fn release_guidance(&mut self, name: &str) -> Result<(), Error> {
+        let is_named = |lab: &Lab| {
+            lab.name().eq_ignore_ascii_case(name)
+                || lab.course_table_entry().number.to_string() == name
+        };
+        let named: Vec<Lab> = self.labs().filter(is_named).collect();
+        if named.is_empty() {
+            let labels = self.labs().map(|lab| lab.course_table_entry().label());
+            return Err(Error::NoSuchGuidance(name.to_owned(), labels.collect()));
+        }
+        if let Guidance::Released(released) = &mut self.guidance {
+            for (lab, is_released) in Lab::ALL.iter().zip(released) {
+                *is_released |= named.contains(lab);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the labs whose guidance has been released, or `None` if nothing is withheld.
+    pub(crate) fn released_labs(&self) -> Option<Vec<Lab>> {
+        let Guidance::Released(released) = self.guidance else { return None };
+        Some(Lab::ALL.into_iter().zip(released).filter_map(|(lab, is)| is.then_some(lab)).collect())
+    }
+
+    /// Returns whether no guidance is withheld.
+    pub fn has_full_guidance(&self) -> bool {
+        self.guidance == Guidance::Full
+    }
+
+    /// Returns whether the handout has the guidance of `lab`. A lab's guidance refers to that of the
+    /// labs that it builds on, so it brings theirs along. A solved lab always has its guidance.
+    pub fn has_guidance(&self, lab: Lab) -> bool {
+        let Some(released) = self.released_labs() else { return true };
+        let mut labs = released.iter().flat_map(|one| one.prerequisites().chain([*one]));
+        labs.any(|one| one.folder() == lab.folder()) || !self.is_course && self.builds_on(lab)
     }
 
     /// Returns the scope of each kind of handout that covers the whole of `lab`.

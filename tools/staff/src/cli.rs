@@ -24,7 +24,7 @@ struct Cli {
 /// The subcommands.
 #[derive(Subcommand)]
 pub(crate) enum Command {
-    /// Create a workspace in which one lab is left for a student to write
+    /// Create a workspace in which all labs, or one, are left for a student to write
     #[command(after_help = handout::command::HELP)]
     Handout(hand_out::Options),
     /// Run the mutation tests, which put typical bugs into the reference and find a test for each

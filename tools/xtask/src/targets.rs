@@ -269,6 +269,7 @@ const TEACHING_TARGETS: &[Target] = &[
             ("LAB=2", "one lab: 1, 2, 3, 4a or 4b; for 2026: mr, kvsrv1, raft1, kvraft1 or shardkv1"),
             ("OUT=folder", "a new or empty folder (required)"),
             ("STYLE=blank", "guided (our functions without bodies) or blank (only the interface)"),
+            ("GUIDANCE=none", "omit the milestones, hints and pages that answer the design questions"),
             ("PART=2B", "include the solution of the parts before this one (guided only)"),
             ("POLICY=file.toml", "the course's points and rules"),
             ("KVRAFT=course", "for a blank Lab 4: include a plain Lab 3 solution with no code that Lab 4 can reuse"),
@@ -277,6 +278,7 @@ const TEACHING_TARGETS: &[Target] = &[
         .with_required_path(STAFF_TOOLS_FOLDER)
         .with_variables(&[
             ("OUT=folder", "the handout (required)"),
+            ("GUIDANCE=2", "add the guidance of this lab and of those that it builds on; or full"),
             ("POLICY=file.toml", "new points and rules (default: keep the handout's)"),
         ]),
     Target::new("grade", "Grade a submission, or this workspace")

@@ -13,7 +13,8 @@ use crate::workspace::Workspace;
 /// Takes the place of the schedules that a page asks the reader to write.
 const EMPTY_SCHEDULE: &str = "target/empty.schedule";
 
-/// Asserts that no command is refused, and that each selects a test if it is meant to.
+/// Asserts that no command is refused, and that each selects a test if it is meant to. This
+/// includes the commands on the pages without guidance, whose workspace has the same tests and tools.
 pub(super) fn check_commands_on_pages(
     workspace: &Workspace,
     handout: &Handout,
@@ -26,7 +27,9 @@ pub(super) fn check_commands_on_pages(
     let planted = format!("make test-{} TEST=TestThatIsMissing", raft.name);
     assert!(refusal(workspace, &planted).is_some(), "a dry run accepts anything");
 
-    let commands = commands_with_places(handout, raft);
+    let unguided = Handout::new(&workspace.reference, &scope.without_guidance());
+    let mut commands = commands_with_places(&unguided.expect("a handout"), raft);
+    commands.extend(commands_with_places(handout, raft));
     assert!(commands.len() > 50, "only these commands were found: {commands:#?}");
     let describe = |(command, place): (&String, &String)| {
         Some(format!("{place}: {command}\n{}", refusal(workspace, command)?))

@@ -29,7 +29,7 @@ fn create_lab_2_handout() -> TempDir {
     folder
 }
 
-fn run_lab(folder: &Path, arguments: &[&str]) -> Output {
+pub(super) fn run_lab(folder: &Path, arguments: &[&str]) -> Output {
     let mut command = Command::new(test_support::lab_program_path());
     command.args(arguments).current_dir(folder).env_remove("LAB_HIDDEN_SEEDS");
     command.output().expect("lab can be started")

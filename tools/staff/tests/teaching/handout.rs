@@ -322,7 +322,8 @@ fn only_known_files_are_handed_out() {
         let suites = labs().map(|lab| lab.course_table_entry().suite_folder);
         let crates: Vec<&str> =
             suites.chain([solutions, FRAMEWORK_CRATES, TOOL_CRATES].concat()).collect();
-        let mut others = vec!["docs/src".to_owned(), "tools/grading/policy".to_owned()];
+        let mut others =
+            ["docs/src", "docs/demo.html", "tools/grading/policy"].map(str::to_owned).to_vec();
         others.extend(
             labs().map(|lab| format!("tests/isolation/stand-ins/{}", lab.solution_crate_name())),
         );
@@ -347,6 +348,8 @@ fn only_known_files_are_handed_out() {
         let texts = file_texts(handout);
         let command = &texts[Path::new("tools/lab/src/main.rs")];
         assert!(!command.contains("handout"), "{part}: lab itself can make handouts");
+        let is_for_a_class = |path: &&&Path| path.starts_with("tools/grading/src/batch");
+        assert_eq!(texts.keys().find(is_for_a_class), None, "{part}");
     }
 }
 

@@ -3,6 +3,7 @@
 
 mod blank;
 mod grade_examples;
+mod guidance;
 mod habits;
 mod hand_in;
 mod handout;

@@ -98,7 +98,7 @@ fn labs_of_policy(policy: &str) -> Vec<&str> {
 
 /// Implements `make handout`: creates a workspace in which students write all labs, or one.
 pub(crate) fn create_handout(request: &MakeInvocation) -> Result {
-    let example = "make handout LAB=2022|2026|1|2|3|4a|4b|mr|kvsrv1|raft1|kvraft1|shardkv1 OUT=folder [STYLE=guided|blank] [PART=2B] [POLICY=file.toml]";
+    let example = "make handout LAB=2022|2026|1|2|3|4a|4b|mr|kvsrv1|raft1|kvraft1|shardkv1 OUT=folder [STYLE=guided|blank] [PART=2B] [GUIDANCE=none] [POLICY=file.toml]";
     request.require("LAB", example)?;
     run_handout_generator(request, request.require("OUT", example)?, &[])
 }
@@ -113,7 +113,7 @@ pub(crate) fn update_handout(request: &MakeInvocation) -> Result {
 /// Runs `lab handout` on the folder `out`.
 fn run_handout_generator(request: &MakeInvocation, out: &OsStr, flags: &[&str]) -> Result {
     request.check_paths(&["POLICY"])?;
-    let mut options = request.variables_as_options(&["LAB", "PART", "STYLE", "POLICY"]);
+    let mut options = request.variables_as_options(&["LAB", "PART", "STYLE", "GUIDANCE", "POLICY"]);
     // For this target, `KVRAFT=course` selects which Lab 3 the handout includes. It does not name a
     // replacement crate, so it is removed before the build.
     let build = if request.variable_text("KVRAFT") == "course" {

@@ -1,0 +1,216 @@
+//! Removes a lab's guidance, which is the text that answers its design questions, from the files
+//! that are not pages. Pages have markers for that.
+//!
+//! The extra tests stay, because a policy may give points for them. They and the diagnosis still
+//! report what a run has shown, but no longer explain it or name a remedy.
+
+use std::{path::Path, sync::LazyLock};
+
+use proc_macro2::{Literal, TokenStream, TokenTree};
+use regex_lite::{Captures, Regex};
+
+use crate::{Error, Files, HandoutScope, Lab, edits::Edits, regex};
+
+const MILESTONES_FOLDER: &str = "tools/milestones/src";
+const HINTS_FOLDER: &str = "hints/labs";
+const DIAGNOSIS_FOLDER: &str = "tests/framework/diagnosis";
+/// The table of causes, in which each row ends with its remedy and a semicolon.
+const CAUSES_FILE: &str = "src/causes.rs";
+
+/// The sentence that takes the place of an explanation.
+const OMISSION_NOTE: &str = "The explanation is guidance, which this workspace does not include.";
+
+/// Removes the guidance that `scope` withholds.
+pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Error> {
+    let is_withheld = |lab: &Lab| !scope.has_guidance(*lab);
+    let solutions = Lab::ALL.into_iter().filter(|lab| lab.first_lab_with_same_solution() == *lab);
+    for lab in solutions.filter(is_withheld) {
+        let table = Path::new(MILESTONES_FOLDER).join(format!("{}.rs", lab.solution_crate_name()));
+        edit_texts(files, |path| path == table, |_, text| Ok(last_milestones_only(text)))?;
+        let suite = Path::new(lab.course_table_entry().suite_folder);
+        edit_crate(files, suite, |path, text| {
+            // The modules in subfolders are extra tests and their helpers.
+            let is_extra = path.iter().count() > 2 || EXTRA_TEST_ROW.is_match(text);
+            if is_extra && !text.contains("\" Official ") {
+                without_explanations(text)
+            } else {
+                Ok(text.to_owned())
+            }
+        })?;
+    }
+    let is_hints = |path: &Path| path.parent().is_some_and(|it| it.ends_with(HINTS_FOLDER));
+    edit_texts(files, is_hints, |_, text| Ok(first_hint_levels_only(text, is_withheld)))?;
+    // A cause can occur in several labs, so no single lab's release brings its remedy back.
+    edit_crate(files, Path::new(DIAGNOSIS_FOLDER), |path, text| {
+        if path == Path::new(CAUSES_FILE) {
+            let remedy = regex(r#"(?m)^( +)"(?:[^"\\]|\\[\s\S])*";$"#);
+            without_explanations(&remedy.replace_all(text, "$1\"\";"))
+        } else {
+            without_explanations(text)
+        }
+    })
+}
+
+/// Replaces the text of each selected file.
+fn edit_texts(
+    files: &mut Files,
+    is_selected: impl Fn(&Path) -> bool,
+    edit: impl Fn(&Path, &str) -> syn::Result<String>,
+) -> Result<(), Error> {
+    for (path, bytes) in files.iter_mut().filter(|(path, _)| is_selected(path)) {
+        let edited = edit(path, &String::from_utf8_lossy(bytes).replace("\r\n", "\n"));
+        *bytes = edited.map_err(|error| Error::Invalid(path.clone(), error.to_string()))?.into();
+    }
+    Ok(())
+}
+
+/// Edits the sources of the crate in `folder`, if the handout has it. `edit` gets relative paths.
+fn edit_crate(
+    files: &mut Files,
+    folder: &Path,
+    edit: impl Fn(&Path, &str) -> syn::Result<String>,
+) -> Result<(), Error> {
+    const NO_FORMATTING: &str = "# Texts were cut from this crate, which changes rustfmt's layout.\n\
+                                 disable_all_formatting = true\n";
+    if files.contains_key(&folder.join("Cargo.toml")) {
+        files.insert(folder.join("rustfmt.toml"), NO_FORMATTING.into());
+    }
+    let is_source = |path: &Path| {
+        path.starts_with(folder.join("src")) && path.extension().is_some_and(|it| it == "rs")
+    };
+    edit_texts(files, is_source, |path, text| edit(path.strip_prefix(folder).unwrap_or(path), text))
+}
+
+/// Returns a table of milestones in which each step has only its official tests.
+fn last_milestones_only(table: &str) -> String {
+    let mut text = "//! A lab without guidance has one milestone for each step.\n\n\
+                    use crate::Milestone;\n"
+        .to_owned();
+    let list = regex(r"(?ms)^(pub\S* const \w+: &\[Milestone\]) = (.*?\];)$");
+    for found in list.captures_iter(table) {
+        let section = found[2].rsplit("section: \"").next().unwrap_or_default();
+        text += &format!(
+            "\n{} = &[Milestone {{\n    \
+                 title: \"The official tests pass\",\n    \
+                 task: \"Design and write this part, as the lab's page describes it.\",\n    \
+                 section: \"{}\",\n    \
+                 rules: &[],\n\
+             }}];\n",
+            &found[1],
+            section.split('"').next().unwrap_or_default()
+        );
+    }
+    text
+}
+
+/// Returns a file of hints in which the hints of some labs only say what their test checks.
+fn first_hint_levels_only(hints: &str, is_withheld: impl Fn(&Lab) -> bool) -> String {
+    let shorten = |entry: &str| {
+        let part = entry.trim_start_matches("# ").split(' ').next().unwrap_or_default();
+        match entry.trim_end().split("\n\n").collect::<Vec<_>>()[..] {
+            [heading, check, ..] if Lab::of_part(part).as_ref().is_some_and(&is_withheld) => {
+                format!(
+                    "{heading}\n\n{check}\n\n{OMISSION_NOTE}\n\nThe paper, and the lab's page.\n"
+                )
+            }
+            _ => entry.to_owned(),
+        }
+    };
+    hints.split("\n# ").map(shorten).collect::<Vec<_>>().join("\n# ")
+}
+
+/// A row of `cases!` that is not an official test. It captures the row before its title, the
+/// test's kind, its name, and a title of the form `Test (2A): …`.
+static EXTRA_TEST_ROW: LazyLock<Regex> = LazyLock::new(|| {
+    regex(r#"("\w+" (Extra|Threaded|Scenario)[ \w]* "([^"]+)" \w+ ")(Test[^:"]*:[^"]*)?"#)
+});
+
+/// Returns source code without its comments, its remedies and the titles of its extra tests.
+fn without_explanations(source: &str) -> syn::Result<String> {
+    let mut edits = Edits::new(source);
+    if source.contains("must") {
+        cut_remedies(source.parse()?, &mut edits);
+    }
+    let untitled = |row: &Captures<'_>| match row.get(4).and_then(|it| it.as_str().split_once(':'))
+    {
+        Some((start, _)) if &row[2] == "Extra" => format!("{}{start}: {}", &row[1], &row[3]),
+        _ => row[0].to_owned(),
+    };
+    Ok(without_comments(&EXTRA_TEST_ROW.replace_all(&edits.apply(), untitled)))
+}
+
+fn cut_remedies(tokens: TokenStream, edits: &mut Edits<'_>) {
+    for token in tokens {
+        match token {
+            TokenTree::Group(group) => cut_remedies(group.stream(), edits),
+            TokenTree::Literal(literal) => {
+                if let Some(finding) = without_remedy(&literal) {
+                    edits.replace(literal.span().byte_range(), finding);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Shortens a string that states a finding, and then says in further sentences what a solution
+/// *must* do. Sentences with placeholders stay, because they have arguments.
+fn without_remedy(literal: &Literal) -> Option<String> {
+    let text = literal.to_string();
+    // A doc comment is a literal too, but its span is that of the comment.
+    literal.span().source_text().filter(|source| source.starts_with('"'))?;
+    let mut ends = text.match_indices("must").filter_map(|(at, _)| text[..at].rfind(". "));
+    let end = ends.find(|end| !text[*end..].contains('{'))?;
+    Some(format!("{}.\"", &text[..end]))
+}
+
+/// Removes the lines that are comments. Each test gets a note, which `make hint` prints.
+fn without_comments(source: &str) -> String {
+    let mut text = format!("//! {OMISSION_NOTE}\n");
+    if source.lines().any(|line| line.starts_with("pub ")) {
+        text += "#![allow(missing_docs)]\n";
+    }
+    for line in source.lines().filter(|line| !line.trim_start().starts_with("//")) {
+        let function = line.split_once("async fn ").and_then(|(_, rest)| rest.split_once('('));
+        if function.is_some_and(|(name, _)| source.contains(&format!("\" {name} \""))) {
+            text += &format!("/// {OMISSION_NOTE}\n");
+        }
+        text.extend([line, "\n"]);
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_test_keeps_its_findings_and_loses_its_explanations() {
+        let source = r#"//! Races.
+
+const CASES: &[Case] = cases! {
+    "5A" Extra slow "TestLate5A" late "Test (5A): an old install is ignored";
+};
+
+/// Goal: it holds. It must hold.
+async fn late(sim: Sim) {
+    // The race.
+    fail("the Put is lost. A group \
+          must ignore it. Always.", "it is late. Server {i} must know", "it must return");
+}
+"#;
+        let expected = r#"//! NOTE
+
+const CASES: &[Case] = cases! {
+    "5A" Extra slow "TestLate5A" late "Test (5A): TestLate5A";
+};
+
+/// NOTE
+async fn late(sim: Sim) {
+    fail("the Put is lost.", "it is late. Server {i} must know", "it must return");
+}
+"#;
+        let cut = without_explanations(source).expect("valid Rust");
+        assert_eq!(cut, expected.replace("NOTE", OMISSION_NOTE));
+    }
+}
