@@ -68,7 +68,8 @@ pub(crate) fn check_and_print_verdict<W: Translator>(
     let budget = Budget {
         wall: Duration::from_secs(args.seconds),
         memory: args.memory << 20,
-        ..Budget::default()
+        // No option could raise a limit on states, and the memory limit bounds them anyway.
+        states: u64::MAX,
     };
     let report = check(&model, &history, &budget);
     Ok(print_verdict::<W>(&model, args, &history, (&lines, notes), &report, &counts))

@@ -59,7 +59,9 @@ pub fn check<M: Model>(
     let parts: Vec<_> = part_checks
         .into_iter()
         .map(|part_check| {
-            part_check.into_report(model, budget.states - states_explored.min(budget.states))
+            let states = budget.states.saturating_sub(states_explored);
+            let wall = budget.wall.saturating_sub(begin.elapsed());
+            part_check.into_report(model, &Budget { states, wall, ..*budget })
         })
         .collect();
     let worst = |verdict| parts.iter().any(|part| part.verdict == verdict).then_some(verdict);
@@ -111,8 +113,8 @@ impl<M: Model> PartCheck<'_, M> {
     }
 
     /// Returns the part's report. If the part is illegal but the first operation that cannot be
-    /// linearized is not known yet, finding that operation may explore up to `states_max` states.
-    fn into_report(self, model: &M, states_max: u64) -> PartReport {
+    /// linearized is not known yet, finding that operation may use the budget that is `left`.
+    fn into_report(self, model: &M, left: &Budget) -> PartReport {
         let search = match self {
             Self::Decided(report) => return report,
             Self::Searched(search) => search,
@@ -120,7 +122,7 @@ impl<M: Model> PartCheck<'_, M> {
         let misfit = search.misfit();
         let found = match (search.verdict(), misfit) {
             (Some(Verdict::Illegal), (moment, false)) => {
-                find_first_illegal_operation(model, search.part(), moment, states_max)
+                find_first_illegal_operation(model, search.part(), moment, left)
             }
             _ => None,
         };

@@ -1,10 +1,12 @@
 //! Explains an illegal history by finding the first operation that fits into no legal order, and
 //! other partial orders that are nearly as long as the best one.
+use std::time::Instant;
+
 use super::check::SEARCH_STEPS_PER_SLICE;
 use super::history::Operation;
 use super::model::Model;
 use super::part::Part;
-use super::report::{PartReport, Report, Verdict};
+use super::report::{Budget, PartReport, Report, Verdict};
 use super::search::Search;
 
 /// To find alternative orders, this many operations are reordered. They are the last ones before
@@ -94,21 +96,22 @@ fn add_alternative_orders<M: Model>(
 
 /// Finds the first operation of `part` that cannot be linearized, given that the history up to the
 /// moment `misfit` has no legal order. Returns the operation's number and a legal order of the
-/// history before it returned, or `None` if that takes more than `states_max` states.
+/// history before it returned, or `None` if that needs more states or time than `budget` has.
 pub(super) fn find_first_illegal_operation<M: Model>(
     model: &M,
     part: &Part<'_, M>,
     misfit: u32,
-    states_max: u64,
+    budget: &Budget,
 ) -> Option<(u32, Vec<u32>)> {
     // The history is legal before `fits` and illegal after `misfits`. Usually the return at
     // `misfits` is the first one that makes the history illegal, so it is tried first. If the
     // history is already illegal before that return, the interval is also halved, as in a binary
     // search.
     let (mut fits, mut misfits) = (0, misfit);
-    let mut left = states_max;
+    let (mut left, begin) = (budget.states, Instant::now());
+    let has_time = || begin.elapsed() < budget.wall;
     loop {
-        match search_history_before(model, part, misfits, &mut left)? {
+        match search_history_before(model, part, misfits, &mut left, has_time)? {
             Ok(order) => {
                 let bad = part
                     .by_return
@@ -120,7 +123,7 @@ pub(super) fn find_first_illegal_operation<M: Model>(
             Err(earlier) => misfits = earlier,
         }
         let middle = fits + (misfits - fits) / 2;
-        match search_history_before(model, part, middle, &mut left)? {
+        match search_history_before(model, part, middle, &mut left, has_time)? {
             Ok(_) => fits = middle,
             Err(earlier) => misfits = earlier,
         }
@@ -129,15 +132,17 @@ pub(super) fn find_first_illegal_operation<M: Model>(
 
 /// Searches the history before the moment `now`. Returns `Ok` with a legal order, or `Err` with an
 /// earlier moment after which no legal order exists. Returns `None` if the search exceeds the
-/// memory limit or the `left` states that it may still explore.
+/// memory limit, the time, or the `left` states that it may still explore.
 fn search_history_before<M: Model>(
     model: &M,
     part: &Part<'_, M>,
     now: u32,
     left: &mut u64,
+    has_time: impl Fn() -> bool,
 ) -> Option<Result<Vec<u32>, u32>> {
     let mut search = Search::new(model, part.before(now), model.init());
     while search.verdict().is_none()
+        && has_time()
         && search.explored() <= *left
         && search.memory() <= SEARCH_MEMORY_BYTES_MAX
     {

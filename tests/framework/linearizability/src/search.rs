@@ -74,16 +74,23 @@ struct SearchFrame {
     /// Whether the operation was linearized as a read, in which case backtracking need not try an
     /// alternative to it.
     is_read: bool,
-    /// The length of the longest order recorded while this frame was on the stack. It is never less
-    /// than the value in a frame higher on the stack.
-    recorded: usize,
+    /// The longest order recorded while this frame was on the stack, except for the orders that the
+    /// frames above it still hold.
+    longest: Option<PartialOrder>,
     /// If the operation is a pending change, the earliest return of any operation that was not
     /// linearized yet when this frame was pushed.
     first_return: u32,
 }
 
 /// A recorded partial order, as its length and the configuration that it leads to.
-type PartialOrder = (usize, ConfigId);
+type PartialOrder = (u32, ConfigId);
+
+/// Replaces `known` if `other` is longer.
+fn keep_longer(known: &mut Option<PartialOrder>, other: Option<PartialOrder>) {
+    if other.map(|(length, _)| length) > known.map(|(length, _)| length) {
+        *known = other;
+    }
+}
 
 /// The kind of operation that the search is currently trying.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -355,7 +362,7 @@ impl<'a, M: Model> Search<'a, M> {
             operation,
             config,
             is_read,
-            recorded: 0,
+            longest: None,
             first_return: self.first_return,
         });
         self.list.lift(operation);
@@ -369,7 +376,7 @@ impl<'a, M: Model> Search<'a, M> {
     /// Removes the last change and the reads after it from the current order, and continues with
     /// the next candidate.
     fn backtrack(&mut self) {
-        while let Some(SearchFrame { operation, first_return, is_read, .. }) = self.stack.pop() {
+        while let Some(SearchFrame { operation, first_return, is_read, .. }) = self.pop_frame() {
             let traits = self.list.traits(operation);
             self.set_placed(operation, false);
             self.list.unlift(operation);
@@ -391,33 +398,35 @@ impl<'a, M: Model> Search<'a, M> {
     /// Remembers the current order if it is the longest so far that contains one of its operations,
     /// or if it gets further into the history than any earlier order.
     fn record_partial_order(&mut self) {
-        let prefix = (self.stack.len(), self.current_config());
+        let prefix = (self.stack.len() as u32, self.current_config());
         if (self.first_return, prefix.0) > (self.furthest.0, self.furthest.1.0) {
             self.furthest = (self.first_return, prefix);
         }
-        for frame in self.stack.iter_mut().rev() {
-            // This frame is already part of a recorded order that is at least as long, and so are
-            // all frames below it. Without this check, every backtracking step would traverse the
-            // whole stack.
-            if frame.recorded >= prefix.0 {
-                break;
-            }
-            frame.recorded = prefix.0;
-            let longest = &mut self.longest[frame.operation as usize];
-            if longest.is_none_or(|(length, _)| length < prefix.0) {
-                *longest = Some(prefix);
-            }
+        if let Some(top) = self.stack.last_mut() {
+            keep_longer(&mut top.longest, Some(prefix));
         }
     }
 
+    /// Removes the top frame. Its longest order contains its own operation and those of all frames
+    /// below it. Passing that order down only now keeps each step independent of the stack's depth.
+    fn pop_frame(&mut self) -> Option<SearchFrame> {
+        let frame = self.stack.pop()?;
+        keep_longer(&mut self.longest[frame.operation as usize], frame.longest);
+        if let Some(below) = self.stack.last_mut() {
+            keep_longer(&mut below.longest, frame.longest);
+        }
+        Some(frame)
+    }
+
     /// Returns the result. A search without a verdict reports Unknown.
-    pub fn into_report(self) -> PartReport {
+    pub fn into_report(mut self) -> PartReport {
         let verdict = self.verdict.unwrap_or(Verdict::Unknown);
         let best = match verdict {
             Verdict::Ok => self.current_config(),
             Verdict::Illegal | Verdict::Unknown => self.furthest.1.1,
         };
         let best = self.order_leading_to(best);
+        while self.pop_frame().is_some() {}
         let linearizations = match verdict {
             Verdict::Ok => vec![best.clone()],
             Verdict::Illegal | Verdict::Unknown => self.maximal_orders(),
@@ -442,7 +451,7 @@ impl<'a, M: Model> Search<'a, M> {
         let mut prefixes: Vec<PartialOrder> = self.longest.iter().flatten().copied().collect();
         prefixes.sort_by_key(|&(length, config)| (std::cmp::Reverse(length), config));
         prefixes.dedup();
-        let longest = prefixes.first().map_or(1, |&(length, _)| length.max(1));
+        let longest = prefixes.first().map_or(1, |&(length, _)| length.max(1) as usize);
         prefixes.truncate(LINEARIZATIONS_MAX.min(OPERATIONS_IN_ORDERS_MAX / longest).max(1));
         let mut orders: Vec<_> =
             prefixes.iter().map(|&(_, config)| self.order_leading_to(config)).collect();

@@ -5,6 +5,7 @@ use super::models::SlowModel;
 use super::{KvOperation, append, get, put};
 use crate::explain::WithoutPruning;
 use crate::kv::KvModel;
+use crate::register::{RegisterInput, RegisterModel, RegisterOutput};
 use crate::{Budget, Limit, Operation, Verdict, check};
 
 /// A budget that in practice limits only the number of explored states.
@@ -150,4 +151,31 @@ fn a_time_limit_of_zero_leaves_all_parts_undecided() {
     assert_eq!((report.verdict, report.stopped_by), (Verdict::Unknown, Some(Limit::Wall)));
     let parts = report.parts.iter().map(|part| (part.key.as_deref(), part.operations.as_slice()));
     assert_eq!(parts.collect::<Vec<_>>(), [(Some("a"), [2, 1].as_slice()), (Some("z"), &[0])]);
+}
+
+/// Goal: taking back a step costs the same however long the order is, so a long history on one key
+/// is decided within the default budget. Method: every round has two concurrent writes that the
+/// search first tries in the wrong order, and the last read is wrong.
+#[test]
+fn a_long_history_on_one_key_is_decided_although_the_search_backtracks() {
+    let round = |number: u64| {
+        let (write, at) = (RegisterOutput::Done(true), 10 * number);
+        let operations = [
+            (RegisterInput::Write(1), write, at),
+            (RegisterInput::Write(2), write, at + 1),
+            (RegisterInput::Read, RegisterOutput::Value(Some(1)), at + 5),
+        ];
+        operations.map(|(input, output, call)| Operation {
+            client: 0,
+            input,
+            output,
+            call,
+            ret: call + 3,
+        })
+    };
+    let mut history: Vec<_> = (0..100_000).flat_map(round).collect();
+    let last = history.len() - 1;
+    history[last].output = RegisterOutput::Value(Some(3));
+    let report = check(&RegisterModel, &history, &Budget::default());
+    assert_eq!((report.verdict, report.first_bad()), (Verdict::Illegal, Some(last)));
 }
