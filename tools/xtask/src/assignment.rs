@@ -87,6 +87,12 @@ impl Assignment {
         self.0.iter().any(|portion| portion.contains_test(part, test))
     }
 
+    /// Returns whether both assignments select some test.
+    pub fn overlaps(&self, other: &Self) -> bool {
+        let mut pieces = self.0.iter().flat_map(|portion| portion.pieces());
+        pieces.any(|(part, step)| other.contains_test(part, step))
+    }
+
     /// Returns the portions' names in their own edition, separated by `separator`.
     pub fn join_names(&self, separator: &str) -> String {
         self.0.iter().map(|portion| portion.name()).collect::<Vec<_>>().join(separator)

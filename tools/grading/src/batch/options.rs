@@ -1,7 +1,7 @@
 //! The options of `lab grade-all`, and their validation.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, HashSet},
     env,
     ffi::OsString,
     fs, io,
@@ -14,10 +14,7 @@ use anyhow::{Result, anyhow, bail};
 use clap::{Args, ValueEnum, builder::PossibleValue};
 use toml_edit::{DocumentMut, Item, visit::Visit};
 
-use super::{
-    class::Class,
-    platform::{Uploader, uploader_of},
-};
+use super::{class::Class, platform::uploader_of};
 use crate::{
     cpu_core_count,
     files::read_report,
@@ -187,9 +184,7 @@ impl Batch {
         let class = options
             .class
             .as_ref()
-            .map(|file| {
-                Class::read(file, &names, late_percent, &|name| scope.is_assignment_called(name))
-            })
+            .map(|file| Class::read(file, &names, late_percent, &|name| scope.is_graded(name)))
             .transpose()?;
         let shard = format!("{}-of-{}", options.shard.index, options.shard.of);
         let lock = lock_batch_share(&out.join(format!(".lock-{shard}")))?;
@@ -313,20 +308,15 @@ fn find_submissions(folder: &Path, out: &Path, shard: BatchShare) -> Result<Vec<
             }
         }
     }
-    for (file, path) in other_files {
+    let archives = found.keys().cloned().collect::<Vec<_>>();
+    let mut uploaders: HashSet<_> = archives.iter().filter_map(|name| uploader_of(name)).collect();
+    let platforms: HashSet<_> = uploaders.iter().map(|user| user.platform).collect();
+    for (file, path) in &other_files {
         // Keep one file of a student who uploaded no archive, so that the student is listed for
         // staff and does not appear to have handed in nothing.
-        let uploader = uploader_of(&file);
-        let is_download = |user: Uploader<'_>| {
-            found
-                .keys()
-                .filter_map(|name| uploader_of(name))
-                .any(|one| one.platform == user.platform)
-        };
-        if uploader.is_some_and(is_download)
-            && found.keys().all(|name| uploader_of(name) != uploader)
-        {
-            found.insert(file, path);
+        let uploader = uploader_of(file).filter(|user| platforms.contains(&user.platform));
+        if uploader.is_some_and(|user| uploaders.insert(user)) {
+            found.insert(file.clone(), path.clone());
         } else {
             print_note(&format!(
                 "{file}: skipped, because it is neither a folder nor a zip or tar archive"

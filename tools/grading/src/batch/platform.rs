@@ -87,6 +87,9 @@ pub(super) fn is_marked_late(name: &str) -> bool {
 
 /// Returns the start of a name from Blackboard, which ends with the username.
 pub(super) fn parse_blackboard(name: &str) -> Option<&str> {
-    let (start, rest) = name.split_once("_attempt_")?;
-    rest.split('-').next().is_some_and(is_digits).then_some(start)
+    const SHAPE: &str = "_attempt_0000-00-00-00-00-00";
+    let has_shape =
+        |text: &str| text.replace(|one: char| one.is_ascii_digit(), "0").starts_with(SHAPE);
+    let mut splits = name.match_indices('_').map(|(index, _)| name.split_at(index));
+    splits.find(|(_, rest)| has_shape(rest)).map(|(start, _)| start)
 }

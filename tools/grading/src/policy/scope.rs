@@ -76,10 +76,14 @@ impl Scope {
         self.assignment.contains_test(part, test)
     }
 
-    /// Returns whether `names`, such as `3A` or `2,3`, select exactly the assignment.
-    pub(crate) fn is_assignment_called(&self, names: &str) -> bool {
-        let names: Vec<&str> = names.split(',').collect();
-        self.naming.assignment(&names).is_ok_and(|other| other == self.assignment)
+    /// Returns true if `names`, such as `3A` or `2,3`, select exactly the assignment, and false if
+    /// they select none of its tests. Returns `None` for unknown names, for a partial overlap, and if
+    /// each submission decides what is graded.
+    pub(crate) fn is_graded(&self, names: &str) -> Option<bool> {
+        let other = self.naming.assignment(&names.split(',').collect::<Vec<_>>()).ok()?;
+        let is_same = other == self.assignment;
+        let is_apart = !self.assignment.portions().is_empty() && !other.overlaps(&self.assignment);
+        (is_same || is_apart).then_some(is_same)
     }
 
     /// Returns a warning for each name of the assignment that is read in one edition, although the

@@ -86,7 +86,7 @@ fn write_points_to_class_list(options: &Options) -> Result<String> {
     plain_text::read(class, BYTES_MAX).map_err(|error| wrong(&error))?;
     let bytes = fs::read(class).map_err(|error| wrong(&error))?;
     let text = plain_text::decode(&bytes).map_err(|error| wrong(&error))?;
-    let is_assignment = |name: &str| lab.is_some_and(|lab| lab.eq_ignore_ascii_case(name));
+    let is_assignment = |name: &str| lab.map(|lab| lab.replace(' ', "").eq_ignore_ascii_case(name));
     let list = list::parse(&text, &is_assignment).map_err(|why| wrong(&why))?;
     let index = find_unique_student(&text, &list, student).map_err(|why| wrong(&why))?;
     let changed = with_points_and_reason(&text, &list, index, lab, *given, reason);
@@ -257,7 +257,7 @@ mod tests {
         ] {
             let (printed, changed) = run_grade_accept(list.as_bytes(), "bob", 1.5, "ill");
             assert_eq!(String::from_utf8_lossy(&changed), expected, "{printed:?}");
-            let list = list::parse(expected, &|_| false).expect("a list");
+            let list = list::parse(expected, &|_| None).expect("a list");
             let bob =
                 list.students.iter().find(|student| student.name == "Bob").expect("he is there");
             assert_eq!(bob.corrected, Some((1.5, "ill".to_owned())));

@@ -1,15 +1,17 @@
 //! Matches repositories to students. A repository is called `ASSIGNMENT-USERNAME`, and some
 //! platforms append `-1`, `-2` and so on if that name is taken.
 
+use std::{collections::HashSet, iter::repeat_n};
+
 use itertools::Itertools;
 
-use super::{Student, identifiers::personal_words, join::Match};
+use super::{Student, identifiers::personal_words, index::StudentsByKey, join::Match};
 use crate::text::is_digits;
 
 /// The usernames of a class and the names of its submissions, all in lowercase.
 pub(super) struct Repositories {
-    usernames: Vec<String>,
-    names: Vec<String>,
+    usernames: StudentsByKey,
+    names: HashSet<String>,
     /// The possible values of `ASSIGNMENT-`. Empty if the submissions are not repositories.
     prefixes: Vec<String>,
     /// Whether the usernames are known to be GitHub's. Otherwise other names may have the prefix.
@@ -24,20 +26,20 @@ impl Repositories {
         let usernames = students.iter().map(|Student { ids, .. }| {
             if is_github { ids.github.to_lowercase() } else { ids.username.to_lowercase() }
         });
-        let usernames = usernames.collect_vec();
+        let usernames = StudentsByKey::new(usernames);
         let names = submissions.iter().map(|name| name.to_lowercase()).collect_vec();
-        let counts = names
-            .iter()
-            .cartesian_product(usernames.iter().filter(|username| !username.is_empty()))
-            .filter_map(|(name, username)| name.strip_suffix(username))
-            .filter(|prefix| prefix.is_empty() || prefix.ends_with('-'))
-            .counts();
+        let splits = names.iter().flat_map(|name| {
+            let starts = name.match_indices('-').map(|(index, _)| index + 1);
+            starts.chain([0]).map(|start| name.split_at(start))
+        });
+        let counts =
+            splits.flat_map(|(prefix, rest)| repeat_n(prefix, usernames.get(rest).len())).counts();
         let prefixes = counts
             .into_iter()
             .filter(|(prefix, count)| *count > 1 || personal_words(prefix).is_empty())
             .max_set_by_key(|(_, count)| *count);
         let prefixes = prefixes.into_iter().map(|(prefix, _)| prefix.to_owned()).collect();
-        Self { usernames, names, prefixes, is_github }
+        Self { usernames, names: names.into_iter().collect(), prefixes, is_github }
     }
 
     /// Matches a submission by its username. Returns `None` if it is not one of the repositories.
@@ -49,10 +51,10 @@ impl Repositories {
             [only] => only,
             _ => return Some(Match::nobody("it is unclear where the username begins")),
         };
-        let users = self.students_with_username(username);
-        let original = strip_copy_suffix(&name).filter(|one| self.names.iter().any(|n| n == one));
+        let users = self.usernames.get(username);
+        let original = strip_copy_suffix(&name).filter(|one| self.names.contains(*one));
         let shorter = strip_copy_suffix(username)
-            .filter(|one| original.is_some() || !self.students_with_username(one).is_empty());
+            .filter(|one| original.is_some() || !self.usernames.get(one).is_empty());
         Some(match (&users[..], shorter, original) {
             // The student then has two submissions, so neither counts until staff choose one.
             ([], Some(_), Some(original)) => {
@@ -65,10 +67,6 @@ impl Repositories {
             ([], ..) if username == name || !self.is_github => return None,
             _ => Match::by_unique_id(users, &format!("username {username}")),
         })
-    }
-
-    fn students_with_username(&self, username: &str) -> Vec<usize> {
-        self.usernames.iter().positions(|one| !one.is_empty() && one == username).collect()
     }
 }
 

@@ -8,8 +8,8 @@ use super::{Student, number};
 use crate::text::is_digits;
 
 /// Words for an assignment. A digit that follows such a word is not a student number.
-const ASSIGNMENT_WORDS: [&str; 8] =
-    ["lab", "labs", "part", "assignment", "homework", "hw", "project", "version"];
+const ASSIGNMENT_WORDS: [&str; 9] =
+    ["lab", "labs", "part", "assignment", "homework", "hw", "project", "version", "attempt"];
 /// Other words that are common in file names and do not identify anybody.
 const FILLER_WORDS: [&str; 8] =
     ["final", "late", "handin", "solution", "submission", "student", "main", "master"];
@@ -47,6 +47,13 @@ impl StudentIdentifiers {
             email: normalized_words(&student.email),
             account: normalized_words(student.email.split('@').next().unwrap_or_default()),
         }
+    }
+
+    /// Returns the words of each identifier. The methods below accept a text only if it contains all
+    /// words of one of them.
+    pub(super) fn all(&self) -> impl Iterator<Item = &[String]> {
+        let others = [&self.name, &self.email, &self.account, &self.username];
+        self.numbers.iter().chain(others).map(Vec::as_slice).chain(self.joined_names.chunks(1))
     }
 
     /// Returns whether the class list gives the student's name.

@@ -10,6 +10,7 @@ use super::{
     Student,
     github::Repositories,
     identifiers::{StudentIdentifiers, normalized_words, personal_words},
+    index::StudentsByKey,
     number,
 };
 use crate::{
@@ -54,13 +55,7 @@ impl Match {
 
 /// Returns the match of each submission.
 pub(super) fn match_submissions(students: &[Student], submissions: &[&str]) -> Vec<Match> {
-    let mut matcher = Matcher {
-        students,
-        identifiers: students.iter().map(StudentIdentifiers::new).collect(),
-        assigned: students.iter().map(|one| assigned_submissions(one, submissions)).collect(),
-        repositories: Repositories::new(students, submissions),
-        numbers_are_platform_ids: false,
-    };
+    let mut matcher = Matcher::new(students, submissions);
     matcher.numbers_are_platform_ids = matcher.numbers_agree_with_uploaders(submissions);
     submissions.iter().map(|name| matcher.match_submission(name)).collect()
 }
@@ -73,17 +68,21 @@ pub(super) fn students_identified_by(students: &[Student], by: &str) -> Vec<usiz
     students.iter().positions(|one| StudentIdentifiers::new(one).has_identifier(&by)).collect()
 }
 
-/// Returns the submissions that a student's cell in the column `submission` refers to. Letter case
-/// and punctuation are ignored only if no submission has exactly that name.
-fn assigned_submissions<'a>(student: &'a Student, submissions: &[&'a str]) -> Vec<&'a str> {
-    let cell = student.submission.as_str();
-    let name = archive::strip_any_archive_extension(cell).unwrap_or(cell);
-    let words = normalized_words(name);
-    if submissions.contains(&name) {
-        return vec![name];
-    }
-    let is_meant = |other: &&str| !words.is_empty() && normalized_words(other) == words;
-    submissions.iter().copied().filter(is_meant).collect()
+/// Returns the submissions that each student's cell in the column `submission` refers to. Letter
+/// case and punctuation are ignored only if no submission has exactly that name.
+fn assigned_submissions<'a>(students: &'a [Student], submissions: &[&'a str]) -> Vec<Vec<&'a str>> {
+    let by_words = submissions.iter().copied().into_group_map_by(|name| normalized_words(name));
+    let assigned = |student: &'a Student| {
+        let cell = student.submission.as_str();
+        let name = archive::strip_any_archive_extension(cell).unwrap_or(cell);
+        let words = normalized_words(name);
+        match by_words.get(&words) {
+            Some(similar) if similar.contains(&name) => vec![name],
+            Some(similar) if !words.is_empty() => similar.clone(),
+            _ => Vec::new(),
+        }
+    };
+    students.iter().map(assigned).collect()
 }
 
 /// A class, prepared for matching. Students are referred to by their indexes.
@@ -92,14 +91,45 @@ struct Matcher<'a> {
     identifiers: Vec<StudentIdentifiers>,
     /// The submissions that staff have assigned to each student.
     assigned: Vec<Vec<&'a str>>,
+    by_assigned_submission: StudentsByKey,
+    by_word: StudentsByKey,
+    by_repository: StudentsByKey,
+    by_gradescope_id: StudentsByKey,
+    by_canvas_id: StudentsByKey,
+    by_moodle_id: StudentsByKey,
+    by_lowercase_username: StudentsByKey,
     repositories: Repositories,
     /// Whether the list's column `number` contains the IDs of Canvas or Moodle.
     numbers_are_platform_ids: bool,
 }
 
-impl Matcher<'_> {
+impl<'a> Matcher<'a> {
+    fn new(students: &'a [Student], submissions: &[&'a str]) -> Self {
+        let identifiers = students.iter().map(StudentIdentifiers::new).collect_vec();
+        let assigned = assigned_submissions(students, submissions);
+        let mut by_assigned_submission = StudentsByKey::default();
+        for (student, names) in assigned.iter().enumerate() {
+            names.iter().for_each(|name| by_assigned_submission.insert(name, student));
+        }
+        let ids = || students.iter().map(|one| &one.ids);
+        Self {
+            students,
+            by_word: StudentsByKey::by_rarest_words(&identifiers),
+            identifiers,
+            assigned,
+            by_assigned_submission,
+            by_repository: StudentsByKey::new(ids().map(|ids| &ids.repository)),
+            by_gradescope_id: StudentsByKey::new(ids().map(|ids| &ids.gradescope)),
+            by_canvas_id: StudentsByKey::new(ids().map(|ids| &ids.canvas)),
+            by_moodle_id: StudentsByKey::new(ids().map(|ids| &ids.moodle)),
+            by_lowercase_username: StudentsByKey::new(ids().map(|ids| ids.username.to_lowercase())),
+            repositories: Repositories::new(students, submissions),
+            numbers_are_platform_ids: false,
+        }
+    }
+
     fn match_submission(&self, name: &str) -> Match {
-        let assigned = self.assigned.iter().positions(|all| all.contains(&name)).collect_vec();
+        let assigned = self.by_assigned_submission.get(name);
         let found = self.match_team(name);
         if !assigned.is_empty() {
             // Teammates whom the platform lists keep the submission.
@@ -123,15 +153,13 @@ impl Matcher<'_> {
 
     /// Matches a submission that Gradescope or GitHub Classroom lists in each author's row.
     fn match_team(&self, name: &str) -> Option<Match> {
-        let students = || self.students.iter();
-        let team = students().positions(|one| one.ids.repository == name).collect_vec();
+        let team = self.by_repository.get(name);
         if !team.is_empty() {
             return Some(Match::by_shared_id(team, "repository's name in the list"));
         }
         let id = platform::parse_gradescope(name)?;
-        let has_ids = students().any(|one| !one.ids.gradescope.is_empty());
-        let team = students().positions(|one| one.ids.gradescope == id).collect();
-        (has_ids || id.len() >= GRADESCOPE_ID_DIGITS_MIN)
+        let team = self.by_gradescope_id.get(id);
+        (!self.by_gradescope_id.is_empty() || id.len() >= GRADESCOPE_ID_DIGITS_MIN)
             .then(|| Match::by_shared_id(team, &format!("Gradescope submission ID {id}")))
     }
 
@@ -139,11 +167,9 @@ impl Matcher<'_> {
     /// a username may contain underscores, so several usernames may fit.
     fn match_attempt(&self, name: &str) -> Option<Match> {
         let start = platform::parse_blackboard(name)?.to_lowercase();
-        let usernames =
-            self.students.iter().map(|one| one.ids.username.to_lowercase()).collect_vec();
-        let fits = |one: &String| !one.is_empty() && start.ends_with(&format!("_{one}"));
-        let candidates = usernames.iter().positions(fits).collect();
-        (usernames.iter().any(|one| !one.is_empty()))
+        let endings = start.match_indices('_').map(|(index, _)| &start[index + 1..]);
+        let candidates = self.by_lowercase_username.get_any(endings);
+        (!self.by_lowercase_username.is_empty())
             .then(|| self.sole_candidate(candidates, "the username from Blackboard"))
     }
 
@@ -157,13 +183,16 @@ impl Matcher<'_> {
             Platform::Canvas => &self.students[one].ids.canvas,
             Platform::Moodle => &self.students[one].ids.moodle,
         };
-        let (label, everybody) = (normalized_words(user.name), 0..self.students.len());
-        let named = self.students_where(|one| one.is_described_by(&label));
-        let has_ids = everybody.clone().any(|one| !id_of(one).is_empty());
+        let ids = match user.platform {
+            Platform::Canvas => &self.by_canvas_id,
+            Platform::Moodle => &self.by_moodle_id,
+        };
+        let (label, has_ids) = (normalized_words(user.name), !ids.is_empty());
+        let named = self.students_in(&label, |one| one.is_described_by(&label));
         let by_id = if self.numbers_are_platform_ids && !has_ids {
             self.students_with_number(user.id)
         } else {
-            everybody.filter(|&one| !user.id.is_empty() && id_of(one) == user.id).collect()
+            ids.get(user.id)
         };
         // Moodle puts a group's ID in the place of a participant's ID, so the name must agree too,
         // unless it is the single word that replaces all names in anonymous grading.
@@ -200,7 +229,7 @@ impl Matcher<'_> {
             return self.sole_candidate(named, &format!("the name from {}", user.platform.name()));
         }
         let (file, label) = (normalized_words(file), normalized_words(user.name));
-        let in_file = self.students_where(|one| one.is_distinctly_in(&file));
+        let in_file = self.students_in(&file, |one| one.is_distinctly_in(&file));
         match in_file[..] {
             [one]
                 if named.contains(&one)
@@ -208,9 +237,10 @@ impl Matcher<'_> {
             {
                 self.sole_candidate(in_file, "the number or account in the uploaded file's name")
             }
-            _ if named.is_empty() => self.uncertain(
-                &self.students_where(|one| one.is_named_in(&label) || one.is_distinctly_in(&file)),
-            ),
+            _ if named.is_empty() => {
+                let in_label = self.students_in(&label, |one| one.is_named_in(&label));
+                self.uncertain(&in_label.into_iter().merge(in_file).dedup().collect_vec())
+            }
             _ => self.uncertain(&named),
         }
     }
@@ -223,7 +253,7 @@ impl Matcher<'_> {
         for user in users.iter().filter(|user| user.id.len() >= COMPARABLE_ID_DIGITS_MIN) {
             let [student] = self.students_with_number(user.id)[..] else { continue };
             let label = normalized_words(user.name);
-            let named = self.students_where(|one| one.is_described_by(&label));
+            let named = self.students_in(&label, |one| one.is_described_by(&label));
             if named.contains(&student) || !self.identifiers[student].has_name() {
                 agreeing += 1;
             } else if !named.is_empty() {
@@ -236,14 +266,14 @@ impl Matcher<'_> {
     /// Matches a name that a person chose, by the names, numbers and addresses in it.
     fn match_free_text(&self, name: &str) -> Match {
         let (words, personal) = (normalized_words(name), personal_words(name));
-        let all_named = self.students_where(|one| one.is_named_in(&words));
+        let all_named = self.students_in(&words, |one| one.is_named_in(&words));
         // Ada Byron is not the author of `Ada Byron King` if that is another student's name.
         let is_whole_name = |&one: &usize| {
             let one = &self.identifiers[one];
             !all_named.iter().any(|&other| one.has_part_of_name_of(&self.identifiers[other]))
         };
         let named = all_named.iter().copied().filter(is_whole_name).collect_vec();
-        let certain = self.students_where(|one| {
+        let certain = self.students_in(&words, |one| {
             one.has_number_or_account(&personal)
                 || one.has_number(&words)
                 || one.is_distinctly_in(&words)
@@ -251,7 +281,7 @@ impl Matcher<'_> {
         if named.is_empty() && !certain.is_empty() {
             return self.sole_candidate(certain, "the number or e-mail account in the file name");
         }
-        let mentioned = self.students_where(|one| one.has_number_or_address_in(&personal));
+        let mentioned = self.students_in(&personal, |one| one.has_number_or_address_in(&personal));
         let mentioned = mentioned.into_iter().merge(certain).dedup().collect_vec();
         let both = named.iter().copied().filter(|one| mentioned.contains(one)).collect_vec();
         if named.is_empty() {
@@ -293,11 +323,18 @@ impl Matcher<'_> {
 
     fn students_with_number(&self, number: &str) -> Vec<usize> {
         let number = normalized_words(number);
-        self.students_where(|one| one.has_number(&number))
+        self.students_in(&number, |one| one.has_number(&number))
     }
 
-    fn students_where(&self, is_meant: impl Fn(&StudentIdentifiers) -> bool) -> Vec<usize> {
-        self.identifiers.iter().positions(is_meant).collect()
+    /// Returns the students who satisfy `is_meant`, among those with an identifier in `words`.
+    fn students_in(
+        &self,
+        words: &[String],
+        is_meant: impl Fn(&StudentIdentifiers) -> bool,
+    ) -> Vec<usize> {
+        let mut candidates = self.by_word.get_any(words);
+        candidates.retain(|&one| is_meant(&self.identifiers[one]));
+        candidates
     }
 }
 

@@ -27,8 +27,15 @@ const SUMMARY_LABELS: [&str; 8] =
 const ASSIGNMENT_COLUMNS: [Column; 5] =
     [Column::Submission, Column::Late, Column::Extension, Column::Points, Column::Reason];
 
-/// Tells whether the name in a heading's parentheses is that of the assignment being graded.
-pub(in crate::batch) type IsAssignment<'a> = &'a dyn Fn(&str) -> bool;
+/// A heading that contains one of these words may be meant to change a student's points.
+const SCORING_WORDS: [&str; 7] =
+    ["late", "latedays", "dayslate", "extension", "extensions", "points", "penalty"];
+/// The ends of the headings of totals in Canvas and Gradescope, which staff do not enter.
+const EXPORTED_TOTALS: [&str; 3] = ["currentpoints", "finalpoints", "maxpoints"];
+
+/// Tells whether the names in a heading's parentheses are those of the assignment being graded.
+/// Returns `None` if they are neither that assignment nor clearly another one.
+pub(in crate::batch) type IsAssignment<'a> = &'a dyn Fn(&str) -> Option<bool>;
 
 /// A student's identifiers in the export of a learning platform. Unknown identifiers are empty.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -190,6 +197,29 @@ impl ClassList {
         self.column_index(column).and_then(|index| row.cells.get(index)).map_or("", unescape_cell)
     }
 
+    /// Returns the index and the heading of each column that is not read.
+    fn unused_headings(&self) -> impl Iterator<Item = (usize, &str)> {
+        let used = || self.columns.iter().chain(&self.assignment_columns);
+        let heads = self.rows[0].unescaped_cells().enumerate();
+        heads.filter(move |(index, head)| !head.is_empty() && used().all(|(_, one)| one != index))
+    }
+
+    /// Returns the headings of the unused columns that have entries and look like points or late
+    /// days, except those that are clearly for another assignment.
+    fn doubtful_headings(&self, is_assignment: IsAssignment<'_>) -> Vec<String> {
+        let has_entries = |index: usize| {
+            let mut cells = self.rows[1..].iter().filter_map(|row| row.cells.get(index));
+            cells.any(|cell| !unescape_cell(cell).is_empty())
+        };
+        let is_doubtful = |head: &str| match parse_assignment_heading(head) {
+            Some((_, names)) => is_assignment(&names).is_none(),
+            None => looks_like_scoring(head),
+        };
+        let found =
+            self.unused_headings().filter(|&(at, head)| is_doubtful(head) && has_entries(at));
+        found.map(|(_, head)| head.to_owned()).collect()
+    }
+
     /// If the list is a Canvas gradebook, uses its column `ID` as the Canvas ID and `SIS User ID` as
     /// the student number, and removes the rows above the students, which describe the assignments.
     fn adapt_to_canvas(&mut self) {
@@ -266,13 +296,18 @@ fn unescape_cell(cell: &str) -> &str {
     quoted.or(marked).unwrap_or(cell)
 }
 
-/// Reads the students of a list. An error says what is wrong with it, and in which line.
-pub(super) fn read(file: &Path, is_assignment: IsAssignment<'_>) -> Result<Vec<Student>> {
+/// Returns the students of a list, and its [doubtful headings](ClassList::doubtful_headings). An
+/// error says what is wrong with the list, and in which line.
+pub(super) fn read(
+    file: &Path,
+    is_assignment: IsAssignment<'_>,
+) -> Result<(Vec<Student>, Vec<String>)> {
     let text = plain_text::read(file, BYTES_MAX)
         .map_err(|error| anyhow!(class_list_message(file, &error)))?;
-    let ClassList { students, rows, has_title, summary_rows, columns, assignment_columns, .. } =
+    let list =
         parse(&text, is_assignment).map_err(|why| anyhow!(class_list_message(file, &why)))?;
-    if has_title {
+    let ClassList { students, rows, summary_rows, .. } = &list;
+    if list.has_title {
         let line = rows[0].line_number(&text);
         print_note(&class_list_message(
             file,
@@ -296,15 +331,13 @@ pub(super) fn read(file: &Path, is_assignment: IsAssignment<'_>) -> Result<Vec<S
             ),
         ));
     }
-    let is_used = |index| columns.iter().chain(&assignment_columns).any(|(_, one)| *one == index);
-    let heads = rows[0].unescaped_cells().enumerate();
-    let unused =
-        heads.filter(|(index, head)| !head.is_empty() && !is_heading(head) && !is_used(*index));
-    let unused = unused.map(|(_, head)| head).join(", ");
+    let unused = list.unused_headings().map(|(_, head)| head).filter(|head| !is_heading(head));
+    let unused = unused.collect_vec().join(", ");
     if !unused.is_empty() {
         print_note(&class_list_message(file, &format!("these columns are not used: {unused}")));
     }
-    Ok(students)
+    let doubtful = list.doubtful_headings(is_assignment);
+    Ok((list.students, doubtful))
 }
 
 /// Formats a message about the class list.
@@ -429,6 +462,27 @@ fn find_column_indexes(heads: &[&str]) -> Result<Vec<(Column, usize)>> {
     ))
 }
 
+/// Returns whether a heading, such as `3A: days late`, may be that of points or late days.
+fn looks_like_scoring(heading: &str) -> bool {
+    let mut words = heading.split(|letter: char| !letter.is_alphabetic()).map(str::to_lowercase);
+    words.any(|word| SCORING_WORDS.contains(&&*word))
+        && !EXPORTED_TOTALS.iter().any(|total| normalize_heading(heading).ends_with(total))
+}
+
+/// Splits a heading such as `late days (Lab 3A and 3B)` into its column and the names `3A,3B`.
+fn parse_assignment_heading(heading: &str) -> Option<(Column, String)> {
+    let (start, rest) = heading.strip_suffix(')')?.split_once('(')?;
+    let (start, rest) = (normalize_heading(start), rest.to_lowercase());
+    let (column, _) = ACCEPTED_HEADINGS.iter().find(|(_, names)| names.contains(&&*start))?;
+    let words = rest.split(|letter: char| !letter.is_alphanumeric() && letter != '-');
+    let names = words.filter(|word| *word != "and").map(|word| {
+        let name = ["labs", "lab", "parts", "part"].iter().find_map(|noun| word.strip_prefix(noun));
+        name.unwrap_or(word).trim_start_matches('-')
+    });
+    let names = names.filter(|name| !name.is_empty()).join(",");
+    ASSIGNMENT_COLUMNS.contains(column).then_some((*column, names))
+}
+
 /// Returns the index of each column with a heading such as `late days (3A)` for this assignment.
 fn find_assignment_columns(
     heads: &[&str],
@@ -436,15 +490,10 @@ fn find_assignment_columns(
 ) -> Result<Vec<(Column, usize)>> {
     let mut columns: Vec<(Column, usize)> = Vec::new();
     for (index, head) in heads.iter().enumerate() {
-        let Some((start, name)) = head.strip_suffix(')').and_then(|rest| rest.split_once('('))
-        else {
+        let Some((column, names)) = parse_assignment_heading(head) else { continue };
+        if is_assignment(&names) != Some(true) {
             continue;
-        };
-        let start = normalize_heading(start);
-        let known = ACCEPTED_HEADINGS.iter().find(|(_, names)| names.contains(&&*start));
-        let column =
-            known.map(|(column, _)| *column).filter(|one| ASSIGNMENT_COLUMNS.contains(one));
-        let Some(column) = column.filter(|_| is_assignment(name.trim())) else { continue };
+        }
         if let Some((_, first)) = columns.iter().find(|(other, _)| *other == column) {
             bail!("the columns {} and {head} are for the same assignment", heads[*first]);
         }
@@ -555,7 +604,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("class.csv");
         std::fs::write(&file, bytes).expect("written");
-        read(&file, &|name| name == "3A")
+        read(&file, &|name| Some(name == "3a")).map(|(students, _)| students)
     }
 
     /// Returns the two students that the class lists in these tests contain.

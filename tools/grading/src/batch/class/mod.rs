@@ -7,6 +7,7 @@
 //! | `accept` | writes manually assigned points into the list (`lab grade-accept`) |
 //! | `join` | matches submissions with students |
 //! | `identifiers`, `github` | find names, numbers and usernames in the name of a submission |
+//! | `index` | finds the students who have a word or an ID |
 //! | `standing` | final points, with late days and corrections |
 //! | `notices` | notices for staff, shown in `index.html` and on the terminal |
 //!
@@ -16,6 +17,7 @@
 mod accept;
 mod github;
 mod identifiers;
+mod index;
 mod join;
 mod list;
 mod notices;
@@ -62,6 +64,8 @@ pub(super) struct Class {
     submissions_of: Vec<Vec<usize>>,
     /// The students of each submission, with the reason.
     matches: Vec<join::Match>,
+    /// The headings of the columns that look like points or late days, but do not count.
+    doubtful_headings: Vec<String>,
     /// The penalty per late day, as a percentage of the points.
     late_percent: f64,
 }
@@ -78,14 +82,13 @@ impl Class {
         is_assignment: list::IsAssignment<'_>,
     ) -> Result<Self> {
         reject_results_table(file)?;
-        let students = list::read(file, is_assignment)?;
+        let (students, doubtful_headings) = list::read(file, is_assignment)?;
         let matches = join::match_submissions(&students, submissions);
-        let submissions_of = (0..students.len())
-            .map(|student| {
-                matches.iter().positions(|one| one.students.contains(&student)).collect()
-            })
-            .collect();
-        Ok(Self { students, submissions_of, matches, late_percent })
+        let mut submissions_of = vec![Vec::new(); students.len()];
+        for (submission, found) in matches.iter().enumerate() {
+            found.students.iter().for_each(|&student| submissions_of[student].push(submission));
+        }
+        Ok(Self { students, submissions_of, matches, doubtful_headings, late_percent })
     }
 
     /// Returns the names of each submission's students, and the reason for that match.

@@ -13,14 +13,14 @@ use crate::{
 pub(crate) const LISTED_NAMES_MAX: usize = 10;
 
 /// The number of groups of notices that need a decision by staff. They come first.
-const GROUPS_NEEDING_DECISION: usize = 7;
+const GROUPS_NEEDING_DECISION: usize = 8;
 
 impl Class {
     /// Returns the notices, grouped under headings.
     pub(in crate::batch) fn notices(
         &self,
         rows: &[SubmissionRow],
-    ) -> [(&'static str, Vec<String>); 9] {
+    ) -> [(&'static str, Vec<String>); 10] {
         let entries = self.student_records(rows);
         let all = |notice: fn(&StudentRecord<'_>) -> Option<String>| {
             entries.iter().filter_map(notice).collect()
@@ -40,6 +40,11 @@ impl Class {
             ))
         });
         [
+            (
+                "columns that look like points or late days, but do not count (their heading must \
+                 name exactly what is graded, as in `late days (3A)`)",
+                self.doubtful_headings.clone(),
+            ),
             (
                 "nothing handed in",
                 all(|one| one.rows.is_empty().then(|| name_and_email(one.student))),

@@ -7,7 +7,7 @@ use super::*;
 fn read_class(list: &str, submissions: &[&str]) -> Class {
     let file = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&file, list).expect("written");
-    Class::read(file.path(), submissions, 0.0, &|_| false)
+    Class::read(file.path(), submissions, 0.0, &|_| None)
         .unwrap_or_else(|why| panic!("{why}\n{list}"))
 }
 
@@ -156,6 +156,9 @@ fn the_usernames_of_any_platform_are_matched() {
             ("Lab 3A_wizard88_attempt_2026-03-01-23-59-00_Ben Baker", &[0]),
             ("Lab 3A_b_baker_attempt_2026-03-01-23-59-00_lab-3A", &[]),
             ("Lab 3A_mallory_attempt_2026-03-01-23-59-00_Ada Archer", &[]),
+            ("Lab_attempt_2_wizard88_attempt_2026-03-01-23-59-00", &[0]),
+            ("wizard88_attempt_2", &[0]),
+            ("Ben Baker_attempt_2026-03-01", &[1]),
         ],
     );
     assert_eq!(student_names("Username\nwizard88\n"), ["wizard88"]);

@@ -189,3 +189,18 @@ fn entries_that_may_be_wrong_or_have_no_effect_are_reported() {
         assert_eq!(found, expected, "{list:?}");
     }
 }
+
+/// Lab 2 is graded. A column either counts, or is clearly not meant to, or is shown to staff.
+#[test]
+fn no_column_of_late_days_or_points_is_dropped_silently() {
+    let counted = ["late days (Lab 2)", "Days late (lab-2)", "late (Parts 2A, 2B, 2C and 2D)"];
+    let ignored = ["late days (Lab 3A)", "Current Points", "Template"];
+    let shown = ["late days (Raft lab)", "late days (2A)", "Lab 2 late days", "points_lab2"];
+    for heading in [&counted[..], &ignored, &shown].concat() {
+        let page = staff_page(Some(&format!("name;{heading}\nAda;3")), "late.percent = 10");
+        let found = [page.contains("<li>Ada: 3 days"), page.contains(&format!("<li>{heading}<"))];
+        assert_eq!(found, [counted.contains(&heading), shown.contains(&heading)], "{heading}");
+    }
+    // Only one of two columns with the same meaning is read.
+    assert!(staff_page(Some("name,late,late days\nAda,,3"), "").contains("<li>late days<"));
+}
