@@ -14,6 +14,7 @@ use protocol::{TestCase, TestKind, course::is_my_test};
 use super::{
     options::IsolationSetting,
     scratch::{parse_toml_file, read_folder},
+    student_files::source_folder,
     submission::Files,
 };
 use handout::{Lab, white_box};
@@ -126,7 +127,10 @@ fn test_workspace_files(workspace: &Path, pristine: &Files) -> io::Result<Files>
             continue;
         }
         read_folder(workspace, &stand_in, &mut there)?;
-        files.retain(|path, _| !path.starts_with(lab.folder()));
+        // The stand-ins use the provided source files, such as the types of the interface.
+        let mut provided: Vec<_> = lab.course_table_entry().provided_paths().collect();
+        provided.retain(|path| path.starts_with(source_folder(lab)));
+        files.retain(|path, _| !path.starts_with(lab.folder()) || provided.contains(path));
         let moved = |path: PathBuf| {
             path.strip_prefix(&stand_in).map(|rest| Path::new(lab.folder()).join(rest))
         };

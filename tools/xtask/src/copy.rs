@@ -126,6 +126,15 @@ impl WorkspaceCopy {
                 Path::new(reference_solution_folder(name)),
                 &|_| false,
             )?);
+            // Like a submission, a replacement need not contain the files that the course provides.
+            for path in course::lab_of_crate(name).into_iter().flat_map(course::Lab::provided_paths)
+            {
+                let original = root.join(&path);
+                if original.is_file() && path.parent().is_some_and(|folder| folder.ends_with("src"))
+                {
+                    files.entry(path).or_insert(original);
+                }
+            }
         }
         let mut generated =
             if replaced.contains(&RAFT_CRATE_NAME) { raft_re_exports(&files) } else { Vec::new() };

@@ -3,6 +3,8 @@
 #![warn(clippy::disallowed_methods)]
 
 mod api;
+// This crate is compiled in the place of `spring-2026/kvsrv1`, so the path starts there.
+#[path = "../../../tests/isolation/kvsrv1-host/src/kv_calls.rs"]
 mod kv_calls;
 mod lock;
 

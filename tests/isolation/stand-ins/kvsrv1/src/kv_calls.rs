@@ -1,1 +1,0 @@
-../../../kvsrv1-host/src/kv_calls.rs

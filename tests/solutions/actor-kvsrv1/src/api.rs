@@ -1,1 +1,0 @@
-../../../../spring-2026/kvsrv1/src/api.rs

@@ -1,1 +1,0 @@
-../../../../spring-2026/shardkv1/src/shardcfg.rs
