@@ -62,7 +62,6 @@ struct BufferedRun {
 #[derive(Clone, Copy)]
 struct RunResult {
     passed: bool,
-    skipped: bool,
     seconds: f64,
 }
 
@@ -71,8 +70,6 @@ struct RunResult {
 struct PackageTotals {
     seconds: f64,
     failed: bool,
-    /// Whether at least one of the package's tests was not skipped.
-    is_played: bool,
 }
 
 impl<W: Write> GoTestReporter<W> {
@@ -120,7 +117,6 @@ impl<W: Write> GoTestReporter<W> {
             let Some(end) = self.slots[self.current].end else { break };
             self.package.seconds += end.seconds;
             self.package.failed |= !end.passed;
-            self.package.is_played |= !end.skipped;
             self.current += 1;
             self.write_package_result_if_complete()?;
         }
@@ -155,17 +151,14 @@ impl<W: Write> GoTestReporter<W> {
         self.out.write_all(text.as_bytes())
     }
 
-    /// Writes the package's result line (`ok`, `FAIL` or `SKIP`) if the run just written was the
-    /// last of its package.
+    /// Writes the package's result line (`ok` or `FAIL`) if the run just written was the last of
+    /// its package. As in Go, a package whose tests were all skipped is `ok`.
     fn write_package_result_if_complete(&mut self) -> io::Result<()> {
         let package = self.slots[self.current - 1].case.go_package();
         if self.slots.get(self.current).is_some_and(|next| next.case.go_package() == package) {
             return Ok(());
         }
-        let PackageTotals { seconds, failed, is_played } = std::mem::take(&mut self.package);
-        if !is_played {
-            return writeln!(self.out, "SKIP\t{package}\t{seconds:.3}s");
-        }
+        let PackageTotals { seconds, failed } = std::mem::take(&mut self.package);
         self.out.write_all(
             package_summary_lines(package, seconds, failed, self.whole.contains(&package))
                 .as_bytes(),
@@ -230,7 +223,7 @@ impl<W: Write> Reporter for GoTestReporter<W> {
         }
         slot.text += &text;
         slot.report = report;
-        slot.end = Some(RunResult { passed, skipped, seconds });
+        slot.end = Some(RunResult { passed, seconds });
         self.write_ready_output()
     }
 

@@ -199,11 +199,11 @@ fn a_test_that_needs_a_missing_optional_feature_is_reported_as_skipped() {
         &text,
         &[
             "... Skipped: TestFixtureSkipped2A: this test needs the optional method Raft::status()\n",
-            "SKIP\t6.824/raft\t",
+            "ok  \t6.824/raft\t",
             "runs: 0 passed, 0 failed, 1 skipped\n",
         ],
     );
-    assert!(!text.contains("PASS"), "{text}");
+    assert!(!text.contains("--- PASS") && !text.contains("Passed"), "{text}");
     let both =
         run_lab_expecting_code(0, &["test", "TestFixtureSkipped2A", "TestInitialElection2A"]);
     assert_contains_all(&both, &["PASS\nok", "runs: 1 passed, 0 failed, 1 skipped\n"]);
