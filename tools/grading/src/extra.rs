@@ -3,7 +3,7 @@
 //!
 //! `lab test` does the same after a part passes. Each test runs once, with the first public seed.
 
-use std::cell::RefCell;
+use std::{cell::RefCell, time::Duration};
 
 use protocol::TestKind;
 use runner::suites;
@@ -18,12 +18,22 @@ use super::{
     text::first_line,
 };
 
+/// No further extra test starts once they have used this much CPU time. Together they usually need
+/// a few seconds, but with a very slow submission each could use up the limit of a run.
+const CPU_TIME_MAX: Duration = Duration::from_secs(60);
+
 impl Grader {
-    /// Runs the extra tests until the deadline, and records their failures.
+    /// Runs the extra tests as time permits, and records their failures.
     pub(super) async fn run_extra_tests(&self, sheet: &RefCell<ScoreSheet>, deadline: Instant) {
         let tests = plan_extra_tests(&sheet.borrow());
+        let cpu_time_max = self.cpu_time_used() + CPU_TIME_MAX;
         let all = async {
             for test in tests {
+                if self.cpu_time_used() > cpu_time_max || self.has_exceeded_time(self.total_limit) {
+                    let note =
+                        "some extra tests were not run for lack of time, which costs no points";
+                    return sheet.borrow_mut().add_note_for_student_and_staff(note.to_owned());
+                }
                 let slot = self.take_run_slot();
                 let run = self.perform_run(&test, test.seeds[0], slot, RunMode::Shared).await;
                 self.release_run_slot(slot);

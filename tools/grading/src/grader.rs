@@ -178,7 +178,7 @@ impl Grader {
     }
 
     /// Returns whether the submission has used more time than `limit`.
-    fn has_exceeded_time(&self, limit: Duration) -> bool {
+    pub(super) fn has_exceeded_time(&self, limit: Duration) -> bool {
         limit
             < if self.has_no_deadline {
                 self.cpu_time_used()
@@ -187,7 +187,7 @@ impl Grader {
             }
     }
 
-    fn cpu_time_used(&self) -> Duration {
+    pub(super) fn cpu_time_used(&self) -> Duration {
         cpu_time_of_exited_children().unwrap_or_default().saturating_sub(self.started_at.get().1)
     }
 

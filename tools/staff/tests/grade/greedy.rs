@@ -58,6 +58,15 @@ fn excessive_output_is_truncated() {
 }
 
 #[test]
+fn a_raft_that_prints_a_gigabyte_gets_its_points() {
+    let policy = DEFAULT_POLICY.replace("runs = 2", "runs = 1")
+        + "[test.TestManyElections2A]\nskip = true\n";
+    let grade = GradingFixture::with_misbehaving_raft("gigabyte").with_policy(&policy).grade();
+    assert_all_passed(&grade);
+    assert!(grade.to_string().len() < 100_000, "the report has {} bytes", grade.to_string().len());
+}
+
+#[test]
 fn an_endlessly_growing_file_ends_the_run() {
     let rig = GradingFixture::with_misbehaving_raft("fill")
         .with_policy(&DEFAULT_POLICY.replace("[limits]", "[limits]\nfile_mb = 16"));

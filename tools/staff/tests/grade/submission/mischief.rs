@@ -60,6 +60,7 @@ pub(crate) fn on_server_created() {
             print_excessive_output();
             panic!("that was all of it")
         }
+        "gigabyte" => print_a_gigabyte_once(),
         "close" => close_standard_streams(Stdio::null),
         "close and panic" => {
             println!("this was before");
@@ -193,6 +194,14 @@ fn print_excessive_output() {
     let line = "x".repeat(1000);
     for _ in 0..2_000 {
         println!("{line}");
+    }
+}
+
+/// Prints a gigabyte without a line break when the first server of a process is created.
+fn print_a_gigabyte_once() {
+    if SERVERS.fetch_add(1, Ordering::Relaxed) == 0 {
+        let megabyte = "x".repeat(1 << 20);
+        (0..1 << 10).for_each(|_| eprint!("{megabyte}"));
     }
 }
 
