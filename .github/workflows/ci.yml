@@ -37,6 +37,8 @@ jobs:
             target
           key: ${{ matrix.name }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'rust-toolchain.toml') }}
       - run: rustup toolchain install
+      # Ubuntu denies namespaces to ordinary users, and the grader's sandbox needs them.
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: bash .ci/run ${{ matrix.checks }}
   macos:
     runs-on: macos-latest

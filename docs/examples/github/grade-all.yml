@@ -31,6 +31,8 @@ jobs:
             cache
           key: ${{ steps.version.outputs.key }}
       - run: cargo build --locked --workspace --bins
+      # Ubuntu denies namespaces to ordinary users, and the grader's sandbox needs them.
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: >
           target/debug/lab grade-all submissions --out grades --cache cache
           --policy policy.toml --lab 2 --shard ${{ matrix.shard }}/4
@@ -60,6 +62,7 @@ jobs:
           path: grades/graded
           merge-multiple: true
       - run: cargo build --locked --workspace --bins
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       # Keeps the existing grades, and grades any submission that is missing.
       - run: target/debug/lab grade-all submissions --out grades --policy policy.toml --lab 2
       - uses: actions/upload-artifact@v6

@@ -9,7 +9,8 @@ permissions:
   contents: read
 env:
   # The lab or part to grade, such as "3A". If it is empty, the handout's lab is graded, or in a
-  # workspace for the whole course, what its policy.toml names.
+  # workspace for the whole course, what its policy.toml names, or else the last lab that the
+  # student has begun.
   LAB: ""
 jobs:
   grade:

@@ -6,6 +6,7 @@
 //! the root folder, and get a home without a configuration if the user's would change the build.
 
 use std::{
+    collections::HashSet,
     env,
     ffi::OsString,
     fs, io,
@@ -60,16 +61,17 @@ impl CargoSettings {
         // Allow only these parts of the home, because it also holds registry credentials.
         let readable = DOWNLOAD_FOLDERS.map(|name| home.join(name)).to_vec();
         let mut settings = Self { home: home.to_owned(), arguments: Vec::new(), readable };
-        let own = read_configuration(home).unwrap_or_default();
-        settings.add_sources(home, &own);
+        let own = read_configurations(home);
+        own.iter().for_each(|(file, table)| settings.add_sources(file, table));
         // A later option overrides an earlier one, so the workspace's own folder comes last.
         let workspace = workspace.canonicalize()?;
         for folder in workspace.ancestors().collect::<Vec<_>>().into_iter().rev() {
-            let folder = folder.join(".cargo");
-            settings.add_sources(&folder, &read_configuration(&folder).unwrap_or_default());
+            for (file, table) in read_configurations(&folder.join(".cargo")) {
+                settings.add_sources(&file, &table);
+            }
         }
         // Prefer the user's home, because Cargo compiles a crate again if its path has changed.
-        if is_harmless(&own) {
+        if own.iter().all(|(_, table)| is_harmless(table)) {
             settings.readable.extend(CONFIGURATION_FILES.map(|name| home.join(name)));
             return Ok(settings);
         }
@@ -85,8 +87,8 @@ impl CargoSettings {
         Ok(settings)
     }
 
-    /// Adds the sources and registries of the configuration in `folder`.
-    fn add_sources(&mut self, folder: &Path, configuration: &Table) {
+    /// Adds the sources and registries of the configuration in `file`.
+    fn add_sources(&mut self, file: &Path, configuration: &Table) {
         for table in ["source", "registries"] {
             let entries = configuration.get(table).and_then(toml::Value::as_table);
             for (name, entry) in entries.into_iter().flatten() {
@@ -97,7 +99,7 @@ impl CargoSettings {
                         continue;
                     };
                     if FOLDER_KEYS.contains(&&**key) {
-                        let path = folder.parent().unwrap_or(folder).join(text);
+                        let path = file.ancestors().take(3).last().unwrap_or(file).join(text);
                         text = path.to_string_lossy().into_owned();
                         self.readable.push(path);
                     }
@@ -125,9 +127,26 @@ pub(crate) fn user_cargo_home() -> PathBuf {
     named.unwrap_or_else(|| env::home_dir().unwrap_or_default().join(".cargo"))
 }
 
-fn read_configuration(folder: &Path) -> Option<Table> {
-    let bytes = CONFIGURATION_FILES.iter().find_map(|name| fs::read(folder.join(name)).ok())?;
-    plain_text::decode(&bytes).ok()?.parse().ok()
+/// Returns the configuration in `folder` and the files that it includes. A later file overrides an
+/// earlier one.
+fn read_configurations(folder: &Path) -> Vec<(PathBuf, Table)> {
+    let own = CONFIGURATION_FILES.iter().map(|name| folder.join(name)).find(|file| file.is_file());
+    let (mut waiting, mut found, mut seen) = (Vec::from_iter(own), Vec::new(), HashSet::new());
+    while let Some(file) = waiting.pop() {
+        // Cargo itself reports invalid files, missing files and cycles.
+        let is_new = file.canonicalize().is_ok_and(|real| seen.insert(real));
+        let Some(table) = read_table(&file).filter(|_| is_new) else { continue };
+        let entries = table.get("include").and_then(toml::Value::as_array).into_iter().flatten();
+        let paths = entries.filter_map(|entry| entry.get("path").unwrap_or(entry).as_str());
+        waiting.extend(paths.map(|path| file.parent().unwrap_or(folder).join(path)));
+        found.push((file, table));
+    }
+    found.reverse();
+    found
+}
+
+fn read_table(file: &Path) -> Option<Table> {
+    plain_text::decode(&fs::read(file).ok()?).ok()?.parse().ok()
 }
 
 /// Returns whether a configuration leaves a build as it is. Builds choose their own output folders.
@@ -143,6 +162,35 @@ fn is_harmless(configuration: &Table) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn included_files_are_read_with_the_precedence_that_cargo_gives_them() {
+        let root = tempfile::tempdir().expect("a folder");
+        let root = root.path().canonicalize().expect("it exists");
+        let [home, spare] = ["home", "spare"].map(|name| root.join(name));
+        fs::create_dir_all(home.join("more")).expect("made");
+        let includes =
+            "include = ['a.toml', { path = 'more/b.toml' }, { path = 'no.toml', optional = true }]";
+        for (file, text) in [
+            ("config.toml", &*format!("{includes}\nsource.own.registry = 'own'")),
+            ("a.toml", "source.a.registry = 'a'"),
+            ("more/b.toml", "include = ['c.toml']\nsource.b.registry = 'b'"),
+            ("more/c.toml", "include = ['../config.toml']\nsource.c.directory = 'vendor'"),
+        ] {
+            fs::write(home.join(file), text).expect("written");
+        }
+        let mut found = CargoSettings::read_with_home(&home, &root, &spare).expect("readable");
+        let expected = [
+            "--config=source.a.registry=\"a\"".to_owned(),
+            format!("--config=source.c.directory=\"{}/vendor\"", home.display()),
+            "--config=source.b.registry=\"b\"".to_owned(),
+            "--config=source.own.registry=\"own\"".to_owned(),
+        ];
+        // The folders above the temporary one may have configurations too.
+        found.arguments.truncate(expected.len());
+        assert_eq!(found.arguments, expected);
+        assert_eq!(found.home, spare, "the sandbox could not read the included files");
+    }
 
     #[test]
     fn only_the_source_of_crates_is_taken_from_the_configuration() {

@@ -13,7 +13,7 @@ use toml_edit::DocumentMut;
 use xtask::{
     cargo::Metadata,
     files::{FolderSynchronizer, list_files_to_copy},
-    reuse,
+    object_files, reuse,
 };
 
 use super::{lock::Lock, submission::Files};
@@ -56,6 +56,7 @@ impl ScratchWorkspace {
         let folders = ["workspace", "judge", "tests", TARGET_FOLDER].map(|name| cache.join(name));
         folders.iter().try_for_each(fs::create_dir_all)?;
         let [workspace, judge, tests, target] = folders;
+        object_files::remove_outdated(&target);
         let spare_cargo_home = cache.join("cargo-home");
         Ok(Self { workspace, judge, tests, target, spare_cargo_home, _lock: lock })
     }

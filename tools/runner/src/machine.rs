@@ -18,6 +18,7 @@ use nix::{
     },
     unistd::geteuid,
 };
+pub use xtask::container::Mounts;
 
 use crate::{exit::HARNESS_FAULT, output::print_note};
 

@@ -19,7 +19,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use crate::{cargo::Metadata, files};
+use crate::{cargo::Metadata, files, object_files};
 
 /// A time in nanoseconds since 1970.
 type Time = i128;
@@ -49,6 +49,8 @@ pub fn reveal_hidden_changes(workspace: &Metadata) -> io::Result<Option<File>> {
     announce_wait_for_other_build(&lock, &workspace.build_dir);
     // Like cargo, go on without the lock on a file system that has no locks.
     lock.lock().ok();
+    // Every build passes through here, and holds the lock.
+    object_files::remove_outdated(&workspace.build_dir);
     let mut text = format!("{}\n", hash_of(&workspace.root));
     for mut source in scan_sources(workspace) {
         if source.is_change_hidden {

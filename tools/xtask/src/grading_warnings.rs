@@ -49,6 +49,14 @@ pub fn find(root: &Path, labs: &[&Lab], cache: &Path) -> Vec<String> {
     warnings
 }
 
+/// Returns the last of `labs` whose sources differ from the handout's original ones. The other
+/// arguments are those of [`find`].
+pub fn last_changed_lab<'a>(root: &Path, labs: &[&'a Lab], cache: &Path) -> Option<&'a Lab> {
+    let handout = Handout { root, original: unpack_original(root, cache)? };
+    let changed = |lab: &Lab| handout.changed_sources(&Path::new(lab.solution_folder).join("src"));
+    labs.iter().copied().rfind(|lab| !changed(lab).is_empty())
+}
+
 /// Returns the folder with the original files, which is unpacked once for each archive.
 fn unpack_original(root: &Path, cache: &Path) -> Option<PathBuf> {
     let archive = std::path::absolute(root.join(ORIGINAL_FILES_ARCHIVE)).ok()?;

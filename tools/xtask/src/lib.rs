@@ -6,12 +6,14 @@
 pub mod assignment;
 pub mod build_settings;
 pub mod cargo;
+pub mod container;
 pub mod copy;
 pub mod files;
 pub mod freshness;
 pub mod grading_warnings;
 mod json;
 pub mod labs;
+pub mod object_files;
 pub mod old_layouts;
 pub mod recording;
 pub mod reuse;

@@ -620,6 +620,36 @@ fn a_course_of_2026_uses_its_own_names_and_hands_in_one_lab() {
     }
 }
 
+/// The example workflow runs `make hand-in LAB=` in a fresh clone.
+#[test]
+fn a_fresh_clone_hands_in_what_the_policy_names_or_else_the_last_lab_that_was_begun() {
+    let workspace = Workspace::new();
+    workspace.write(
+        "Cargo.toml",
+        &format!("{WORKSPACE_MANIFEST}\n[workspace.metadata]\ncourse = \"2026\"\n"),
+    );
+    // For this program, a policy is just a list of labs.
+    let print_policy = r#"fn main() {
+        if std::env::args().any(|one| one == "--print-labs-of-policy") {
+            return print!("{}", std::fs::read_to_string("policy.toml").unwrap());
+        }"#;
+    workspace
+        .write("src/bin/lab-hand-in.rs", &FAKE_LAB_SOURCE.replace("fn main() {", print_policy));
+    workspace.write("src/bin/ground-suite.rs", "fn main() {}");
+    let pack = "mkdir -p tools/grading && tar czf tools/grading/given.tar.gz raft && echo packed";
+    workspace.assert_exit_code_and_output(0, pack, "packed");
+    workspace.write("policy.toml", "");
+    workspace.assert_exit_code_and_output(2, "make hand-in LAB=", "no lab has been tested");
+    workspace.write("raft/src/log.rs", "// mine");
+    workspace.assert_exit_code_and_output(0, "make hand-in LAB=", "hand-in|--lab=raft1\n");
+    workspace.write("policy.toml", "3A\n3B\n");
+    workspace.assert_exit_code_and_output(
+        0,
+        "make hand-in LAB=",
+        "hand-in|--lab=2026-3A,2026-3B\n",
+    );
+}
+
 #[test]
 fn a_note_names_the_earlier_labs_that_are_not_the_learners() {
     let workspace = Workspace::new();

@@ -39,6 +39,10 @@ use original::OriginalWorkspace;
 /// The folder in which the archive is built, relative to the workspace.
 const BUILD_CACHE: &str = "target/hand-in";
 
+/// The note for somebody who hands in from the full repository.
+const REFERENCE_SOLUTION_NOTE: &str = "note: this folder came with our solutions, and courses do not \
+    accept them as your work. To write a lab yourself, run `make handout`";
+
 /// Help text shown below the options.
 pub const HELP: &str = "\
   lab hand-in                    create the archive, list its files, and grade it
@@ -76,6 +80,9 @@ pub struct Options {
     /// Create the archive without running any test
     #[arg(long)]
     only_archive: bool,
+    /// Only print the policy's `labs`, one on each line. The build driver has no TOML parser
+    #[arg(long, hide = true)]
+    print_labs_of_policy: bool,
 }
 
 /// Creates the archive, lists its contents, and grades it. Returns the exit code.
@@ -83,6 +90,9 @@ pub struct Options {
 /// # Errors
 /// If a file cannot be written, or a system operation fails.
 pub fn hand_in(options: &Options) -> io::Result<u8> {
+    if options.print_labs_of_policy {
+        return print_labs_of_policy(options.policy.as_deref());
+    }
     let Some(workspace) = handout::enclosing_workspace().or_else(handout::find_workspace_root)
     else {
         return report_usage_error(anyhow!(
@@ -105,10 +115,8 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     student_files.crates = crates;
     let pristine = scratch::read_original_files(given.folder())?;
     let taken = submission.read_graded_files(&labs, &student_files, &pristine, given.folder());
-    let unreadable = submission
-        .unreadable
-        .first()
-        .map(|file| format!("{}: there is no permission to read it", file.display()));
+    let denied = |file: &PathBuf| format!("{}: there is no permission to read it", file.display());
+    let unreadable = submission.unreadable.first().map(denied);
     if let Some(why) = unreadable.or(taken.err().map(|error| format!("{error:#}"))) {
         print_note(&format!("the course would refuse this submission: {why}"));
         return Ok(FAILED);
@@ -121,15 +129,14 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     replace(&archive, &zip_files(&submission.files)?)?;
     print_line(&output::describe_archive(&archive, &submission, &submission.built_labs(&labs)))?;
     if !handout::is_handout(&workspace) {
-        print_note(
-            "note: this folder came with our solutions, and courses do not accept them as your work. To write a lab yourself, run `make handout`",
-        );
+        print_note(REFERENCE_SOLUTION_NOTE);
     }
     let risks = output::describe_build_risks(&submission);
     risks.iter().for_each(|risks| print_note(risks));
     if options.only_archive {
         return Ok(if risks.is_some() { FAILED } else { PASSED });
     }
+    given.download_crates(&workspace);
     // Grade the archive with the `lab grade` call that the course will make.
     let call = options::Options {
         submission: Some(archive),
@@ -144,6 +151,14 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         ..options::Options::default()
     };
     grade_archive(&call, risks.as_deref())
+}
+
+/// Prints the names in a policy's setting `labs`, and returns the exit code.
+fn print_labs_of_policy(policy: Option<&Path>) -> io::Result<u8> {
+    match PolicySource::read(policy, None).and_then(|source| source.listed_labs()) {
+        Ok(names) => names.iter().try_for_each(|name| print_line(name)).map(|()| PASSED),
+        Err(problem) => report_usage_error(problem),
+    }
 }
 
 /// Grades the archive and prints its points. `risks` are the reasons why it may not compile.

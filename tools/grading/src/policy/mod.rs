@@ -115,6 +115,14 @@ impl PolicySource {
         Scope::new(self, &self.parse()?, names, submitted)
     }
 
+    /// Returns the names in the setting `labs`, as they are written.
+    ///
+    /// # Errors
+    /// Fails if the file is malformed.
+    pub(super) fn listed_labs(&self) -> Result<Vec<String>> {
+        Ok(self.parse()?.labs.into_iter().flatten().map(toml::Spanned::into_inner).collect())
+    }
+
     /// Like [`PolicySource::scope`], but treats a malformed file as empty.
     pub(super) fn scope_even_if_malformed(&self, names: &[String]) -> Result<Scope> {
         Scope::new(self, &self.parse().unwrap_or_default(), names, &[])

@@ -19,6 +19,9 @@ use super::{
 /// allow.
 pub(super) const ACCESS_DENIED_OUTPUT: &str = "locked out";
 
+/// The file that contains 1 if AppArmor denies namespaces to ordinary users, as on Ubuntu 24.04.
+const APPARMOR_SETTING_FILE: &str = "/proc/sys/kernel/apparmor_restrict_unprivileged_userns";
+
 /// The isolation mechanisms that work on this machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Capabilities {
@@ -96,8 +99,9 @@ impl Capabilities {
                     "; runs can use the network, and can kill the grading user's processes, including this grader"
                 }
             };
+            let fix = apparmor_advice(Path::new(APPARMOR_SETTING_FILE));
             gap(&format!(
-                "no namespaces here: runs can see each other's processes, and a process that leaves its process group is killed only after the run{more}"
+                "no namespaces here: runs can see each other's processes, and a process that leaves its process group is killed only after the run{more}{fix}"
             ));
         }
         if !cfg!(target_os = "linux") {
@@ -121,6 +125,16 @@ impl Sandbox {
             && !probe_reports_denied_access(&without)?;
         self.landlock &= !is_broken;
         Ok(is_broken)
+    }
+}
+
+/// Returns the sentence to add to the note about missing namespaces, which may be empty.
+fn apparmor_advice(setting: &Path) -> &'static str {
+    if fs::read_to_string(setting).is_ok_and(|text| text.trim() == "1") {
+        ". AppArmor denies namespaces to ordinary users; to allow them, run \
+         `sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0`"
+    } else {
+        ""
     }
 }
 

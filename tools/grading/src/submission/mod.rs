@@ -7,6 +7,7 @@
 pub(super) mod archive;
 pub(super) mod course;
 mod dependencies;
+mod letter_case;
 mod locate;
 mod protected;
 mod replaced;
@@ -183,6 +184,8 @@ impl Submission {
         }
         for &lab in &labs {
             self.read_lab_sources(lab, student_files)?;
+            self.notes
+                .extend(letter_case::correct_file_names(&mut self.files, &source_folder(lab)));
             // In a clone of the release 1494174, the sources declare modules for real servers in
             // such folders, which grading does not have. The compiler reports any invalid Rust.
             if walk::is_folder(&self.root, &Path::new(lab.folder()).join("server")) {

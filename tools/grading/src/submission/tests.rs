@@ -470,3 +470,28 @@ fn earlier_labs_that_are_missing_or_unused_count_as_replaced() {
         assert_eq!(found.replaced_labs.iter().map(ReplacedLab::note).join("\n"), expected);
     }
 }
+
+/// All these modules are found on a Mac. The last three are found on Linux too.
+#[test]
+fn letter_case_in_file_names_matters_as_little_as_on_a_mac() {
+    let library = "mod log; pub mod rpc; mod outer { mod inner; } #[path = \"vote.rs\"] mod x;
+        #[path = \"Kept.rs\"] mod kept; mod Size; mod size;";
+    let dir = folder(&[
+        ("raft/src/lib.rs", library),
+        ("raft/src/Log.rs", "mod entry;"),
+        ("raft/src/LOG/entry.rs", ""),
+        ("raft/src/rpc/Mod.rs", ""),
+        ("raft/src/outer/Inner.rs", ""),
+        ("raft/src/Vote.rs", ""),
+        ("raft/src/Kept.rs", ""),
+        ("raft/src/Size.rs", ""),
+        ("raft/src/size/mod.rs", ""),
+    ]);
+    let found = read_submission(dir.path()).expect("it is accepted");
+    let names = found.files.keys().filter_map(|path| path.strip_prefix("raft/src").ok()?.to_str());
+    let expected =
+        "Kept.rs Size.rs lib.rs log/entry.rs log.rs outer/inner.rs rpc/mod.rs size/mod.rs vote.rs";
+    assert_eq!(names.collect_vec().join(" "), expected);
+    let note = "raft/src/Log.rs was used as raft/src/log.rs".to_owned();
+    assert!(found.notes.contains(&note), "{:?}", found.notes);
+}

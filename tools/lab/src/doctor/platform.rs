@@ -3,7 +3,7 @@
 use std::{fs, path::Path};
 
 use protocol::course::{LABS, lab_of_crate};
-use runner::workspace;
+use runner::{machine::Mounts, workspace};
 
 use super::{CheckResult, programs::rustc_version};
 
@@ -17,7 +17,12 @@ pub(super) fn check_platform() -> Vec<CheckResult> {
     let mut findings = Vec::from_iter(check_operating_system());
     if let Some(root) = workspace::find_root() {
         let read = |file: &Path| fs::read_to_string(root.join(file)).unwrap_or_default();
-        findings.extend(check_for_shared_folder(&root, &read("/proc/self/mounts".as_ref())));
+        let mounts = Mounts::of_this_machine();
+        findings.extend(check_for_shared_folder(&root, &mounts));
+        let loss = mounts.risk_of_loss(&root);
+        findings.extend(
+            loss.map(|one| CheckResult::missing_optional("container", one.reason, one.fix)),
+        );
         findings.extend(rustc_version().and_then(|rustc| {
             check_pinned_toolchain(&read("rust-toolchain.toml".as_ref()), &rustc)
         }));
@@ -50,21 +55,17 @@ fn check_operating_system() -> Option<CheckResult> {
 }
 
 /// Reports a workspace in a folder that a virtual machine or container shares with its host.
-/// `mounts` is the kernel's mount table.
-fn check_for_shared_folder(root: &Path, mounts: &str) -> Option<CheckResult> {
-    let mounts = mounts.lines().filter_map(|line| {
-        let mut fields = line.split(' ').skip(1);
-        Some((fields.next()?.replace(r"\040", " "), fields.next()?))
-    });
-    let (_, kind) =
-        mounts.filter(|(point, _)| root.starts_with(point)).max_by_key(|(point, _)| point.len())?;
+fn check_for_shared_folder(root: &Path, mounts: &Mounts) -> Option<CheckResult> {
+    let kind = mounts.file_system_of(root)?;
     let note = format!(
         "the workspace is shared with the host (its file system is {kind}): builds are slow, \
          `make watch` reacts late, and the grading sandbox may not work"
     );
+    let better = mounts.lasting_folder().unwrap_or("~");
+    let fix = format!("cp -R . {better}/labs && cd {better}/labs");
     SHARED_FILE_SYSTEMS
         .contains(&kind)
-        .then(|| CheckResult::missing_optional("file system", note, "cp -R . ~/labs && cd ~/labs"))
+        .then(|| CheckResult::missing_optional("file system", note, fix))
 }
 
 /// Reports a compiler that is not the one in `rust-toolchain.toml`.
@@ -103,7 +104,8 @@ mod tests {
     #[test]
     fn the_innermost_mount_decides_whether_a_folder_is_shared() {
         let mounts = "/dev/sdc / ext4 rw 0 0\nC: /mnt/my\\040c 9p rw 0 0\ntmpfs /mnt/my\\040c/ram tmpfs rw 0 0\n";
-        let is_shared = |root: &str| check_for_shared_folder(Path::new(root), mounts).is_some();
+        let mounts = Mounts { table: mounts.to_owned(), is_codespace: false };
+        let is_shared = |root: &str| check_for_shared_folder(Path::new(root), &mounts).is_some();
         assert_eq!(
             ["/home/labs", "/mnt/my c/labs", "/mnt/my c/ram/labs"].map(is_shared),
             [false, true, false]

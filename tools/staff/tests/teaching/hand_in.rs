@@ -189,3 +189,20 @@ fn a_test_run_warns_of_changes_that_grading_ignores() {
     ];
     assert_eq!(warnings(), expected);
 }
+
+/// `make hand-in` asks in this way what a policy names.
+#[test]
+fn the_labs_of_a_policy_are_found_however_they_are_written() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    for (policy, expected) in [
+        ("labs = [\n  \"3A\", # not \"3C\"\n  '3B',\n]\n", "3A\n3B\n"),
+        ("\u{feff}\"labs\" = ['2']\r\n", "2\n"),
+        (include_str!("../../../../docs/examples/spring-2026-policy.toml"), ""),
+    ] {
+        fs::write(folder.path().join("p.toml"), policy).expect("a file can be written");
+        let output =
+            run_lab(folder.path(), &["hand-in", "--print-labs-of-policy", "--policy=p.toml"]);
+        assert_eq!(output.status.code(), Some(0), "{}", output_to_string(&output.stderr));
+        assert_eq!(output_to_string(&output.stdout), expected);
+    }
+}

@@ -1,19 +1,24 @@
 //! The targets for handing out, handing in and grading.
 
-use std::{ffi::OsStr, fs, path::Path, process::Command};
+use std::{
+    env,
+    ffi::OsStr,
+    path::Path,
+    process::{Command, Stdio},
+};
 
 use course::{Edition, MY_TESTS_SUITE};
 use xtask::{
     assignment::{Assignment, Naming},
-    labs,
+    container, grading_warnings, labs,
     workspace::WorkspaceKind,
 };
 
 use super::{all_suite_and_extra_programs, suite_programs};
 use crate::{
     build::{BuildConfiguration, BuiltPrograms},
-    process::{CommandRunExt, Failure, Result, print_to_stderr},
-    request::MakeInvocation,
+    process::{CommandRunExt, Failure, Result, print_to_stderr, require_success, start_failure},
+    request::{MakeInvocation, format_option},
 };
 
 /// Implements `make hand-in`: creates the archive to hand in, and shows the points that it will
@@ -48,8 +53,9 @@ pub(crate) fn hand_in(request: &MakeInvocation) -> Result {
     command.args(&request.args).replace_process()
 }
 
-/// Returns what `LAB` names in a course workspace, or else the lab that was tested last, or else
-/// what the policy names. A fresh clone, such as that of a workflow, has no record of tests.
+/// Returns what `LAB` names in a course workspace, or else the lab that was tested last. A fresh
+/// clone, such as that of a workflow, has no record of tests. There it returns what the policy
+/// names, or else the last lab that the student has begun.
 fn assignment_to_hand_in(request: &MakeInvocation, edition: Edition) -> Result<Assignment> {
     let all: Vec<_> = edition.labs().collect();
     let resolve = |names: &[&str]| {
@@ -67,33 +73,49 @@ fn assignment_to_hand_in(request: &MakeInvocation, edition: Edition) -> Result<A
         ));
         return Ok(Assignment::of_labs([lab]));
     }
-    let policy = fs::read(request.get("POLICY").unwrap_or("policy.toml".as_ref()));
-    let policy = String::from_utf8_lossy(&policy.unwrap_or_default()).into_owned();
-    match &labs_of_policy(&policy)[..] {
-        // A learner who follows the pages has tested a lab by now.
-        [] if xtask::is_dry_run() => Ok(Assignment::of_labs([all[0]])),
-        [] => Err(Failure::usage_error(format!(
-            "no lab has been tested here, so name one, as in `make hand-in LAB=1`; the labs are {}",
-            all.iter().map(|lab| lab.label()).collect::<Vec<_>>().join(", ")
-        ))),
-        names => {
-            let listed = resolve(names)?;
-            print_to_stderr(format_args!(
-                "Handing in what the policy names: {}. LAB= selects another lab or part.",
-                listed.join_names(", ")
-            ));
-            Ok(listed)
-        }
+    let names = labs_of_policy(request)?;
+    if !names.is_empty() {
+        let listed = resolve(&names.lines().collect::<Vec<_>>())?;
+        print_to_stderr(format_args!(
+            "Handing in what the policy names: {}. LAB= selects another lab or part.",
+            listed.join_names(", ")
+        ));
+        return Ok(listed);
     }
+    // As for the warnings of a test run, the original files are unpacked next to this program.
+    let cache = env::current_exe().unwrap_or_default().with_file_name("");
+    if let Some(lab) = grading_warnings::last_changed_lab(Path::new("."), &all, &cache) {
+        print_to_stderr(format_args!(
+            "Handing in Lab {} ({}), the last that you have begun. LAB= selects another lab, or one part.",
+            lab.label(),
+            lab.title
+        ));
+        return Ok(Assignment::of_labs([lab]));
+    }
+    // A learner who follows the pages has tested a lab by now.
+    if xtask::is_dry_run() {
+        return Ok(Assignment::of_labs([all[0]]));
+    }
+    Err(Failure::usage_error(format!(
+        "no lab has been tested or changed here, so name one, as in `make hand-in LAB=1`; the labs are {}",
+        all.iter().map(|lab| lab.label()).collect::<Vec<_>>().join(", ")
+    )))
 }
 
-/// Returns the names in the line `labs = […]` of a policy. The driver has no TOML parser.
-fn labs_of_policy(policy: &str) -> Vec<&str> {
-    let list = policy.lines().find_map(|line| {
-        let (key, value) = line.split_once('=')?;
-        value.split(']').next().filter(|_| key.trim() == "labs")
-    });
-    list.unwrap_or_default().split(['"', '\'']).skip(1).step_by(2).collect()
+/// Returns the names in the policy's setting `labs`, one on each line. The driver has no TOML
+/// parser, so it asks `lab hand-in`.
+fn labs_of_policy(request: &MakeInvocation) -> Result<String> {
+    let policy = Path::new(request.get("POLICY").unwrap_or("policy.toml".as_ref()));
+    if !policy.exists() {
+        return Ok(String::new());
+    }
+    let build = BuildConfiguration::without_replacements(request)?;
+    let mut command = build.build_programs(&["lab-hand-in"])?.command("lab-hand-in");
+    command.args(["hand-in", "--print-labs-of-policy"]).arg(format_option("policy", policy));
+    let output = command.stderr(Stdio::inherit()).output();
+    let output = output.map_err(|error| start_failure(&command, &error))?;
+    require_success(output.status)?;
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
 /// Implements `make handout`: creates a workspace in which students write all labs, or one.
@@ -129,6 +151,10 @@ fn run_handout_generator(request: &MakeInvocation, out: &OsStr, flags: &[&str]) 
     } else {
         build.build_programs(&["lab-handout"])?.command("lab-handout")
     };
+    // This comes after the build, whose output would hide it.
+    if let Some(loss) = container::Mounts::of_this_machine().risk_of_loss(out.as_ref()) {
+        print_to_stderr(format_args!("warning: {}\nfix: {}", loss.reason, loss.fix));
+    }
     command.arg("handout").args(flags).args(options).arg("--").arg(out).replace_process()
 }
 
