@@ -121,9 +121,7 @@ fn pages_mention_only_existing_commands() {
     let target = regex(r"(?:^|[\s`;])make (?:-C \S+ )?([a-z][A-Za-z0-9]*(?:-[A-Za-z0-9]+)*)");
     let command = regex(r"(?:^|\s)(?:target/debug/)?lab ([a-z][a-z-]*)([^|;`]*)");
     for page in pages() {
-        for line in code_spans_and_blocks(&page.text) {
-            // Ignore the shell comment.
-            let command_line = line.split(" # ").next().unwrap_or_default();
+        for command_line in &code_spans_and_blocks(&page.text) {
             for found in target.captures_iter(command_line) {
                 let name = found[1].replace("PART", "2A");
                 assert!(

@@ -4,6 +4,7 @@
 //! | --- | --- |
 //! | `pages` | which pages and files are there? |
 //! | `commands` | are targets, options and exit codes those of the Makefile and of `--help`? |
+//! | `portability` | do the commands work in zsh, and can Windows check out every file? |
 //! | `names` | does everything exist that a page names? |
 //! | `links` | does every link and milestone lead to a file and a section? |
 //! | `rules` | are the bold sentences of each milestone's section exactly its rules? |
@@ -21,5 +22,6 @@ mod figures;
 mod links;
 mod names;
 mod pages;
+mod portability;
 mod rules;
 mod shown;

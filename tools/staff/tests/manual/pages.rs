@@ -32,15 +32,21 @@ pub(super) fn captures(pattern: &str, text: &str) -> BTreeSet<String> {
 
 /// Returns the path of every file, relative to the workspace root.
 pub(super) fn all_file_paths() -> Vec<String> {
+    let root = workspace();
+    all_files_and_links().into_iter().filter(|path| !root.join(path).is_symlink()).collect()
+}
+
+/// Like [`all_file_paths`], but includes symbolic links, without following them.
+pub(super) fn all_files_and_links() -> Vec<String> {
     let (root, mut found) = (workspace(), Vec::new());
     let mut folders = vec![root.clone()];
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder).expect("a folder of the workspace can be listed") {
             let path = entry.expect("an entry has a name").path();
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            if path.is_symlink() || SKIPPED_FOLDERS.contains(&name.as_str()) {
+            if SKIPPED_FOLDERS.contains(&name.as_str()) {
                 continue;
-            } else if path.is_dir() {
+            } else if path.is_dir() && !path.is_symlink() {
                 folders.push(path);
             } else {
                 let path = path.strip_prefix(&root).expect("the path is inside the workspace");
