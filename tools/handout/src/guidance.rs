@@ -13,6 +13,7 @@ use crate::{Error, Files, HandoutScope, Lab, edits::Edits, regex};
 
 const MILESTONES_FOLDER: &str = "tools/milestones/src";
 const HINTS_FOLDER: &str = "hints/labs";
+const SCENARIOS_FILE: &str = "scenario/questions.rs";
 const DIAGNOSIS_FOLDER: &str = "tests/framework/diagnosis";
 /// The table of causes, in which each row ends with its remedy and a semicolon.
 const CAUSES_FILE: &str = "src/causes.rs";
@@ -40,6 +41,7 @@ pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Erro
     }
     let is_hints = |path: &Path| path.parent().is_some_and(|it| it.ends_with(HINTS_FOLDER));
     edit_texts(files, is_hints, |_, text| Ok(first_hint_levels_only(text, is_withheld)))?;
+    remove_answers_of_scenarios(files, scope)?;
     // A cause can occur in several labs, so no single lab's release brings its remedy back.
     edit_crate(files, Path::new(DIAGNOSIS_FOLDER), |path, text| {
         if path == Path::new(CAUSES_FILE) {
@@ -49,6 +51,24 @@ pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Erro
             without_explanations(text)
         }
     })
+}
+
+/// Removes the answer to each question of `lab scenario`, unless a lab with guidance has its test.
+fn remove_answers_of_scenarios(files: &mut Files, scope: &HandoutScope) -> Result<(), Error> {
+    let guided = scope.labs().filter(|lab| scope.has_guidance(*lab));
+    let suites: Vec<&str> = guided.map(|lab| lab.course_table_entry().suite_folder).collect();
+    let sources = files.iter().filter(|(path, _)| suites.iter().any(|it| path.starts_with(it)));
+    let tests: String = sources.map(|(_, bytes)| String::from_utf8_lossy(bytes)).collect();
+    let entry = regex(r#"(test: ("\w+"),\n.*\n +answer: )".*""#);
+    let unanswered = |found: &Captures<'_>| {
+        let is_kept = tests.contains(&found[2]);
+        if is_kept { found[0].to_owned() } else { format!("{}{OMISSION_NOTE:?}", &found[1]) }
+    };
+    edit_texts(
+        files,
+        |path| path.ends_with(SCENARIOS_FILE),
+        |_, text| Ok(entry.replace_all(text, unanswered).into_owned()),
+    )
 }
 
 /// Replaces the text of each selected file.
@@ -105,10 +125,13 @@ fn last_milestones_only(table: &str) -> String {
 
 /// Returns a file of hints in which the hints of some labs only say what their test checks.
 fn first_hint_levels_only(hints: &str, is_withheld: impl Fn(&Lab) -> bool) -> String {
+    // A first level may end by saying which bugs the test has detected.
+    let trials = regex(r"\sIn\sour\strials[\s\S]*");
     let shorten = |entry: &str| {
         let part = entry.trim_start_matches("# ").split(' ').next().unwrap_or_default();
         match entry.trim_end().split("\n\n").collect::<Vec<_>>()[..] {
             [heading, check, ..] if Lab::of_part(part).as_ref().is_some_and(&is_withheld) => {
+                let check = trials.replace(check, "");
                 format!(
                     "{heading}\n\n{check}\n\n{OMISSION_NOTE}\n\nThe paper, and the lab's page.\n"
                 )

@@ -62,6 +62,8 @@ fn guidance_of(lab: Lab) -> BTreeSet<String> {
     for hint in hints.split("\n# ") {
         guidance.extend(hint.split("\n\n").skip(2).map(str::to_owned));
     }
+    let answers = shell(&workspace, "grep -rh ' answer: \"' tools/lab/src");
+    guidance.extend((lab == Lab::KVRAFT).then_some(answers));
     &clauses(&guidance.join("\n\n")) - &clauses(&task.join("\n\n"))
 }
 
@@ -87,6 +89,8 @@ fn no_file_has_any_of_the_guidance() {
             leaks.extend(found.iter().map(|clause| format!("{}: {clause}", path.display())));
             let names_a_bug = path.starts_with("tests/suites") && text.contains("/// Error:");
             let is_answer = path.ends_with("questions.md") || path.ends_with("demo.html");
+            let names_a_bug =
+                names_a_bug || path.starts_with("tools/lab") && text.contains("our trials");
             assert!(!names_a_bug && !is_answer, "{}", path.display());
         }
         let causes = text_of(&handout, "tests/framework/diagnosis/src/causes.rs");
