@@ -48,3 +48,44 @@ fn is_skipped(steps: &[StepProgress], lab: &Lab) -> bool {
     let is_needed = finished.iter().any(|other| other.prerequisites().any(|it| it == lab));
     !is_finished(lab) && !finished.is_empty() && !is_needed
 }
+
+#[cfg(test)]
+mod tests {
+    use course::Edition;
+
+    use super::*;
+    use crate::{CodeVersion, TestRecord};
+
+    /// Returns the step of 2022 that comes next, if the labs in `passing` pass with the present
+    /// code, and those in `outdated` have passed with earlier code.
+    fn next(current: &str, passing: &[&str], outdated: &[&str]) -> Option<&'static str> {
+        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        let (root, present) = (folder.path(), Some(CodeVersion(2)));
+        let mut steps = Vec::new();
+        for step in Edition::default().labs().flat_map(Lab::steps) {
+            let mut record = TestRecord::read(root, step, step.name, "Test");
+            record.official_count = Some(1);
+            record.passed_with = match step.lab().name {
+                name if passing.contains(&name) => present,
+                name => outdated.contains(&name).then_some(CodeVersion(1)),
+            };
+            record.save(root, step).expect("it can be saved");
+            steps.push(StepProgress::read(root, step, present));
+        }
+        let current = course::lab_named(current).expect("the lab exists");
+        next_step(&steps, current, |it| it.status().passes()).map(|it| it.step.name)
+    }
+
+    #[test]
+    fn a_lab_that_the_learner_has_skipped_does_not_come_next() {
+        assert_eq!(next("1", &["1"], &[]), Some("2A"));
+        assert_eq!(next("2", &["2"], &[]), Some("3A"));
+        assert_eq!(next("4B", &["2", "3", "4A", "4B"], &[]), None);
+        assert_eq!(next("2", &["2", "4A", "4B"], &[]), None);
+        // The learner may return to it.
+        assert_eq!(next("1", &["2", "3", "4A", "4B"], &[]), Some("1"));
+        // A lab that was finished, or that a finished lab needs, is not skipped.
+        assert_eq!(next("4B", &["2", "4A", "4B"], &["3"]), Some("3A"));
+        assert_eq!(next("4B", &["3", "4A", "4B"], &[]), Some("2A"));
+    }
+}

@@ -19,8 +19,6 @@ mod choice;
 mod folder;
 mod records;
 mod step;
-#[cfg(test)]
-mod tests;
 
 pub use attempts::{Attempt, Outcome, official_tests_id, set_skipped};
 pub use builds::{Build, BuildStart, CodeVersion, sources_of_program};

@@ -3,15 +3,18 @@
 
 use std::{
     env,
-    fs::{self, Permissions},
+    fs::{self, File, Permissions},
     os::unix::{
         fs::{MetadataExt, PermissionsExt, symlink},
         process::CommandExt,
     },
     path::{Path, PathBuf},
     process::Command,
+    thread,
+    time::{Duration, Instant},
 };
 
+use progress::{Build, CodeVersion};
 use tempfile::TempDir;
 use xtask::{files, reuse, targets};
 
@@ -648,6 +651,60 @@ fn a_fresh_clone_hands_in_what_the_policy_names_or_else_the_last_lab_that_was_be
         "make hand-in LAB=",
         "hand-in|--lab=2026-3A,2026-3B\n",
     );
+}
+
+/// Returns a learner's workspace of 2022 in which `make next LAB=2` has built its programs.
+fn learners_workspace() -> Workspace {
+    let workspace = Workspace::new();
+    let course = "[workspace]\nmetadata = { course = \"2022\" }";
+    workspace.write("Cargo.toml", &WORKSPACE_MANIFEST.replace("[workspace]", course));
+    workspace.assert_exit_code_and_output(0, "make next LAB=2", ": next|--|2\n");
+    workspace
+}
+
+#[test]
+fn a_build_is_recorded_unless_a_file_is_saved_during_it() {
+    let workspace = learners_workspace();
+    let (root, lab) = (&workspace.root, course::lab_named("2").expect("the lab exists"));
+    let built = || Build::identify(root, lab, &root.join("target/debug")).map(|build| build.code);
+    let first = built().expect("the build is recorded");
+    assert_eq!(CodeVersion::of_sources(root, lab), Some(first));
+
+    // This wrapper of rustc stands for an editor that saves just after the compiler has read Raft.
+    let editor = r#"#!/bin/sh
+"$@" || exit
+case "$*" in *"--crate-name raft "*) echo "// saved" >>raft/src/lib.rs;; esac"#;
+    workspace.write("editor", editor);
+    workspace.add_raft_crate("raft", "edited");
+    let line =
+        "cp editor wrapper && chmod +x wrapper && RUSTC_WRAPPER=$PWD/wrapper make next LAB=2";
+    workspace.assert_exit_code_and_output(0, line, "raft/src/lib.rs changed during the build");
+    assert_eq!(built(), None);
+
+    workspace.assert_exit_code_and_output(0, "make next LAB=2", "edited in ");
+    assert!(built().is_some_and(|code| code != first));
+    assert_eq!(CodeVersion::of_sources(root, lab), built());
+}
+
+#[test]
+fn a_note_says_that_the_build_waits_for_another_cargo() {
+    let workspace = learners_workspace();
+    let lock = File::open(workspace.root.join("target/debug/.cargo-lock")).expect("cargo's lock");
+    lock.lock().expect("files can be locked");
+    let has_note = || {
+        fs::read_to_string(workspace.root.join("notes"))
+            .is_ok_and(|notes| notes.contains("waiting for another cargo"))
+    };
+    thread::scope(|scope| {
+        let make = scope.spawn(|| workspace.run_shell_command(0, "make next LAB=2 2>notes"));
+        let deadline = Instant::now() + Duration::from_secs(60);
+        while !has_note() && !make.is_finished() && Instant::now() < deadline {
+            thread::sleep(Duration::from_millis(50));
+        }
+        let was_noted = has_note();
+        lock.unlock().expect("the lock is ours");
+        assert!(was_noted, "nothing was printed while the lock was held");
+    });
 }
 
 #[test]

@@ -15,6 +15,7 @@ mod lab_scenario;
 mod lab_why;
 mod limits;
 mod linearizability_page;
+mod next;
 mod page_use;
 mod parity;
 mod places;

@@ -1,0 +1,144 @@
+//! Tests how `lab next` checks and shows the rules of milestones.
+
+mod saved_results;
+mod stand_in;
+
+use progress::{Standing, checklist};
+use test_support::assert_contains_all;
+
+use self::stand_in::{RAFT, Workspace, rule_of_milestone, source};
+
+/// Joins the lines that a screen has wrapped.
+fn unwrapped(screen: &str) -> String {
+    screen.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn a_rule_must_hold_on_four_seeds_and_its_screen_tells_the_story() {
+    let (workspace, (milestone, rule, test)) = (Workspace::new(false), rule_of_milestone(1));
+    assert_contains_all(&workspace.expect(0, "next 2A --seed=10"), &["milestones reached"]);
+    assert_eq!(workspace.seeds_of(&test), [10, 11, 12, 13]);
+    assert_eq!(workspace.seeds_of("TestFirst2A"), [10]);
+
+    let later = rule_of_milestone(2).2;
+    workspace.edit(RAFT, &source(&format!("{test}:13|{later}:*"), "fail"));
+    let screen = workspace.expect(1, "next 2A --seed=10");
+    assert_contains_all(&screen, &["Part 2A, leader election:\n  [x] 1. ", "\n  [>] 2. "]);
+    assert_contains_all(
+        &unwrapped(&screen),
+        &[
+            "Milestone 2 has passed before, but fails now.",
+            &format!("The check of this rule fails: {}", rule.statement),
+            "The request was late. An entry was lost.",
+            &format!("replay: make test-2A TEST={test} SEED=13 read: "),
+            &format!(".md#{} then: make next", milestone.section),
+        ],
+    );
+}
+
+#[test]
+fn a_skipped_run_is_replaced_and_never_passes() {
+    let (workspace, (milestone, _, test)) = (Workspace::new(false), rule_of_milestone(0));
+    let check = format!("next 2A --milestone={} --seed=1", milestone.section);
+    workspace.edit(RAFT, &source(&format!("{test}:[1-5]"), "skip"));
+    workspace.expect(0, &check);
+    assert_eq!(workspace.seeds_of(&test), Vec::from_iter(1..=9));
+
+    workspace.edit(RAFT, &(source(&format!("{test}:*"), "skip") + &source("*:6", "fail")));
+    assert_contains_all(&workspace.expect(1, &check), &["SEED=6\n"]);
+
+    workspace.edit(RAFT, &source(&format!("{test}:*"), "skip"));
+    let expected = ["never came about", "all of its 16 runs were skipped", "no tie"];
+    assert_contains_all(&workspace.expect(1, &check), &expected);
+    assert!(!workspace.root().join(".progress/2022-2A").exists(), "`--milestone` saves nothing");
+    assert_contains_all(&workspace.expect(0, "next 2A"), &["[>] 1. ", "never came about"]);
+    assert_contains_all(&workspace.expect(1, "next 2A --all"), &["FAILED  2A", "passed  2A"]);
+}
+
+#[test]
+fn a_skipped_rule_leaves_its_milestone_open_until_it_holds() {
+    let (workspace, (milestone, rule, test)) = (Workspace::new(true), rule_of_milestone(0));
+    let broken = source(&format!("{test}:*|{}:*", rule_of_milestone(2).2), "fail");
+    workspace.edit(RAFT, &broken);
+    let option = format!("--skip={}", rule.id);
+    assert_contains_all(&workspace.expect(0, "next 2A"), &[&format!("make next ARGS={option}\n")]);
+    let open = format!("  [ ] 1. {} (open: you skipped a check)\n  [x] 2. ", milestone.title);
+    for command in [&format!("next 2A {option}"), "next 2A"] {
+        assert_contains_all(&workspace.expect(0, command), &[&open, "[>] 3. "]);
+    }
+    let progress = workspace.progress();
+    assert_contains_all(&checklist(progress.step, 2, |it| progress.has_skipped_rule(it)), &[&open]);
+
+    workspace.edit(RAFT, &source(&format!("{test}:*"), "fail"));
+    assert_contains_all(&workspace.expect(0, "next 2A"), &["election: milestone 1 is open"]);
+    workspace.edit(RAFT, "");
+    assert_contains_all(&workspace.expect(0, "next 2A"), &["milestones reached"]);
+    assert_eq!(workspace.progress().skipped, [""; 0]);
+    workspace.expect(2, "next 2A --skip=no-such-rule");
+}
+
+#[test]
+fn a_panic_or_a_hang_is_a_failure_even_in_a_new_milestone() {
+    let test = rule_of_milestone(1).2;
+    for (result, code, expected) in [
+        ("panic", 1, ["not reached yet", "index out of bounds", "its code is missing"]),
+        ("hang", 1, ["not reached yet", "no progress", "report: "]),
+        ("todo", 0, ["is next", "the `todo!` in raft/src/lib.rs:7", "[>] 2. "]),
+        ("fail", 0, ["is next", "An entry was lost.", "[>] 2. "]),
+    ] {
+        let workspace = Workspace::new(true);
+        workspace.edit(RAFT, &source(&format!("{test}:*"), result));
+        for _ in 0..2 {
+            let screen = workspace.expect(code, "next 2A");
+            assert_contains_all(&screen, &[&expected[..], &["replay: make test-2A"]].concat());
+        }
+        if result == "fail" {
+            workspace.edit(RAFT, &(source(&format!("{test}:*"), result) + "# an attempt\n"));
+            assert_contains_all(&workspace.expect(1, "next 2A"), &["not reached yet"]);
+        }
+    }
+}
+
+#[test]
+fn the_screen_says_when_the_referee_is_off() {
+    let (workspace, [first, second]) = (Workspace::new(true), [0, 1].map(rule_of_milestone));
+    let unknown_message = source(&format!("{}:*", first.2), "unchecked");
+    workspace.edit(RAFT, &(unknown_message + &source(&format!("{}:*", second.2), "fail")));
+    assert_contains_all(&workspace.expect(0, "next 2A"), &["[>] 2. ", "note: the rules of Figure"]);
+}
+
+#[test]
+fn official_tests_of_a_finished_part_wait_until_the_present_part_passes() {
+    let workspace = Workspace::new(true);
+    let unfinished = source("TestFirst2B:*", "fail");
+    workspace.edit(RAFT, &unfinished);
+    assert_contains_all(&workspace.expect(1, "next 2"), &["election: all ", "Part 2B, the log:\n"]);
+
+    let regression = source("TestSecond2A:*", "fail");
+    workspace.edit(RAFT, &(unfinished + &regression));
+    let screen = workspace.expect(1, "next 2");
+    assert_contains_all(&screen, &["the official tests passed with earlier code\nPart 2B"]);
+    assert!(
+        workspace.seeds_of("TestSecond2A").is_empty() && !screen.contains("milestones reached")
+    );
+    assert_eq!(workspace.progress().standing_of_official_tests(), Standing::PassedEarlier);
+
+    workspace.edit(RAFT, &regression);
+    assert_contains_all(&workspace.expect(1, "next 2"), &["passed before", "TEST=TestSecond2A"]);
+}
+
+/// The rule belongs to an earlier part, so it is not among the quick extra tests of 2B.
+#[test]
+fn when_an_official_test_fails_a_failed_rule_comes_first() {
+    let (workspace, (milestone, rule, test)) = (Workspace::new(false), rule_of_milestone(0));
+    workspace.edit(RAFT, &source(&format!("TestFirst2B:*|{test}:3"), "panic"));
+    assert_contains_all(
+        &unwrapped(&workspace.expect(1, "test 2B --seed=1")),
+        &[
+            "--- FAIL: TestFirst2B",
+            &format!("first: the extra test {test} it checks the rule: {}", rule.statement),
+            milestone.section,
+            "runs: 1 passed, 1 failed",
+        ],
+    );
+}

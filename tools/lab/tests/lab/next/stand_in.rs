@@ -1,0 +1,191 @@
+//! A learner's workspace with stand-ins for the compiler and for the suite of Lab 2.
+//!
+//! Its sources are lines of shell. The compiler joins them into a script that lists the tests of
+//! the real rules and speaks a suite's protocol. A source may set `result`, given `test` and `seed`.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+    thread,
+    time::Duration,
+};
+
+use milestones::{Milestone, Rule, milestones_of};
+use progress::{BuildStart, CodeVersion, StepProgress};
+use protocol::{
+    Failure, FailureKind, LIST_ARGUMENT, Section, TestCase, TestKind, TestListing,
+    course::{Step, steps_selected_by},
+};
+use serde_json::json;
+use test_support::{LabRunner, output_to_string};
+
+/// The learner's code.
+pub(super) const RAFT: &str = "raft/src/lib.rs";
+/// Provided code, which an update changes.
+pub(super) const LABRPC: &str = "labrpc/src/lib.rs";
+
+pub(super) fn step(name: &str) -> &'static Step {
+    steps_selected_by(&format!("2022-{name}")).next().expect("the step exists")
+}
+
+/// Returns a milestone of 2A, its last rule, and the first test of that rule.
+pub(super) fn rule_of_milestone(index: usize) -> (&'static Milestone, &'static Rule, String) {
+    let milestone = &milestones_of(step("2A"))[index];
+    let rule = milestone.rules.last().expect("the milestone has a rule");
+    (milestone, rule, format!("{}2A", rule.tests[0]))
+}
+
+/// Returns a source with which the runs that match the shell pattern `test:seed` have this result.
+pub(super) fn source(runs: &str, result: &str) -> String {
+    format!("case $test:$seed in {runs}) result={result};; esac\n")
+}
+
+pub(super) struct Workspace {
+    lab: LabRunner,
+}
+
+impl Workspace {
+    /// Creates and builds a workspace that passes every test. On the real clock, each runs once.
+    pub(super) fn new(real_clock: bool) -> Self {
+        let workspace = Self { lab: LabRunner::new() };
+        workspace.write("Cargo.toml", "metadata = { course = \"2022\" }");
+        for file in ["labrpc/Cargo.toml", RAFT, LABRPC, "lab.rs", "programs/lab"] {
+            workspace.write(file, "");
+        }
+        workspace.write("programs/lab.d", "lab: lab.rs");
+        workspace.write("programs/raft-suite.d", &format!("raft-suite: {LABRPC} {RAFT}"));
+        workspace.write("head.sh", &head_of_suite(real_clock));
+        workspace.write("tail.sh", &tail_of_suite());
+        workspace.build();
+        workspace
+    }
+
+    pub(super) fn root(&self) -> &Path {
+        self.lab.folder.path()
+    }
+
+    pub(super) fn write(&self, file: &str, text: &str) {
+        let file = self.root().join(file);
+        fs::create_dir_all(file.with_file_name("")).expect("the folder can be made");
+        fs::write(file, text).expect("the file can be written");
+    }
+
+    /// Changes a source, and builds.
+    pub(super) fn edit(&self, file: &str, text: &str) {
+        self.write(file, text);
+        self.build();
+    }
+
+    pub(super) fn build(&self) {
+        assert_eq!(self.build_while(|| self.compile()), None);
+    }
+
+    /// Records a build in which `work` compiles. Returns a source that has changed meanwhile.
+    pub(super) fn build_while(&self, work: impl FnOnce()) -> Option<PathBuf> {
+        let start = BuildStart::now(self.root()).expect("the workspace can be written");
+        // Cargo takes longer to start than a tick of the file system's clock.
+        thread::sleep(Duration::from_millis(20));
+        work();
+        start.record(&self.root().join("programs"), &["raft-suite", "lab"])
+    }
+
+    /// Replaces the suite's program, as a plain `cargo build` would.
+    pub(super) fn compile(&self) {
+        let script = format!(
+            "cat head.sh {LABRPC} {RAFT} tail.sh >new && chmod +x new && mv new programs/raft-suite"
+        );
+        let status = Command::new("sh").args(["-c", &script]).current_dir(self.root()).status();
+        assert!(status.expect("there is a shell").success());
+    }
+
+    /// Runs `lab`, and returns its exit status and its output.
+    pub(super) fn run(&self, arguments: &str) -> (Option<i32>, String) {
+        self.write("runs", "");
+        let mut command = self.lab.command(&arguments.split(' ').collect::<Vec<_>>());
+        let output = command.env("LAB_SUITES", self.root().join("programs")).output();
+        let output = output.expect("lab can be started");
+        (output.status.code(), output_to_string(&[output.stdout, output.stderr].concat()))
+    }
+
+    /// Runs `lab`, checks its exit status, and returns its output.
+    #[track_caller]
+    pub(super) fn expect(&self, code: i32, arguments: &str) -> String {
+        let (status, printed) = self.run(arguments);
+        assert_eq!(status, Some(code), "lab {arguments}\n{printed}");
+        printed
+    }
+
+    /// Returns the seeds with which the latest command has run `test`, in ascending order.
+    pub(super) fn seeds_of(&self, test: &str) -> Vec<u64> {
+        let runs = fs::read_to_string(self.root().join("runs")).expect("the suite logs its runs");
+        let seeds = runs.lines().filter_map(|run| run.strip_prefix(test)?.strip_prefix(':'));
+        let mut seeds: Vec<u64> = seeds.map(|seed| seed.parse().expect("a number")).collect();
+        seeds.sort_unstable();
+        seeds
+    }
+
+    /// Returns what `make progress` knows about 2A.
+    pub(super) fn progress(&self) -> StepProgress {
+        let step = step("2A");
+        StepProgress::read(self.root(), step, CodeVersion::of_sources(self.root(), step.lab()))
+    }
+}
+
+/// Returns the tests of all rules of Lab 2, and two official tests for each part.
+fn listing(real_clock: bool) -> TestListing {
+    let mut tests = Vec::new();
+    for step in step("2A").lab().steps() {
+        let rules = milestones_of(step).iter().flat_map(|milestone| milestone.rules);
+        let extra = rules.flat_map(|rule| rule.tests).map(|name| (*name, TestKind::Extra));
+        let official = ["TestFirst", "TestSecond"].map(|name| (name, TestKind::Official));
+        for (name, kind) in extra.chain(official) {
+            let (name, early) = (&*format!("{name}{}", step.name).leak(), kind == TestKind::Extra);
+            let part = step.name;
+            tests.push(TestCase { part, name, function: name, title: "", kind, real_clock, early });
+        }
+    }
+    TestListing::new(true, tests)
+}
+
+fn head_of_suite(real_clock: bool) -> String {
+    format!(
+        r#"#!/bin/sh
+[ "$1" = {LIST_ARGUMENT} ] && echo '{}' && exit
+read -r spec
+field() {{ value=${{spec#*\"$1\":}}; value=${{value%%,*}}; value=${{value#\"}}; value=${{value%\"}}; }}
+field nonce; nonce=$value; field part; part=$value; field test; test=$value; field seed; seed=$value
+echo "$test:$seed" >>runs
+result=pass
+"#,
+        listing(real_clock).to_json()
+    )
+}
+
+fn tail_of_suite() -> String {
+    let failure = |kind, message: &str, file: &str| {
+        let failure = Failure::new(kind, message.to_owned(), 1.0);
+        ("failure", json!(Failure { file: file.to_owned(), line: 7, ..failure }))
+    };
+    let results = [
+        ("pass", ("warning", json!(null))),
+        ("fail", failure(FailureKind::Check, "The request was late.\nAn entry was lost.", "a.rs")),
+        ("panic", failure(FailureKind::Panic, "index out of bounds", RAFT)),
+        ("todo", failure(FailureKind::Panic, "not yet implemented", RAFT)),
+        ("hang", failure(FailureKind::Hang, "no progress", "")),
+        ("skip", ("sections", json!([Section::skipped("a test".into(), "no tie", 1.0)]))),
+        ("unchecked", ("unchecked", json!("the rules of Figure 2 were not checked"))),
+    ];
+    let mut text = "case $result in\n".to_owned();
+    for (result, (key, value)) in results {
+        let mut record = json!({
+            "nonce": "'$nonce'", "part": "'$part'", "test": "'$test'", "seed": "SEED",
+            "clock": "virtual", "sections": [], "seconds": 1.0, "wall_seconds": 0.0,
+            "trace_events": 0,
+        });
+        record[key] = value;
+        let line = json!({ "done": record }).to_string().replace("\"SEED\"", "'$seed'");
+        text += &format!("{result}) printf '%s\\n' '{line}' >&0;;\n");
+    }
+    text + "esac\n"
+}
