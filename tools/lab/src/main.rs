@@ -17,9 +17,10 @@
 //! | `last_screen` | chooses the one failure that a command with several tests explains |
 //! | `failure`, `task_lines`, `screen` | format a failure, and fit it into 20 lines |
 //!
-//! `next` checks milestones with the same workers. In addition, `hints` explains a test, `debug` opens one in a debugger, and `doctor` examines the
-//! machine. `scenario` acts out a question from the lectures. `logs` and `view` show a trace, using
-//! the wording of the `trace` crate. `why` explains why a server is not the leader.
+//! `next` checks milestones with the same workers. In addition, `hints` explains a test, `debug`
+//! opens one in a debugger, and `doctor` examines the machine. `scenario` acts out a question from
+//! the lectures. `logs` and `view` show a trace, using the wording of the `trace` crate. `why`
+//! explains why a server is not the leader.
 //!
 //! This program contains no lab or test code. The tests are separate programs, the suites, which
 //! the `runner` crate finds and starts. `lab` therefore compiles even if a student's code does not,
