@@ -173,7 +173,7 @@ impl Checker {
         Ok(None)
     }
 
-    /// Returns whether one of these tests has failed with the present code, and saved results count.
+    /// Returns whether saved results count, and one of these tests has failed with this code.
     fn is_known_to_fail(&self, step: &'static Step, tests: &[TestCase]) -> bool {
         self.progress(step).filter(|_| self.reuses_passes).is_some_and(|progress| {
             let mut records = tests.iter().filter_map(|case| progress.record(case.part, case.name));

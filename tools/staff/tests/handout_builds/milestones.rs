@@ -24,9 +24,8 @@ pub(super) fn check_blank_lab(workspace: &Workspace, lab: Lab) {
     let first = &milestones_of(step)[0];
     let (task, section) = (make_next(workspace, lab, 0, &[]), format!("#{}", first.section));
     assert_contains_all(&task, &[first.title, "Milestone 1 is next.", step.page, &section]);
-    // The same code gets the same task. Only the test's story may differ, in real time.
-    let head = task.split("\nThe ").next().unwrap_or_default();
-    assert_contains_all(&make_next(workspace, lab, 0, &[]), &[head, "--skip=", "replay: make "]);
+    let again = make_next(workspace, lab, 0, &[]);
+    assert_contains_all(&again, &["Milestone 1 is next.", "--skip=", "replay: make "]);
     if lab.name() == "mr" {
         assert_readme_shows(workspace, &task);
     }

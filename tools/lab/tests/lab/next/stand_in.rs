@@ -1,7 +1,8 @@
 //! A learner's workspace with stand-ins for the compiler and for the suite of Lab 2.
 //!
 //! Its sources are lines of shell. The compiler joins them into a script that lists the tests of
-//! the real rules and speaks a suite's protocol. A source may set `result`, given `test` and `seed`.
+//! the real rules and speaks a suite's protocol. A source may set `result`, which depends on the
+//! variables `test` and `seed`.
 
 use std::{
     fs,
