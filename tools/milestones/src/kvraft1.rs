@@ -5,13 +5,13 @@ use crate::{Milestone, Rule};
 pub(crate) const STATE_MACHINE: &[Milestone] = &[
     Milestone {
         title: "Every server applies a command",
-        task: "In rsm.rs, write make, raft and kill, and apply each committed command to the state \
-               machine. Let submit pass its command to Raft. For now, it may then return \
+        task: "In rsm.rs, start Raft, and let every server apply each committed command to the \
+               state machine. Let submit pass its command to Raft. For now, it may then return \
                NotLeader.",
         section: "every-server-applies-a-command",
         rules: &[Rule {
-            id: "every-server-applies-a-command",
-            statement: "Every server applies a command.",
+            id: "rsm-applies-everywhere",
+            statement: "Every server applies each committed command exactly once.",
             tests: &["TestFirstCommand4A"],
         }],
     },
@@ -20,115 +20,221 @@ pub(crate) const STATE_MACHINE: &[Milestone] = &[
         task: "Let submit wait until this server has applied its command, and return the output. \
                Many calls may wait at once. Return NotLeader if Raft refuses the command.",
         section: "the-caller-gets-its-output",
-        rules: &[Rule {
-            id: "the-caller-gets-its-output",
-            statement: "The caller gets its output.",
-            tests: &["TestOutputs4A", "TestPreemptedSubmit4A"],
-        }],
+        rules: &[
+            Rule {
+                id: "rsm-follower-refuses",
+                statement: "If Raft refuses the command, `submit` returns `NotLeader`.",
+                tests: &["TestFollowerSubmit4A"],
+            },
+            Rule {
+                id: "rsm-returns-own-output",
+                statement: "On the leader, each `submit` returns its own command's output, however \
+                            many are waiting.",
+                tests: &["TestOutputs4A"],
+            },
+        ],
     },
     Milestone {
         title: "A leader notices that it has lost its entry",
         task: "Return NotLeader if another leader's entry is applied at the command's index. Do \
                not mistake an entry of another server, or one from before a restart, for yours.",
         section: "a-leader-notices-that-it-has-lost-its-entry",
-        rules: &[Rule {
-            id: "a-leader-notices-that-it-has-lost-its-entry",
-            statement: "A leader notices that it has lost its entry.",
-            tests: &["TestReplacedEntry4A", "TestReplayedEntries4A"],
-        }],
+        rules: &[
+            Rule {
+                id: "rsm-notices-lost-entry",
+                statement: "If another leader's entry replaces its own, `submit` returns \
+                            `NotLeader`.",
+                tests: &["TestReplacedEntry4A"],
+            },
+            Rule {
+                id: "rsm-ignores-replayed-entries",
+                statement: "`submit` never mistakes an entry from before a restart for its own.",
+                tests: &["TestReplayedEntries4A"],
+            },
+        ],
     },
     Milestone {
         title: "A former leader releases its callers",
         task: "Return NotLeader from all waiting calls when the term changes or the server is \
-               killed, even if nothing is applied at their indices. Do not use a timeout.",
+               killed, even if nothing is applied at their indices. A leader that is only cut off \
+               keeps them waiting.",
         section: "a-former-leader-releases-its-callers",
-        rules: &[Rule {
-            id: "a-former-leader-releases-its-callers",
-            statement: "A former leader releases its callers.",
-            tests: &["TestLeaderPartition4A", "TestKilledLeaderSubmit4A"],
-        }],
+        rules: &[
+            Rule {
+                id: "rsm-keeps-callers-waiting",
+                statement: "A leader that is cut off still keeps its callers waiting a second \
+                            after it has been replaced.",
+                tests: &["TestIsolatedLeader4A"],
+            },
+            Rule {
+                id: "rsm-term-releases-callers",
+                statement: "Waiting calls return within a second after their server learns of a \
+                            newer term.",
+                tests: &["TestFormerLeader4A"],
+            },
+            Rule {
+                id: "rsm-kill-releases-callers",
+                statement: "After `kill`, waiting calls return `NotLeader`.",
+                tests: &["TestKilledLeaderSubmit4A"],
+            },
+        ],
     },
     Milestone {
         title: "The state machine passes the official tests",
-        task: "Check that the servers rebuild their state from the log after all have crashed, \
-               also while calls of submit are waiting.",
+        task: "Make sure that restarted servers rebuild their state from the log, and pass the \
+               official tests.",
         section: "the-state-machine-passes-the-official-tests",
-        rules: &[],
+        rules: &[Rule {
+            id: "rsm-rebuilds-from-log",
+            statement: "A restarted server rebuilds its state from the log.",
+            tests: &["TestRestartReplay4A"],
+        }],
     },
 ];
 
 pub(crate) const SERVICE: &[Milestone] = &[
     Milestone {
         title: "Gets and Puts go through the log",
-        task: "Make the map with versions a state machine, and let the RPC handlers submit Gets \
-               and Puts to it. Let the clerk try the servers in turn until one answers as the \
-               leader.",
+        task: "Let the clerk try the servers in turn until one answers as the leader. Answer Gets \
+               and Puts as the single server did, and accept only one of several Puts with the \
+               same version.",
         section: "gets-and-puts-go-through-the-log",
-        rules: &[Rule {
-            id: "gets-and-puts-go-through-the-log",
-            statement: "Gets and Puts go through the log.",
-            tests: &["TestPutRules4B", "TestBasic4B"],
-        }],
+        rules: &[
+            Rule {
+                id: "kvraft1-leader-found",
+                statement: "The clerk tries the servers in turn until one answers as the leader.",
+                tests: &["TestLeaderSearch4B"],
+            },
+            Rule {
+                id: "kvraft1-put-rules",
+                statement: "The service answers Gets and Puts as the server of Lab 2 does.",
+                tests: &["TestPutRules4B"],
+            },
+            Rule {
+                id: "kvraft1-put-is-atomic",
+                statement: "Of two concurrent Puts with the same version, only one succeeds.",
+                tests: &["TestRacingPuts4B"],
+            },
+        ],
     },
     Milestone {
         title: "Clients follow a new leader",
-        task: "Let the clerk remember the leader, report it in Clerk::leader, and move on when an \
-               RPC fails. A leader that is cut off must answer neither Puts nor Gets.",
+        task: "Let the clerk move on when an RPC fails, and report the leader in Clerk::leader. A \
+               leader that has been replaced must not answer from its outdated state.",
         section: "clients-follow-a-new-leader",
-        rules: &[Rule {
-            id: "clients-follow-a-new-leader",
-            statement: "Clients follow a new leader.",
-            tests: &["TestOldLeader4B", "TestOnePartition4B"],
-        }],
+        rules: &[
+            Rule {
+                id: "kvraft1-next-leader-found",
+                statement: "The clerk tries another server when an RPC fails.",
+                tests: &["TestCrashedLeader4B"],
+            },
+            Rule {
+                id: "kvraft1-leader-reported",
+                statement: "`Clerk::leader` returns the server that answered last.",
+                tests: &["TestReportedLeader4B"],
+            },
+            Rule {
+                id: "kvraft1-no-stale-answer",
+                statement: "A leader that has been replaced never answers from its outdated state.",
+                tests: &["TestOldLeader4B"],
+            },
+        ],
     },
     Milestone {
         title: "A refused Put may have happened",
         task: "Return Error::Maybe instead of Error::Version if an earlier attempt at any server \
                may have been executed. That includes an attempt that was answered with NotLeader.",
         section: "a-refused-put-may-have-happened",
-        rules: &[Rule {
-            id: "a-refused-put-may-have-happened",
-            statement: "A refused Put may have happened.",
-            tests: &["TestLostReplies4B", "TestDeposedLeaderPut4B"],
-        }],
+        rules: &[
+            Rule {
+                id: "kvraft1-maybe-after-failed-rpc",
+                statement: "After an attempt without a reply, the clerk turns `Error::Version` \
+                            into `Error::Maybe`.",
+                tests: &["TestLostReplies4B"],
+            },
+            Rule {
+                id: "kvraft1-maybe-after-refusal",
+                statement: "After `NotLeader` from any server, the clerk turns `Error::Version` \
+                            into `Error::Maybe`.",
+                tests: &["TestDeposedLeaderPut4B"],
+            },
+        ],
     },
     Milestone {
         title: "The service passes the official tests",
         task: "Make a Put take at most 33 ms on average, so that it does not wait for a heartbeat. \
-               Check the service with partitions, restarts and lost messages together.",
+               Keep the service linearizable with partitions, restarts and lost messages together.",
         section: "the-service-passes-the-official-tests",
-        rules: &[],
+        rules: &[
+            Rule {
+                id: "kvraft1-put-is-fast",
+                statement: "A Put does not wait for a heartbeat or a slow poll.",
+                tests: &["TestSpeed4B"],
+            },
+            Rule {
+                id: "kvraft1-linearizable",
+                statement: "No combination of faults makes a call return a wrong result.",
+                tests: &["TestPersistPartitionUnreliable4B"],
+            },
+        ],
     },
 ];
 
 pub(crate) const SNAPSHOTS: &[Milestone] = &[
     Milestone {
         title: "Servers take and restore snapshots",
-        task: "In rsm.rs, give Raft a snapshot when its saved state approaches maxraftstate. \
-               Restore the stored snapshot at the start, and each one from the apply channel.",
+        task: "In rsm.rs, give Raft a snapshot, with the index of its last command, when Raft's \
+               saved state approaches maxraftstate, if that is set. Restore each snapshot from the \
+               apply channel, and the stored one at the start.",
         section: "servers-take-and-restore-snapshots",
-        rules: &[Rule {
-            id: "servers-take-and-restore-snapshots",
-            statement: "Servers take and restore snapshots.",
-            tests: &["TestSnapshot4C", "TestRestoredCounter4C"],
-        }],
+        rules: &[
+            Rule {
+                id: "rsm-trims-log",
+                statement: "Every server keeps Raft's state within twice `maxraftstate`.",
+                tests: &["TestTrimmedLogs4C"],
+            },
+            Rule {
+                id: "rsm-no-snapshot-without-limit",
+                statement: "If `maxraftstate` is `None`, no server takes a snapshot.",
+                tests: &["TestNoSnapshots4C"],
+            },
+            Rule {
+                id: "rsm-restores-delivered-snapshot",
+                statement: "A server restores each snapshot that arrives on the apply channel.",
+                tests: &["TestInstalledSnapshot4C"],
+            },
+            Rule {
+                id: "rsm-restores-stored-snapshot",
+                statement: "A restarted server restores its stored snapshot.",
+                tests: &["TestStoredSnapshot4C"],
+            },
+            Rule {
+                id: "rsm-snapshot-index",
+                statement: "A snapshot's index is that of the last command in its state.",
+                tests: &["TestRestoredCounter4C"],
+            },
+        ],
     },
     Milestone {
         title: "The keys survive in a snapshot",
         task: "Write snapshot and restore for the service's state machine. A snapshot needs every \
-               key's value and version, and nothing that grows with the number of requests.",
+               key's value and version.",
         section: "the-keys-survive-in-a-snapshot",
         rules: &[Rule {
-            id: "the-keys-survive-in-a-snapshot",
-            statement: "The keys survive in a snapshot.",
-            tests: &["TestRestoredKeys4C", "TestSnapshotRPC4C"],
+            id: "kvraft1-keys-in-snapshot",
+            statement: "A snapshot preserves every key's value and version.",
+            tests: &["TestRestoredKeys4C"],
         }],
     },
     Milestone {
         title: "Snapshots pass the official tests",
-        task: "Check that the service stays fast and linearizable when snapshots meet restarts, \
-               partitions and lost messages.",
+        task: "Make sure that a snapshot does not grow with the number of requests, and pass the \
+               official tests.",
         section: "snapshots-pass-the-official-tests",
-        rules: &[],
+        rules: &[Rule {
+            id: "kvraft1-snapshot-is-small",
+            statement: "A snapshot does not grow with the number of requests.",
+            tests: &["TestSnapshotSize4C"],
+        }],
     },
 ];

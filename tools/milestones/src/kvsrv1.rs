@@ -9,91 +9,152 @@ pub(crate) const PUTS: &[Milestone] = &[
                key, and a Get returns its value with version 1.",
         section: "a-key-is-created-and-read",
         rules: &[Rule {
-            id: "a-key-is-created-and-read",
-            statement: "A key is created and read.",
+            id: "kvsrv1-key-created",
+            statement: "A Put with version 0 creates a key, and a Get then returns its value with \
+                        version 1.",
             tests: &["TestFirstPut"],
         }],
     },
     Milestone {
         title: "A Put needs the right version",
-        task: "Accept a Put only if it has the key's version, and then increment that version. \
-               Answer other Puts, and Gets of missing keys, with the errors in the page's table.",
+        task: "Accept a Put only if it has the key's version, and increment that version in the \
+               same step. Answer other Puts, and Gets of missing keys, with the errors in the \
+               page's table.",
         section: "a-put-needs-the-right-version",
-        rules: &[Rule {
-            id: "a-put-needs-the-right-version",
-            statement: "A Put needs the right version.",
-            tests: &["TestPutRules", "TestReliablePut", "TestPreemptedPut"],
-        }],
+        rules: &[
+            Rule {
+                id: "kvsrv1-put-rules",
+                statement: "The server answers every request as the table of rules says.",
+                tests: &["TestPutRules"],
+            },
+            Rule {
+                id: "kvsrv1-put-is-atomic",
+                statement: "A Put compares the version and writes the value in one step.",
+                tests: &["TestRacingPuts"],
+            },
+        ],
     },
     Milestone {
         title: "The clerk resends lost requests",
-        task: "When an RPC fails, let the clerk pause briefly and send the same request again, \
-               until it gets an answer.",
+        task: "When an RPC fails, let the clerk send the same request again, with the same \
+               version, until it gets an answer.",
         section: "the-clerk-resends-lost-requests",
-        rules: &[Rule {
-            id: "the-clerk-resends-lost-requests",
-            statement: "The clerk resends lost requests.",
-            tests: &["TestResentRequests"],
-        }],
+        rules: &[
+            Rule {
+                id: "kvsrv1-clerk-resends",
+                statement: "After a failed RPC, the clerk sends its request again until it gets an \
+                            answer.",
+                tests: &["TestResentRequests"],
+            },
+            Rule {
+                id: "kvsrv1-put-at-most-once",
+                statement: "A resent Put keeps its version, so it takes effect at most once.",
+                tests: &["TestResentPut"],
+            },
+        ],
     },
     Milestone {
         title: "The clerk reports an uncertain Put",
         task: "Return Error::Maybe if a resent Put is answered with Error::Version. The same \
                answer to a first attempt stays Error::Version.",
         section: "the-clerk-reports-an-uncertain-put",
-        rules: &[Rule {
-            id: "the-clerk-reports-an-uncertain-put",
-            statement: "The clerk reports an uncertain Put.",
-            tests: &["TestLostMessages"],
-        }],
+        rules: &[
+            Rule {
+                id: "kvsrv1-maybe-after-retry",
+                statement: "If a resent Put is answered with `Error::Version`, the clerk returns \
+                            `Error::Maybe`.",
+                tests: &["TestUncertainPut"],
+            },
+            Rule {
+                id: "kvsrv1-other-answers-certain",
+                statement: "The clerk returns every other answer unchanged.",
+                tests: &["TestLostMessages"],
+            },
+        ],
     },
     Milestone {
         title: "The server passes the official tests",
-        task: "Check that the server copes with ten racing clients, and that it keeps nothing per \
-               client or request.",
+        task: "Make sure that the server keeps nothing per client or request, and pass the \
+               official tests.",
         section: "the-server-passes-the-official-tests",
-        rules: &[],
+        rules: &[Rule {
+            id: "kvsrv1-no-state-per-client",
+            statement: "The server keeps nothing per client or request.",
+            tests: &["TestMemPutManyClientsReliable"],
+        }],
     },
 ];
 
 pub(crate) const LOCK: &[Milestone] = &[
     Milestone {
         title: "One client takes and frees locks",
-        task: "Keep each lock's state in a key of its own. Let acquire mark the lock as held, even \
-               if its key does not exist yet, and let release mark it as free.",
+        task: "Let acquire take a lock that is free, even if its key does not exist yet, and let \
+               release free it. Keep locks with different names apart.",
         section: "one-client-takes-and-frees-locks",
-        rules: &[Rule {
-            id: "one-client-takes-and-frees-locks",
-            statement: "One client takes and frees locks.",
-            tests: &["TestReliableBasic", "TestReliableNested"],
-        }],
+        rules: &[
+            Rule {
+                id: "lock-taken-when-free",
+                statement: "`acquire` takes a lock that is new or has been released.",
+                tests: &["TestLockReused"],
+            },
+            Rule {
+                id: "lock-names-independent",
+                statement: "Locks with different names are independent.",
+                tests: &["TestLockNames"],
+            },
+        ],
     },
     Milestone {
         title: "Clients take turns",
         task: "Let acquire wait while another client holds the lock. If several clients see that \
                the lock is free, only one of them may take it.",
         section: "clients-take-turns",
-        rules: &[Rule {
-            id: "clients-take-turns",
-            statement: "Clients take turns.",
-            tests: &["TestManyClientsReliable"],
-        }],
+        rules: &[
+            Rule {
+                id: "lock-waits-for-holder",
+                statement: "`acquire` waits until the holder releases the lock.",
+                tests: &["TestLockWaits"],
+            },
+            Rule {
+                id: "lock-has-one-winner",
+                statement: "If two clients see that the lock is free, only one takes it.",
+                tests: &["TestLockLateAcquire"],
+            },
+        ],
     },
     Milestone {
         title: "The lock copes with uncertain Puts",
         task: "When a Put returns Error::Maybe, let acquire find out whether it holds the lock. \
                Make sure that release never frees a lock that another client has taken since.",
         section: "the-lock-copes-with-uncertain-puts",
-        rules: &[Rule {
-            id: "the-lock-copes-with-uncertain-puts",
-            statement: "The lock copes with uncertain Puts.",
-            tests: &["TestLockLostReply", "TestLockLostRace", "TestLockLateRelease"],
-        }],
+        rules: &[
+            Rule {
+                id: "lock-survives-maybe",
+                statement: "`acquire` and `release` complete although a message of their Put is \
+                            lost.",
+                tests: &["TestLockLostReply"],
+            },
+            Rule {
+                id: "lock-distrusts-maybe",
+                statement: "After `Error::Maybe`, `acquire` keeps waiting if another client holds \
+                            the lock.",
+                tests: &["TestLockLostRace"],
+            },
+            Rule {
+                id: "lock-released-once",
+                statement: "`release` never frees a lock that another client has taken since.",
+                tests: &["TestLockLateRelease"],
+            },
+        ],
     },
     Milestone {
         title: "The lock passes the official tests",
         task: "Check that ten clients can share a lock while the network loses messages at random.",
         section: "the-lock-passes-the-official-tests",
-        rules: &[],
+        rules: &[Rule {
+            id: "lock-excludes-under-loss",
+            statement: "Clients hold the lock one at a time, whichever messages are lost.",
+            tests: &["TestManyClientsUnreliable"],
+        }],
     },
 ];

@@ -5,79 +5,171 @@ use crate::{Milestone, Rule};
 pub(crate) const MOVING_SHARDS: &[Milestone] = &[
     Milestone {
         title: "The configuration is stored",
-        task: "Let init_config store the first configuration in the key/value server, and let \
-               query read it from there.",
+        task: "Let init_config store the first configuration in the key/value server, so that the \
+               query of any controller returns it.",
         section: "the-configuration-is-stored",
         rules: &[Rule {
-            id: "the-configuration-is-stored",
-            statement: "The configuration is stored.",
-            tests: &["TestInitQuery5A"],
+            id: "shardkv1-configuration-shared",
+            statement: "On every controller, `query` returns the configuration that `init_config` \
+                        has stored.",
+            tests: &["TestSharedConfiguration5A"],
         }],
     },
     Milestone {
         title: "One group serves all keys",
-        task: "Build a group's server on rsm, with Get and Put as in the replicated service. Let \
-               the clerk find the key's group in the configuration, and remember each group's \
-               leader.",
+        task: "Let one group answer Gets and Puts as the replicated service did. Let the clerk \
+               find the key's group, follow and report its leader, and return Error::Maybe after a \
+               lost reply.",
         section: "one-group-serves-all-keys",
-        rules: &[Rule {
-            id: "one-group-serves-all-keys",
-            statement: "One group serves all keys.",
-            tests: &["TestStaticOneShardGroup5A", "TestLostReplies5A"],
-        }],
+        rules: &[
+            Rule {
+                id: "shardkv1-put-rules",
+                statement: "A group answers Gets and Puts as the server of Lab 2 does.",
+                tests: &["TestPutRules5A"],
+            },
+            Rule {
+                id: "shardkv1-next-leader-found",
+                statement: "The clerk finds a group's next leader after a crash.",
+                tests: &["TestCrashedLeader5A"],
+            },
+            Rule {
+                id: "shardkv1-leader-reported",
+                statement: "`Clerk::leader` returns the group's server that answered last.",
+                tests: &["TestReportedLeader5A"],
+            },
+            Rule {
+                id: "shardkv1-maybe-in-one-group",
+                statement: "The clerk resends lost calls, and then turns `Error::Version` into \
+                            `Error::Maybe`.",
+                tests: &["TestLostReplies5A"],
+            },
+        ],
     },
     Milestone {
         title: "Shards move to a new group",
-        task: "In change_config_to, freeze each moving shard at its old group, install it at the \
-               new one, and delete it at the old one. Then publish the configuration.",
+        task: "In change_config_to, move each shard's keys, values and versions to its new group, \
+               which may have had that shard before. Then publish the configuration.",
         section: "shards-move-to-a-new-group",
-        rules: &[Rule {
-            id: "shards-move-to-a-new-group",
-            statement: "Shards move to a new group.",
-            tests: &["TestFirstMove5A"],
-        }],
+        rules: &[
+            Rule {
+                id: "shardkv1-change-published",
+                statement: "When `change_config_to` returns, `query` returns the new configuration \
+                            on every controller.",
+                tests: &["TestPublishedChange5A"],
+            },
+            Rule {
+                id: "shardkv1-keys-move",
+                statement: "The new group serves a moved shard's values and versions without the \
+                            old group.",
+                tests: &["TestFirstMove5A"],
+            },
+            Rule {
+                id: "shardkv1-shards-return",
+                statement: "A shard can move back to a group that had it before.",
+                tests: &["TestReturningShards5A"],
+            },
+        ],
     },
     Milestone {
         title: "A Put that meets a freeze is not lost",
-        task: "Let a group refuse a Get or Put if it does not serve the shard when it applies the \
-               request, and let the clerk then query again and retry. Snapshots must keep the \
-               state of each shard.",
+        task: "Let a group refuse requests for a shard that it does not serve, and let the clerk \
+               then query again and retry. Decide about Puts and steps when they are applied. \
+               Snapshots must keep the state of each shard.",
         section: "a-put-that-meets-a-freeze-is-not-lost",
-        rules: &[Rule {
-            id: "a-put-that-meets-a-freeze-is-not-lost",
-            statement: "A Put that meets a freeze is not lost.",
-            tests: &["TestFrozenShard5A", "TestMoveAfterRestart5A"],
-        }],
+        rules: &[
+            Rule {
+                id: "shardkv1-absent-shard-refused",
+                statement: "A group refuses requests for a shard that has left, and the clerk then \
+                            finds its new group.",
+                tests: &["TestLateClerk5A"],
+            },
+            Rule {
+                id: "shardkv1-frozen-shard-refuses",
+                statement: "A frozen shard accepts no Put.",
+                tests: &["TestPutAfterFreeze5A"],
+            },
+            Rule {
+                id: "shardkv1-put-decided-in-apply",
+                statement: "A group decides whether it serves a Put when it applies that Put.",
+                tests: &["TestPutDuringFreeze5A"],
+            },
+            Rule {
+                id: "shardkv1-step-decided-in-apply",
+                statement: "A move also works right after its groups have restarted.",
+                tests: &["TestMoveAfterRestart5A"],
+            },
+            Rule {
+                id: "shardkv1-freeze-in-snapshot",
+                statement: "A snapshot records which shards are served, frozen or absent.",
+                tests: &["TestFrozenShard5A"],
+            },
+        ],
     },
     Milestone {
         title: "A clerk follows its shard",
         task: "Let the clerk also query again when a group is silent. Return Error::Maybe instead \
                of Error::Version if an earlier attempt at any group may have been executed.",
         section: "a-clerk-follows-its-shard",
-        rules: &[Rule {
-            id: "a-clerk-follows-its-shard",
-            statement: "A clerk follows its shard.",
-            tests: &["TestOvertakenClerk5A"],
-        }],
+        rules: &[
+            Rule {
+                id: "shardkv1-silent-group-left",
+                statement: "When no server of a group answers, the clerk queries the configuration \
+                            and tries again.",
+                tests: &["TestDepartedGroup5A"],
+            },
+            Rule {
+                id: "shardkv1-maybe-across-groups",
+                statement: "After an unanswered attempt at any group, the clerk turns \
+                            `Error::Version` into `Error::Maybe`.",
+                tests: &["TestOvertakenClerk5A"],
+            },
+        ],
     },
     Milestone {
         title: "Late and repeated steps do no harm",
-        task: "Send the new configuration's number with each step, and let groups use it to \
-               recognise late and repeated steps. The controller must complete its change \
-               although any one reply is lost.",
+        task: "Let groups recognise repeated and late steps, also after a restart from a snapshot. \
+               The controller must complete its change although any one reply is lost.",
         section: "late-and-repeated-steps-do-no-harm",
-        rules: &[Rule {
-            id: "late-and-repeated-steps-do-no-harm",
-            statement: "Late and repeated steps do no harm.",
-            tests: &["TestLateSteps5A", "TestLostControllerReplies5A"],
-        }],
+        rules: &[
+            Rule {
+                id: "shardkv1-repeated-step-ignored",
+                statement: "A repeated step changes nothing.",
+                tests: &["TestRepeatedSteps5A"],
+            },
+            Rule {
+                id: "shardkv1-old-step-ignored",
+                statement: "A step of an earlier change has no effect.",
+                tests: &["TestLateSteps5A"],
+            },
+            Rule {
+                id: "shardkv1-numbers-in-snapshot",
+                statement: "A group still recognises old steps after a restart from its snapshot.",
+                tests: &["TestLateStepsAfterRestart5A"],
+            },
+            Rule {
+                id: "shardkv1-lost-reply-survived",
+                statement: "The controller completes its change although any one reply is lost.",
+                tests: &["TestLostControllerReplies5A"],
+            },
+        ],
     },
     Milestone {
         title: "Moves pass the official tests",
-        task: "Check that deleted shards leave the snapshots, and that shards which do not move \
-               stay available while many groups join and leave.",
+        task: "Make sure that shards which do not move stay available, and that moved shards leave \
+               the old group's snapshots. Then pass the official tests.",
         section: "moves-pass-the-official-tests",
-        rules: &[],
+        rules: &[
+            Rule {
+                id: "shardkv1-other-shards-served",
+                statement: "A group serves its other shards during a move.",
+                tests: &["TestUnmovedShards5A"],
+            },
+            Rule {
+                id: "shardkv1-moved-shard-deleted",
+                statement: "A moved shard leaves the old group's snapshots.",
+                tests: &["TestDeleteBasic5A"],
+            },
+        ],
     },
 ];
 
@@ -88,8 +180,9 @@ pub(crate) const FAILING_CONTROLLERS: &[Milestone] = &[
                out a change that is stored but not yet published.",
         section: "a-successor-finds-an-unfinished-change",
         rules: &[Rule {
-            id: "a-successor-finds-an-unfinished-change",
-            statement: "A successor finds an unfinished change.",
+            id: "shardkv1-change-found",
+            statement: "A change is stored before any shard moves, and `init_controller` completes \
+                        a stored change.",
             tests: &["TestStoredChange5B"],
         }],
     },
@@ -99,9 +192,9 @@ pub(crate) const FAILING_CONTROLLERS: &[Milestone] = &[
                installed or deleted, without losing their keys.",
         section: "a-successor-continues-from-any-step",
         rules: &[Rule {
-            id: "a-successor-continues-from-any-step",
-            statement: "A successor continues from any step.",
-            tests: &["TestInterruptedChange5B", "TestStoredChange5B"],
+            id: "shardkv1-change-continued",
+            statement: "`init_controller` loses no key, at whichever step the change has stopped.",
+            tests: &["TestInterruptedChange5B"],
         }],
     },
     Milestone {
@@ -109,7 +202,12 @@ pub(crate) const FAILING_CONTROLLERS: &[Milestone] = &[
         task: "Let a change wait for as long as a group that it needs is down, and complete it \
                within two seconds after that group restarts.",
         section: "recovery-passes-the-official-tests",
-        rules: &[],
+        rules: &[Rule {
+            id: "shardkv1-change-waits-for-group",
+            statement: "A change waits for a group that is down, and completes within two seconds \
+                        after its restart.",
+            tests: &["TestJoinLeave5B"],
+        }],
     },
 ];
 
@@ -120,11 +218,30 @@ pub(crate) const COMPETING_CONTROLLERS: &[Milestone] = &[
                has lost, or whose number is already used, must return without moving shards for \
                it.",
         section: "only-one-proposal-wins",
-        rules: &[Rule {
-            id: "only-one-proposal-wins",
-            statement: "Only one proposal wins.",
-            tests: &["TestOutdatedProposal5C", "TestCompetingProposals5C"],
-        }],
+        rules: &[
+            Rule {
+                id: "shardkv1-used-number-ignored",
+                statement: "A proposal whose number is already used has no effect.",
+                tests: &["TestOutdatedProposal5C"],
+            },
+            Rule {
+                id: "shardkv1-unfinished-change-kept",
+                statement: "A proposal never replaces an unfinished change.",
+                tests: &["TestSecondProposal5C"],
+            },
+            Rule {
+                id: "shardkv1-rejected-proposal-dropped",
+                statement: "Of two simultaneous proposals with one number, only one is carried \
+                            out.",
+                tests: &["TestOvertakenProposal5C"],
+            },
+            Rule {
+                id: "shardkv1-uncertain-proposal-checked",
+                statement: "After `Error::Maybe`, a controller moves shards only for the stored \
+                            proposal.",
+                tests: &["TestCompetingProposals5C"],
+            },
+        ],
     },
     Milestone {
         title: "A replaced controller does no harm",
@@ -132,17 +249,30 @@ pub(crate) const COMPETING_CONTROLLERS: &[Milestone] = &[
                must not publish its old configuration, and must return even if a group that it \
                needs is gone.",
         section: "a-replaced-controller-does-no-harm",
-        rules: &[Rule {
-            id: "a-replaced-controller-does-no-harm",
-            statement: "A replaced controller does no harm.",
-            tests: &["TestSupersededController5C", "TestLateControllerRequests5C"],
-        }],
+        rules: &[
+            Rule {
+                id: "shardkv1-old-change-not-published",
+                statement: "A replaced controller never publishes its old configuration.",
+                tests: &["TestLatePublication5C"],
+            },
+            Rule {
+                id: "shardkv1-replaced-controller-returns",
+                statement: "A replaced controller returns without harm, even if a group that it \
+                            needs is gone.",
+                tests: &["TestSupersededController5C"],
+            },
+        ],
     },
     Milestone {
         title: "Competing controllers pass the official tests",
-        task: "Check that every call returns and no key is lost when four controllers compete, or \
-               a replaced one returns, while the network loses messages.",
+        task: "Make sure that every change is completed and no key is lost while controllers are \
+               cut off, replaced and reconnected. Then pass the official tests.",
         section: "competing-controllers-pass-the-official-tests",
-        rules: &[],
+        rules: &[Rule {
+            id: "shardkv1-controllers-make-progress",
+            statement: "Every change that has begun is completed, however often controllers are \
+                        replaced.",
+            tests: &["TestPartitionRecoveryReliableNoClerk5C"],
+        }],
     },
 ];

@@ -71,19 +71,30 @@ impl Sim {
     /// change anything, and must own the mutex or a handle to it. Skips the test if there is no
     /// such mutex, or if this run does not support preemption.
     pub fn preemption(&self, locks: impl Fn() + Send + Sync + 'static) -> Preempter {
+        self.try_preemption(locks).unwrap_or_else(|reason| self.skip(reason))
+    }
+
+    /// Like [`Sim::preemption`], for a test that can go on without preemption.
+    ///
+    /// # Errors
+    /// Returns the reason for which `preemption` would skip the test.
+    pub fn try_preemption(
+        &self,
+        locks: impl Fn() + Send + Sync + 'static,
+    ) -> Result<Preempter, &'static str> {
         if self.clock() == Clock::Real || processes::has_server_processes() {
-            self.skip("this test preempts a thread, which needs the virtual clock and all servers in one process");
+            return Err(
+                "this test preempts a thread, which needs the virtual clock and all servers in one process",
+            );
         }
         if !futex::IS_OBSERVABLE {
-            self.skip("this test preempts a thread, which needs 64-bit Linux with glibc");
+            return Err("this test preempts a thread, which needs 64-bit Linux with glibc");
         }
         let _own_work = self.begin_framework_work();
-        let Some(mutex) = find_mutex(&locks) else {
-            self.skip(
-                "this test pauses a thread when the thread unlocks a std::sync::Mutex, but found no such mutex in the code under test",
-            );
-        };
-        Preempter { mutex, owner: Arc::new(locks), rng: Lock::new(self.rng("preemption")) }
+        let mutex = find_mutex(&locks).ok_or(
+            "this test pauses a thread when the thread unlocks a std::sync::Mutex, but found no such mutex in the code under test",
+        )?;
+        Ok(Preempter { mutex, owner: Arc::new(locks), rng: Lock::new(self.rng("preemption")) })
     }
 }
 

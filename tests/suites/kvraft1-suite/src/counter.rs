@@ -165,6 +165,11 @@ impl CounterCluster {
         self.leader.load(Relaxed)
     }
 
+    /// Returns a server that the test has not crashed.
+    pub(crate) fn server(&self, i: usize) -> CounterServer {
+        self.group.cluster.replica(i).expect("the server is running")
+    }
+
     /// Submits a command to each connected server in `among` until a server executes it. Returns
     /// its output, or `None` after [`SUBMIT_TIMEOUT`].
     pub(crate) async fn submit(&self, command: Command, among: &[usize]) -> Option<u64> {

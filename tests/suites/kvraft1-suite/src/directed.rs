@@ -28,10 +28,10 @@ pub(crate) const CASES: &[Case] = cases! {
 
 /// The subject of a timeout message. It is not just "submit", because each call of `submit` in the
 /// loop may have returned an error in time.
-const RETRIED_SUBMIT: &str = "the test's loop that retries submit until it succeeds";
+pub(crate) const RETRIED_SUBMIT: &str = "the test's loop that retries submit until it succeeds";
 
 /// Waits until `find` returns something, for at most [`CALL_TIME_LIMIT`].
-async fn poll<T>(mut find: impl FnMut() -> Option<T>) -> Option<T> {
+pub(crate) async fn poll<T>(mut find: impl FnMut() -> Option<T>) -> Option<T> {
     let search = async {
         loop {
             match find() {
@@ -54,7 +54,7 @@ pub(crate) async fn wait_for_value(
     server: usize,
     value: u64,
 ) -> Result<(), u64> {
-    let replica = counters.group.cluster.replica(server).expect("the server is running");
+    let replica = counters.server(server);
     poll(|| (replica.value() == value).then_some(())).await.ok_or_else(|| replica.value())
 }
 
@@ -67,7 +67,7 @@ async fn replaced_entry_4a(sim: Sim) {
         sleep(2 * ELECTION_TIMEOUT).await;
         let old = wait_for_leader(&sim, group).await;
         let (majority, _) = group.put_leader_in_minority(old);
-        let server = |i| group.cluster.replica(i).expect("no server has crashed");
+        let server = |i| counters.server(i);
         let submit = tester.spawn(server(old).submit_until_crash(Command::Dec));
         let new = poll(|| majority.iter().copied().find(|&i| server(i).rsm.raft().get_state().1));
         let new = [new.await.unwrap_or_else(|| sim.fail("the majority has elected no leader"))];
@@ -76,11 +76,16 @@ async fn replaced_entry_4a(sim: Sim) {
         group.cluster.set_link_enabled(new[0], old, true);
         sleep(ELECTION_TIMEOUT).await;
         group.connect_all();
-        let result = tester.expect_return("submit on a former leader", submit).await;
+        let call = format!(
+            "Server {old} was cut off as the leader, and got a command. Server {} then committed \
+             another command, and the partition healed. The submit on server {old}",
+            new[0]
+        );
+        let result = tester.expect_return(&call, submit).await;
         sim.check_with_symptom(
             Symptom::WriteInMinority,
             result.is_none(),
-            "submit succeeded on a leader without a majority",
+            format_args!("{call} returned an output, although its command was never committed."),
         );
 
         let value = tester.expect_return(RETRIED_SUBMIT, counters.increment()).await;
@@ -117,7 +122,10 @@ async fn replayed_entries_4a(sim: Sim) {
             sim.check_with_symptom(
                 Symptom::WrongResult,
                 value > last,
-                format!("an increment returned {value} after {last}"),
+                format!(
+                    "An increment returned {last}, and all servers restarted. The next increment \
+                     returned {value}, but the counter can only have grown."
+                ),
             );
             last = value;
         }
@@ -143,7 +151,7 @@ async fn restored_counter_4c(sim: Sim) {
     let check = async |server: usize, value: u64, event: &str, (id, rule): StatedCause<'_>| {
         let Err(found) = wait_for_value(&counters, server, value).await else { return };
         let symptom = format!(
-            "after it {event}, the counter of server {server} is {found} instead of {value}"
+            "After it {event}, the counter of server {server} is {found} instead of {value}."
         );
         let persister = group.cluster.persister(server).expect("the server has been started");
         sim.check(persister.snapshot_size() > 0, &symptom);
@@ -263,10 +271,13 @@ async fn old_leader_4b(sim: Sim) {
         sleep(Duration::from_millis(50)).await;
         group.connect_all();
     };
-    let put = tester.expect_return("a Put", writer.put("k", "outdated", version));
-    let get = tester.expect_return("a Get", reader.check_get("k", "second", newer));
-    let (result, ..) = tokio::join!(biased; put, get, heal);
-    sim.check(result.is_err(), "a Put with an outdated version returned OK");
+    let story = "The leader was cut off, the majority wrote the key again, and the partition healed \
+                 just after clients had turned to the old leader.";
+    let (call, latest) =
+        (format!("{story} A Put with the old version"), Ok(("second".into(), newer)));
+    let put = tester.expect_return(&call, writer.put("k", "outdated", version));
+    let (result, ..) = tokio::join!(biased; put, reader.check_get_after(story, "k", &latest), heal);
+    sim.check(result.is_err(), format!("{call} returned OK."));
     tester.end_section();
 }
 
@@ -308,10 +319,21 @@ async fn restored_keys_4c(sim: Sim) {
             group.shutdown();
             group.start_all().await;
         }
+        let event = if has_restarted {
+            "All servers restarted".to_owned()
+        } else {
+            format!("Server {behind} caught up after a partition, and the leader crashed")
+        };
         for key in &keys {
-            let found = tester.expect_return("a Get", client.get(key)).await;
-            let message = format!("a Get of {key} does not return the latest value and version");
-            sim.check(found == Ok((long_value(key, 1), 2)), message);
+            let story = format!("Each key was written twice, with snapshots. {event}.");
+            let found = tester.expect_return(&format!("{story} A Get"), client.get(key)).await;
+            let problem = match found {
+                Ok((value, 2)) if value == long_value(key, 1) => continue,
+                Ok((_, 2)) => "a wrong value".to_owned(),
+                Ok((_, version)) => format!("version {version} instead of 2"),
+                Err(error) => error.to_string(),
+            };
+            sim.fail(format!("{story} A Get of {key} then returned {problem}."));
         }
     }
     tester.end_section();

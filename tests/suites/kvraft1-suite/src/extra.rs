@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use kvsrv1::{Error, KvClerk};
-use simulator::{Case, Sim, Symptom, cases};
+use simulator::{Case, Preempter, Sim, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
 use crate::{
@@ -27,7 +27,7 @@ async fn killed_leader_submit_4a(sim: Sim) {
     counters.increment().await;
     let leader = counters.leader();
     counters.group.put_leader_in_minority(leader);
-    let rsm = counters.group.cluster.replica(leader).expect("no server has crashed").rsm;
+    let rsm = counters.server(leader).rsm;
     let submit = counters.tester.spawn(async move { rsm.submit(Command::Dec).await.is_ok() });
     sleep(Duration::from_millis(20)).await;
     counters.group.shutdown_server(leader);
@@ -35,7 +35,8 @@ async fn killed_leader_submit_4a(sim: Sim) {
         Ok(is_ok) => sim.check(!is_ok, "submit succeeded on a leader without a majority"),
         Err(_) => counters.tester.fail_with_cause(
             format!(
-                "submit is still waiting {RETURN_TIME_LIMIT:?} after server {leader} was killed"
+                "Server {leader} was cut off, and killed during a call of submit. That call is \
+                 still waiting {RETURN_TIME_LIMIT:?} later."
             ),
             (
                 "kill_leaves_submit_waiting",
@@ -49,31 +50,47 @@ async fn killed_leader_submit_4a(sim: Sim) {
 /// A call of `submit` must get its result however soon the command is applied. Its thread is paused
 /// after each of its first calls into Raft in turn, for long enough to commit a command.
 async fn preempted_submit_4a(sim: Sim) {
-    const UNLOCKS_MAX: usize = 4;
-    const PAUSE: Duration = Duration::from_millis(300);
     let counters = CounterCluster::start(&sim, None);
     counters.increment().await;
     let leader = counters.leader();
-    let rsm = counters.group.cluster.replica(leader).expect("no server has crashed").rsm;
-    let raft = rsm.raft().clone();
-    let preempter = Arc::new(sim.preemption(move || _ = raft.get_state()));
+    let preempter = find_raft_mutex(&counters, leader).unwrap_or_else(|why| sim.skip(why));
+    check_preempted_submits(&counters, leader, preempter).await;
+    counters.tester.end_section();
+}
+
+/// Finds the mutex of a server's Raft, or returns why a thread cannot be paused at it.
+pub(crate) fn find_raft_mutex(
+    counters: &CounterCluster,
+    server: usize,
+) -> Result<Preempter, &'static str> {
+    let raft = counters.server(server).rsm.raft().clone();
+    counters.tester.sim().try_preemption(move || _ = raft.get_state())
+}
+
+pub(crate) async fn check_preempted_submits(
+    counters: &CounterCluster,
+    leader: usize,
+    preempter: Preempter,
+) {
+    const UNLOCKS_MAX: usize = 4;
+    const PAUSE: Duration = Duration::from_millis(300);
+    let (rsm, preempter) = (counters.server(leader).rsm, Arc::new(preempter));
     for nth in 1..=UNLOCKS_MAX {
         let (rsm, preempter) = (rsm.clone(), preempter.clone());
         let submit = async move { rsm.submit(Command::Null).await.is_ok() };
         let call = counters.tester.spawn(async move {
             preempter.run_with_preemption(nth, submit, sleep(PAUSE)).await;
         });
-        sim.check_with_symptom(
+        counters.tester.sim().check_with_symptom(
             Symptom::Waiting,
             timeout(RETURN_TIME_LIMIT, call).await.is_ok(),
             format_args!(
-                "submit on server {leader} has not returned within {RETURN_TIME_LIMIT:?}\n\
-                 the test paused its thread for {PAUSE:?} after a call into Raft; check that \
-                 submit gets its result even if the command is applied right after Start() returns"
+                "The thread of a submit on server {leader} was paused for {PAUSE:?} after a call \
+                 into Raft, which is long enough to apply a command. That submit has not returned \
+                 within {RETURN_TIME_LIMIT:?}."
             ),
         );
     }
-    counters.tester.end_section();
 }
 
 /// A Put that is answered with `ErrWrongLeader` may still be executed, so its retry must not return
@@ -107,9 +124,11 @@ async fn deposed_leader_put_4b(sim: Sim) {
         sim.check_with_symptom(
             Symptom::WrongResult,
             result != Err(Error::Version),
-            "Put returned ErrVersion although no other client writes to the key\n\
-             an attempt that was answered with ErrWrongLeader may have been executed, so the \
-             clerk must return ErrMaybe if a retry gets ErrVersion",
+            format_args!(
+                "During a Put, the replies of server {follower} to server {leader} were delayed, \
+                 and server {isolated} returned from a partition. The Put returned ErrVersion, \
+                 although it had the key's version and no other client writes to the key."
+            ),
         );
         version += 1;
         client.check_get("k", &value, version).await;

@@ -28,7 +28,7 @@ pub trait Server: Clone + Send + Sync + 'static {
 pub struct Group<S> {
     /// The servers, their storage, and the links between them.
     pub cluster: Cluster<S>,
-    tester: Tester,
+    pub(crate) tester: Tester,
     gid: u64,
     maxraftstate: Option<usize>,
 }

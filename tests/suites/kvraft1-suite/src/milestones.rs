@@ -1,69 +1,282 @@
 //! Small extra tests for the first milestones, which the other tests would ask too much of.
 
-use simulator::{Case, Sim, cases};
-use tokio::time::sleep;
+use std::time::Duration;
+
+use kvsrv1::KvClerk;
+use kvsrv1_suite::CALL_TIME_LIMIT;
+use simulator::{Case, Sim, Symptom, cases};
+use tokio::time::{sleep, timeout};
 
 use crate::{
-    counter::{CounterCluster, INCREMENT_COMMAND, SERVER_COUNT},
-    directed::{wait_for_leader, wait_for_value},
-    service::ELECTION_TIMEOUT,
+    counter::{Command, CounterCluster, INCREMENT_COMMAND, SERVER_COUNT},
+    directed::{RETRIED_SUBMIT, poll, wait_for_leader, wait_for_value},
+    extra::{check_preempted_submits, find_raft_mutex},
+    service::{ELECTION_TIMEOUT, KvCluster, TestParameters},
 };
 
 pub(crate) const CASES: &[Case] = cases! {
     "rsm1" Extra "TestFirstCommand4A" first_command_4a "Test: every server applies a command (4A)";
+    "rsm1" Extra "TestFollowerSubmit4A" follower_submit_4a "Test: a follower refuses a command (4A)";
     "rsm1" Extra "TestOutputs4A" outputs_4a "Test: each submit returns its own output (4A)";
+    "rsm1" Extra "TestIsolatedLeader4A" isolated_leader_4a "Test: a leader without a majority keeps its callers waiting (4A)";
+    "rsm1" Extra "TestFormerLeader4A" former_leader_4a "Test: a former leader releases its callers (4A)";
+    "rsm1" Extra "TestTrimmedLogs4C" trimmed_logs_4c "Test: every server takes snapshots (4C)";
+    "rsm1" Extra "TestNoSnapshots4C" no_snapshots_4c "Test: no snapshots without maxraftstate (4C)";
+    "rsm1" Extra "TestInstalledSnapshot4C" installed_snapshot_4c "Test: a server restores the leader's snapshot (4C)";
+    "rsm1" Extra "TestStoredSnapshot4C" stored_snapshot_4c "Test: servers restore their own snapshots (4C)";
+    "kvraft1" Extra "TestLeaderSearch4B" leader_search_4b "Test: a clerk finds the first leader (4B)";
+    "kvraft1" Extra "TestRacingPuts4B" racing_puts_4b "Test: two Puts with one version arrive together (4B)";
+    "kvraft1" Extra "TestCrashedLeader4B" crashed_leader_4b "Test: a clerk finds the next leader (4B)";
+    "kvraft1" Extra "TestReportedLeader4B" reported_leader_4b "Test: a clerk reports the leader (4B)";
 };
 
-/// One increment is submitted to the leader, and all three servers must apply it once. The test
-/// ignores whether `submit` returns, and what it returns.
-async fn first_command_4a(sim: Sim) {
-    let counters = CounterCluster::start(&sim, None);
-    let CounterCluster { tester, group, .. } = &counters;
+/// The value of `maxraftstate` in the tests with snapshots.
+const RAFT_STATE_BYTES_MAX: usize = 1000;
+
+/// So many increments need more than twice [`RAFT_STATE_BYTES_MAX`] in a log.
+const INCREMENTS: u64 = 70;
+
+/// Starts the counters, and returns them with their leader once the first elections are over.
+async fn start_with_leader(sim: &Sim) -> (CounterCluster, usize) {
+    let counters = CounterCluster::start(sim, None);
     sleep(2 * ELECTION_TIMEOUT).await;
-    let leader = wait_for_leader(&sim, group).await;
-    let server = group.cluster.replica(leader).expect("no server has crashed");
-    let (term, _) = server.rsm.raft().get_state();
-    let _submit = tester.spawn(server.clone().submit_until_crash(INCREMENT_COMMAND));
-    for i in group.server_ids() {
-        let Err(found) = wait_for_value(&counters, i, 1).await else { continue };
-        if found == 0 && server.rsm.raft().get_state().0 != term {
-            sim.skip("the leader was replaced, so Raft may have dropped the command");
-        }
-        sim.fail(format!(
-            "every server should apply the one increment that was submitted to the leader, server \
-             {leader}, but the counter of server {i} is {found}"
-        ));
-    }
-    tester.end_section();
+    let leader = wait_for_leader(sim, &counters.group).await;
+    (counters, leader)
 }
 
-/// A follower must answer `submit` with `NotLeader`. Ten increments are then submitted to the
-/// leader at once, and their calls must return the values 1 to 10, each exactly once.
-async fn outputs_4a(sim: Sim) {
-    let counters = CounterCluster::start(&sim, None);
-    let CounterCluster { tester, group, .. } = &counters;
-    sleep(2 * ELECTION_TIMEOUT).await;
-    let leader = wait_for_leader(&sim, group).await;
-    let server = |i| group.cluster.replica(i).expect("no server has crashed");
-    let term = || server(leader).rsm.raft().get_state().0;
-    let (first_term, submit) = (term(), |i| server(i).submit_until_crash(INCREMENT_COMMAND));
+/// Three increments are submitted to the leader in turn, and all servers must apply each of them
+/// once. The test ignores whether `submit` returns, and what it returns.
+async fn first_command_4a(sim: Sim) {
+    let (counters, leader) = start_with_leader(&sim).await;
+    let server = counters.server(leader);
+    let (term, _) = server.rsm.raft().get_state();
+    for value in 1..=3 {
+        let _submit = counters.tester.spawn(server.clone().submit_until_crash(INCREMENT_COMMAND));
+        // A counter that goes too far must have passed the right value before the test looks.
+        sleep(ELECTION_TIMEOUT / 2).await;
+        for i in counters.group.server_ids() {
+            let Err(found) = wait_for_value(&counters, i, value).await else { continue };
+            if found < value && server.rsm.raft().get_state().0 != term {
+                sim.skip("the leader was replaced, so Raft may have dropped the command");
+            }
+            sim.fail(format!(
+                "Increment number {value} was submitted to the leader, server {leader}. The \
+                 counter of server {i} is then {found} instead of {value}."
+            ));
+        }
+    }
+    counters.tester.end_section();
+}
 
+/// A follower must answer `submit` with `NotLeader`.
+async fn follower_submit_4a(sim: Sim) {
+    let (counters, leader) = start_with_leader(&sim).await;
     let follower = (leader + 1) % SERVER_COUNT;
-    let refusal = tester.expect_return("submit on a follower", submit(follower)).await;
-    let calls = tester.run_all([leader; 10].map(submit));
-    let outputs = tester.expect_return("one of ten calls of submit on the leader", calls).await;
-    if term() != first_term {
+    let call = format!("Server {leader} is the leader. A submit on server {follower}");
+    // Without its peers, the follower cannot be elected during the call.
+    counters.group.cluster.disconnect(follower);
+    let submit = counters.server(follower).submit_until_crash(INCREMENT_COMMAND);
+    let output = counters.tester.expect_return(&call, submit).await;
+    sim.check(output.is_none(), format!("{call} returned an output instead of NotLeader."));
+    counters.tester.end_section();
+}
+
+/// Ten increments are submitted to the leader at once, and their calls must return the values 1 to
+/// 10, each exactly once. Where the test can pause a thread, it then also makes the checks of
+/// `TestPreemptedSubmit4A`.
+async fn outputs_4a(sim: Sim) {
+    let (counters, leader) = start_with_leader(&sim).await;
+    let server = counters.server(leader);
+    let (term, _) = server.rsm.raft().get_state();
+    let story = format!("Ten increments were submitted at once to the leader, server {leader}.");
+    let calls = [(); 10].map(|()| server.clone().submit_until_crash(INCREMENT_COMMAND));
+    let calls = counters.tester.run_all(calls);
+    let outputs = counters.tester.expect_return(&format!("{story} One call"), calls).await;
+    if server.rsm.raft().get_state().0 != term {
         sim.skip("the leader was replaced, so submit was allowed to fail");
     }
-    sim.check(refusal.is_none(), "submit on a follower should return NotLeader, but succeeded");
     let Some(mut values) = outputs.into_iter().map(Option::flatten).collect::<Option<Vec<_>>>()
     else {
-        sim.fail("submit on the leader should return its command's output, but returned NotLeader");
+        sim.fail(format!("{story} A call returned NotLeader, although the term has not changed."));
     };
     values.sort_unstable();
     sim.check(
         values.iter().copied().eq(1..=10),
-        format!("ten increments should return the values 1 to 10, but returned {values:?}"),
+        format!("{story} They returned {values:?} instead of the values 1 to 10."),
     );
-    tester.end_section();
+    if let Ok(preempter) = find_raft_mutex(&counters, leader) {
+        check_preempted_submits(&counters, leader, preempter).await;
+    }
+    counters.tester.end_section();
+}
+
+/// Cuts the leader off, gives it five commands, and lets the others commit one. Returns that story,
+/// and a future that completes when all five calls have returned.
+async fn replace_busy_leader(counters: &CounterCluster) -> (String, impl Future + Unpin + use<>) {
+    let CounterCluster { tester, group, .. } = counters;
+    tester.expect_return(RETRIED_SUBMIT, counters.increment()).await;
+    let leader = counters.leader();
+    let (majority, _) = group.put_leader_in_minority(leader);
+    let calls = [(); 5].map(|()| counters.server(leader).submit_until_crash(Command::Dec));
+    let calls = tester.run_all(calls);
+    tester.expect_return(RETRIED_SUBMIT, counters.submit(INCREMENT_COMMAND, &majority)).await;
+    let story = format!(
+        "Server {leader} was cut off as the leader, and got five commands. The other servers then \
+         committed one command."
+    );
+    (story, calls)
+}
+
+/// Calls of `submit` on a leader that is cut off must still wait a second after the other servers
+/// have committed a command.
+async fn isolated_leader_4a(sim: Sim) {
+    let counters = CounterCluster::start(&sim, None);
+    let (story, calls) = replace_busy_leader(&counters).await;
+    sim.check_with_symptom(
+        Symptom::EarlyReturn,
+        timeout(ELECTION_TIMEOUT, calls).await.is_err(),
+        format!("{story} A second later, the partition remains, but all five calls have returned."),
+    );
+    counters.tester.end_section();
+}
+
+/// Calls of `submit` on a former leader must return within a second after it is reconnected,
+/// although nothing is ever applied at most of their indices.
+async fn former_leader_4a(sim: Sim) {
+    let counters = CounterCluster::start(&sim, None);
+    let (story, calls) = replace_busy_leader(&counters).await;
+    sleep(ELECTION_TIMEOUT).await;
+    counters.group.connect_all();
+    sim.check_with_symptom(
+        Symptom::Waiting,
+        timeout(ELECTION_TIMEOUT, calls).await.is_ok(),
+        format!("{story} A second after the partition has healed, a call of submit still waits."),
+    );
+    counters.tester.end_section();
+}
+
+/// Commits [`INCREMENTS`] increments, and gives the servers time for a snapshot. Returns the value
+/// of the counter.
+async fn fill_logs(counters: &CounterCluster) -> u64 {
+    let mut value = 0;
+    for _ in 0..INCREMENTS {
+        value = counters.tester.expect_return(RETRIED_SUBMIT, counters.increment()).await;
+        // As in `TestSnapshot4C`, a server may look at the size of its log on a timer.
+        sleep(Duration::from_millis(5)).await;
+    }
+    sleep(ELECTION_TIMEOUT / 2).await;
+    value
+}
+
+/// After 70 commands, no server's saved Raft state may be larger than twice `maxraftstate`.
+async fn trimmed_logs_4c(sim: Sim) {
+    let counters = CounterCluster::start(&sim, Some(RAFT_STATE_BYTES_MAX));
+    fill_logs(&counters).await;
+    for (i, persister) in counters.group.cluster.persisters().iter().enumerate() {
+        let role = if i == counters.leader() { "the leader" } else { "a follower" };
+        let size = persister.raft_state_size();
+        sim.check_with_symptom(
+            Symptom::LogTooLarge,
+            size <= 2 * RAFT_STATE_BYTES_MAX,
+            format_args!(
+                "{INCREMENTS} commands were committed with a maxraftstate of \
+                 {RAFT_STATE_BYTES_MAX} bytes. Server {i}, {role}, still has {size} bytes of Raft \
+                 state."
+            ),
+        );
+    }
+    counters.tester.end_section();
+}
+
+/// If `maxraftstate` is `None`, no server may take a snapshot.
+async fn no_snapshots_4c(sim: Sim) {
+    let counters = CounterCluster::start(&sim, None);
+    fill_logs(&counters).await;
+    sim.check(
+        counters.group.snapshot_size() == 0,
+        format!("{INCREMENTS} commands were committed without a maxraftstate. A server has saved a snapshot."),
+    );
+    counters.tester.end_section();
+}
+
+/// Fails the test unless a server's counter gets close to `value`. An error of a few commands is
+/// left to `TestRestoredCounter4C`, because it comes from a snapshot's index.
+async fn check_catches_up(counters: &CounterCluster, server: usize, value: u64, story: &str) {
+    const MISSING_COMMANDS_MAX: u64 = 5;
+    let replica = counters.server(server);
+    if poll(|| (replica.value() + MISSING_COMMANDS_MAX >= value).then_some(())).await.is_none() {
+        let (found, persister) = (replica.value(), counters.group.cluster.persister(server));
+        let has_snapshot = persister.is_some_and(|persister| persister.snapshot_size() > 0);
+        counters.tester.sim().fail(format!(
+            "{story} The Raft of server {server} has saved {} snapshot, and its counter is {found} \
+             instead of {value}.",
+            if has_snapshot { "a" } else { "no" }
+        ));
+    }
+}
+
+/// A server misses more commands than the leader's log keeps, and must catch up from its snapshot.
+async fn installed_snapshot_4c(sim: Sim) {
+    let counters = CounterCluster::start(&sim, Some(RAFT_STATE_BYTES_MAX));
+    counters.group.cluster.disconnect(0);
+    let value = fill_logs(&counters).await;
+    counters.group.cluster.connect(0);
+    // The return of server 0 may cause an election, after which only a new entry commits old ones.
+    sleep(2 * ELECTION_TIMEOUT).await;
+    let servers = counters.group.server_ids();
+    timeout(CALL_TIME_LIMIT, counters.submit(Command::Null, &servers)).await.ok();
+    let story = format!("Server 0 was cut off during {INCREMENTS} increments, and then returned.");
+    check_catches_up(&counters, 0, value, &story).await;
+    counters.tester.end_section();
+}
+
+/// All servers restart after they have taken snapshots, and must restore their counters.
+async fn stored_snapshot_4c(sim: Sim) {
+    let counters = CounterCluster::start(&sim, Some(RAFT_STATE_BYTES_MAX));
+    let value = fill_logs(&counters).await;
+    counters.group.shutdown();
+    counters.group.start_all().await;
+    // A new leader commits the earlier entries only together with one of its own.
+    let servers = counters.group.server_ids();
+    timeout(CALL_TIME_LIMIT, counters.submit(Command::Null, &servers)).await.ok();
+    let story = format!("All servers restarted after {INCREMENTS} increments.");
+    for server in servers {
+        check_catches_up(&counters, server, value, &story).await;
+    }
+    counters.tester.end_section();
+}
+
+/// A clerk begins before the first election, and server 0 can never win one. The clerk must keep
+/// trying the servers until the leader answers.
+async fn leader_search_4b(sim: Sim) {
+    let service = KvCluster::start(&sim, TestParameters::new(1, 3));
+    service.group.cluster.disconnect(0);
+    let mut client = service.create_client();
+    let story = "A Put for a new key began before the first election, and server 0 cannot lead.";
+    let put = client.put("k", "value", 0);
+    service.tester.expect_return(&format!("{story} That Put"), put).await.ok();
+    client.check_get_after(story, "k", &Ok(("value".into(), 1))).await;
+    service.tester.end_section();
+}
+
+/// Two Puts with the same version reach the leader together, and only one may succeed.
+async fn racing_puts_4b(sim: Sim) {
+    let service = KvCluster::start(&sim, TestParameters::new(1, 3));
+    service.create_client().check_racing_puts(&mut service.create_client()).await;
+    service.tester.end_section();
+}
+
+/// The leader crashes after a Put, and the same clerk must get its next answer from another server.
+async fn crashed_leader_4b(sim: Sim) {
+    let service = KvCluster::start(&sim, TestParameters::new(1, 3));
+    service.group.check_clerk_survives_leader(&mut service.create_client()).await;
+    service.tester.end_section();
+}
+
+/// `Clerk::leader` must return the server that has answered the last call.
+async fn reported_leader_4b(sim: Sim) {
+    let service = KvCluster::start(&sim, TestParameters::new(1, 3));
+    let mut client = service.create_client();
+    service.group.check_reported_leader(&mut client, |clerk| Some(clerk.leader())).await;
+    service.tester.end_section();
 }

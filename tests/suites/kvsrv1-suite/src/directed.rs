@@ -2,7 +2,7 @@
 
 use std::{fmt::Display, panic::Location, time::Duration};
 
-use kvsrv1::{Error, KvClerk};
+use kvsrv1::{Error, KvClerk, Version};
 use simulator::{AllowedFaults, Symptom};
 use tokio::time::{sleep, timeout};
 
@@ -17,6 +17,9 @@ pub(crate) const HOLD_DURATION: Duration = Duration::from_millis(200);
 
 /// A cause that the steps of a directed test prove: its stable ID, and its text.
 pub type StatedCause<'a> = (&'static str, &'a str);
+
+/// What a Get returns.
+type GetResult = Result<(String, Version), Error>;
 
 impl Tester {
     /// Awaits a call, and fails the test if that takes longer than [`CALL_TIME_LIMIT`].
@@ -56,10 +59,10 @@ impl<C: KvClerk> Client<C> {
         let tester = self.tester.clone();
         let (wrong, missing) = (Err(Error::Version), Err(Error::NoKey));
         let rows = [(1, missing), (0, Ok(())), (0, wrong), (1, Ok(())), (1, wrong), (3, wrong)];
-        let mut stored = Err(Error::NoKey);
+        let mut stored: GetResult = Err(Error::NoKey);
         if let Ok(found) = tester.expect_return("a Get", self.get("rules")).await {
             tester.fail_with_cause(
-                format!("before any Put, a Get returned {found:?} instead of ErrNoKey"),
+                format!("Before any Put, a Get returned {found:?} instead of ErrNoKey."),
                 (
                     "missing_key_found",
                     "a Get of a missing key succeeds. The server must reply ErrNoKey, and the \
@@ -70,22 +73,55 @@ impl<C: KvClerk> Client<C> {
         for (row, (version, expected)) in rows.into_iter().enumerate() {
             let value = format!("row {row}");
             let result = tester.expect_return("a Put", self.put("rules", &value, version)).await;
+            let story = format!(
+                "The key {}, and a Put with version {version} returned {}",
+                stored.as_ref().map_or("was missing".into(), |(_, v)| format!("had version {v}")),
+                result_name(&result)
+            );
             // A clerk that has had to look for the leader cannot be sure of its first attempts.
             tester.sim().check_with_symptom(
                 Symptom::WrongResult,
                 result == expected || (result, expected) == (Err(Error::Maybe), wrong),
-                format_args!(
-                    "a Put with version {version} returned {} instead of {}",
-                    result_name(&result),
-                    result_name(&expected)
-                ),
+                format_args!("{story} instead of {}.", result_name(&expected)),
             );
             if expected.is_ok() {
                 stored = Ok((value, version + 1));
             }
-            let found = tester.expect_return("a Get", self.get("rules")).await;
-            let message = format!("a Get returned {found:?} instead of {stored:?}");
-            tester.sim().check_with_symptom(Symptom::WrongResult, found == stored, message);
+            self.check_get_after(&format!("{story}."), "rules", &stored).await;
+        }
+    }
+
+    /// Fails the test unless a Get returns `expected`. The message begins with `story`, which tells
+    /// in whole sentences what has happened before.
+    pub async fn check_get_after(&mut self, story: &str, key: &str, expected: &GetResult) {
+        let (tester, call) = (self.tester.clone(), format!("{story} The next Get"));
+        let found = tester.expect_return(&call, self.get_and_record(key)).await;
+        let describe = |result: &GetResult| match result {
+            Ok((value, version)) => format!("\"{value:.24}\" with version {version}"),
+            Err(error) => error.to_string(),
+        };
+        tester.sim().check_with_symptom(
+            Symptom::WrongResult,
+            found == *expected,
+            format_args!("{call} returned {} instead of {}.", describe(&found), describe(expected)),
+        );
+    }
+
+    /// Sends a Put together with `rival`, three times. Only one Put of each pair may succeed.
+    pub async fn check_racing_puts(&mut self, rival: &mut Self) {
+        let tester = self.tester.clone();
+        for client in [&mut *self, &mut *rival] {
+            // A clerk of a replicated service finds the leader with this call.
+            tester.expect_return("A Get", client.get("raced")).await.ok();
+        }
+        for version in 0..3 {
+            let story = format!("Two clients sent a Put with version {version} at the same time.");
+            let (one, other) =
+                (self.put("raced", "value", version), rival.put("raced", "value", version));
+            let puts = async { tokio::join!(biased; one, other) };
+            let results = tester.expect_return(&format!("{story} One of them"), puts).await;
+            tester.sim().check(results != (Ok(()), Ok(())), format!("{story} Both returned OK."));
+            self.check_get_after(&story, "raced", &Ok(("value".into(), version + 1))).await;
         }
     }
 
@@ -109,7 +145,11 @@ impl<C: KvClerk> Client<C> {
             tokio::join!(biased; lose(times), tester.expect_return("a Get", get));
             tester.sim().check(
                 matches!(result, Ok(()) | Err(Error::Maybe)),
-                format_args!("a Put took effect, but returned {}", result_name(&result)),
+                format_args!(
+                    "The replies to a Put were lost for {:?}. The Put took effect, but returned {}.",
+                    times * HOLD_DURATION,
+                    result_name(&result)
+                ),
             );
         }
     }

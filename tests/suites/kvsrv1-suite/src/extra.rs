@@ -1,4 +1,5 @@
-//! An extra test for a race between threads, which the virtual clock hides from the official tests.
+//! Extra tests for races between handlers. The virtual clock hides those between threads from the
+//! official tests.
 
 use std::{
     sync::Arc,
@@ -14,23 +15,46 @@ use tokio::time::sleep;
 use crate::{Reliability::Reliable, SERVER_NAME, Tester, client::result_name};
 
 pub(crate) const CASES: &[Case] = cases! {
+    "kvsrv1" Extra "TestRacingPuts" racing_handlers "Test: two Puts with one version arrive together";
     "kvsrv1" Extra "TestPreemptedPut" preempted_put "Test: a Put is preempted between two locks";
 };
+
+/// Two Puts with the same version arrive at the same instant, and only one may succeed. Where the
+/// test can pause a thread, it then also makes the checks of `TestPreemptedPut`.
+async fn racing_handlers(sim: Sim) {
+    let (tester, services) = start_server(&sim, Latency::None);
+    let preempter = find_server_mutex(&tester, &services).await;
+    tester.create_client().check_racing_puts(&mut tester.create_client()).await;
+    if let Ok(preempter) = preempter {
+        check_preempted_puts(&tester, &services, preempter).await;
+    }
+    tester.end_section();
+}
 
 /// Of two Puts with the same version, exactly one must succeed. The handler of the first is paused
 /// after each unlock of the server's mutex in turn, and the second arrives during the pause.
 async fn preempted_put(sim: Sim) {
-    const UNLOCKS_MAX: usize = 4;
-    let tester = Tester::new(&sim, 1, Reliable, Latency::Jitter);
-    let server = labrpc::tasks::on_behalf_of(SERVER_NAME, KvServer::start);
-    let services = Arc::new(server.services());
-    tester.begin(sim.title());
-    let preempter = Arc::new(find_server_mutex(&tester, &services).await);
-    let [mut first, mut second] = [(); 2].map(|()| tester.create_client());
+    let (tester, services) = start_server(&sim, Latency::Jitter);
+    let preempter = find_server_mutex(&tester, &services).await;
+    check_preempted_puts(&tester, &services, preempter.unwrap_or_else(|why| sim.skip(why))).await;
+    tester.end_section();
+}
 
+/// Starts a server that is not on the network yet, and prints the test's title.
+fn start_server(sim: &Sim, latency: Latency) -> (Tester, Arc<Server>) {
+    let tester = Tester::new(sim, 1, Reliable, latency);
+    let server = labrpc::tasks::on_behalf_of(SERVER_NAME, KvServer::start);
+    tester.begin(sim.title());
+    (tester, Arc::new(server.services()))
+}
+
+async fn check_preempted_puts(tester: &Tester, services: &Arc<Server>, preempter: Preempter) {
+    const UNLOCKS_MAX: usize = 4;
+    let preempter = Arc::new(preempter);
+    let [mut first, mut second] = [(); 2].map(|()| tester.create_client());
     for (version, nth) in (0..).zip(1..=UNLOCKS_MAX) {
         let preempter = Lock::new(Some(preempter.clone()));
-        intercept_requests(&tester, &services, move |request| {
+        intercept_requests(tester, services, move |request| {
             let preempter = preempter.lock().take();
             async move {
                 let Some(preempter) = preempter else { return request.handle().await };
@@ -42,23 +66,25 @@ async fn preempted_put(sim: Sim) {
             sleep(Duration::from_millis(5)).await;
             second.put("k", "second", version).await
         });
-        sim.check(
+        tester.sim().check(
             one.is_ok() != other.is_ok(),
             format_args!(
-                "two Puts with version {version} returned {} and {}, but exactly one must succeed\n\
-                 the test paused the first handler after an unlock; compare the version and write \
-                 the value without releasing the lock in between",
+                "The handler of a Put with version {version} was paused after it had unlocked the \
+                 server's mutex, and a second Put with that version arrived. They returned {} and \
+                 {}, but exactly one must succeed.",
                 result_name(&one),
                 result_name(&other)
             ),
         );
     }
-    tester.end_section();
 }
 
-/// Finds the mutex that the handler of a Get acquires, or skips the test if there is none. Each
+/// Puts the server on the network, and finds the mutex that the handler of a Get acquires. Each
 /// solution has its own RPCs, so this function records a request of the clerk and repeats it.
-async fn find_server_mutex(tester: &Tester, services: &Arc<Server>) -> Preempter {
+async fn find_server_mutex(
+    tester: &Tester,
+    services: &Arc<Server>,
+) -> Result<Preempter, &'static str> {
     let last_request = Arc::new(Lock::new(None));
     let recorded = last_request.clone();
     intercept_requests(tester, services, move |request| {
@@ -74,9 +100,9 @@ async fn find_server_mutex(tester: &Tester, services: &Arc<Server>) -> Preempter
         handler.poll(&mut Context::from_waker(Waker::noop())).is_ready()
     };
     if !replies_at_once() {
-        tester.sim().skip("this test needs a server whose handlers reply without waiting");
+        return Err("this test needs a server whose handlers reply without waiting");
     }
-    tester.sim().preemption(move || _ = replies_at_once())
+    tester.sim().try_preemption(move || _ = replies_at_once())
 }
 
 /// An encoded request that has arrived at the server.

@@ -21,8 +21,11 @@ use crate::{
 
 pub(crate) const CASES: &[Case] = cases! {
     "kvsrv1" Extra "TestPutRules" put_rules "Test: Puts with old, current and future versions";
+    "kvsrv1" Extra "TestResentPut" resent_put "Test: a Put is resent after it has taken effect";
+    "kvsrv1" Extra "TestUncertainPut" uncertain_put "Test: a resent Put is rejected";
     "kvsrv1" Extra "TestLostMessages" lost_messages "Test: chosen requests and replies are lost";
     "kvsrv1" World "TestWorldPuts" racing_puts "Test: a short scenario for fault search: two clients write";
+    "lock1" Extra "TestLockLateAcquire" lock_late_acquire "Test: two clients see that the lock is free";
     "lock1" Extra "TestLockLostReply" lock_lost_reply "Test: the reply to a lock's Put is lost";
     "lock1" Extra "TestLockLostRace" lock_lost_race "Test: another client takes the lock first";
     "lock1" Extra "TestLockLateRelease" lock_late_release "Test: the lock is taken before release returns";
@@ -30,12 +33,48 @@ pub(crate) const CASES: &[Case] = cases! {
 };
 
 /// How long a client must keep waiting for a lock that another client holds.
-const WAIT_DURATION: Duration = Duration::from_secs(1);
+pub(crate) const WAIT_DURATION: Duration = Duration::from_secs(1);
 
 /// A Put takes effect only with the present version of its key, or with version 0 for a new key.
 async fn put_rules(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
     tester.create_client().check_put_rules().await;
+    tester.end_section();
+}
+
+/// The reply to a Put is lost, and the key must still be written only once. The test ignores what
+/// the Put returns.
+async fn resent_put(sim: Sim) {
+    let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
+    let mut clerk = FaultyClerk::new(&tester);
+    for version in 0..2 {
+        let story = format!("The first reply to a Put with version {version} was lost.");
+        clerk.fault = Some(Fault::ReplyLost);
+        let put = clerk.put("k", "value", version);
+        tester.expect_return(&format!("{story} That Put"), put).await.ok();
+        clerk.client.check_get_after(&story, "k", &Ok(("value".into(), version + 1))).await;
+    }
+    tester.end_section();
+}
+
+/// A resent Put is rejected, once because its own first attempt has written the key, and once
+/// because that attempt was lost and its version is old. Both times it must return `ErrMaybe`.
+async fn uncertain_put(sim: Sim) {
+    let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
+    let mut clerk = FaultyClerk::new(&tester);
+    for (fault, story) in [
+        (Fault::ReplyLost, "The server received a Put for a new key, but its reply was lost."),
+        (Fault::RequestLost, "The first request of a Put with an old version was lost."),
+    ] {
+        clerk.fault = Some(fault);
+        let call = format!("{story} That Put");
+        let result = tester.expect_return(&call, clerk.put("k", "value", 0)).await;
+        sim.check_with_symptom(
+            Symptom::WrongResult,
+            result == Err(Error::Maybe),
+            format!("{call} returned {} instead of ErrMaybe.", result_name(&result)),
+        );
+    }
     tester.end_section();
 }
 
@@ -54,11 +93,11 @@ async fn lost_messages(sim: Sim) {
         clerk.fault = fault;
         let result = tester.expect_return("a Put", clerk.put("k", "value", 0)).await;
         let (result, expected) = (result_name(&result), result_name(&expected));
-        let lost = if fault.is_some() { "whose first request was lost" } else { "without faults" };
+        let lost = if fault.is_some() { "The first request" } else { "No message" };
         sim.check_with_symptom(
             Symptom::WrongResult,
             result == expected,
-            format!("a Put {lost} returned {result} instead of {expected}"),
+            format!("{lost} of a Put was lost. That Put returned {result} instead of {expected}."),
         );
     }
     tester.end_section();
@@ -136,29 +175,54 @@ async fn lock_lost_reply(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
     let (mut bystander, mut other_lock) = FaultyClerk::with_lock(&tester, "other");
     tester.expect_return("acquire", other_lock.acquire(&mut bystander)).await;
-    let (request, reply) = (Some(Fault::RequestLost), Some(Fault::ReplyLost));
-    for fault in [reply, reply, request, None] {
+    let reply =
+        (Some(Fault::ReplyLost), "The test loses the first reply to each call's first Put.");
+    let request =
+        (Some(Fault::RequestLost), "The test loses the first request of each call's first Put.");
+    for (earlier, (fault, story)) in
+        [reply, reply, request, (None, "No message is lost any more.")].into_iter().enumerate()
+    {
         let (mut clerk, mut lock) = FaultyClerk::with_lock(&tester, "lock");
+        let story = match earlier {
+            0 => format!("{story} Nobody has used this lock before."),
+            _ => format!("{story} The previous client has returned from release."),
+        };
         clerk.fault = fault;
-        tester.expect_return("acquire", lock.acquire(&mut clerk)).await;
+        tester.expect_return(&format!("{story} A call of acquire"), lock.acquire(&mut clerk)).await;
         clerk.fault = fault;
-        tester.expect_return("release", lock.release(&mut clerk)).await;
+        tester.expect_return(&format!("{story} A call of release"), lock.release(&mut clerk)).await;
     }
     tester.end_section();
 }
 
+/// Two clients see that the lock is free. The slower one's Put is late, and returns `ErrVersion`.
+async fn lock_late_acquire(sim: Sim) {
+    race_for_locks(sim, &[("late", Fault::RequestLate)]).await;
+}
+
 /// Two clients see that the lock is free. The slower one's Put returns `ErrVersion` if it is late,
-/// and `ErrMaybe` if it is lost. Each lock is used twice, because at first its key is missing.
+/// and `ErrMaybe` if it is lost.
 async fn lock_lost_race(sim: Sim) {
+    race_for_locks(sim, &[("late", Fault::RequestLate), ("lost", Fault::RequestLost)]).await;
+}
+
+/// Lets a client overtake another one whose Put has a fault. Each fault comes with a word for it,
+/// which also names its lock. Each lock is used twice, because at first its key is missing.
+async fn race_for_locks(sim: Sim, faults: &[(&str, Fault)]) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
-    for (name, fault) in [("late", Fault::RequestLate), ("lost", Fault::RequestLost)].repeat(2) {
+    for (name, fault) in faults.repeat(2) {
+        let story = format!(
+            "One client called acquire on a free lock, and the request of its Put was {name}. \
+             Meanwhile a second client called acquire."
+        );
         let [mut slow, fast] = [(); 2].map(|()| FaultyClerk::with_lock(&tester, name));
         let (started, is_held) = (slow.0.inject(fault), AtomicBool::new(false));
+        let hold = |client, duration| hold_lock(&tester, &story, client, &is_held, duration);
         let overtake = async {
             started.await;
-            hold_lock(&tester, fast, &is_held, WAIT_DURATION).await;
+            hold(fast, WAIT_DURATION).await;
         };
-        tokio::join!(biased; hold_lock(&tester, slow, &is_held, Duration::ZERO), overtake);
+        tokio::join!(biased; hold(slow, Duration::ZERO), overtake);
     }
     tester.end_section();
 }
@@ -166,15 +230,17 @@ async fn lock_lost_race(sim: Sim) {
 /// Acquires a lock, checks that no other client holds it, and releases it after `duration`.
 async fn hold_lock(
     tester: &Tester,
+    story: &str,
     (mut clerk, mut lock): (FaultyClerk, TracedLock),
     is_held: &AtomicBool,
     duration: Duration,
 ) {
-    tester.expect_return("acquire", lock.acquire(&mut clerk)).await;
-    tester.sim().check(!is_held.swap(true, Ordering::Relaxed), "two clients hold the lock");
+    tester.expect_return(&format!("{story} A call of acquire"), lock.acquire(&mut clerk)).await;
+    let is_shared = is_held.swap(true, Ordering::Relaxed);
+    tester.sim().check(!is_shared, format_args!("{story} Now two clients hold the lock."));
     sleep(duration).await;
     is_held.store(false, Ordering::Relaxed);
-    tester.expect_return("release", lock.release(&mut clerk)).await;
+    tester.expect_return(&format!("{story} A call of release"), lock.release(&mut clerk)).await;
 }
 
 /// The reply to a release is lost, and a second client takes the lock before the first one retries.
@@ -191,7 +257,11 @@ async fn lock_late_release(sim: Sim) {
         tester.expect_return("acquire", second.1.acquire(&mut second.0)).await;
         sleep(WAIT_DURATION).await;
         let mut acquire = Box::pin(third.1.acquire(&mut third.0));
-        sim.check(timeout(WAIT_DURATION, &mut acquire).await.is_err(), "two clients hold the lock");
+        sim.check(
+            timeout(WAIT_DURATION, &mut acquire).await.is_err(),
+            "The reply to the Put of a release was lost, and a second client took the lock. A \
+             third client's acquire then returned too, so two clients hold the lock.",
+        );
         let release = tester.expect_return("release", second.1.release(&mut second.0));
         tokio::join!(biased; release, tester.expect_return("acquire", acquire));
         tester.expect_return("release", third.1.release(&mut third.0)).await;
@@ -215,8 +285,10 @@ async fn racing_puts(sim: Sim) {
 async fn racing_locks(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
     let is_held = AtomicBool::new(false);
-    let hold =
-        || hold_lock(&tester, FaultyClerk::with_lock(&tester, "lock"), &is_held, 2 * HOLD_DURATION);
+    let hold = || {
+        let client = FaultyClerk::with_lock(&tester, "lock");
+        hold_lock(&tester, "Two clients asked for one lock.", client, &is_held, 2 * HOLD_DURATION)
+    };
     let race = async { tokio::join!(biased; hold(), hold()) };
     tester.with_explored_faults(AllowedFaults::Network, race).await;
     hold().await;

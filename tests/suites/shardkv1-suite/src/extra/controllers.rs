@@ -8,14 +8,17 @@ use tokio::time::{sleep, timeout};
 
 use super::{
     fixture::{Change, Fixture},
-    interceptor::{Fault, Step},
+    interceptor::{Fault, SentRequest, Step},
 };
 use crate::harness::SECOND;
 
 pub(super) const CASES: &[Case] = cases! {
     "shardkv1" Extra "TestLostControllerReplies5A" lost_controller_replies_5a "Test (5A): the reply to each step of a change is lost";
     "shardkv1" Extra "TestInterruptedChange5B" interrupted_change_5b "Test (5B): a controller stops before each step of a change";
+    "shardkv1" Extra "TestLatePublication5C" late_publication_5c "Test (5C): a controller publishes after later changes";
     "shardkv1" Extra "TestSupersededController5C" superseded_controller_5c "Test (5C): a controller continues after later changes";
+    "shardkv1" Extra "TestSecondProposal5C" second_proposal_5c "Test (5C): a proposal during an unfinished change";
+    "shardkv1" Extra "TestOvertakenProposal5C" overtaken_proposal_5c "Test (5C): the Put of a proposal is overtaken";
     "shardkv1" Extra "TestCompetingProposals5C" competing_proposals_5c "Test (5C): two proposals have the same number";
     "shardkv1" Extra "TestOutdatedProposal5C" outdated_proposal_5c "Test (5C): a proposal whose configuration number is already used";
 };
@@ -51,12 +54,12 @@ async fn lost_controller_replies_5a(sim: Sim) {
             ),
         };
         if timeout(CALL_TIME_LIMIT, call).await.is_err() {
-            let symptom = format!("after {event}, change_config_to has not returned");
+            let symptom = format!("After {event}, change_config_to has not returned.");
             fixture.tester.fail_with_cause(symptom, cause);
         }
         if fixture.observer.query().await != config {
             let symptom =
-                format!("after {event}, change_config_to returned without completing the change");
+                format!("After {event}, change_config_to returned without completing the change.");
             fixture.tester.fail_with_cause(symptom, cause);
         }
         fixture.check_keys_after(&event, cause).await;
@@ -107,7 +110,7 @@ pub(super) async fn replace_controller_before(fixture: &mut Fixture, step: Step)
         )
     };
     if fixture.observer.query().await != change.config {
-        let symptom = format!("after {event}, configuration {} is not current", change.config.num);
+        let symptom = format!("After {event}, configuration {} is not current.", change.config.num);
         fixture.tester.fail_with_cause(symptom, cause);
     }
     fixture.check_keys_after(&event, cause).await;
@@ -135,34 +138,73 @@ async fn interrupted_change_5b(sim: Sim) {
     fixture.tester.end_section();
 }
 
+/// A controller stalls just before it publishes a join. It continues after others have completed
+/// that join and the group has left again, and must not change the configuration.
+async fn late_publication_5c(sim: Sim) {
+    wake_replaced_controllers(sim, &[Step::Publish]).await;
+}
+
 /// A controller continues a join after others have completed it and the group has left again. In
 /// the last round, that group has been shut down.
 async fn superseded_controller_5c(sim: Sim) {
+    wake_replaced_controllers(sim, &[Step::Freeze, Step::Publish, Step::Install]).await;
+}
+
+async fn wake_replaced_controllers(sim: Sim, steps: &[Step]) {
     let mut fixture = Fixture::start(&sim, None).await;
     fixture.initializes_controllers = true;
-    for step in [Step::Freeze, Step::Publish, Step::Install] {
+    for &step in steps {
         let old = replace_controller_before(&mut fixture, step).await;
         fixture.change_and_write().await;
+        let mut fate = "left again";
         if step == Step::Install {
             fixture.harness.group(2).shutdown();
+            fate = "left and was shut down";
         }
+        let story = format!(
+            "A controller stalled before {} while group 2 joined. Others completed that join, \
+             group 2 {fate}, and the controller continued.",
+            step.description()
+        );
         let expected = fixture.observer.query().await;
         old.interceptor.resume();
-        fixture.tester.expect_return("change_config_to of a replaced controller", old.call).await;
-        let is_same = fixture.observer.query().await == expected;
-        sim.check(is_same, "a replaced controller has changed the current configuration");
-        fixture.check_keys().await;
+        fixture.tester.expect_return(&format!("{story} Its change_config_to"), old.call).await;
+        let found = fixture.observer.query().await;
+        sim.check(
+            found == expected,
+            format!(
+                "{story} It has replaced configuration {} with one that has the number {}.",
+                expected.num, found.num
+            ),
+        );
+        fixture.check_keys_with_story(&story).await;
     }
     fixture.tester.end_section();
+}
+
+/// One controller has stored its change, and has not moved a shard yet. A rival that begins only
+/// now proposes instead that group 3 joins.
+async fn second_proposal_5c(sim: Sim) {
+    let_proposals_compete(sim, &[None]).await;
+}
+
+/// Two controllers find that no change is unfinished, and the Put of one overtakes the other's.
+async fn overtaken_proposal_5c(sim: Sim) {
+    let_proposals_compete(sim, &[Some(Fault::Pause)]).await;
 }
 
 /// One controller has stored its change, and has not moved a shard yet. A rival proposes instead
 /// that group 3 joins. It begins later, or its Put is overtaken, or its Put is lost and retried.
 async fn competing_proposals_5c(sim: Sim) {
+    let_proposals_compete(sim, &[None, Some(Fault::Pause), Some(Fault::PauseAndLose)]).await;
+}
+
+/// Runs one round for each fault that the Put of the rival's proposal can have.
+async fn let_proposals_compete(sim: Sim, faults: &[Option<Fault>]) {
     let mut fixture = Fixture::start(&sim, None).await;
     fixture.initializes_controllers = true;
     fixture.harness.create_group(3).await;
-    for fault in [None, Some(Fault::Pause), Some(Fault::PauseAndLose)] {
+    for &fault in faults {
         let (controller, config) =
             (fixture.controller().await, fixture.toggled_configuration(3).await);
         let (first, rival) = if let Some(fault) = fault {
@@ -179,47 +221,60 @@ async fn competing_proposals_5c(sim: Sim) {
         };
         rival.interceptor.resume();
         sleep(2 * SECOND).await;
-        if fixture.observer.query().await.num > first.config.num {
-            sim.skip(
-                "the controller that lost has carried out its proposal under a higher number, and \
-                 this test can check only controllers that abandon such a proposal",
-            );
-        }
-        if rival.interceptor.requests().iter().any(|sent| sent.server.starts_with("server-3-")) {
-            let cause = match fault {
-                _ if fixture.is_unannounced(&first) => (
-                    "proposal_not_stored",
-                    "a controller moves shards without having stored the next configuration.",
-                ),
-                None => (
-                    "proposal_overwritten",
-                    "a controller carries out its proposal although another change with the same \
-                     number has begun. It may move shards only if its own proposal is stored as \
-                     the next configuration, and must never replace an unfinished one.",
-                ),
-                Some(Fault::Pause) => (
-                    "rejected_proposal_carried_out",
-                    "a controller carries out its proposal although another one was stored just \
-                     before its own Put. ErrVersion means that it has lost, and must stop.",
-                ),
-                Some(_) => (
-                    "uncertain_proposal_carried_out",
-                    "a controller carries out its proposal after its Put returned ErrMaybe, \
-                     although another proposal was stored. It must read the key and compare the \
-                     whole configuration, not only the number.",
-                ),
-            };
-            let symptom = format!(
-                "two controllers move shards for different configurations with the number {}",
-                first.config.num
-            );
+        let rival_action = match fault {
+            None => "A rival then proposed that group 3 joins.",
+            Some(Fault::Pause) => "A rival's proposal that group 3 joins was delayed until then.",
+            Some(_) => "The first Put of a rival's proposal that group 3 joins was lost meanwhile.",
+        };
+        let num = first.config.num;
+        let story = format!("A controller began configuration {num}, and stalled. {rival_action}");
+        let calls_group_3 = |sent: &SentRequest| sent.server.starts_with("server-3-");
+        if fixture.observer.query().await.num > num {
+            // The rival has completed the first change, and made its own under a higher number.
+            first.interceptor.resume();
+            fixture.tester.expect_return(&format!("{story} The first call"), first.call).await;
+        } else if rival.interceptor.requests().iter().any(calls_group_3) {
+            let cause = cause_of_two_changes(fault, fixture.is_unannounced(&first));
+            let symptom =
+                format!("{story} The rival has called group 3, although its proposal has lost.");
             fixture.tester.fail_with_cause(symptom, cause);
+        } else {
+            fixture.finish(first).await;
         }
-        fixture.finish(first).await;
-        fixture.tester.expect_return("change_config_to of the losing controller", rival.call).await;
-        fixture.check_keys().await;
+        fixture.tester.expect_return(&format!("{story} The rival's call"), rival.call).await;
+        fixture.check_keys_with_story(&story).await;
+        if fixture.observer.is_member(3).await {
+            fixture.tester.expect_return("The leave of group 3", fixture.observer.leave(3)).await;
+        }
     }
     fixture.tester.end_section();
+}
+
+/// Returns why a rival whose Put had this fault has carried out a proposal that had lost.
+fn cause_of_two_changes(fault: Option<Fault>, is_unannounced: bool) -> StatedCause<'static> {
+    match fault {
+        _ if is_unannounced => (
+            "proposal_not_stored",
+            "a controller moves shards without having stored the next configuration.",
+        ),
+        None => (
+            "proposal_overwritten",
+            "a controller carries out its proposal although another change with the same number \
+             has begun. It may move shards only if its own proposal is stored as the next \
+             configuration, and must never replace an unfinished one.",
+        ),
+        Some(Fault::Pause) => (
+            "rejected_proposal_carried_out",
+            "a controller carries out its proposal although another one was stored just before its \
+             own Put. ErrVersion means that it has lost, and must stop.",
+        ),
+        Some(_) => (
+            "uncertain_proposal_carried_out",
+            "a controller carries out its proposal after its Put returned ErrMaybe, although \
+             another proposal was stored. It must read the key and compare the whole \
+             configuration, not only the number.",
+        ),
+    }
 }
 
 /// A proposal must have no effect if another change with its number has been completed since its
@@ -241,7 +296,7 @@ async fn outdated_proposal_5c(sim: Sim) {
     if fixture.observer.query().await != expected {
         fixture
             .tester
-            .fail_with_cause(format!("after {event}, Query returns another configuration"), cause);
+            .fail_with_cause(format!("After {event}, Query returns another configuration."), cause);
     }
     fixture.check_keys_after(&event, cause).await;
     fixture.tester.end_section();

@@ -150,20 +150,23 @@ impl Fixture {
             let mut successor = self.harness.make_controller();
             self.tester.expect_return("init_controller", successor.init()).await;
         }
-        let is_current = self.observer.query().await == config;
+        let current = self.observer.query().await;
         let message = format!(
-            "change_config_to has returned, but configuration {} is not current",
-            config.num
+            "One controller has returned from change_config_to with configuration {}. The query of \
+             another controller returns a different configuration, with the number {}.",
+            config.num, current.num
         );
-        self.tester.sim().check(is_current, message);
+        self.tester.sim().check(current == config, message);
         interceptor
     }
 
     /// Lets group 2 join or leave without faults, and then reads and writes the moved keys.
     pub(super) async fn change_and_write(&mut self) -> Arc<Interceptor> {
         let change = self.begin_change(None).await;
+        let verb = if change.config.is_member(2) { "joined" } else { "left" };
+        let story = format!("Group 2 {verb} in configuration {}.", change.config.num);
         let interceptor = self.finish(change).await;
-        self.check_keys().await;
+        self.check_keys_with_story(&story).await;
         self.write(self.moving.clone()).await;
         interceptor
     }
@@ -219,17 +222,18 @@ impl Fixture {
         Ok(())
     }
 
-    /// Fails the test if a key is wrong, and leaves the cause to the diagnosis of the trace.
-    pub(super) async fn check_keys(&mut self) {
+    /// Fails the test if a key is wrong, and leaves the cause to the diagnosis of the trace. The
+    /// message begins with the sentences in `story`.
+    pub(super) async fn check_keys_with_story(&mut self, story: &str) {
         if let Err((symptom, problem)) = self.read_keys().await {
-            self.tester.sim().fail_with_symptom(symptom, problem);
+            self.tester.sim().fail_with_symptom(symptom, format!("{story} Now {problem}."));
         }
     }
 
     /// Fails the test with `cause` if a key is wrong after `event`.
     pub(super) async fn check_keys_after(&mut self, event: &str, cause: StatedCause<'_>) {
         if let Err((_, problem)) = self.read_keys().await {
-            self.tester.fail_with_cause(format!("after {event}, {problem}"), cause);
+            self.tester.fail_with_cause(format!("After {event}, {problem}."), cause);
         }
     }
 

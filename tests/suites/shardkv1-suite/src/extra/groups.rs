@@ -14,6 +14,8 @@ use super::{
 use crate::harness::{Harness, SECOND};
 
 pub(super) const CASES: &[Case] = cases! {
+    "shardkv1" Extra "TestPutAfterFreeze5A" put_after_freeze_5a "Test (5A): a Put arrives after the freeze of its shard";
+    "shardkv1" Extra "TestPutDuringFreeze5A" put_during_freeze_5a "Test (5A): a Put arrives while a freeze is being committed";
     "shardkv1" Extra "TestFrozenShard5A" frozen_shard_5a "Test (5A): clerks wait while their shard moves";
     "shardkv1" Extra "TestMoveAfterRestart5A" move_after_restart_5a "Test (5A): a move is the first request after a restart";
     "shardkv1" Extra "TestLateControllerRequests5C" late_controller_requests_5c "Test (5C): requests of old changes arrive late";
@@ -38,7 +40,7 @@ impl PutTiming {
     fn event_and_cause(self) -> (&'static str, StatedCause<'static>) {
         match self {
             PutTiming::AfterFreeze => (
-                "a Put was acknowledged between the freeze and the install of its shard",
+                "A Put was acknowledged between the freeze and the install of its shard",
                 (
                     "frozen_shard_accepts_put",
                     "the Put is not in the copy that the controller installs. From the freeze \
@@ -46,7 +48,7 @@ impl PutTiming {
                 ),
             ),
             PutTiming::BeforeFreezeIsApplied => (
-                "a Put that arrived while the freeze was being committed was acknowledged",
+                "A Put that arrived while the freeze was being committed was acknowledged",
                 (
                     "freeze_checked_in_handler",
                     "the old group rejects Puts after a freeze, but not a Put that is in progress. \
@@ -55,7 +57,7 @@ impl PutTiming {
                 ),
             ),
             PutTiming::AfterRestart => (
-                "the old group restarted between the freeze and the install, and acknowledged a Put",
+                "The old group restarted between the freeze and the install, and acknowledged a Put",
                 (
                     "freeze_not_restored",
                     "the restart has undone the freeze. A freeze must go through the log, and a \
@@ -66,14 +68,31 @@ impl PutTiming {
     }
 }
 
+/// A Put must not be lost if it arrives between the freeze and the install of its shard.
+async fn put_after_freeze_5a(sim: Sim) {
+    let fixture = Fixture::start_without_changes(&sim, None).await;
+    put_during_moves(fixture, &[PutTiming::AfterFreeze]).await;
+}
+
+/// A Put must not be lost if it arrives while the freeze of its shard is being committed.
+async fn put_during_freeze_5a(sim: Sim) {
+    let fixture = Fixture::start_without_changes(&sim, None).await;
+    put_during_moves(fixture, &[PutTiming::AfterFreeze, PutTiming::BeforeFreezeIsApplied]).await;
+}
+
 /// A Put must not be lost when its shard is frozen and the move stalls. The Put arrives after the
 /// freeze, while the freeze is being committed, and after the group has restarted from a snapshot.
 async fn frozen_shard_5a(sim: Sim) {
-    let mut fixture = Fixture::start(&sim, Some(1000)).await;
+    let timings =
+        [PutTiming::AfterFreeze, PutTiming::BeforeFreezeIsApplied, PutTiming::AfterRestart];
+    put_during_moves(Fixture::start(&sim, Some(1000)).await, &timings).await;
+}
+
+/// Lets group 2 join and leave in turn, with one Put during each change, and ends the test.
+async fn put_during_moves(mut fixture: Fixture, timings: &[PutTiming]) {
     let (tester, harness) = (fixture.tester.clone(), fixture.harness.clone());
-    for timing in
-        [PutTiming::AfterFreeze, PutTiming::BeforeFreezeIsApplied, PutTiming::AfterRestart]
-    {
+    let sim = tester.sim();
+    for &timing in timings {
         if timing == PutTiming::AfterRestart {
             fixture.restart_from_snapshots().await;
             fixture.check_keys_after("both groups restarted from snapshots", SNAPSHOT_CAUSE).await;
@@ -107,19 +126,20 @@ async fn frozen_shard_5a(sim: Sim) {
             sleep(SECOND / 2).await;
             fixture.finish(change).await;
         };
-        let put = tester.expect_return("a Put", client.put(&key, &value, version));
+        let put = client.put(&key, &value, version);
+        let put = tester.expect_return("A Put that began while its shard was moving", put);
         let (result, ()) = tokio::join!(biased; put, finish);
         let found = tester.expect_return("a Get", client.get(&key)).await;
         let is_unchanged = found == Ok((value_of(shard, version), version));
         if is_unchanged && result.is_ok() {
             let (event, cause) = timing.event_and_cause();
             tester.fail_with_cause(
-                format!("{event}, but {key} in shard {shard} still has its old value"),
+                format!("{event}, but {key} in shard {shard} still has its old value."),
                 cause,
             );
         }
         fixture.versions[shard] += u64::from(!is_unchanged);
-        fixture.check_keys().await;
+        fixture.check_keys_with_story("A Put began while its shard was moving.").await;
     }
     tester.end_section();
 }
@@ -130,7 +150,7 @@ async fn move_after_restart_5a(sim: Sim) {
     let mut fixture = Fixture::start(&sim, None).await;
     fixture.change_and_write().await;
     fixture.restart_groups().await;
-    fixture.check_keys().await;
+    fixture.check_keys_with_story("Group 2 joined, and then both groups restarted.").await;
     fixture.restart_groups().await;
     let change = fixture.begin_change(None).await;
     fixture.finish(change).await;
@@ -183,9 +203,9 @@ async fn late_controller_requests_5c(sim: Sim) {
 /// Repeats the requests of a join in several rounds, and ends the test. Each round has the number
 /// of changes that have followed the join, and whether the groups restart first.
 pub(super) async fn check_late_requests(mut fixture: Fixture, rounds: &[(usize, bool)]) {
-    let mut requests = Vec::new();
+    let (mut requests, mut previous_round) = (Vec::new(), None);
     for &(round, has_restarted) in rounds {
-        if (round, has_restarted) == (2, true) {
+        if previous_round.replace(round) == Some(round) {
             // The snapshot must cover the repeated requests, or the restart would apply them again.
             fixture.write(fixture.moving.clone()).await;
         } else {
@@ -199,7 +219,8 @@ pub(super) async fn check_late_requests(mut fixture: Fixture, rounds: &[(usize, 
             fixture.check_keys_after("both groups restarted from snapshots", SNAPSHOT_CAUSE).await;
         }
         let expected = fixture.observer.query().await;
-        for kind in ["delete", "freeze", "install", "step", "Put"] {
+        let is_sent = |kind: &&str| requests.iter().any(|one| kind_of(one, &requests) == *kind);
+        for kind in ["delete", "freeze", "install", "step", "Put"].into_iter().filter(is_sent) {
             send_again(&fixture.harness, &requests, kind).await;
             let change = if round == 0 { "the latest change" } else { "an earlier change" };
             let (id, cause) = match round {
@@ -226,9 +247,9 @@ pub(super) async fn check_late_requests(mut fixture: Fixture, rounds: &[(usize, 
                     ),
                 ),
             };
-            fixture
-                .check_keys_after(&format!("each {kind} of {change} arrived again"), (id, &cause))
-                .await;
+            let restart = if has_restarted { "both groups restarted and " } else { "" };
+            let event = format!("{restart}each {kind} of {change} arrived again");
+            fixture.check_keys_after(&event, (id, &cause)).await;
         }
         let is_same = fixture.observer.query().await == expected;
         fixture.tester.sim().check(is_same, "old requests have changed the current configuration");

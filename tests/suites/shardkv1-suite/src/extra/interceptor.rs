@@ -19,6 +19,10 @@ use crate::harness::SECOND;
 /// Every value of the directed tests contains this text.
 pub(super) const VALUE_MARKER: &str = "........";
 
+/// A longer request to the server that stores the configurations contains one. A Get has only a
+/// key, and a configuration of two groups is longer in every usual encoding.
+const READ_BYTES_MAX: usize = 64;
+
 /// What a request of a controller does, as far as that can be seen from outside.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
@@ -134,8 +138,10 @@ impl Interceptor {
 
     fn classify(&self, server: &str, bytes: &[u8]) -> Step {
         match server {
-            // A configuration contains the names of its servers.
-            SERVER_NAME if !contains(bytes, "server-") => Step::Read,
+            // A configuration contains the names of its servers, unless it has been encoded.
+            SERVER_NAME if !contains(bytes, "server-") && bytes.len() <= READ_BYTES_MAX => {
+                Step::Read
+            }
             SERVER_NAME if self.has_reached(Step::Freeze) => Step::Publish,
             SERVER_NAME => Step::Announce,
             _ if contains(bytes, VALUE_MARKER) => Step::Install,

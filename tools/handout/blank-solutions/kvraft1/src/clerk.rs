@@ -28,8 +28,8 @@ impl KvClerk for Clerk {
         todo!("Clerk::get")
     }
 
-    /// Must return `Error::Maybe` instead of `Error::Version` if an earlier attempt, at any server,
-    /// may have been executed.
+    /// May return `Error::Version` only if the Put has certainly not taken effect. If that is
+    /// unknown, a rejected Put returns `Error::Maybe`.
     async fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
         let _ = (key, value, version);
         todo!("Clerk::put")

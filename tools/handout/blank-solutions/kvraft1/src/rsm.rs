@@ -27,7 +27,7 @@ pub trait StateMachine: Send + 'static {
 }
 
 /// The course's `ErrWrongLeader`. This server is not the leader, or it stopped being the leader
-/// before the command was applied. In the second case, the command may still be executed.
+/// before the command was applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotLeader;
 

@@ -32,8 +32,8 @@ impl KvClerk for Clerk {
         todo!("Clerk::get")
     }
 
-    /// Must return `Error::Maybe` instead of `Error::Version` if an earlier attempt, at any group,
-    /// may have been executed. Must not give up just because a group is silent.
+    /// May return `Error::Version` only if the Put has certainly not taken effect. If that is
+    /// unknown, a rejected Put returns `Error::Maybe`. Must not give up on a silent group.
     async fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
         let _ = (key, value, version);
         todo!("Clerk::put")
