@@ -225,9 +225,10 @@ impl Plan {
     pub(super) fn queue_of(&self, job: &Job) -> Option<Queue> {
         let may_overlap = self.jobs > NonZeroUsize::MIN && self.runs == NonZeroU64::MIN;
         // The official tests of real processes sleep for up to a minute, and their timing checks
-        // have whole seconds to spare. Some extra tests have less, so those stay in a queue.
-        let only_sleeps =
-            job.case.kind == TestKind::Official && !lab_of_part(job.case.part).programs.is_empty();
+        // have whole seconds to spare. The checks of rules, whose runs are listed, wait for events.
+        // Some other extra tests have less time, so those stay in a queue.
+        let has_time = job.case.kind == TestKind::Official || !self.listed_runs.is_empty();
+        let only_sleeps = has_time && !lab_of_part(job.case.part).programs.is_empty();
         if may_overlap && (job.case.kind == TestKind::Threaded || only_sleeps) {
             // These tests mostly wait, and should not delay other runs.
             None

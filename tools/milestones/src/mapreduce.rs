@@ -5,67 +5,158 @@ use crate::{Milestone, Rule};
 pub(crate) const JOBS: &[Milestone] = &[
     Milestone {
         title: "A worker gets a task",
-        task: "Let the worker ask the coordinator for a task, and let the coordinator reply with the \
-               name of an input file. The worker reads that file and calls the application's `map`. \
-               The coordinator must keep running meanwhile.",
+        task: "Let the worker ask the coordinator for a task, and let the coordinator reply with \
+               the name of an input file. The worker reads that file and calls the application's \
+               `map`. The coordinator must keep running meanwhile.",
         section: "hand-out-a-task",
-        rules: &[Rule {
-            id: "hand-out-a-task",
-            statement: "A worker gets a task.",
-            tests: &["TestFirstTask"],
-        }],
+        rules: &[
+            Rule {
+                id: "mr-call-map",
+                statement: "A worker gets an input file from the coordinator, and calls `map`.",
+                tests: &["TestFirstTask"],
+            },
+            Rule {
+                id: "mr-coordinator-stays",
+                statement: "The coordinator keeps running while a task is unfinished.",
+                tests: &["TestCoordinatorStays"],
+            },
+        ],
     },
     Milestone {
         title: "Every file is mapped",
-        task: "Let the coordinator keep track of one map task per file. A worker divides the pairs \
-               from `map` among intermediate files, one per reduce task, reports that it is done, and \
-               asks for another task.",
+        task: "Let the coordinator keep track of one map task per file. A worker that has \
+               finished a task gets the next one, and no finished task is handed out again.",
         section: "map-every-file",
-        rules: &[Rule {
-            id: "map-every-file",
-            statement: "Every file is mapped.",
-            tests: &["TestEveryFile"],
-        }],
+        rules: &[
+            Rule {
+                id: "mr-next-task",
+                statement: "A worker that has finished a task gets the next one.",
+                tests: &["TestEveryFile"],
+            },
+            Rule {
+                id: "mr-map-once",
+                statement: "A finished task is not handed out again.",
+                tests: &["TestMapOnce"],
+            },
+        ],
     },
     Milestone {
         title: "One worker completes a job",
-        task: "After the map tasks, hand out the reduce tasks. Reduce task Y calls `reduce` once for \
-               each of its keys, and writes `mr-out-Y`. The coordinator exits when all reduce tasks \
-               are reported, and so does the worker.",
+        task: "Divide the pairs from `map` among the reduce tasks by their key, even if some \
+               tasks get none. Reduce task Y calls `reduce` once for each of its keys, and writes \
+               `mr-out-Y`. The coordinator exits when the last task is finished, and a worker \
+               exits then too, or if it finds no coordinator.",
         section: "reduce-and-finish",
-        rules: &[Rule {
-            id: "reduce-and-finish",
-            statement: "One worker completes a job.",
-            tests: &["TestWholeJob", "TestTinyInputs", "TestFewWords"],
-        }],
+        rules: &[
+            Rule {
+                id: "mr-output",
+                statement: "The output has one line `key result` for every key.",
+                tests: &["TestWholeJob"],
+            },
+            Rule {
+                id: "mr-exit",
+                statement: "The coordinator and the workers exit when the job is done.",
+                tests: &["TestJobEnds"],
+            },
+            Rule {
+                id: "mr-exit-after-report",
+                statement: "The job is done when the last task is reported, not when it is handed \
+                            out.",
+                tests: &["TestLastReduce"],
+            },
+            Rule {
+                id: "mr-no-coordinator",
+                statement: "A worker that finds no coordinator exits.",
+                tests: &["TestNoCoordinator"],
+            },
+            Rule {
+                id: "mr-empty-partitions",
+                statement: "A task completes even if it has no pairs.",
+                tests: &["TestTinyInputs"],
+            },
+            Rule {
+                id: "mr-same-partition",
+                statement: "Every map task sends a key to the same reduce task.",
+                tests: &["TestFewWords"],
+            },
+        ],
     },
     Milestone {
         title: "Several workers share a job",
-        task: "Give each worker a different task. Start no reduce task until every map task has been \
-               reported. A worker for which there is no task yet must wait, and not exit.",
+        task: "Give each worker a different task, so that they run at the same time. A worker for \
+               which there is no task yet must wait, and neither exit nor start a reduce task \
+               before every map task has been reported. All workers must agree on the reduce task \
+               of a key.",
         section: "share-the-work",
-        rules: &[Rule {
-            id: "share-the-work",
-            statement: "Several workers share a job.",
-            tests: &["TestIdleWorker"],
-        }],
+        rules: &[
+            Rule {
+                id: "mr-parallel",
+                statement: "Workers run tasks at the same time, in both phases.",
+                tests: &["TestTwoMaps", "TestTwoReduces"],
+            },
+            Rule {
+                id: "mr-one-worker-per-task",
+                statement: "A task that has just begun is not given to a second worker.",
+                tests: &["TestRunningTask"],
+            },
+            Rule {
+                id: "mr-idle-waits",
+                statement: "A worker without a task waits until the phase ends, and neither exits \
+                            nor reduces early.",
+                tests: &["TestIdleWorker", "TestIdleReducer"],
+            },
+            Rule {
+                id: "mr-same-hash",
+                statement: "All workers agree on the reduce task of a key.",
+                tests: &["TestSharedJob"],
+            },
+        ],
     },
     Milestone {
         title: "A silent worker's task is reassigned",
-        task: "If a task has not been reported after ten seconds, give it to another worker. The \
-               first worker may still finish it, so a late report must do no harm.",
+        task: "If a map or reduce task has not been reported after ten seconds, give it to \
+               another worker, but leave a task of five seconds alone. The first worker may still \
+               finish, so a late or second report must do no harm, and a finished file must not \
+               be rewritten in place.",
         section: "reassign-a-task",
-        rules: &[Rule {
-            id: "reassign-a-task",
-            statement: "A silent worker's task is reassigned.",
-            tests: &["TestSilentWorker"],
-        }],
+        rules: &[
+            Rule {
+                id: "mr-reassign",
+                statement: "A map or reduce task that is not reported within ten seconds goes to \
+                            another worker.",
+                tests: &["TestSilentWorker", "TestSilentReducer"],
+            },
+            Rule {
+                id: "mr-not-too-early",
+                statement: "A task that takes five seconds is not reassigned.",
+                tests: &["TestSlowTasks"],
+            },
+            Rule {
+                id: "mr-late-report",
+                statement: "The late report of a map task does not count for a reduce task.",
+                tests: &["TestLateMapReport"],
+            },
+            Rule {
+                id: "mr-second-report",
+                statement: "A second report of a task changes nothing.",
+                tests: &["TestSecondReport"],
+            },
+            Rule {
+                id: "mr-no-rewrite",
+                statement: "A finished file is never rewritten in place.",
+                tests: &["TestRepeatedMap", "TestRepeatedReduce"],
+            },
+        ],
     },
     Milestone {
         title: "Jobs survive crashing workers",
-        task: "Pass the official tests, which use eight books and kill workers at random. A file must \
-               get its final name only when it is complete, and every process must exit by itself.",
+        task: "Pass the official tests, which use eight books and kill workers at random. A task \
+               must be reassigned as often as its workers crash.",
         section: "the-official-tests",
-        rules: &[],
+        rules: &[Rule {
+            id: "mr-repeated-crashes",
+            statement: "A task is reassigned as often as its workers crash.",
+            tests: &["TestTwoCrashes"],
+        }],
     },
 ];

@@ -26,6 +26,7 @@ async fn other_file_system(sim: Sim) {
     let coordinator =
         rig.start_coordinator_for_files(&[rig.write_input("input", "to be or not to be")], &[]);
     rig.wait_until("the coordinator listens", || rig.exists(SOCKET)).await;
+    coordinator.wait_until_listening().await;
     let mut worker = rig.start_single_threaded_worker("wc");
     let ended = worker.wait_for_exit_within(JOB_TIME_MAX).await;
     let why = "the working directory and the temporary directory are on different file systems, so \

@@ -17,7 +17,7 @@ use simulator::{Sim, StepGuard};
 
 use super::{
     interface::{COORDINATOR, SEQUENTIAL, WORKER},
-    panic_verdict::{PanicReporter, PanicVerdict},
+    panic_verdict::{PanicRecord, PanicReporter, PanicVerdict},
     process::Process,
     started::ProcessList,
     test_folder::{self, TestFolder},
@@ -44,23 +44,32 @@ pub struct JobHarness {
     pub real_books: bool,
     started: ProcessList,
     worker_panics: PanicVerdict,
+    pub(super) panics: PanicRecord,
 }
 
 impl JobHarness {
     /// Sets up the input files and prints the test's title.
     pub fn new(sim: &Sim, name: &'static str) -> Self {
-        let root = TestFolder::create_in(&env::temp_dir());
-        Self::in_folder(sim, name, root.expect("a temporary directory can be made"))
+        Self::with_books(sim, name, create_temporary_folder())
+    }
+
+    /// Works like `new`, for a test that writes its own input files.
+    pub(super) fn without_books(sim: &Sim, name: &'static str) -> Self {
+        Self::in_folder(sim, name, create_temporary_folder())
     }
 
     /// Works like `new`, but on a different file system from the system's temporary directory.
     /// Returns `None` if no such file system is writable.
     pub fn on_other_file_system(sim: &Sim, name: &'static str) -> Option<Self> {
-        temp_dir_on_other_file_system().map(|root| Self::in_folder(sim, name, root))
+        temp_dir_on_other_file_system().map(|root| Self::with_books(sim, name, root))
+    }
+
+    fn with_books(sim: &Sim, name: &'static str, root: TestFolder) -> Self {
+        let (files, real_books) = prepare_input_books(root.path());
+        Self { files, real_books, ..Self::in_folder(sim, name, root) }
     }
 
     fn in_folder(sim: &Sim, name: &'static str, root: TestFolder) -> Self {
-        let books = prepare_input_books(root.path());
         fs::create_dir(root.path().join("mr-tmp")).expect("a subdirectory can be made");
         fs::create_dir(root.path().join("logs")).expect("a subdirectory can be made");
         if prints_script_lines(sim) {
@@ -77,10 +86,18 @@ impl JobHarness {
         });
         let counted = started.clone();
         sim.set_work_done_reporter(move || counted.describe_job_progress());
-        let (files, real_books) = books;
         let worker_panics =
             if sim.checks().is_strict() { PanicVerdict::Failure } else { PanicVerdict::Warning };
-        Self { sim: sim.clone(), name, root, files, real_books, started, worker_panics }
+        Self {
+            sim: sim.clone(),
+            name,
+            root,
+            files: Vec::new(),
+            real_books: false,
+            started,
+            worker_panics,
+            panics: PanicRecord::default(),
+        }
     }
 
     /// Lets workers end with a panic. This is for extra tests that apply to any design, and that
@@ -163,6 +180,7 @@ impl JobHarness {
             sim: self.sim.clone(),
             verdict: if name == WORKER { self.worker_panics } else { PanicVerdict::Failure },
             processes: self.started.clone(),
+            record: self.panics.clone(),
             folder: folder.to_owned(),
         };
         Process::start(panics, program, &arguments, folder, (log, journal), numbered, &self.started)
@@ -198,13 +216,6 @@ impl JobHarness {
             Some(("MR_TIMEOUT", 1)),
             files,
         )
-    }
-
-    /// Empties the working directory.
-    pub(super) fn clear_working_directory(&self) {
-        fs::remove_dir_all(self.working_directory()).expect("the working directory can be removed");
-        fs::create_dir(self.working_directory())
-            .expect("the working directory can be created again");
     }
 
     /// Starts a worker that runs one task at a time, like the course's. It gets only the course's
@@ -437,6 +448,10 @@ pub(super) fn describe_first_difference(merged: &[String], correct: &[String]) -
         (None, None) => "none".into(),
     };
     format!("    first difference, line {} of the sorted output: {what}", at + 1)
+}
+
+fn create_temporary_folder() -> TestFolder {
+    TestFolder::create_in(&env::temp_dir()).expect("a temporary directory can be made")
 }
 
 /// Creates a directory on a different file system from the system's temporary directory. Returns

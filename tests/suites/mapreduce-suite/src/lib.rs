@@ -11,12 +11,12 @@
 #[cfg(feature = "inside")]
 mod bad_input;
 mod compat;
-mod edge_cases;
 mod elsewhere;
 #[cfg(feature = "inside")]
 mod exit;
 #[cfg(feature = "inside")]
 mod faults;
+mod finished_files;
 mod harness;
 pub mod interface;
 #[cfg(feature = "inside")]
@@ -31,8 +31,10 @@ mod own_files;
 mod panic_verdict;
 mod panics;
 mod process;
+mod recovery;
 #[cfg(feature = "inside")]
 mod shapes;
+mod small_job;
 mod spring_2026;
 mod started;
 mod test_folder;
@@ -67,11 +69,11 @@ const REFERENCE_ONLY_CASES: [&[Case]; 0] = [];
 pub fn cases() -> Vec<Case> {
     let official = [official::CASES, official_crash::CASES, spring_2026::CASES].concat();
     let real = official.into_iter().chain(REFERENCE_ONLY_CASES.concat()).map(Case::on_real_clock);
-    // These apply to any design, and are quick enough to follow every run of the official tests.
-    let after_green = milestones::CASES
+    // These apply to any design. Those that are not `slow` follow every run of the official tests.
+    let any_design = milestones::CASES
         .iter()
         .chain(elsewhere::CASES)
-        .chain(edge_cases::CASES)
+        .chain(recovery::CASES)
         .map(|case| Case { about: TestCase { real_clock: true, ..case.about }, ..*case });
-    real.chain(after_green).collect()
+    real.chain(any_design).collect()
 }

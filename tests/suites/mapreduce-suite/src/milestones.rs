@@ -1,223 +1,268 @@
-//! The small checks of `make next`. They apply to any design, because they observe only the calls
-//! of `map` and `reduce`, the processes and the output.
+//! The checks of the rules for jobs in which no worker fails. They apply to any design.
 
-use std::time::Duration;
-
-use nix::sys::signal::Signal;
 use simulator::{Case, Sim, cases};
-use tokio::time::{Instant, timeout};
 
 use super::{
-    edge_cases::{
-        JOB_TIME_MAX, STOP_IN_MAP_FILE, STOP_IN_REDUCE_FILE, STOPPING_APP_NAME,
-        WORDS_FOR_ALL_PARTITIONS, create_stop_request_file, skip_unless_stopping_app_exists,
+    harness::JobHarness,
+    recovery::count_map_calls,
+    small_job::{
+        Function::{self, Map, Reduce},
+        JOB_TIME_MAX, STEP_TIME_MAX, SmallJob, TASK_TIMEOUT, Timeout, WATCH_TIME, texts,
     },
-    harness::{JobHarness, POLL_INTERVAL, describe_first_difference},
-    interface::SOCKET,
-    process::Process,
 };
 
 pub(super) const CASES: &[Case] = cases! {
     "1" Extra "first task" first_task "*** Starting first task test.";
+    "1" Extra slow "coordinator stays" coordinator_stays "*** Starting coordinator stays test.";
     "1" Extra "every file" every_file "*** Starting every file test.";
+    "1" Extra slow "map once" map_once "*** Starting map once test.";
     "1" Extra "whole job" whole_job "*** Starting whole job test.";
+    "1" Extra "job ends" job_ends "*** Starting job ends test.";
+    "1" Extra slow "last reduce" last_reduce "*** Starting last reduce test.";
+    "1" Extra slow "no coordinator" no_coordinator "*** Starting no coordinator test.";
+    "1" Extra "tiny inputs" tiny_inputs "*** Starting tiny inputs test.";
+    "1" Extra "few words" few_words "*** Starting few words test.";
+    "1" Extra slow "two maps" two_maps "*** Starting two maps test.";
+    "1" Extra slow "two reduces" two_reduces "*** Starting two reduces test.";
+    "1" Extra slow "running task" running_task "*** Starting running task test.";
     "1" Extra "idle worker" idle_worker "*** Starting idle worker test.";
-    "1" Extra "silent worker" silent_worker "*** Starting silent worker test.";
+    "1" Extra slow "idle reducer" idle_reducer "*** Starting idle reducer test.";
+    "1" Extra "shared job" shared_job "*** Starting shared job test.";
     "mr" Extra "TestFirstTask" first_task "";
+    "mr" Extra slow "TestCoordinatorStays" coordinator_stays "";
     "mr" Extra "TestEveryFile" every_file "";
+    "mr" Extra slow "TestMapOnce" map_once "";
     "mr" Extra "TestWholeJob" whole_job "";
+    "mr" Extra "TestJobEnds" job_ends "";
+    "mr" Extra slow "TestLastReduce" last_reduce "";
+    "mr" Extra slow "TestNoCoordinator" no_coordinator "";
+    "mr" Extra "TestTinyInputs" tiny_inputs "";
+    "mr" Extra "TestFewWords" few_words "";
+    "mr" Extra slow "TestTwoMaps" two_maps "";
+    "mr" Extra slow "TestTwoReduces" two_reduces "";
+    "mr" Extra slow "TestRunningTask" running_task "";
     "mr" Extra "TestIdleWorker" idle_worker "";
-    "mr" Extra "TestSilentWorker" silent_worker "";
+    "mr" Extra slow "TestIdleReducer" idle_reducer "";
+    "mr" Extra "TestSharedJob" shared_job "";
 };
 
-/// The time limit for the next call of `map` or `reduce`. It is the lab's task timeout.
-const STEP_TIME_MAX: Duration = Duration::from_secs(10);
-/// The time limit for reassigning a task. It allows for a coordinator that looks for expired tasks
-/// only every ten seconds, and for a worker that polls.
-const REASSIGNMENT_TIME_MAX: Duration = Duration::from_secs(22);
-/// How long a worker is watched while there is no task for it.
-const IDLE_TIME: Duration = Duration::from_millis(500);
+async fn start_job(sim: &Sim, name: &'static str, files: usize) -> SmallJob {
+    SmallJob::start(sim, name, &texts(files), Timeout::Usual).await
+}
 
 /// Goal: a worker gets a map task from the coordinator, and calls `map`.
 /// Method: one worker runs a job with one input file. The test ends when `map` is called.
-/// Error: the coordinator exits while its tasks are unfinished, or its reply names no file.
+/// Error: the coordinator's reply names no file.
 async fn first_task(sim: Sim) {
-    let mut job = SmallJob::start(&sim, "first task", 1).await;
-    job.start_worker_until_call(STOP_IN_MAP_FILE, "a worker should call `map`").await;
-    job.rig.report_passed();
+    let mut job = start_job(&sim, "first task", 1).await;
+    job.start_paused_worker(Map).await;
+    job.pass();
+}
+
+/// Goal: the coordinator does not exit in the middle of the map phase.
+/// Method: a worker is paused in the only map task for three seconds.
+/// Error: `coordinate` returns as soon as it has started its server, or has handed out a task.
+async fn coordinator_stays(sim: Sim) {
+    let mut job = start_job(&sim, "coordinator stays", 1).await;
+    job.start_paused_worker(Map).await;
+    if job.wait_until(WATCH_TIME, SmallJob::has_coordinator_exited).await {
+        job.fail("The coordinator exited although that task was unfinished.");
+    }
+    job.pass();
 }
 
 /// Goal: a worker goes on to the next task when it has finished one.
 /// Method: one worker runs a job with three input files. The test ends at the third call of `map`.
 /// Error: the worker asks only once, or the coordinator has only one map task.
 async fn every_file(sim: Sim) {
-    let mut job = SmallJob::start(&sim, "every file", 3).await;
-    let expected = |call| format!("with three input files, a worker should call `map` {call}");
-    let mut worker = job.start_worker_until_call(STOP_IN_MAP_FILE, &expected("three times")).await;
-    for call in ["a second time", "a third time"] {
-        create_stop_request_file(&job.rig, STOP_IN_MAP_FILE);
-        job.resume(&worker).await;
-        job.wait_until(Some(&mut worker), &expected(call), |rig| !rig.exists(STOP_IN_MAP_FILE))
-            .await;
+    let mut job = start_job(&sim, "every file", 3).await;
+    let worker = job.start_paused_worker(Map).await;
+    for call in ["second", "third"] {
+        if !job.resume_until_call(worker, Map).await {
+            let instead = job.describe_missing_event(worker, STEP_TIME_MAX).await;
+            job.fail(format!("It was resumed to call `map` a {call} time, but {instead}."));
+        }
     }
-    job.rig.report_passed();
+    job.pass();
 }
 
-/// Goal: one worker completes a job, and the coordinator then exits.
-/// Method: the worker counts the words of three small files. When the coordinator has exited, the
-/// output must equal that of the sequential program.
-/// Error: a file is mapped twice, a reduce task misses pairs, or the coordinator exits too early.
+/// Goal: a map task that is done is not handed out again.
+/// Method: one worker runs a job with one input file. It may do anything afterwards, even panic,
+/// except to call `map` again.
+/// Error: the coordinator does not record which tasks are done.
+async fn map_once(sim: Sim) {
+    let mut job = start_job(&sim, "map once", 1).await;
+    let worker = job.start_paused_worker(Map).await;
+    // The code for what follows the map phase need not exist yet.
+    job.rig.panics.ignore_from_now_on();
+    job.request_pause(Map);
+    job.resume(worker);
+    job.wait_until(WATCH_TIME, |job| job.has_paused_in(Map) || job.has_stopped()).await;
+    // On a machine that has stalled, the task may have timed out.
+    if job.has_paused_in(Map) && sim.now() < TASK_TIMEOUT {
+        job.fail("It was resumed at once, and then called `map` a second time.");
+    }
+    job.pass();
+}
+
+/// Goal: one worker produces the correct output.
+/// Method: the worker counts the words of three small files. The output must equal that of the
+/// sequential program.
+/// Error: a file is mapped twice, or a reduce task misses pairs or does not group them by key.
 async fn whole_job(sim: Sim) {
-    let mut job = SmallJob::start(&sim, "whole job", 3).await;
-    let expected = "a worker should call `reduce` after the map tasks";
-    let worker = job.start_worker_until_call(STOP_IN_REDUCE_FILE, expected).await;
-    job.check_completion(&worker, "with one worker").await;
+    let mut job = start_job(&sim, "whole job", 3).await;
+    let worker = job.start_paused_worker(Reduce).await;
+    job.resume(worker);
+    job.retell("One worker counted the words of 3 input files, and called `reduce`.");
+    job.wait_for_output(JOB_TIME_MAX).await;
+    job.pass();
 }
 
-/// Goal: workers run tasks at the same time, and a worker without a task waits for one.
-/// Method: a worker is paused in one of two map tasks. A second worker must run the other, and must
-/// not exit in the next half second. Then the first resumes, and the output must be correct.
+/// Goal: the coordinator and the worker exit when the job is done, and leave the correct output.
+/// Method: one worker counts the words of three small files.
+/// Error: the coordinator waits for ever, or the worker keeps calling a coordinator that has gone.
+async fn job_ends(sim: Sim) {
+    let mut job = start_job(&sim, "job ends", 3).await;
+    let worker = job.start_worker();
+    job.tell("One worker ran it.");
+    job.check_completion().await;
+    if !job.wait_until(JOB_TIME_MAX, |job| job.has_exited(worker)).await {
+        let seconds = JOB_TIME_MAX.as_secs();
+        job.fail(format!("The coordinator exited, but the worker still ran {seconds} s later."));
+    }
+    job.pass();
+}
+
+/// Goal: the coordinator does not exit before the last task is done.
+/// Method: the only worker is paused for three seconds in the job's last call of `reduce`.
+/// Error: a reduce task counts as done when it is handed out.
+async fn last_reduce(sim: Sim) {
+    let mut job = start_job(&sim, "last reduce", 1).await;
+    let (worker, keys) = (job.start_paused_worker(Reduce).await, job.correct.len());
+    for call in 2..=keys {
+        if job.resume_until_call(worker, Reduce).await {
+            continue;
+        }
+        if job.is_output_correct() {
+            sim.skip("the test cannot count the calls of `reduce`, which may run in parallel");
+        }
+        let instead = job.describe_missing_event(worker, STEP_TIME_MAX).await;
+        job.fail(format!("It was resumed to reduce key {call} of {keys}, but {instead}."));
+    }
+    if job.wait_until(WATCH_TIME, SmallJob::has_coordinator_exited).await {
+        job.retell("The only worker was paused in the job's last call of `reduce`.");
+        job.fail("The coordinator exited although that task was unfinished.");
+    }
+    job.pass();
+}
+
+/// Goal: a worker that finds no coordinator exits, with any status.
+/// Method: a worker is started in an empty folder.
+/// Error: the worker repeats a failed call for ever.
+async fn no_coordinator(sim: Sim) {
+    let rig = JobHarness::without_books(&sim, "no coordinator").ignoring_worker_panics();
+    let mut worker = rig.start_single_threaded_worker("wc");
+    let status = worker.wait_for_exit_within(JOB_TIME_MAX).await;
+    let seconds = JOB_TIME_MAX.as_secs();
+    sim.check(
+        status.is_some(),
+        format!("A worker was started without a coordinator. It still ran {seconds} s later."),
+    );
+    rig.report_passed();
+}
+
+/// Goal: a job completes if files, map outputs or partitions are empty.
+/// Method: three input files contain one word in all. The official tests never have such input.
+/// Error: a reduce task needs a file that a map task without pairs for it has not written.
+async fn tiny_inputs(sim: Sim) {
+    let texts = ["", "word", "1 2 3\n"];
+    let mut job = SmallJob::start_app(&sim, "tiny inputs", &texts, "wc", &["word 1"]).await;
+    job.tell("They contain one word in all, so all but one of the partitions are empty.");
+    job.start_worker();
+    job.check_completion().await;
+    job.pass();
+}
+
+/// Goal: a key goes to the same reduce task, whichever other keys its map task emits.
+/// Method: the three input files contain `a`, `c` and `a c`.
+/// Error: the number of an intermediate file depends on which partitions are empty.
+async fn few_words(sim: Sim) {
+    let texts = ["a", "c", "a c"];
+    let mut job = SmallJob::start_app(&sim, "few words", &texts, "wc", &["a 2", "c 2"]).await;
+    job.tell("They contain `a`, `c` and `a c`, so each word comes from two map tasks.");
+    job.start_worker();
+    job.check_completion().await;
+    job.pass();
+}
+
+/// Goal: two workers run map tasks at the same time.
+/// Method: a worker is paused in one of two map tasks, and a second worker must call `map`.
+/// Error: the coordinator hands out a task only when no other is running.
+async fn two_maps(sim: Sim) {
+    pause_two_workers(start_job(&sim, "two maps", 2).await, Map).await;
+}
+
+/// Goal: two workers run reduce tasks at the same time.
+/// Method: a worker is paused in a reduce task, and a second worker must call `reduce`.
+/// Error: the coordinator hands out a reduce task only when no other is running.
+async fn two_reduces(sim: Sim) {
+    pause_two_workers(start_job(&sim, "two reduces", 1).await, Reduce).await;
+}
+
+async fn pause_two_workers(mut job: SmallJob, function: Function) {
+    job.start_paused_worker(function).await;
+    job.start_paused_worker(function).await;
+    job.pass();
+}
+
+/// Goal: a task that a worker has just begun is not given to another worker.
+/// Method: two workers share one map task, which takes at least two seconds. The test counts the
+/// calls of `map` for a second and a half.
+/// Error: the coordinator does not record which tasks are running.
+async fn running_task(sim: Sim) {
+    count_map_calls(&sim, "running task", 1, WATCH_TIME / 2).await;
+}
+
+/// Goal: a worker without a task waits while a map task is unfinished.
+/// Method: a worker is paused in the only map task. A second worker must not exit in the next three
+/// seconds. Then the first resumes, and the output must be correct.
 /// Error: reduce tasks start before all map tasks are reported, or an idle worker exits.
 async fn idle_worker(sim: Sim) {
-    let mut job = SmallJob::start(&sim, "idle worker", 2).await;
-    let slow = job.start_worker_until_call(STOP_IN_MAP_FILE, "a worker should call `map`").await;
-    let expected =
-        "while one worker is in a map task, a second should call `map` for the other file";
-    let mut idle = job.start_worker_until_call(STOP_IN_MAP_FILE, expected).await;
-    job.resume(&idle).await;
-    sim.check(
-        idle.wait_for_exit_within(IDLE_TIME).await.is_none(),
-        "a worker should wait while another is still in a map task, but it exited",
-    );
-    job.check_completion(&slow, "after one map task was slow").await;
+    leave_second_worker_idle(start_job(&sim, "idle worker", 1).await, Map).await;
 }
 
-/// Goal: a task whose worker does not report is given to another worker.
-/// Method: a worker is paused for ever in the only map task, and a second worker must complete the
-/// job. The test waits for your task timeout, which `MR_TIMEOUT` may shorten to one second.
-/// Error: the coordinator never assigns a task a second time.
-async fn silent_worker(sim: Sim) {
-    let mut job = SmallJob::start_with(&sim, "silent worker", 1, |rig, files| {
-        rig.coordinator_with_short_task_timeout(files)
-    })
-    .await;
-    let _silent = job.start_worker_until_call(STOP_IN_MAP_FILE, "a worker should call `map`").await;
-    job.step_time_max = REASSIGNMENT_TIME_MAX;
-    let expected = "a worker has hung in the only map task, so a second worker should get that \
-                    task after ten seconds";
-    let second = job.start_worker_until_call(STOP_IN_MAP_FILE, expected).await;
-    job.check_completion(&second, "after a worker hung").await;
+/// Goal: a worker without a task waits while a reduce task is unfinished.
+/// Method: a worker is paused in a reduce task. A second worker runs the others, and must not exit
+/// in the next three seconds. Then the first resumes, and the output must be correct.
+/// Error: a worker is told to exit when all reduce tasks have been handed out.
+async fn idle_reducer(sim: Sim) {
+    leave_second_worker_idle(start_job(&sim, "idle reducer", 1).await, Reduce).await;
 }
 
-/// A job that counts the words of a few short files. Its application pauses a worker on request.
-struct SmallJob {
-    coordinator: Process,
-    /// The output of the sequential program.
-    correct: Vec<String>,
-    /// The time limit for each event that the test waits for, apart from the end of the job.
-    step_time_max: Duration,
-    sim: Sim,
-    rig: JobHarness,
+async fn leave_second_worker_idle(mut job: SmallJob, function: Function) {
+    let slow = job.start_paused_worker(function).await;
+    job.start_worker();
+    job.tell("Worker 2 was started, and had to wait for that task.");
+    // A coordinator that notices the pause may let the second worker complete the job.
+    if job.wait_until(WATCH_TIME, SmallJob::has_stopped).await {
+        job.check_output(WATCH_TIME);
+    }
+    job.resume(slow);
+    job.tell("Worker 1 was then resumed.");
+    job.check_completion().await;
+    job.pass();
 }
 
-impl SmallJob {
-    /// Starts a coordinator for `files` input files, and waits until it listens.
-    async fn start(sim: &Sim, name: &'static str, files: usize) -> Self {
-        Self::start_with(sim, name, files, |rig, files| rig.start_coordinator_for_files(files, &[]))
-            .await
+/// Goal: the output is correct if different workers run the map tasks.
+/// Method: two workers each map one file, and both files contain the same words.
+/// Error: each process seeds its hash function at random, so the workers disagree about a key.
+async fn shared_job(sim: Sim) {
+    let mut job = start_job(&sim, "shared job", 2).await;
+    let workers = [job.start_paused_worker(Map).await, job.start_paused_worker(Map).await];
+    job.retell("Two workers each ran a map task, and both input files contain the same words.");
+    for worker in workers {
+        job.resume(worker);
     }
-
-    /// Works like `start`, but starts the coordinator with `start_coordinator`.
-    async fn start_with(
-        sim: &Sim,
-        name: &'static str,
-        files: usize,
-        start_coordinator: fn(&JobHarness, &[String]) -> Process,
-    ) -> Self {
-        let rig = JobHarness::new(sim, name).ignoring_worker_panics();
-        // The files differ, so that the output shows if one of them is mapped in place of another.
-        let text =
-            |number| format!("{WORDS_FOR_ALL_PARTITIONS}{}", " more".repeat(1_usize << number));
-        let files: Vec<String> = (0..files)
-            .map(|number| rig.write_input(&format!("input-{number}"), text(number)))
-            .collect();
-        skip_unless_stopping_app_exists(&rig, &files[0]).await;
-        let correct = rig.run_sequential_on_files(STOPPING_APP_NAME, &files).await;
-        let coordinator = start_coordinator(&rig, &files);
-        let mut job =
-            Self { coordinator, correct, step_time_max: STEP_TIME_MAX, sim: sim.clone(), rig };
-        let expected = format!("the coordinator should listen on `{SOCKET}`");
-        job.wait_until(None, &expected, |rig| rig.exists(SOCKET)).await;
-        job
-    }
-
-    /// Starts a worker, and returns it once it pauses in the function that `request` selects.
-    async fn start_worker_until_call(&mut self, request: &str, expected: &str) -> Process {
-        create_stop_request_file(&self.rig, request);
-        let mut worker = self.rig.start_single_threaded_worker(STOPPING_APP_NAME);
-        self.wait_until(Some(&mut worker), expected, |rig| !rig.exists(request)).await;
-        worker
-    }
-
-    /// Waits until `condition` holds. Fails with the sentence `expected` if time runs out, or as
-    /// soon as the coordinator or `worker` has exited.
-    async fn wait_until(
-        &mut self,
-        mut worker: Option<&mut Process>,
-        expected: &str,
-        condition: impl Fn(&JobHarness) -> bool,
-    ) {
-        let start = Instant::now();
-        while !condition(&self.rig) {
-            let mut instead = None;
-            if start.elapsed() > self.step_time_max {
-                instead = Some(format!("it did not within {} s", self.step_time_max.as_secs()));
-            }
-            if let Some(worker) = &mut worker
-                && worker.wait_for_exit_within(POLL_INTERVAL).await.is_some()
-            {
-                instead = Some("the worker exited first".to_owned());
-            }
-            if self.coordinator.wait_for_exit_within(POLL_INTERVAL).await.is_some() {
-                instead = Some("the coordinator exited first".to_owned());
-            }
-            if let Some(instead) = instead.filter(|_| !condition(&self.rig)) {
-                self.sim.fail(format!("{expected}, but {instead}"));
-            }
-        }
-    }
-
-    /// Resumes `worker`, and checks that the coordinator exits and leaves the correct output.
-    async fn check_completion(mut self, worker: &Process, situation: &str) {
-        self.resume(worker).await;
-        if self.coordinator.wait_for_exit_within(JOB_TIME_MAX).await.is_none() {
-            let is_correct = self.rig.merged_output_lines() == self.correct;
-            self.sim.fail(format!(
-                "the job should end {situation}, but the coordinator is still running after {} s, \
-                 and the output is {}",
-                JOB_TIME_MAX.as_secs(),
-                if is_correct { "complete" } else { "wrong or incomplete" }
-            ));
-        }
-        let output = self.rig.merged_output_lines();
-        self.sim.check(
-            output == self.correct,
-            format!(
-                "the coordinator exited {situation}, but `mr-out-*` differs from the output of the \
-                 sequential program\n{}",
-                describe_first_difference(&output, &self.correct)
-            ),
-        );
-        self.rig.report_passed();
-    }
-
-    /// Resumes a worker that has taken a request to pause. It removes the request's file first, so
-    /// it may not have paused yet, and a signal that came too early would be lost.
-    async fn resume(&self, worker: &Process) {
-        if timeout(STEP_TIME_MAX, worker.wait_until_stopped()).await != Ok(true) {
-            self.sim
-                .skip("the test cannot pause your worker, which may run tasks in another process");
-        }
-        worker.signal(Signal::SIGCONT);
-    }
+    job.check_completion().await;
+    job.pass();
 }

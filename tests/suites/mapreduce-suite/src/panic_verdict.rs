@@ -3,12 +3,17 @@
 //! The course ignores how a worker ends, and its own skeleton dies with an error once the
 //! coordinator is gone. A worker's panic alone therefore does not fail an official test.
 
-use std::{path::PathBuf, time::Duration};
+use std::{path::PathBuf, sync::Arc, time::Duration};
 
 use protocol::FailureKind;
-use simulator::Sim;
+use simulator::{Lock, Sim};
 
-use super::{panics::Panic, started::ProcessList, test_folder::find_files};
+use super::{
+    interface::{COORDINATOR, WORKER},
+    panics::Panic,
+    started::ProcessList,
+    test_folder::find_files,
+};
 
 /// The start of the panic message of a function that a guided handout leaves to the student.
 const UNWRITTEN_FUNCTION_PREFIX: &str = "not yet implemented: Lab ";
@@ -24,18 +29,51 @@ pub(super) enum PanicVerdict {
     Ignored,
 }
 
+/// What a test knows about the panics of all its processes. Clones share the same record.
+#[derive(Clone, Default)]
+pub(super) struct PanicRecord(Arc<Lock<PanicState>>);
+
+#[derive(Default)]
+struct PanicState {
+    /// The first panic of a worker whose coordinator was still running. A later panic may only mean
+    /// that the worker could not reach the coordinator.
+    first: Option<Panic>,
+    is_ignoring: bool,
+}
+
+impl PanicRecord {
+    /// Lets every process panic from now on, even the coordinator.
+    pub(super) fn ignore_from_now_on(&self) {
+        self.0.lock().is_ignoring = true;
+    }
+
+    /// Makes a worker's panic, if there was one, the failure of a test that is about to fail with
+    /// the message `story`.
+    pub(super) fn blame_worker_panic(&self, sim: &Sim, story: &str) {
+        let first = self.0.lock().first.take();
+        if let Some(Panic { file, line, message }) = first {
+            let message = format!("{message}\nThis was a worker's panic. {story}");
+            sim.note_failure(FailureKind::Panic, message, &file, line);
+        }
+    }
+}
+
 /// Reports the panics of one process.
 #[derive(Clone)]
 pub(super) struct PanicReporter {
     pub(super) sim: Sim,
     pub(super) verdict: PanicVerdict,
     pub(super) processes: ProcessList,
+    pub(super) record: PanicRecord,
     /// The working directory of the process.
     pub(super) folder: PathBuf,
 }
 
 impl PanicReporter {
     pub(super) fn report(&self, panic: Panic) {
+        if self.record.0.lock().is_ignoring {
+            return;
+        }
         let Panic { file, line, message } = &panic;
         if self.verdict == PanicVerdict::Failure || message.starts_with(UNWRITTEN_FUNCTION_PREFIX) {
             return self.sim.note_failure(FailureKind::Panic, message.clone(), file, *line);
@@ -44,6 +82,9 @@ impl PanicReporter {
             let summary = message.lines().next().unwrap_or_default();
             let warning = format!("a worker panicked at {file}:{line}: {summary}");
             self.sim.checks().report_warning("worker panic", warning);
+        }
+        if self.processes.is_running(COORDINATOR) {
+            self.record.0.lock().first.get_or_insert_with(|| panic.clone());
         }
         tokio::spawn(self.clone().fail_if_job_gets_stuck(panic));
     }
@@ -55,7 +96,7 @@ impl PanicReporter {
             let started = self.processes.count();
             tokio::time::sleep(Duration::from_secs(1)).await;
             let is_stuck = self.processes.count() == started
-                && !self.processes.has_running_worker()
+                && !self.processes.is_running(WORKER)
                 && !self.has_output();
             seconds = if is_stuck { seconds + 1 } else { 0 };
         }

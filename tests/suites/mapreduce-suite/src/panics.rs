@@ -7,7 +7,7 @@ const BACKTRACE_HEADING: &str = "stack backtrace:";
 const PANIC_LINE_MARKER: &str = " panicked at ";
 
 /// A panic of another process.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Panic {
     pub(super) file: String,
     pub(super) line: u32,

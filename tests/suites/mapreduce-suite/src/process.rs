@@ -29,6 +29,11 @@ use super::{
     started::{ProcessHandle, ProcessList},
 };
 
+const LISTEN_POLL_INTERVAL: Duration = Duration::from_millis(20);
+const LISTEN_POLLS_MAX: u32 = 50;
+/// The flags that `/proc/net/unix` shows for a socket that accepts connections.
+const LISTENING_FLAGS: &str = "00010000";
+
 /// A process that is killed when this is dropped. Its output goes to a file. If it panics, the test
 /// fails immediately, except that a worker's panic is only a warning in a run that is not strict.
 pub struct Process {
@@ -100,6 +105,30 @@ impl Process {
     pub fn signal(&self, signal: Signal) {
         // The process may have just exited, but its PID is not reused until it has been waited for.
         kill(Pid::from_raw(self.pid), signal).expect("our own process can be signalled");
+    }
+
+    /// Waits until the process, which has created its socket, also listens on it. A connection
+    /// would be refused in between, and a trial connection might confuse the process. Where `/proc`
+    /// does not tell, this waits for a second, as the course does.
+    pub(super) async fn wait_until_listening(&self) {
+        for _ in 0..LISTEN_POLLS_MAX {
+            if self.is_known_to_listen() {
+                return;
+            }
+            tokio::time::sleep(LISTEN_POLL_INTERVAL).await;
+        }
+    }
+
+    fn is_known_to_listen(&self) -> bool {
+        let open = fs::read_dir(format!("/proc/{}/fd", self.pid)).into_iter().flatten().flatten();
+        let open: Vec<PathBuf> = open.filter_map(|file| file.path().read_link().ok()).collect();
+        let sockets = fs::read_to_string("/proc/net/unix").unwrap_or_default();
+        sockets.lines().any(|line| match line.split_whitespace().collect::<Vec<_>>()[..] {
+            [_, _, _, LISTENING_FLAGS, _, _, inode, ..] => {
+                open.contains(&format!("socket:[{inode}]").into())
+            }
+            _ => false,
+        })
     }
 
     /// Waits until a signal has stopped the process. Returns false if it exits instead, and then

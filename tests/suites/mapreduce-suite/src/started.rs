@@ -13,7 +13,7 @@ use simulator::{Lock, Sim};
 
 use super::{
     interface::{COORDINATOR, WORKER},
-    panics,
+    panics::{self, Panic},
     work::JobProgress,
 };
 
@@ -92,9 +92,9 @@ impl ProcessList {
         self.0.lock().len()
     }
 
-    /// Returns whether any worker is still running.
-    pub(super) fn has_running_worker(&self) -> bool {
-        self.0.lock().iter().any(|one| one.program == WORKER && !one.is_silent)
+    /// Returns whether any process of this program is still running.
+    pub(super) fn is_running(&self, program: &str) -> bool {
+        self.0.lock().iter().any(|one| one.program == program && !one.is_silent)
     }
 
     /// Adds a process to the list.
@@ -226,7 +226,9 @@ impl ProcessRecord {
     fn last_message(&self) -> Option<String> {
         let text = fs::read_to_string(&self.log).ok()?;
         match panics::first_panic_in_log(&text) {
-            Some(panic) => Some(format!("panicked at {}:{}", panic.file, panic.line)),
+            Some(Panic { file, line, message }) => {
+                Some(format!("panicked at {file}:{line}: {}", message.replace('\n', " ")))
+            }
             None => last_error_or_lines(&text),
         }
     }

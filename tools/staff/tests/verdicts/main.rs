@@ -6,6 +6,7 @@
 //! Most tests call `make` as a student would.
 
 mod last_screen;
+mod mapreduce;
 mod ordinary;
 mod rules;
 mod spring_2026;

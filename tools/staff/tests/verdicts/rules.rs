@@ -18,14 +18,16 @@ use crate::{classic_crates, classic_stack, patch_file, workspace};
 const STARTING_SEEDS: [u64; 3] = [1, 101, 201];
 
 /// Returns the rules of a lab, each with its step and its milestone.
-fn rules_of(lab: &'static Lab) -> Vec<(&'static Step, &'static Milestone, &'static Rule)> {
+pub(crate) fn rules_of(
+    lab: &'static Lab,
+) -> Vec<(&'static Step, &'static Milestone, &'static Rule)> {
     let milestones =
         lab.steps().flat_map(|step| milestones_of(step).iter().map(move |it| (step, it)));
     milestones.flat_map(|(step, it)| it.rules.iter().map(move |rule| (step, it, rule))).collect()
 }
 
 /// Returns the names of the switches that violate a rule of `lab`.
-fn violations_of(lab: &Lab, rule: &Rule) -> BTreeSet<String> {
+pub(crate) fn violations_of(lab: &Lab, rule: &Rule) -> BTreeSet<String> {
     let patch = fs::read_to_string(patch_file(&format!("violations/{}", lab.solution)));
     let switch = Regex::new(&format!(r#"mistake\("({}(?:/[^"]+)?)"\)"#, rule.id));
     let (patch, switch) = (patch.unwrap_or_default(), switch.expect("an ID is a plain word"));
@@ -45,7 +47,7 @@ fn build_classic_stack(lab: &Lab) -> PathBuf {
 }
 
 /// Checks one milestone with a violation. Returns the screen unless it reports `rule` as failed.
-fn screen_without_rule(
+pub(crate) fn screen_without_rule(
     mut lab_command: Command,
     (step, milestone, rule): (&Step, &Milestone, &Rule),
     violation: &str,
@@ -67,7 +69,7 @@ fn screen_without_rule(
 
 /// Asserts that with each violation, and from each of `seeds`, the first rule of its milestone that
 /// fails is its own. `lab_command` returns a `lab` whose suites have the patched solution.
-pub(crate) fn assert_violations_fail_their_rules(
+fn assert_violations_fail_their_rules(
     lab: &'static Lab,
     lab_command: impl Fn() -> Command,
     seeds: &[u64],

@@ -61,7 +61,7 @@ pub fn coordinate(files: &[String], reduces: u32) -> Result<()> {
 /// Returns an error if a task cannot be completed.
 pub fn work(app: &dyn Application) -> Result<()> {
     let _ = app;
-    // A call fails once the coordinator has exited, and the worker should then exit too.
+    // A call fails if no coordinator is listening.
     let _reply: Option<bool> = rpc::call(SOCKET, &Question::IsAnybodyThere).ok();
     Ok(())
 }

@@ -1,0 +1,430 @@
+//! A job with a few words of input, in which a test pauses, resumes and kills the workers.
+//!
+//! It works with any design, because it observes only the calls of `map` and `reduce`, the
+//! processes and the files. Each step waits for an event, so a busy machine only slows it down.
+
+use std::{fmt, fs, process::ExitStatus, time::Duration};
+
+use futures::FutureExt;
+use nix::sys::signal::Signal;
+use simulator::Sim;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::{
+    harness::{JobHarness, describe_first_difference},
+    interface::{SEQUENTIAL, SOCKET},
+    process::Process,
+};
+
+/// The time after which the lab reassigns a task.
+pub(super) const TASK_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time limit for the next call of `map` or `reduce`, if no task has to time out first.
+pub(super) const STEP_TIME_MAX: Duration = TASK_TIMEOUT;
+/// The time limit for reassigning a task. It allows for a coordinator that looks for expired tasks
+/// only every ten seconds, and for a worker that polls.
+pub(super) const REASSIGNMENT_TIME_MAX: Duration = Duration::from_secs(22);
+/// The time limit for the end of a job. It allows for one task that times out.
+pub(super) const JOB_TIME_MAX: Duration = Duration::from_secs(30);
+/// How long a test watches for something that must not happen. The course's coordinator takes up to
+/// two seconds to exit.
+pub(super) const WATCH_TIME: Duration = Duration::from_secs(3);
+
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// The most that one poll counts towards a time limit. If it took longer, the machine has stalled,
+/// and the job's processes could not run either.
+const POLL_TIME_MAX: Duration = Duration::from_millis(100);
+
+/// The application that counts words, and pauses its worker on request.
+const PAUSING_APP: &str = "stop";
+/// The course's hash function sends at least one of these words to each of the ten partitions.
+const WORDS_FOR_ALL_PARTITIONS: &str = "a b c d e f g h i j k l m n o p q r s t u v w x y z";
+
+/// Returns the texts of `count` input files. They differ, so that the output shows if one of them
+/// is mapped in place of another.
+pub(super) fn texts(count: usize) -> Vec<String> {
+    let text = |number| format!("{WORDS_FOR_ALL_PARTITIONS}{}", " more".repeat(1_usize << number));
+    (0..count).map(text).collect()
+}
+
+/// A function of the application.
+#[derive(Clone, Copy)]
+pub(super) enum Function {
+    Map,
+    Reduce,
+}
+
+impl Function {
+    /// Returns the name of the file that makes the next caller of this function pause. The caller
+    /// removes the file.
+    fn pause_request(self) -> String {
+        format!("mr-worker-stop-{self}")
+    }
+}
+
+impl fmt::Display for Function {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Map => "map",
+            Self::Reduce => "reduce",
+        })
+    }
+}
+
+/// The task timeout that a job's coordinator is asked to use.
+#[derive(Clone, Copy)]
+pub(super) enum Timeout {
+    Usual,
+    /// One second, unless the coordinator ignores `MR_TIMEOUT`.
+    Short,
+}
+
+/// Identifies a worker. It is displayed as its number, counted from 1.
+#[derive(Clone, Copy)]
+pub(super) struct Worker(usize);
+
+impl fmt::Display for Worker {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        (self.0 + 1).fmt(f)
+    }
+}
+
+enum WorkerState {
+    Running(Process),
+    Paused(Process),
+    Exited(ExitStatus),
+    Killed,
+}
+
+/// A running job, and the story of what the test has done to it.
+pub(super) struct SmallJob {
+    coordinator: Process,
+    coordinator_status: Option<ExitStatus>,
+    workers: Vec<WorkerState>,
+    app: &'static str,
+    /// The sorted lines that the output must have.
+    pub(super) correct: Vec<String>,
+    /// The sentences with which a failure's message begins.
+    story: String,
+    pub(super) rig: JobHarness,
+}
+
+impl SmallJob {
+    /// Starts a job that counts the words of these texts, and whose workers can be paused.
+    pub(super) async fn start(
+        sim: &Sim,
+        name: &'static str,
+        texts: &[impl AsRef<str>],
+        task_timeout: Timeout,
+    ) -> Self {
+        let (rig, files) = write_inputs(sim, name, texts);
+        let mut trial = rig.start(SEQUENTIAL, &[PAUSING_APP, &files[0]]);
+        if !trial.wait_for_exit().await.success() {
+            sim.skip("these programs lack the application `stop`, which is in `src/given/apps`");
+        }
+        let correct = rig.run_sequential_on_files(PAUSING_APP, &files).await;
+        Self::start_coordinator(rig, &files, task_timeout, PAUSING_APP, correct).await
+    }
+
+    /// Starts a job of another application, whose output must have the lines `correct`.
+    pub(super) async fn start_app(
+        sim: &Sim,
+        name: &'static str,
+        texts: &[impl AsRef<str>],
+        app: &'static str,
+        correct: &[&str],
+    ) -> Self {
+        let (rig, files) = write_inputs(sim, name, texts);
+        let correct = correct.iter().copied().map(str::to_owned).collect();
+        Self::start_coordinator(rig, &files, Timeout::Usual, app, correct).await
+    }
+
+    /// Starts the coordinator, and waits until it listens.
+    async fn start_coordinator(
+        rig: JobHarness,
+        files: &[String],
+        task_timeout: Timeout,
+        app: &'static str,
+        correct: Vec<String>,
+    ) -> Self {
+        let coordinator = match task_timeout {
+            Timeout::Usual => rig.start_coordinator_for_files(files, &[]),
+            Timeout::Short => rig.coordinator_with_short_task_timeout(files),
+        };
+        let plural = if files.len() == 1 { "" } else { "s" };
+        let story = format!("The job has {} input file{plural}.", files.len());
+        let workers = Vec::new();
+        let mut job =
+            Self { coordinator, coordinator_status: None, workers, app, correct, story, rig };
+        let listens = |job: &Self| job.rig.exists(SOCKET);
+        job.wait_until(STEP_TIME_MAX, |job| listens(job) || job.has_coordinator_exited()).await;
+        if !listens(&job) {
+            let when = job.describe_moment(STEP_TIME_MAX);
+            job.fail(format!("{when}, the coordinator's socket `{SOCKET}` did not exist."));
+        }
+        job.coordinator.wait_until_listening().await;
+        job
+    }
+
+    /// Adds a sentence to the story.
+    pub(super) fn tell(&mut self, sentence: impl fmt::Display) {
+        self.story = format!("{} {sentence}", self.story);
+    }
+
+    /// Replaces the story so far with a summary.
+    pub(super) fn retell(&mut self, summary: impl fmt::Display) {
+        self.story = summary.to_string();
+    }
+
+    /// Fails the test with the story and its `outcome`, or with a worker's panic if there was one.
+    #[track_caller]
+    pub(super) fn fail(&self, outcome: impl fmt::Display) -> ! {
+        let story = format!("{} {outcome}", self.story);
+        self.rig.panics.blame_worker_panic(&self.rig.sim, &story);
+        self.rig.sim.fail(story)
+    }
+
+    pub(super) fn start_worker(&mut self) -> Worker {
+        self.workers.push(WorkerState::Running(self.rig.start_single_threaded_worker(self.app)));
+        Worker(self.workers.len() - 1)
+    }
+
+    /// Starts a worker for which there is a task, and returns it once it pauses in `function`.
+    pub(super) async fn start_paused_worker(&mut self, function: Function) -> Worker {
+        self.start_paused_worker_within(STEP_TIME_MAX, function).await
+    }
+
+    /// Works like `start_paused_worker`, with another time limit.
+    pub(super) async fn start_paused_worker_within(
+        &mut self,
+        limit: Duration,
+        function: Function,
+    ) -> Worker {
+        self.request_pause(function);
+        let worker = self.start_worker();
+        if !self.wait_for_pause(worker, function, limit).await {
+            let instead = self.describe_missing_event(worker, limit).await;
+            self.fail(format!("Worker {worker} was started to call `{function}`, but {instead}."));
+        }
+        self.tell(format!("Worker {worker} was paused in `{function}`."));
+        worker
+    }
+
+    /// Resumes a worker, and returns whether it has paused again in `function`. No other worker may
+    /// be running.
+    pub(super) async fn resume_until_call(&mut self, worker: Worker, function: Function) -> bool {
+        self.request_pause(function);
+        self.resume(worker);
+        self.wait_for_pause(worker, function, STEP_TIME_MAX).await
+    }
+
+    /// Makes the next worker that calls `function` pause.
+    pub(super) fn request_pause(&self, function: Function) {
+        fs::write(self.rig.working_directory().join(function.pause_request()), "")
+            .expect("the working directory can be written");
+    }
+
+    /// Returns whether a worker has taken the latest request to pause in `function`.
+    pub(super) fn has_paused_in(&self, function: Function) -> bool {
+        !self.rig.exists(&function.pause_request())
+    }
+
+    /// Waits until `worker` takes the request to pause. Withdraws the request and returns false if
+    /// the worker exits or time runs out.
+    async fn wait_for_pause(
+        &mut self,
+        worker: Worker,
+        function: Function,
+        limit: Duration,
+    ) -> bool {
+        self.wait_until(limit, |job| job.has_paused_in(function) || job.has_exited(worker)).await;
+        let request = self.rig.working_directory().join(function.pause_request());
+        let is_taken = fs::remove_file(request).is_err();
+        if is_taken {
+            let process = self.take_process(worker);
+            // The worker removes the request first, so it may not have stopped yet. A signal to
+            // resume would then be lost.
+            if timeout(STEP_TIME_MAX, process.wait_until_stopped()).await != Ok(true) {
+                self.skip_because_worker_cannot_pause();
+            }
+            self.workers[worker.0] = WorkerState::Paused(process);
+        }
+        is_taken
+    }
+
+    /// Resumes a worker if it is paused.
+    pub(super) fn resume(&mut self, worker: Worker) {
+        if matches!(self.workers[worker.0], WorkerState::Paused(_)) {
+            let process = self.take_process(worker);
+            process.signal(Signal::SIGCONT);
+            self.workers[worker.0] = WorkerState::Running(process);
+        }
+    }
+
+    /// Kills a worker unless it has exited.
+    pub(super) async fn kill(&mut self, worker: Worker) {
+        if !self.has_exited(worker) {
+            self.take_process(worker).kill().await;
+        }
+    }
+
+    /// Removes the process of a worker that has just paused, or is known to exist.
+    fn take_process(&mut self, worker: Worker) -> Process {
+        match std::mem::replace(&mut self.workers[worker.0], WorkerState::Killed) {
+            WorkerState::Running(process) | WorkerState::Paused(process) => process,
+            WorkerState::Exited(_) | WorkerState::Killed => self.skip_because_worker_cannot_pause(),
+        }
+    }
+
+    fn skip_because_worker_cannot_pause(&self) -> ! {
+        self.rig
+            .sim
+            .skip("the test cannot pause your worker, which may run tasks in another process")
+    }
+
+    pub(super) fn has_exited(&self, worker: Worker) -> bool {
+        matches!(self.workers[worker.0], WorkerState::Exited(_))
+    }
+
+    pub(super) fn has_coordinator_exited(&self) -> bool {
+        self.coordinator_status.is_some()
+    }
+
+    /// Returns whether the output can no longer change unless the test resumes or starts a worker.
+    pub(super) fn has_stopped(&self) -> bool {
+        let is_running = |state: &WorkerState| matches!(state, WorkerState::Running(_));
+        self.has_coordinator_exited() || !self.workers.iter().any(is_running)
+    }
+
+    /// Waits until `condition` holds, and returns false if it does not within `limit`.
+    pub(super) async fn wait_until(
+        &mut self,
+        limit: Duration,
+        condition: impl Fn(&Self) -> bool,
+    ) -> bool {
+        let mut waited = Duration::ZERO;
+        loop {
+            let start = Instant::now();
+            self.note_exits();
+            if condition(self) {
+                return true;
+            }
+            if waited >= limit {
+                return false;
+            }
+            sleep(POLL_INTERVAL).await;
+            waited += start.elapsed().min(POLL_TIME_MAX);
+        }
+    }
+
+    fn note_exits(&mut self) {
+        self.coordinator_status = self.coordinator.wait_for_exit().now_or_never();
+        for state in &mut self.workers {
+            if let WorkerState::Running(process) = state
+                && let Some(status) = process.wait_for_exit().now_or_never()
+            {
+                *state = WorkerState::Exited(status);
+            }
+        }
+    }
+
+    /// Says what happened instead of something that `worker` should have done within `limit`.
+    pub(super) async fn describe_missing_event(
+        &mut self,
+        worker: Worker,
+        limit: Duration,
+    ) -> String {
+        let instead = match self.workers[worker.0] {
+            WorkerState::Exited(status) => format!("it exited ({status})"),
+            _ => format!("it did not within {} s", limit.as_secs()),
+        };
+        // A worker may notice that the coordinator has gone before the test does.
+        if self.wait_until(POLL_TIME_MAX * 5, Self::has_coordinator_exited).await {
+            return format!("{instead}, and the coordinator has exited");
+        }
+        instead
+    }
+
+    /// Says when a wait of at most `limit` ended, as the start of a sentence.
+    fn describe_moment(&self, limit: Duration) -> String {
+        let exited = self.workers.iter().enumerate().rev().find_map(|(index, state)| match state {
+            WorkerState::Exited(status) => Some((Worker(index), status)),
+            _ => None,
+        });
+        match (self.coordinator_status, exited) {
+            (Some(status), _) => format!("When the coordinator had exited ({status})"),
+            (None, Some((worker, status))) if self.has_stopped() => {
+                format!("When worker {worker} had exited ({status})")
+            }
+            (None, _) => format!("After {} s", limit.as_secs()),
+        }
+    }
+
+    /// Returns the sorted, nonempty lines of `mr-out*`. Workers may be renaming files meanwhile.
+    fn output(&self) -> Vec<String> {
+        let names = self.rig.file_names().into_iter().filter(|name| name.starts_with("mr-out"));
+        let files = names.filter_map(|name| fs::read(self.rig.working_directory().join(name)).ok());
+        let text = String::from_utf8_lossy(&files.collect::<Vec<_>>().join(&b'\n')).into_owned();
+        let mut lines: Vec<_> =
+            text.lines().filter(|line| !line.is_empty()).map(str::to_owned).collect();
+        lines.sort_unstable();
+        lines
+    }
+
+    pub(super) fn is_output_correct(&self) -> bool {
+        self.output() == self.correct
+    }
+
+    /// Fails unless the output is correct now, after a wait of at most `limit`.
+    #[track_caller]
+    pub(super) fn check_output(&self, limit: Duration) {
+        let output = self.output();
+        if output != self.correct {
+            let is_part = output.iter().all(|line| self.correct.contains(line))
+                && output.len() < self.correct.len();
+            self.fail(format!(
+                "{}, the output was {}.\n{}",
+                self.describe_moment(limit),
+                if is_part { "incomplete" } else { "wrong" },
+                describe_first_difference(&output, &self.correct)
+            ));
+        }
+    }
+
+    /// Waits until the output is correct. Fails as soon as no worker can complete it any more.
+    pub(super) async fn wait_for_output(&mut self, limit: Duration) {
+        let is_in_time =
+            self.wait_until(limit, |job| job.has_stopped() || job.is_output_correct()).await;
+        if !is_in_time || self.has_stopped() {
+            self.check_output(limit);
+        }
+    }
+
+    /// Checks that the coordinator exits, and leaves the correct output.
+    pub(super) async fn check_completion(&mut self) {
+        self.wait_for_output(JOB_TIME_MAX).await;
+        if !self.wait_until(JOB_TIME_MAX, Self::has_coordinator_exited).await {
+            self.fail(format!(
+                "The output was complete, but the coordinator was still running {} s later.",
+                JOB_TIME_MAX.as_secs()
+            ));
+        }
+        self.check_output(JOB_TIME_MAX);
+    }
+
+    /// Reports that the test has passed, and kills the job's processes.
+    pub(super) fn pass(self) {
+        self.rig.report_passed();
+    }
+}
+
+/// Sets up a test's folder, and returns it with the paths of input files that have these texts.
+fn write_inputs(
+    sim: &Sim,
+    name: &'static str,
+    texts: &[impl AsRef<str>],
+) -> (JobHarness, Vec<String>) {
+    let rig = JobHarness::without_books(sim, name).ignoring_worker_panics();
+    let write = |(number, text): (usize, &str)| rig.write_input(&format!("input-{number}"), text);
+    let files = texts.iter().map(AsRef::as_ref).enumerate().map(write).collect();
+    (rig, files)
+}
