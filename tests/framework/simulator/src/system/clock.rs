@@ -97,15 +97,26 @@ fn read_monotonic_clock() -> Duration {
 /// Returns the Unix time. Programs use it as a unique ID or as a source of randomness, so each
 /// reading is later than the last, and its digits below a millisecond come from the seed.
 fn read_calendar_clock() -> Duration {
-    let (now, last) = (nanoseconds_since_start(), LAST_CALENDAR_READING.load(Relaxed));
-    let mut rng = SmallRng::seed_from_u64(SEED.load(Relaxed) ^ last);
-    let reading = if last <= now {
-        now + rng.random_range(1..1_000_000)
-    } else {
-        last + rng.random_range(1_000..2_000)
-    };
-    LAST_CALENDAR_READING.store(reading, Relaxed);
+    let reading = advance_calendar(&LAST_CALENDAR_READING, nanoseconds_since_start());
     CALENDAR_START + Duration::from_nanos(reading)
+}
+
+/// Stores and returns the reading that follows `last_reading` at the time `now`. It does so in one
+/// atomic step, so that two threads never get the same reading.
+fn advance_calendar(last_reading: &AtomicU64, now: u64) -> u64 {
+    let mut last = last_reading.load(Relaxed);
+    loop {
+        let mut rng = SmallRng::seed_from_u64(SEED.load(Relaxed) ^ last);
+        let reading = if last <= now {
+            now + rng.random_range(1..1_000_000)
+        } else {
+            last + rng.random_range(1_000..2_000)
+        };
+        match last_reading.compare_exchange(last, reading, Relaxed, Relaxed) {
+            Ok(_) => return reading,
+            Err(newer) => last = newer,
+        }
+    }
 }
 
 /// A deadline on the virtual monotonic clock, for a call that blocks its thread. The kernel cannot
@@ -174,4 +185,23 @@ unsafe fn read_real_clock(clock: libc::clockid_t, time: *mut libc::timespec) -> 
     });
     // SAFETY: the caller guarantees that `time` is valid for writes.
     unsafe { ORIGINAL(clock, time) }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::thread;
+
+    use super::*;
+
+    #[test]
+    fn threads_never_get_the_same_calendar_reading() {
+        let last = AtomicU64::new(0);
+        let read = || (0..100_000).map(|_| advance_calendar(&last, 0)).collect::<Vec<_>>();
+        let mut readings = thread::scope(|scope| {
+            let threads = [(); 4].map(|()| scope.spawn(read));
+            threads.map(|thread| thread.join().expect("the thread does not panic")).concat()
+        });
+        readings.sort_unstable();
+        assert_eq!(readings.windows(2).filter(|pair| pair[0] == pair[1]).count(), 0);
+    }
 }
