@@ -11,11 +11,6 @@ use trace::{
 
 use crate::{Line, Moment, contents, old_traces};
 
-/// A request field whose name contains one of these strings is assumed to only route the request,
-/// so it may change between the attempts of one call.
-const ROUTING_FIELDS: [&str; 10] =
-    ["conf", "cfg", "gid", "group", "shard", "leader", "server", "epoch", "attempt", "retr"];
-
 /// One call of one client, with all its attempts.
 #[derive(Debug)]
 pub(super) struct Call<'a> {
@@ -134,7 +129,9 @@ pub(super) fn calls_in_trace(trace: &Trace) -> Vec<Call<'_>> {
     let mut attempts = FxHashMap::default();
     let has_groups = trace.servers().iter().any(|server| gid_of(server).is_some());
     let is_versioned = crate::has_versioned_puts(trace);
-    let has_configuration_server = trace.header.part == "shardkv1";
+    // With versioned puts, group 0 stores the configurations if there are other groups.
+    let has_configuration_server =
+        is_versioned && trace.servers().iter().any(|server| gid_of(server) > Some(0));
     for (event, fields) in trace.events.iter().enumerate() {
         let at = Moment { event, micros: fields.micros() };
         match fields.kind() {
@@ -265,16 +262,16 @@ impl<'a> Call<'a> {
         self.answer.as_ref().is_some_and(|answer| answer.at.event < before)
     }
 
-    /// Returns the names and values of the request's fields that can identify the call: numbers and
-    /// long strings, except for the key, the value, and fields that only route the request.
-    pub(super) fn identifying_fields(&self, attempt: &Attempt<'a>) -> Vec<(&'a str, &'a str)> {
+    /// Returns the names and values of the request's numbers, and of its long strings with a digit,
+    /// except for the key and the value.
+    pub(super) fn numeric_fields(&self, attempt: &Attempt<'a>) -> Vec<(&'a str, &'a str)> {
         let mut fields = Vec::new();
         let mut name = "";
         for (position, part) in attempt.request.split('"').enumerate() {
             if position % 2 == 1 {
                 let is_text = self.key.starts_with(part) || self.value.starts_with(part);
-                let is_id = part.len() >= 8 && part.bytes().any(|byte| byte.is_ascii_digit());
-                fields.extend((is_id && !is_text).then_some((name, part)));
+                let has_number = part.len() >= 8 && part.bytes().any(|byte| byte.is_ascii_digit());
+                fields.extend((has_number && !is_text).then_some((name, part)));
                 continue;
             }
             for word in part.split([' ', '(', ')', '[', ']']) {
@@ -283,10 +280,6 @@ impl<'a> Call<'a> {
                 fields.extend(value.parse::<i128>().is_ok().then_some((name, value)));
             }
         }
-        fields.retain(|(name, _)| {
-            let name = name.to_lowercase();
-            name != "num" && !ROUTING_FIELDS.iter().any(|part| name.contains(part))
-        });
         fields
     }
 

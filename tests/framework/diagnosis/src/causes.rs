@@ -1,11 +1,17 @@
 //! The table of the causes that a diagnosis can name.
 //!
 //! A row has the form `id(arguments), Symptom => "finding", "advice";`, and defines the function
-//! `id`, which creates that cause. The finding states what the evidence proves, and the advice
-//! states the rule that the solution breaks. IDs are stable, because programs read them. The order
-//! of the rows is their priority: if several causes are proven, the first is reported.
+//! `id`, which creates that cause. IDs are stable, because programs read them. The order of the
+//! rows has no meaning. A directed test that states its own cause defines that ID in its suite.
 //!
-//! Each row needs a run in which it fires and a near miss in which it does not; see `tests/causes`.
+//! * The finding states only what was observed. The trace does not show what a field of a request
+//!   means, so a finding never calls a value a client's ID or a sequence number.
+//! * The advice must hold for every correct design, for example whether shards are pushed or pulled.
+//! * The trace does not show what Raft delivers to a service. If a wrong delivery would look the
+//!   same, the advice names the duties of both.
+//!
+//! Each row needs a scripted run in which it fires, and a similar run that gets no cause; see
+//! `tests/causes`. Only the causes in `tools/staff/tests/verdicts` are checked by ID on real runs.
 
 use std::fmt::Display;
 
@@ -30,16 +36,9 @@ pub(crate) struct Cause {
     pub(crate) text: String,
 }
 
-impl Cause {
-    /// Returns the position of this cause in the table. A lower number has priority.
-    pub(crate) fn priority(&self) -> Option<usize> {
-        CAUSES.iter().position(|row| row.id == self.id)
-    }
-}
-
 macro_rules! causes {
     ($($id:ident($($argument:ident),*), $($symptom:ident)|+ => $finding:literal, $advice:literal;)*) => {
-        /// All causes that a diagnosis can name, in order of priority.
+        /// All causes that a diagnosis can name.
         pub static CAUSES: &[CauseDescription] = &[$(CauseDescription {
             id: stringify!($id),
             symptoms: &[$(Symptom::$symptom),+],
@@ -54,71 +53,55 @@ macro_rules! causes {
 
 causes! {
     // A clerk or a server returns a result that no committed entry has produced.
-    request_id_reused(fields), WrongResult =>
-        "two different writes were sent with the same {fields}, so a server cannot tell the \
-         second from a retry",
-        "Each clerk needs its own ID, and each new call a new sequence number.";
     clerk_gives_up(), WrongResult =>
         "the clerk returned although its last request got no reply",
         "It must retry until a server answers.";
     clerk_accepts_refusal(reply), WrongResult =>
-        "the clerk returned after the reply {reply}, which does not mean success in other calls",
+        "the clerk returned after the reply {reply}, which is not the usual reply to a \
+         successful call",
         "It must retry until a server has executed the call.";
-    reply_for_replaced_entry(server, index), WrongResult =>
-        "{server} answered the call, but another command was committed at its index {index}",
-        "A server may report success only after its own command has been applied at that index, \
-         and the clerk must retry after any other reply.";
-    reply_before_commit(server, index), WrongResult =>
-        "the call returned after a reply from {server}, although its entry {index} was not \
+    reply_for_replaced_entry(call, server, index), WrongResult =>
+        "{call} returned after a reply from {server}, but another command was committed at its \
+         index {index}",
+        "A server may report success only after Raft has committed and delivered that very \
+         command, and the clerk must retry after any other reply.";
+    reply_before_commit(call, server, index), WrongResult =>
+        "{call} returned after a reply from {server}, although its entry {index} was not \
          committed",
-        "A handler must wait until the entry is committed and applied, and the clerk must retry \
-         after any other reply.";
+        "Raft may deliver only committed entries, a handler must wait for that delivery, and the \
+         clerk must retry after any other reply.";
     answer_from_local_state(server, op), WrongResult =>
         "{server} answered the {op} without having sent a log entry for it",
-        "Every call must go through the log and wait until its entry is applied, because local \
-         state can be out of date even on a server that believes that it is the leader. A refused \
-         call must be retried.";
+        "Local state can be out of date even on a server that believes that it is the leader. A \
+         server may answer only once a majority has confirmed it, for example by committing the \
+         call. A refused call must be retried.";
 
     // A write is applied twice.
-    retry_renumbered(), WrongResult =>
-        "the clerk changed the request's identity when it retried, so the servers saw a new \
-         request",
-        "Every attempt of one call must have the same client ID and sequence number.";
     duplicate_not_detected(first, last), WrongResult =>
-        "the same request was committed as entries {first} and {last}, and was applied more than \
-         once",
-        "Every server must record each request when it applies the entry, even as a follower or \
-         after a restart, and must then skip that request and the client's older ones.";
+        "one call was committed as entries {first} and {last}, and took effect more than once",
+        "All attempts of a call must identify it in the same way. Every server must remember the \
+         calls that it has applied, even as a follower, after a restart or after a shard \
+         arrives, and skip them.";
     snapshot_index_too_low(server, last, index), WrongResult =>
-        "the snapshot up to entry {last} already has the effect of entry {index}, so {server} \
-         applied that entry again",
-        "A snapshot's index must be that of the last entry in its state.";
+        "{server} restored a snapshot up to entry {last} that already has the effect of entry \
+         {index}, and then had that effect twice",
+        "The service must give Raft the index of the last entry in the snapshot's state, and \
+         Raft must keep that index with that snapshot.";
     entry_applied_after_snapshot(server), WrongResult =>
-        "the write is in the log only once, but {server} applied it again after restoring a \
-         snapshot that already contains it",
-        "Entries that a snapshot covers must not be applied again.";
-    sessions_not_in_snapshot(server), WrongResult =>
-        "{server} restored a snapshot without the client's ID, so the retry could not be \
-         recognized",
-        "The session table must be part of the snapshot.";
+        "the write is in the log only once, but {server} had it twice after restoring a snapshot \
+         that already contains it",
+        "A snapshot's index must be that of the last entry in its state, and after a snapshot \
+         Raft may deliver only later entries.";
     sessions_not_restored(server), WrongResult =>
-        "{server} applied the duplicate after it had restored a snapshot that was taken after the \
-         write's first log entry",
-        "The session table must be saved in the snapshot, restored from it, and checked when an \
-         entry is applied.";
-    sessions_not_moved(group), WrongResult =>
-        "{group} got the shard without the client's ID, so it could not recognize the retry",
-        "The session table must move with the shard.";
+        "{server} had the write twice after it had restored a snapshot from between the write's \
+         two entries",
+        "All attempts of a call must identify it in the same way. The session table must be \
+         saved in the snapshot, restored from it, and checked when an entry is applied.";
     sessions_not_merged(group, source), WrongResult =>
         "{group} applied the retry although the shard that it had received from {source} already \
          contained the write",
-        "The session table must move with the shard. The new owner must merge it, keep it, and \
-         check it when an entry is applied.";
-    session_overwritten(first, last, merged), WrongResult =>
-        "the request was applied as entry {first} and again as entry {last}, and between them \
-         entry {merged} brought this client's record from another group's session table",
-        "A group must keep the newer of the two records when it merges session tables, and check \
-         the table when an entry is applied.";
+        "The session table must move with the shard and survive snapshots, and the new owner must \
+         check it. All attempts of a call must identify it in the same way.";
 
     // A write is lost when groups move a shard by themselves.
     write_at_former_owner(group, num, shard), WrongResult =>
@@ -132,7 +115,8 @@ causes! {
         "Ownership must be checked when the entry is applied, even for a Get.";
     configuration_skipped(gid, num), WrongResult | Waiting =>
         "group {gid} has received later configurations, but never configuration {num}",
-        "A group must query and apply the configurations one at a time, in order.";
+        "A group must take the configurations one at a time, in order, and the controller must \
+         answer a Query with the configuration that it asks for.";
     configuration_before_shard(group, later, shard, num), WrongResult | Waiting =>
         "{group} took configuration {later} while it still lacked shard {shard} from \
          configuration {num}",
@@ -143,17 +127,18 @@ causes! {
         "{group} accepted a write after it had sent shard {shard} away",
         "A group must stop serving a shard before it hands over a copy.";
     handover_before_configuration(to, shard, from, num), WrongResult =>
-        "group {to} stopped waiting for shard {shard} after a message that group {from} sent \
-         before it had taken configuration {num}",
+        "group {to} went on without the data of shard {shard}, and its last message from group \
+         {from} was sent before that group had taken configuration {num}",
         "The old owner may hand a shard over only after it has applied the configuration that \
-         moves it, and the new owner must keep asking until then.";
+         moves it, and the new owner must wait for that copy.";
     awaited_shards_not_in_snapshot(server, shard), WrongResult =>
         "{server} went on without the data of shard {shard}, after it had restored a snapshot \
          from before the shard's arrival",
-        "A group must wait for the shards that have not arrived yet, so a snapshot must also \
-         record which shards those are.";
+        "A group must wait for the shards that have not arrived yet, also after it has restored \
+         a snapshot.";
     served_without_data(group, shard), WrongResult =>
-        "{group} served shard {shard} although no message had brought it the shard's data",
+        "{group} served shard {shard}, although the key's value is not found in any message that \
+         it had received for this move",
         "The new owner must wait for the data, and the old owner must keep the data until it has \
          arrived.";
     served_before_install(group, shard), WrongResult =>
@@ -193,25 +178,29 @@ causes! {
     snapshot_not_restored(server), WrongResult =>
         "{server} restarted from a snapshot that has a newer state of the key than the server has \
          afterwards",
-        "The service must replace its whole state with the persister's snapshot when it starts.";
+        "After a restart, the service must get its whole state from the saved snapshot, and Raft \
+         must then deliver only later entries, in order.";
     snapshot_not_installed(server), WrongResult =>
         "{server} got a snapshot from the leader that has a newer state of the key than the \
          server has afterwards",
-        "The service must replace its whole state with each snapshot that arrives on the apply \
-         channel.";
+        "Either Raft did not deliver that snapshot in order with the commands, or the service \
+         did not replace its whole state with it.";
     stale_snapshot_installed(server), WrongResult =>
-        "{server} installed a snapshot that is older than the entries that it had applied",
-        "A stale snapshot must be ignored.";
+        "{server} had the write, then saved an older snapshot from the leader, and lacked the \
+         write afterwards",
+        "Either Raft or the service must ignore a snapshot that is older than the applied \
+         entries.";
     snapshot_without_data(), WrongResult =>
         "no snapshot is large enough for the key and its value",
-        "A snapshot must contain the service's whole state.";
+        "The service must put its whole state into a snapshot, and Raft must save those bytes.";
     snapshot_index_too_high(server, snapshot, index), WrongResult =>
-        "{server} gave Raft a {snapshot} that lacks the effect of entry {index}",
-        "A snapshot's index must be that of the last entry that its state reflects.";
+        "{server} saved a {snapshot} that lacks the effect of entry {index}",
+        "Raft must deliver every entry in order, and the service must give a snapshot the index \
+         of the last entry that it has applied.";
     states_diverge(server, peer), WrongResult =>
-        "{server} and {peer} got different states from the same log",
-        "Any state that affects the result of applying an entry must be saved in snapshots, and \
-         must change only when an entry is applied.";
+        "{server} and {peer} have different states after the same committed entries",
+        "Either Raft did not deliver those entries once and in order, or their effect depends on \
+         state that is not saved in snapshots or that changes outside the log.";
     duplicate_get_empty(), WrongResult =>
         "the retry of a Get that was already committed got an empty value",
         "A duplicate Get must still be answered with the key's value.";
@@ -289,7 +278,7 @@ causes! {
          missing key has version 0.";
     lock_key_never_created(), Waiting =>
         "acquire waits for a key that nobody creates",
-        "A missing key means that the lock is free at version 0.";
+        "While the key is missing, nobody holds the lock. A Put with version 0 creates the key.";
     acquire_waits_for_itself(result), Waiting =>
         "the client's Put returned {result} and took effect, so the client waits for a lock that \
          it holds itself",
@@ -314,8 +303,8 @@ causes! {
          across all servers.";
     old_entry_answers_submit(), WrongResult =>
         "after the restart, submit did not return the output of its own entry in the whole log",
-        "All earlier entries must be applied again, and none of them may answer a new call, so \
-         IDs must not repeat after a restart.";
+        "Raft must deliver all earlier entries again, and the service must apply them. None of \
+         them may answer a new call, as it would if IDs repeat after a restart.";
 
     // A controller does not complete its change, or undoes a later one.
     query_without_request(), Other =>
@@ -333,14 +322,15 @@ causes! {
         "the reply to the controller's Put was lost, and it returned without moving a shard",
         "After ErrMaybe, it must read the key to find out whether its proposal was stored.";
     own_proposal_abandoned(), Other =>
-        "the controller read its own proposal after its Put, and still returned without moving a \
-         shard",
+        "the controller read back the configuration that it had put, and still returned without \
+         moving a shard",
         "If the key holds its proposal, the Put has taken effect and has incremented the version, \
          and the controller must carry out the change.";
     proposal_not_stored(controller, num), Other =>
-        "{controller} called a group without having stored configuration {num}, so its successor \
-         cannot complete the change",
-        "A controller must store the next configuration before it moves a shard.";
+        "{controller} began to move shards, but configuration {num} is not found in any of its \
+         Puts, and its successor called no group",
+        "Before it moves a shard, a controller must store what a successor needs to complete the \
+         change.";
     change_not_resumed(controller), Other =>
         "{controller} had sent a Put with a configuration and begun to move shards, but \
          init_controller called no group",
@@ -357,10 +347,9 @@ causes! {
         "{caller} asks only {server}, but the leader is {leader}",
         "After a failure it must try the next server.";
     service_blocked(server), Waiting =>
-        "the service on {server} is blocked: it neither replies to requests nor adds them to the \
-         log",
-        "Its handlers wait for a lock that is never released, or for a task that has stopped or \
-         is also waiting.";
+        "{server} is the leader, but neither replies to requests nor sends log entries for them",
+        "Its handlers are stuck in the service or in a call of Raft, for example on a lock that \
+         is never released, or on a task that has stopped.";
     leader_refuses_requests(server, reply), Waiting =>
         "{server} is the leader, but keeps replying {reply} and adds nothing to its log",
         "A leader's service must pass each request to Raft. Either Raft refuses the command \
@@ -369,12 +358,13 @@ causes! {
     handler_waits_for_lost_entry(server, index), Waiting =>
         "the handler on {server} still waits for entry {index}, which was not committed before \
          the leader changed",
-        "A handler must give up after a timeout or a change of term, so that the clerk can \
-         retry.";
+        "The handler or the clerk must stop waiting, for example after a timeout, so that the \
+         call is retried.";
     submit_outlives_term(server), Waiting =>
-        "submit keeps waiting although {server} has learned of a newer term",
-        "Its index may get another entry or none, so it must fail when Raft's term changes. \
-         Either nothing checks the term, or the task that does is blocked.";
+        "submit keeps waiting although {server} has answered the leader of a newer term",
+        "Its index may get another entry or none, so it must fail when the term changes. Either \
+         Raft does not report the new term, or nothing checks it, or the task that does is \
+         blocked.";
     result_not_delivered(server), Waiting =>
         "the call's entry is committed, but the call on {server} still waits",
         "Either Raft does not deliver the entry, or the task that applies entries has stopped, or \
@@ -385,8 +375,8 @@ causes! {
     old_term_entries_uncommitted(group), Waiting =>
         "the leader of {group} has uncommitted entries from an older term, and none from its \
          own",
-        "Raft commits older entries only together with a new one (§5.4.2), so the service must \
-         append an empty entry.";
+        "Raft commits older entries only together with a new one (§5.4.2), so they wait until \
+         the service submits another command, even an empty one.";
 
     // A call waits for groups that move a shard by themselves.
     groups_deadlock(cycle), Waiting =>
@@ -402,50 +392,41 @@ causes! {
          request",
         "A request from an older configuration must get a reply that lets the sender finish.";
     configuration_not_in_snapshot(gid), Waiting =>
-        "group {gid} went back to an old configuration after it had to restore a snapshot",
-        "The configuration and the state of each shard must be saved in the snapshot and restored \
-         from it.";
+        "group {gid} committed an old configuration again after it had to restore a snapshot",
+        "The snapshot must contain the configuration and the state of each shard, and the \
+         service must get that snapshot and restore it.";
     shard_waits_for_others(gid, shard), Waiting =>
         "group {gid} has shard {shard}, but does not serve it while it waits for a group that is \
          down",
         "It must serve each shard as soon as that shard has arrived, even if other shards are \
          missing.";
     shard_deleted_early(gid, shard, waiter), Waiting =>
-        "group {gid} no longer stores shard {shard}, which group {waiter} has never received",
+        "the snapshots of group {gid} no longer contain shard {shard}, for which group {waiter} \
+         is still waiting",
         "A group must keep a shard, both in memory and in its snapshots, until the new owner has \
          committed it.";
-    transfer_not_resumed(gid, num), Waiting =>
-        "group {gid} has called no other group since its leader restored a snapshot, although \
-         configuration {num} is not finished",
-        "A snapshot must contain the transfers that are in progress, and a server must resume \
-         them after restoring it.";
     transfer_not_attempted(gid, waiter, num, shard), Waiting =>
-        "groups {gid} and {waiter} have both reached configuration {num}, but neither tries to \
-         move shard {shard}",
-        "A transfer must be retried until it is done, even after a restart or a change of leader. \
-         A group that has left is listed only in the previous configuration, and must still hand \
-         over its shards.";
+        "groups {gid} and {waiter} have both reached configuration {num}, but shard {shard} has \
+         not moved, and neither is calling the other",
+        "A transfer must be retried until the new owner has committed the shard, even after a \
+         restart, a snapshot or a change of leader. A group that has left is listed only in the \
+         previous configuration.";
     polling_stopped(gid, num), Waiting =>
         "group {gid} needs configuration {num}, but does not ask the controller for it",
-        "The task that polls the controller must keep running on every server, because any server \
-         may become the leader, and must notice when the current configuration's transfers are \
-         done.";
-    early_shard_dropped(shard, gid, num), Waiting =>
-        "shard {shard} last reached group {gid} before that group had taken configuration {num}, \
-         and has not been served since",
-        "A group must refuse a shard from a configuration that it has not reached, and the old \
-         owner must keep the shard and retry.";
+        "A group must ask for the next configuration once it is done with the current one, even \
+         after a restart, a snapshot or a change of leader.";
     shard_not_committed(shard, gid), Waiting =>
-        "the data of shard {shard} reached group {gid}, but was never committed there",
-        "The new owner must commit a shard before it confirms it. Until then the old owner must \
-         keep the shard and keep offering it, even after a restart or a change of leader.";
+        "a message with the data of shard {shard} reached group {gid}, but that data is not \
+         found in the group's committed entries for this move",
+        "A transfer is done only when the new owner has committed the shard. Until then it must \
+         be repeated, even after a restart or a change of leader.";
 
     // A call waits for a controller's move.
     controller_ignores_completion(gid), Waiting =>
         "the controller keeps asking group {gid}, although another controller has completed the \
          change",
-        "When a group refuses a step or is silent, the controller must read the current \
-         configuration, and return if the change has been completed.";
+        "When a group refuses a step or is silent, the controller must find out whether the \
+         change has been completed, and return if so.";
     first_group_serves_nothing(gid), Waiting =>
         "no shard has moved, but group {gid} serves no call",
         "The first group must serve all shards from its start.";
@@ -460,30 +441,32 @@ causes! {
          shard before, and whatever it has done with other shards.";
 
     // Puts are too slow.
-    slow_clerk(), TooSlow =>
+    slow_clerk(), TooSlow | Waiting =>
         "most of the time passes in the clerk",
         "It must remember the leader, and must pause neither before asking it nor after a \
          success.";
-    slow_replication(), TooSlow =>
+    slow_replication(), TooSlow | Waiting =>
         "most of the time passes before the leader sends the entry",
         "The service must pass a command to Raft at once, and Raft must send it without waiting \
          for the next heartbeat.";
-    slow_commit(), TooSlow =>
+    slow_commit(), TooSlow | Waiting =>
         "most of the time passes between sending the entry and the reply",
         "Committing, applying and waking submit must not wait for a timer.";
 
     // Logs or snapshots are too large.
     no_snapshot_after_rejections(group), LogTooLarge =>
-        "{group} took no snapshot while rejected requests made its log grow",
-        "The size of the Raft state must be compared with maxraftstate after every entry, \
-         including a rejected one.";
+        "{group} saved no snapshot while rejected requests made its log grow",
+        "A snapshot is due when the Raft state reaches maxraftstate, whichever entries have made \
+         it grow.";
     no_snapshots(group), LogTooLarge =>
         "no server of {group} has ever saved a snapshot",
         "The service must call Raft's snapshot() when the Raft state reaches maxraftstate, and \
          Raft must save it.";
     only_leader_snapshots(server), LogTooLarge =>
-        "only the leader has taken snapshots, although {server} keeps receiving its entries",
-        "Every server must take its own snapshots as it applies entries.";
+        "only the leader has saved snapshots of its own, although {server} keeps receiving its \
+         entries",
+        "On a follower too, Raft must deliver the entries, the service must take snapshots, and \
+         Raft must save them.";
     snapshot_grows(), SnapshotTooLarge =>
         "the snapshot grows with the number of calls, while the data does not",
         "Apart from the data, a snapshot needs at most each client's latest request.";

@@ -1,6 +1,6 @@
 //! The result of a diagnosis, and the choice of which diagnosis fits a failure.
 
-use std::fmt;
+use std::{collections::BTreeSet, fmt};
 
 use protocol::Symptom;
 use trace::{Trace, format_micros_as_seconds, gid_of, invariants::suspect};
@@ -50,7 +50,8 @@ impl Diagnosis {
     pub(super) fn new(summary: String, findings: Findings, cause: Option<Cause>) -> Self {
         let Findings { mut lines, blocked } = findings;
         lines.sort_by_key(|line| (line.event, line.micros));
-        lines.dedup();
+        let mut seen = BTreeSet::new();
+        lines.retain(|line| seen.insert(line.clone()));
         // If there are too many lines, drop some from the middle. The first line shows the client's
         // call, and the last lines are closest to the fault.
         if lines.len() > EVIDENCE_LINES_MAX {
@@ -96,7 +97,7 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
         }
         _ => evidence.diagnose_last_reads(symptom),
     }?;
-    // Every cause assumes a correct Raft, so none is named after a warning.
+    // A warning about Raft explains the failure better, so no cause is named after one.
     Some(if is_after_warning {
         Diagnosis { cause: None, cause_id: None, ..diagnosis }
     } else {

@@ -2,14 +2,11 @@
 //! recognized.
 
 use crate::{
-    Diagnosis, Moment,
+    Diagnosis, Line, Moment,
     calls::{Call, format_fields},
     causes::{self, Cause},
     contents::{Entry, InterGroupMessage, contains_bytes, contains_string, group_prefix_of},
-    evidence::{
-        ENTRY_OVERHEAD_BYTES_MAX, Evidence, Findings, SnapshotRestore, group_name, server_name,
-        snapshot_name,
-    },
+    evidence::{Evidence, Findings, SnapshotRestore, group_name, server_name, snapshot_name},
     lost::DISTINCTIVE_TEXT_LENGTH_MIN,
 };
 
@@ -22,9 +19,10 @@ impl Evidence<'_> {
         entries.retain(|entry| entry.committed.is_some());
         let cause = match entries[..] {
             [entry] => self.diagnose_replayed_entry(write, entry, read, &mut findings),
-            _ => Self::diagnose_renumbered_retry(write, &mut findings).or_else(|| {
+            _ => {
+                findings.lines.extend(Self::changed_request_line(write));
                 self.diagnose_undetected_duplicate(write, &entries, read, &mut findings)
-            }),
+            }
         };
         let fault = if write.op == "Put" {
             "in which the Put has undone a later write"
@@ -37,14 +35,13 @@ impl Evidence<'_> {
         Diagnosis::new(summary, findings, cause)
     }
 
-    /// Returns a cause if the clerk changed the identifying fields of a request, such as its
-    /// sequence number, between two attempts of one call.
-    fn diagnose_renumbered_retry(write: &Call<'_>, findings: &mut Findings) -> Option<Cause> {
+    /// Returns a line about the numbers that differ between two attempts of one call, if any do.
+    fn changed_request_line(write: &Call<'_>) -> Option<Line> {
         let (first, last) = (
             write.attempts.iter().find(|attempt| attempt.delivered.is_some())?,
             write.attempts.last()?,
         );
-        let (before, after) = (write.identifying_fields(first), write.identifying_fields(last));
+        let (before, after) = (write.numeric_fields(first), write.numeric_fields(last));
         let changed = before.iter().zip(&after).filter(|(before, after)| before != after);
         let (before, after): (Vec<_>, Vec<_>) =
             changed.map(|(before, after)| (*before, *after)).unzip();
@@ -52,11 +49,8 @@ impl Evidence<'_> {
             return None;
         }
         let (before, after) = (format_fields(&before), format_fields(&after));
-        findings.add_line(
-            last.at,
-            format!("the clerk retries the request with {after}; an earlier attempt had {before}"),
-        );
-        Some(causes::retry_renumbered())
+        let text = format!("the clerk retries with {after}; an earlier attempt had {before}");
+        Some(Line::at(last.at, text))
     }
 
     /// Returns the first server that is known to have applied the write twice, and when that was
@@ -120,7 +114,7 @@ impl Evidence<'_> {
         })
     }
 
-    /// Diagnoses a write that has several committed entries with the same identity.
+    /// Diagnoses a write that has several committed entries.
     fn diagnose_undetected_duplicate(
         &self,
         write: &Call<'_>,
@@ -136,7 +130,6 @@ impl Evidence<'_> {
             return self.diagnose_duplicate_after_move(write, first, last, findings);
         }
         let (server, until) = self.first_server_with_duplicate(write, read, findings)?;
-        let merged = self.entry_installing_client_session(write, first, last);
         let is_between = |restore: &&SnapshotRestore<'_>| {
             let snapshot = restore.snapshot;
             restore.at < until
@@ -155,65 +148,12 @@ impl Evidence<'_> {
             let is_inherited = restores
                 .iter()
                 .any(|restore| !restore.is_restart && restore.at > last.at && restore.at <= until);
-            if let Some(entry) = merged.filter(|_| !is_inherited) {
-                let what = "a shard that carries this client's ID";
-                findings.add_line(entry.at, self.describe_entry(entry, what));
-                return Some(causes::session_overwritten(first.index, last.index, entry.index));
-            }
             return (!is_inherited)
                 .then(|| causes::duplicate_not_detected(first.index, last.index));
         };
-        Some(self.diagnose_duplicate_after_restore(write, restore, findings))
-    }
-
-    /// Returns the cause of a duplicate that a server applied after it had restored a snapshot
-    /// from between the write's two entries.
-    fn diagnose_duplicate_after_restore(
-        &self,
-        write: &Call<'_>,
-        restore: &SnapshotRestore<'_>,
-        findings: &mut Findings,
-    ) -> Cause {
-        let name = server_name(restore.snapshot.server);
-        let (contents, cause) = match self.client_id_of(write) {
-            None => (
-                "was taken between the two entries of the write".to_owned(),
-                causes::sessions_not_restored(name),
-            ),
-            Some(id) if id.is_in(&restore.snapshot.bytes) => {
-                ("has the client's ID".to_owned(), causes::sessions_not_restored(name))
-            }
-            Some(id) => (
-                format!("lacks the client's ID {}", id.text),
-                causes::sessions_not_in_snapshot(name),
-            ),
-        };
-        findings.add_line(restore.at, format!("{}, which {contents}", restore.describe()));
-        cause
-    }
-
-    /// Returns an entry between `first` and `last` that installs another group's record of the
-    /// client. Such an entry contains the client's ID, is too large to be one of its requests, and
-    /// follows a message with that ID from another group.
-    fn entry_installing_client_session(
-        &self,
-        write: &Call<'_>,
-        first: &Entry<'_>,
-        last: &Entry<'_>,
-    ) -> Option<&Entry<'_>> {
-        let id = self.client_id_of(write)?;
-        let arrived = self.contents.transfers.iter().find(|transfer| {
-            group_prefix_of(transfer.to) == group_prefix_of(last.server)
-                && id.is_in(&transfer.bytes)
-        })?;
-        let request_size = write.attempts.first()?.bytes;
-        self.contents.log(last.server)?.committed_entries().find(|entry| {
-            (first.index + 1..last.index).contains(&entry.index)
-                && entry.at >= arrived.at
-                && entry.bytes.len() > request_size + ENTRY_OVERHEAD_BYTES_MAX
-                && id.is_in(&entry.bytes)
-                && !contains_string(&entry.bytes, &write.value)
-        })
+        findings
+            .add_line(restore.at, format!("{}, from between the two entries", restore.describe()));
+        Some(causes::sessions_not_restored(server_name(restore.snapshot.server)))
     }
 
     /// Returns the first message between the entries `first` and `last` that brought the write's
@@ -240,44 +180,16 @@ impl Evidence<'_> {
         write: &Call<'_>,
         first: &Entry<'_>,
         last: &Entry<'_>,
-
         findings: &mut Findings,
     ) -> Option<Cause> {
-        let (shard, marker) =
-            (self.shards.shard_of_key(write.key), self.text_identifying_write(write)?);
-        let destination = group_name(last.server);
-        let transfer = self.transfer_between_entries(write, first, last)?;
-        let source = group_name(transfer.from);
-        let moved =
-            format!("shard {shard} goes from {} to {} with the write", transfer.from, transfer.to);
-        let Some(id) = self.client_id_of(write) else {
-            findings.add_line(transfer.at, moved);
-            return Some(causes::sessions_not_merged(destination, source));
-        };
-        let mut messages = self.contents.transfers.iter().filter(|other| {
-            (first.at..last.at).contains(&other.at)
-                && group_prefix_of(other.to) == group_prefix_of(last.server)
-        });
-        if messages.any(|message| id.is_in(&message.bytes)) {
-            findings.add_line(transfer.at, format!("{moved}; the client's ID arrives too"));
-            return Some(causes::sessions_not_merged(destination, source));
-        }
-        findings.add_line(transfer.at, format!("{moved}, but without the client's ID {}", id.text));
-        // If no message has ever carried the ID, that is a bug whatever the snapshots contain.
-        let is_ever_sent = self.contents.transfers.iter().any(|message| id.is_in(&message.bytes));
-        let restores = self.snapshot_restores(transfer.from);
-        let forgetful = restores.iter().rfind(|restore| {
-            (first.at..transfer.at).contains(&restore.at)
-                && contains_bytes(&restore.snapshot.bytes, marker.as_bytes())
-                && !id.is_in(&restore.snapshot.bytes)
-        });
-        if let Some(restore) = forgetful.filter(|_| is_ever_sent) {
-            findings.add_line(
-                restore.at,
-                format!("{}, which has the write but lacks that ID", restore.describe()),
-            );
-            return Some(causes::sessions_not_in_snapshot(transfer.from));
-        }
-        Some(causes::sessions_not_moved(destination))
+        let shard = self.shards.shard_of_key(write.key);
+        let InterGroupMessage { at, from, to, .. } =
+            self.transfer_between_entries(write, first, last)?;
+        findings.add_line(*at, format!("shard {shard} goes from {from} to {to} with the write"));
+        // The old owner may have lost its session table in a snapshot, before the move.
+        let restores = self.snapshot_restores(from);
+        let restore = restores.iter().rfind(|restore| (first.at..*at).contains(&restore.at));
+        findings.lines.extend(restore.map(|restore| Line::at(restore.at, restore.describe())));
+        Some(causes::sessions_not_merged(group_name(last.server), group_name(from)))
     }
 }

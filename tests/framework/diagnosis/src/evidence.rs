@@ -64,20 +64,20 @@ impl Findings {
         self.lines.push(Line::at(at, text));
     }
 
-    /// Runs independent checks, and returns the proven cause with the highest priority. Adds only
-    /// the facts on which that cause rests, or those of all checks if none proves a cause.
+    /// Runs independent checks in order, and returns the first cause that one of them proves. Adds
+    /// only the facts on which that cause rests, or those of all checks if none proves a cause.
     pub(super) fn choose_cause(&mut self, checks: &[&CauseCheck<'_>]) -> Option<Cause> {
-        let (mut proven, mut unused) = (Vec::new(), Vec::new());
+        let mut unused = Vec::new();
         for check in checks {
             let mut facts = Findings::default();
-            match check(&mut facts) {
-                Some(cause) => proven.push((cause, facts.lines)),
-                None => unused.extend(facts.lines),
+            if let Some(cause) = check(&mut facts) {
+                self.lines.extend(facts.lines);
+                return Some(cause);
             }
+            unused.extend(facts.lines);
         }
-        let (cause, lines) = proven.into_iter().min_by_key(|(cause, _)| cause.priority()).unzip();
-        self.lines.extend(lines.unwrap_or(unused));
-        cause
+        self.lines.extend(unused);
+        None
     }
 }
 
@@ -149,18 +149,18 @@ impl<'a> Evidence<'a> {
                 && (call.value.is_empty() || other.value == call.value)
         };
         let until = self.calls.iter().find(is_alike).map_or(usize::MAX, |next| next.at.event);
-        // Other clients may use the same key and value, but they have other IDs.
-        let id = self.client_id_of(call);
+        // Other clients may use the same key and value, but their requests have other marks.
+        let mark = self.mark_of(call);
         let is_other_write = |entry: &Entry<'_>| {
             let mut writes =
                 self.calls.iter().filter(|other| other.key == call.key && !other.value.is_empty());
             writes.any(|other| contains_string(&entry.bytes, &other.value))
         };
         let is_own = |entry: &Entry<'_>| {
-            id.as_ref().is_none_or(|id| id.is_in(&entry.bytes))
+            mark.as_ref().is_none_or(|mark| contains_bytes(&entry.bytes, mark))
                 && contains_string(&entry.bytes, call.key)
                 && match &*call.value {
-                    "" => id.is_some() || !is_other_write(entry),
+                    "" => mark.is_some() || !is_other_write(entry),
                     value => contains_string(&entry.bytes, value),
                 }
         };
@@ -199,15 +199,16 @@ impl<'a> Evidence<'a> {
         entries
     }
 
-    /// Returns the large number or the long string by which the call's requests identify their
-    /// client, if it also appears in a log.
-    pub(super) fn client_id_of(&self, call: &Call<'_>) -> Option<EncodedClientId> {
-        let fields = call.identifying_fields(call.attempts.first()?);
-        let mut ids =
-            fields.into_iter().flat_map(|(_, text)| EncodedClientId::possible_encodings(text));
+    /// Returns the bytes of a large number or a long string that is in all requests of the call,
+    /// and also in a log. It serves only to tell the call's entries from others, because it may
+    /// identify the client, the call, or something else.
+    fn mark_of(&self, call: &Call<'_>) -> Option<Vec<u8>> {
+        let fields = call.numeric_fields(call.attempts.first()?).into_iter();
+        let constant = fields
+            .filter(|(_, text)| call.attempts.iter().all(|attempt| attempt.request.contains(text)));
         let entries = || self.contents.logs.values().flat_map(|log| &log.entries);
-        let id = ids.find(|id| entries().any(|entry| id.is_in(&entry.bytes)))?;
-        call.attempts.iter().all(|attempt| attempt.request.contains(&id.text)).then_some(id)
+        let mut marks = constant.flat_map(|(_, text)| distinctive_encodings(text));
+        marks.find(|mark| entries().any(|entry| contains_bytes(&entry.bytes, mark)))
     }
 
     /// Adds lines to `findings` for the call's start, its lost requests and replies, its log
@@ -215,9 +216,12 @@ impl<'a> Evidence<'a> {
     pub(super) fn describe_call(&self, call: &Call<'_>, findings: &mut Findings) {
         findings.add_line(call.at, format!("{} calls {}", call.client, call.format_operation()));
         let entries = self.entries_of(call);
-        let hidden = entries.len().saturating_sub(3);
+        // Causes rest on the first and the last committed entry, or on the last entry of all.
+        let is_committed = |entry: &&Entry<'_>| entry.committed.is_some();
+        let first = entries.iter().position(is_committed).unwrap_or(0);
+        let last = entries.iter().rposition(is_committed).unwrap_or(0);
         for (position, entry) in entries.iter().enumerate() {
-            if position != 0 && position <= hidden {
+            if ![first, last, entries.len() - 1].contains(&position) {
                 continue;
             }
             findings.add_line(entry.at, self.describe_entry(entry, "it"));
@@ -225,7 +229,7 @@ impl<'a> Evidence<'a> {
                 attempt.to == entry.server && attempt.delivered.is_some_and(|at| at <= entry.at)
             };
             let attempt = call.attempts.iter().rfind(is_source);
-            let is_retried = |attempt: &&Attempt<'_>| call.is_retried(attempt) && position < 2;
+            let is_retried = |attempt: &&Attempt<'_>| call.is_retried(attempt);
             if let Some(attempt) = attempt.filter(is_retried) {
                 let (server, at) = (server_name(attempt.to), attempt.ended.unwrap_or(entry.at));
                 let outcome = match attempt.reply_received_at() {
@@ -255,11 +259,18 @@ impl<'a> Evidence<'a> {
             self.contents.log(entry.server).and_then(|log| log.replacing_entry(entry));
         let fate = match (entry.committed, replacement) {
             (Some(_), _) => "it is committed".to_owned(),
-            (None, Some(other)) => format!("an entry of term {} replaces it", other.term),
+            (None, Some(other)) => format!("an entry of term {} is committed instead", other.term),
             (None, None) => "no leader announces its commit".to_owned(),
         };
         let (server, index, term) = (server_name(entry.server), entry.index, entry.term);
         format!("{server} sends {what} as log entry {index} of term {term}; {fate}")
+    }
+
+    /// Returns a line about the leader of the highest term in this server's group.
+    pub(super) fn leader_line(&self, server: &str) -> Option<Line> {
+        let leader = self.contents.log(server)?.leader?;
+        let text = format!("{} is the leader of term {}", server_name(leader.server), leader.term);
+        Some(Line::at(leader.since, text))
     }
 
     /// Returns whether `server` completed a round trip to a server of its group during `events`.
@@ -405,35 +416,17 @@ impl<'a> Evidence<'a> {
     }
 }
 
-/// A value in a request that identifies its client.
-pub(super) struct EncodedClientId {
-    /// The value as the trace shows it.
-    pub(super) text: String,
-    bytes: Vec<u8>,
-}
-
-impl EncodedClientId {
-    /// Returns the byte sequences that may represent a field's value in a payload. Returns an empty
-    /// list for a number that is so small that it could appear by chance.
-    fn possible_encodings(text: &str) -> Vec<EncodedClientId> {
-        let encodings = match text.parse::<i128>() {
-            Ok(number) if number.unsigned_abs() < 1 << 20 => Vec::new(),
-            Ok(number) => {
-                let zigzag = if number < 0 { -2 * number - 1 } else { 2 * number };
-                let numbers = [number, zigzag].into_iter().filter_map(|n| u64::try_from(n).ok());
-                numbers.map(encoded_number).collect()
-            }
-            Err(_) => vec![text.as_bytes().to_vec()],
-        };
-        encodings
-            .into_iter()
-            .map(|bytes| EncodedClientId { text: text.to_owned(), bytes })
-            .collect()
-    }
-
-    /// Returns whether `bytes` contains the encoded ID.
-    pub(super) fn is_in(&self, bytes: &[u8]) -> bool {
-        contains_bytes(bytes, &self.bytes)
+/// Returns the byte sequences that may represent a field's value in a payload. Returns an empty list
+/// for a number that is so small that it could appear by chance.
+fn distinctive_encodings(text: &str) -> Vec<Vec<u8>> {
+    match text.parse::<i128>() {
+        Ok(number) if number.unsigned_abs() < 1 << 20 => Vec::new(),
+        Ok(number) => {
+            let zigzag = if number < 0 { -2 * number - 1 } else { 2 * number };
+            let numbers = [number, zigzag].into_iter().filter_map(|n| u64::try_from(n).ok());
+            numbers.map(encoded_number).collect()
+        }
+        Err(_) => vec![text.as_bytes().to_vec()],
     }
 }
 

@@ -12,16 +12,16 @@
 //! | `failure` | reads the symptom that the test has recorded |
 //! | `old_traces` | recovers symptoms and operations from the traces of earlier releases |
 //! | `diagnose` | chooses the diagnosis that fits a symptom |
-//! | `causes` | lists every cause, with its ID, symptom, priority and text |
+//! | `causes` | lists every cause, with its ID, symptom and text |
 //! | `wrong_read` | finds the write that a value lacks or repeats |
 //! | `lost`, `doubled` | follows that write to the place where it goes wrong |
 //! | `hang` | follows who waits for whom |
 //! | `storage` | explains a log or a snapshot that is too large |
 //! | `versioned` | diagnoses the Puts, locks, shards and controllers of Spring 2026 |
 //!
-//! It needs no events from the solution and knows none of its types, because keys, values and
-//! client IDs can be found in any encoded message. A diagnosis names a cause only if its evidence
-//! shows it. Start reading at [`diagnose()`].
+//! It needs no events from the solution and knows none of its types, because keys and values can be
+//! found in any encoded message. A diagnosis names a cause only if its evidence shows it. Start
+//! reading at [`diagnose()`].
 
 mod calls;
 mod causes;

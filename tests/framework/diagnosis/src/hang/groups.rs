@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     causes::{self, Cause},
-    contents::contains_bytes,
+    contents::{InterGroupMessage, contains_bytes},
     shards::ShardMove,
 };
 
@@ -281,27 +281,29 @@ impl<'e> HangInvestigation<'e> {
         ));
         let is_only = calls.len() > 3 && calls.iter().all(|other| other.to == server);
         match leader.filter(|leader| is_only && server != *leader) {
-            Some(leader) => Err(InvestigationResult(Some(causes::caller_asks_one_server(
-                format!("group {gid}"),
-                server,
-                leader,
-            )))),
+            Some(leader) => {
+                self.findings.lines.extend(self.evidence.leader_line(leader));
+                let cause = causes::caller_asks_one_server(format!("group {gid}"), server, leader);
+                Err(InvestigationResult(Some(cause)))
+            }
             None => Ok(self.format_reply(message)),
         }
     }
 
     /// Returns a cause if the first group in `chain` already has the call's shard, but does not
     /// serve it while it waits for other shards.
-    fn diagnose_wait_for_other_shards(&self, chain: &[u64]) -> InvestigationResult {
+    fn diagnose_wait_for_other_shards(&mut self, chain: &[u64]) -> InvestigationResult {
         let (shards, owner) = (&self.evidence.shards, chain[0]);
         let (shard, num) =
             (shards.shard_of_key(self.call.key), self.newest_logged_configuration(owner));
+        let step = shards.moves(shard).pop();
+        let arrival = step.and_then(|step| self.shard_data_arrivals(owner, shard, step.num).next());
+        if let Some(InterGroupMessage { at, from, to, .. }) = arrival {
+            self.findings.add_line(*at, format!("shard {shard} goes from {from} to {to}"));
+        }
         let is_ready = chain.len() > 1
             && num >= shards.last_owner_change_configuration(shard)
-            && shards.moves(shard).last().is_none_or(|step| {
-                !self.is_down(step.from)
-                    || self.shard_data_arrivals(owner, shard, step.num).next().is_some()
-            })
+            && step.is_none_or(|step| !self.is_down(step.from) || arrival.is_some())
             && self.awaited_shards(owner, num).iter().all(|(other, ..)| *other != shard);
         InvestigationResult(is_ready.then(|| causes::shard_waits_for_others(owner, shard)))
     }

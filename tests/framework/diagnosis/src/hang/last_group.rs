@@ -3,11 +3,7 @@
 use trace::{Message, gid_of};
 
 use super::{GroupWait, HangInvestigation, InvestigationResult, WaitKind, first_server_name};
-use crate::{
-    Line,
-    causes::{self, Cause},
-    evidence::snapshot_name,
-};
+use crate::{Line, causes, evidence::snapshot_name};
 
 impl HangInvestigation<'_> {
     /// Diagnoses the group at the end of the chain, which waits for no other group.
@@ -80,11 +76,8 @@ impl HangInvestigation<'_> {
             return InvestigationResult(Some(causes::shard_deleted_early(gid, shard, waiter)));
         }
         if wait.reply.is_none() {
-            let mut groups = [gid, waiter].into_iter();
-            if let Some(cause) = groups.find_map(|gid| self.diagnose_idle_since_restore(gid, moved))
-            {
-                return InvestigationResult(Some(cause));
-            }
+            self.describe_restore_since_configuration(gid, moved);
+            self.describe_restore_since_configuration(waiter, moved);
         }
         let current = self.newest_logged_configuration(waiter);
         InvestigationResult(Some(match wait.reply {
@@ -193,16 +186,10 @@ impl HangInvestigation<'_> {
         self.findings
             .blocked
             .extend(self.latest_leader(last.from).map(|leader| leader.server.to_owned()));
-        if let Some(leader) = self.latest_leader(last.from).filter(|leader| leader.since > at) {
-            self.findings.add_line(
-                leader.since,
-                format!("{} is the leader of term {}", leader.server, leader.term),
-            );
-        }
-        if let Some(cause) =
-            has_transfers.then(|| self.diagnose_idle_since_restore(gid, num)).flatten()
-        {
-            return InvestigationResult(Some(cause));
+        let leader = evidence.leader_line(last.from);
+        self.findings.lines.extend(leader.filter(|line| line.event > at.event));
+        if has_transfers {
+            self.describe_restore_since_configuration(gid, num);
         }
         InvestigationResult(Some(causes::polling_stopped(gid, next)))
     }
@@ -230,32 +217,24 @@ impl HangInvestigation<'_> {
                 .lines
                 .extend(restores.last().map(|restore| Line::at(restore.at, restore.describe())));
         }
-        InvestigationResult(self.diagnose_transfer_before_configuration(gid))
+        InvestigationResult(None)
     }
 
-    /// Returns a cause if the leader of group `gid` has restored a snapshot that was taken in
-    /// configuration `num`, and the group has sent no request to another group since then.
-    fn diagnose_idle_since_restore(&mut self, gid: u64, num: u64) -> Option<Cause> {
-        let evidence = self.evidence;
-        let logged = evidence.logged_configurations(&first_server_name(gid));
-        let (_, entry) = logged.iter().find(|(logged, _)| *logged == num)?;
-        let restores =
-            evidence.snapshot_restores(self.latest_leader(&first_server_name(gid))?.server);
+    /// Adds a line if the leader of group `gid` has restored a snapshot that was taken after the
+    /// group had logged configuration `num`.
+    fn describe_restore_since_configuration(&mut self, gid: u64, num: u64) {
+        let (evidence, server) = (self.evidence, first_server_name(gid));
+        let logged = evidence.logged_configurations(&server);
+        let taken = logged.iter().find(|(logged, _)| *logged == num);
+        let Some(((_, entry), leader)) = taken.zip(self.latest_leader(&server)) else { return };
+        let restores = evidence.snapshot_restores(leader.server);
         let restore = restores.iter().rfind(|restore| {
             let snapshot = restore.snapshot;
             snapshot.index.map_or(snapshot.at > entry.at, |index| index >= entry.index)
-        })?;
-        if evidence
-            .messages_sent_since(restore.at.event)
-            .iter()
-            .any(|message| Self::is_sent_to_other_group(gid, message))
-        {
-            return None;
+        });
+        if let Some(restore) = restore {
+            let text = format!("{}, from after configuration {num}", restore.describe());
+            self.findings.add_line(restore.at, text);
         }
-        self.findings.add_line(
-            restore.at,
-            format!("{}, taken after configuration {num}", restore.describe()),
-        );
-        Some(causes::transfer_not_resumed(gid, num))
     }
 }

@@ -200,6 +200,7 @@ impl<'e> HangInvestigation<'e> {
             if query.is_some() && attempts.iter().any(|one| one.reply_received_at().is_some()) {
                 return self.diagnose_skipping_group(owner);
             }
+            self.findings.lines.extend(evidence.leader_line(leader));
             let (asked, leader) = (server_name(last.to), server_name(leader));
             return InvestigationResult(Some(causes::caller_asks_one_server(
                 "the clerk",
@@ -240,10 +241,7 @@ impl<'e> HangInvestigation<'e> {
             return None;
         }
         let name = server_name(leader);
-        self.findings.add_line(
-            log.leader?.since,
-            format!("{name} is the leader of term {}", log.leader?.term),
-        );
+        self.findings.lines.extend(evidence.leader_line(leader));
         self.findings.blocked.push(leader.to_owned());
         Some(InvestigationResult(Some(causes::leader_refuses_requests(
             name,
@@ -412,11 +410,7 @@ impl<'e> HangInvestigation<'e> {
         self.findings.add_line(entry.at, evidence.describe_entry(entry, "it"));
 
         let leader = self.latest_leader(attempt.to).filter(|leader| leader.term > entry.term);
-        if let Some(leader) = leader {
-            let text =
-                format!("{} is the leader of term {}", server_name(leader.server), leader.term);
-            self.findings.add_line(leader.since, text);
-        }
+        self.findings.lines.extend(leader.and_then(|leader| evidence.leader_line(leader.server)));
         if entry.committed.is_none() {
             let Some(_) = leader else {
                 return self.diagnose_stalled_raft(attempt.to).unwrap_or(InvestigationResult(None));
@@ -456,7 +450,9 @@ impl<'e> HangInvestigation<'e> {
         let ([first, .., last], false) = (&entries[..], self.call.key.is_empty()) else {
             return InvestigationResult(None);
         };
-        self.findings.add_line(first.at, self.evidence.describe_entry(first, "it"));
+        for entry in [first, last] {
+            self.findings.add_line(entry.at, self.evidence.describe_entry(entry, "it"));
+        }
         self.findings.blocked.push(last.server.to_owned());
         InvestigationResult(
             (last.at > self.recently).then(|| causes::committed_call_retried(entries.len())),
@@ -492,7 +488,7 @@ impl<'e> HangInvestigation<'e> {
         if !is_stuck || leader.since > self.recently {
             return None;
         }
-        self.findings.add_line(leader.since, format!("{name} is the leader of term {term}"));
+        self.findings.lines.extend(self.evidence.leader_line(server));
         self.add_final_state_evidence(format!("the log of {name} ends with entry {last_index} of term {last_term}, and it has committed up to {commit}"));
         Some(InvestigationResult(
             (last_term < term && self.call.version.is_none())

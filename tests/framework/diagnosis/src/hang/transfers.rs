@@ -5,10 +5,7 @@ use std::collections::BTreeSet;
 use trace::gid_of;
 
 use super::{HangInvestigation, InvestigationResult, ShardData, first_server_name};
-use crate::{
-    causes::{self, Cause},
-    contents::InterGroupMessage,
-};
+use crate::{causes, contents::InterGroupMessage};
 
 impl<'e> HangInvestigation<'e> {
     /// Returns the data that should reach group `gid` with a shard in configuration `num`.
@@ -130,7 +127,8 @@ impl<'e> HangInvestigation<'e> {
         self.findings
             .add_line(*at, format!("shard {shard} goes from {from} to {to} for the last time"));
         let logged = self.evidence.logged_configurations(to);
-        if let Some((_, entry)) = logged.iter().find(|(logged, _)| *logged == num) {
+        let taken = logged.iter().find(|(logged, _)| *logged == num);
+        if let Some((_, entry)) = taken {
             self.findings.add_line(
                 entry.at,
                 self.evidence.describe_entry(entry, &format!("configuration {num}")),
@@ -155,48 +153,8 @@ impl<'e> HangInvestigation<'e> {
                 num,
             ))));
         }
-        let is_early = logged.iter().any(|(logged, entry)| *logged == num && entry.at > *at);
-        let cause = if is_early && *at <= self.recently {
-            causes::early_shard_dropped(shard, gid, num)
-        } else {
-            causes::shard_not_committed(shard, gid)
-        };
-        Some(InvestigationResult(Some(cause)))
-    }
-
-    /// Checks whether all messages from the old owner of the call's shard arrived before group
-    /// `gid` had taken the configuration that moves the shard. This needs no data in the shard.
-    pub(super) fn diagnose_transfer_before_configuration(&mut self, gid: u64) -> Option<Cause> {
-        let evidence = self.evidence;
-        let shard = evidence.shards.shard_of_key(self.call.key);
-        let step = evidence.shards.moves(shard).pop().filter(|step| step.to == gid)?;
-        let (num, source) = (step.num, step.from);
-        let [sent, taken] = [source, gid].map(|gid| {
-            let logged = evidence.logged_configurations(&first_server_name(gid));
-            logged.into_iter().find(|(logged, _)| *logged == num).map(|(_, entry)| entry)
-        });
-        let (sent, taken) = (sent?, taken?);
-        let last = self
-            .incoming_messages(gid, num)
-            .rfind(|message| gid_of(message.from) == Some(source))
-            .filter(|last| (sent.at..taken.at).contains(&last.at))?;
-        // A group may keep an early shard until it takes the configuration, and then serve it.
-        let has_served = evidence.calls.iter().any(|call| {
-            evidence.shards.shard_of_key(call.key) == shard
-                && call.answering_server().and_then(gid_of) == Some(gid)
-                && call.answer_sent_at() > Some(taken.at)
-        });
-        if has_served {
-            return None;
-        }
-        for entry in [sent, taken] {
-            self.findings.add_line(
-                entry.at,
-                evidence.describe_entry(entry, &format!("configuration {num}")),
-            );
-        }
-        self.findings
-            .add_line(last.at, format!("{} gets the last message from group {source}", last.to));
-        Some(causes::early_shard_dropped(shard, gid, num))
+        // A copy that came before the configuration may belong to an earlier move of the shard.
+        let is_early = taken.is_some_and(|(_, entry)| entry.at > *at);
+        (!is_early).then(|| InvestigationResult(Some(causes::shard_not_committed(shard, gid))))
     }
 }

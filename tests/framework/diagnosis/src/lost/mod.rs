@@ -47,13 +47,13 @@ impl<'e> Evidence<'e> {
         let mut findings = Findings::default();
         self.describe_call(write, &mut findings);
         let cause = findings.choose_cause(&[
-            &|facts| self.diagnose_reused_request_id(write, facts),
             &|facts| self.diagnose_uncommitted_write(write, facts),
             &|facts| self.diagnose_unconfirmed_read(read, facts),
             &|facts| self.prepare_lost_write_search(write, read)?.find_cause_of_loss(facts),
             &|facts| self.diagnose_empty_retried_read(read, facts),
         ]);
         if let (None, Some(server)) = (&cause, read.answering_server()) {
+            findings.lines.extend(self.similar_request_line(write));
             let restores = self.snapshot_restores(server);
             let restore =
                 restores.iter().rfind(|restore| (write.at..read.at).contains(&restore.at));

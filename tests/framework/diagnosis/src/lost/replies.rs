@@ -4,7 +4,7 @@
 use std::ops::Range;
 
 use crate::{
-    Diagnosis, Moment,
+    Diagnosis, Line, Moment,
     calls::{Attempt, Call, format_fields},
     causes::{self, Cause},
     contents::{Entry, contains_string, group_prefix_of},
@@ -20,26 +20,20 @@ fn without_digits(reply: &str) -> String {
 }
 
 impl<'e> Evidence<'e> {
-    /// Checks whether the write's request looks like a retry of a different, earlier write.
-    pub(super) fn diagnose_reused_request_id(
-        &self,
-        write: &Call<'_>,
-        findings: &mut Findings,
-    ) -> Option<Cause> {
-        let identity = write.identifying_fields(write.last_reply()?);
-        let earlier = self.calls.iter().rfind(|other| {
+    /// Returns a line about an earlier write whose request has the same numbers as this one. A
+    /// server may have taken this write for a retry.
+    pub(super) fn similar_request_line(&self, write: &Call<'_>) -> Option<Line> {
+        let fields = write.numeric_fields(write.last_reply()?);
+        let is_similar = |other: &&Call<'_>| {
             other.is_write()
                 && other.at < write.at
-                && other
-                    .attempts
-                    .first()
-                    .is_some_and(|attempt| other.identifying_fields(attempt) == identity)
-        });
-        let earlier = earlier.filter(|_| !identity.is_empty())?;
-        let fields = format_fields(&identity);
-        let (client, operation) = (earlier.client, earlier.format_operation());
-        findings.add_line(earlier.at, format!("{client} sends {operation} with {fields}"));
-        Some(causes::request_id_reused(fields))
+                && other.attempts.first().is_some_and(|first| other.numeric_fields(first) == fields)
+        };
+        let earlier = self.calls.iter().rfind(is_similar).filter(|_| !fields.is_empty())?;
+        let (client, operation, fields) =
+            (earlier.client, earlier.format_operation(), format_fields(&fields));
+        let text = format!("{client} sends {operation} with {fields}, as in the lost write");
+        Some(Line::at(earlier.at, text))
     }
 
     /// Returns a cause if the clerk returned from the call without a successful reply.
@@ -49,7 +43,9 @@ impl<'e> Evidence<'e> {
         findings: &mut Findings,
     ) -> Option<Cause> {
         let Some(attempt) = call.last_reply() else { return Some(causes::clerk_gives_up()) };
-        if let Some(success) = self.success_reply().filter(|_| call.is_write())
+        // After a commit, an unusual reply may mean success too, for example that of a duplicate.
+        let is_uncommitted = self.entries_of(call).iter().all(|entry| entry.committed.is_none());
+        if let Some(success) = self.success_reply().filter(|_| call.is_write() && is_uncommitted)
             && without_digits(success) != without_digits(attempt.reply)
         {
             let text = format!("committed writes are answered with {}", shorten_and_quote(success));
@@ -144,12 +140,16 @@ impl<'e> Evidence<'e> {
         let is_early = entries.len() == 1
             && !self.has_round_trip(attempt.to, attempt.delivered?.event..replied.event);
         if is_early && !is_committed {
-            return Some(causes::reply_before_commit(server, entry.index));
+            return Some(causes::reply_before_commit(
+                write.format_operation(),
+                server,
+                entry.index,
+            ));
         }
         if is_committed {
             None
         } else {
-            self.diagnose_answer_without_commit(entry, attempt.to, replied, findings)
+            self.diagnose_answer_without_commit(write, entry, attempt.to, replied)
         }
     }
 
@@ -157,23 +157,22 @@ impl<'e> Evidence<'e> {
     /// Returns `None` if the entry may have been committed after all.
     fn diagnose_answer_without_commit(
         &self,
+        call: &Call<'_>,
         entry: &Entry<'_>,
         server: &str,
         replied: Moment,
-        findings: &mut Findings,
     ) -> Option<Cause> {
-        let (name, index, log) = (server_name(server), entry.index, self.contents.log(server)?);
-        let Some(other) = log.replacing_entry(entry) else {
-            // A leader announces a commit only with its next AppendEntries request, so the entry is
-            // certainly uncommitted only if such a request followed the reply.
-            let is_announced = self
-                .messages_sent_since(replied.event)
-                .iter()
-                .any(|message| message.from == server && self.is_request_named(message, "append"));
-            return is_announced.then(|| causes::reply_before_commit(name, index));
-        };
-        findings.add_line(other.at, self.describe_entry(other, "another command"));
-        Some(causes::reply_for_replaced_entry(name, index))
+        let (call, name, index) = (call.format_operation(), server_name(server), entry.index);
+        if self.contents.log(server)?.replacing_entry(entry).is_some() {
+            return Some(causes::reply_for_replaced_entry(call, name, index));
+        }
+        // A leader announces a commit only with its next AppendEntries request, so the entry is
+        // certainly uncommitted only if such a request followed the reply.
+        let is_announced = self
+            .messages_sent_since(replied.event)
+            .iter()
+            .any(|message| message.from == server && self.is_request_named(message, "append"));
+        is_announced.then(|| causes::reply_before_commit(call, name, index))
     }
 
     /// Returns a cause if a read was answered without a committed log entry, and without the server
@@ -191,8 +190,7 @@ impl<'e> Evidence<'e> {
         let entries = self.entries_of(read);
         let own = entries.iter().rfind(|entry| entry.server == attempt.to && entry.at >= delivered);
         if let Some(entry) = own.filter(|entry| entry.committed.is_none()) {
-            let cause =
-                self.diagnose_answer_without_commit(entry, attempt.to, replied, findings)?;
+            let cause = self.diagnose_answer_without_commit(read, entry, attempt.to, replied)?;
             findings.add_line(entry.at, self.describe_entry(entry, &read.format_operation()));
             return Some(cause);
         }

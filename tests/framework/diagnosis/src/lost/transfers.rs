@@ -283,14 +283,13 @@ impl<'e> LostWrite<'e> {
             (Some(restore), ..) => {
                 findings.add_line(
                     restore.at,
-                    format!("{}, which lacks shard {shard}", restore.describe()),
+                    format!("{}, from after configuration {num}", restore.describe()),
                 );
                 causes::awaited_shards_not_in_snapshot(server, shard)
             }
             (None, Some(message), _) if left.is_none_or(|left| message.at < left) => {
                 let text = format!(
-                    "{} sends a message to {}; it is the last one before group {to} stops waiting for \
-                     shard {shard}",
+                    "{} sends the last message of its group to {}",
                     message.from, message.to
                 );
                 findings.add_line(message.at, text);

@@ -28,6 +28,9 @@ pub(super) struct TraceBuilder {
     pub(super) sequence: u64,
     /// The current call's operation and value.
     pub(super) call: (&'static str, &'static str),
+    /// A random number that the current call's requests and entries have in front of the client's
+    /// ID, if the design has one.
+    pub(super) tag: Option<u64>,
     /// The last index of each server's log.
     pub(super) indexes: BTreeMap<&'static str, u64>,
 }
@@ -151,16 +154,17 @@ impl TraceBuilder {
 
     /// Sends the current call's request to `server`, and returns the number of the message.
     pub(super) fn send_current_request(&mut self, server: &str) -> u64 {
+        let tag = self.tag.map_or(String::new(), |tag| format!("tag={tag} "));
         self.send(
             "client 0",
             server,
-            &format!("client={CLIENT_ID} seq={} key=\"0\"", self.sequence),
+            &format!("{tag}client={CLIENT_ID} seq={} key=\"0\"", self.sequence),
         )
     }
 
     /// Returns the bytes of the current call's log entry.
     pub(super) fn current_entry_bytes(&self) -> Vec<u8> {
-        encode_state(self.call.1, true)
+        [self.tag.map(encoded_number).unwrap_or_default(), encode_state(self.call.1, true)].concat()
     }
 
     /// Adds an attempt of the current call whose entry `server` commits. If `reply` is `None`, the

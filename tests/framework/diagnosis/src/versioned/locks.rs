@@ -177,6 +177,7 @@ impl Evidence<'_> {
             && one.is_rejected()
             && other.is_rejected()
         {
+            findings.add_line(one.returned_at()?, one.describe());
             return Some(causes::lock_repeats_version());
         }
         let read = steps.last().filter(|_| method.acquired_lock().is_some())?;

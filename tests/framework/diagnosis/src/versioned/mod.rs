@@ -33,15 +33,13 @@ impl Evidence<'_> {
             .diagnose_reverted_configuration()
             .or_else(|| self.diagnose_contradiction())
             .or_else(|| self.diagnose_two_holders());
-        let is_speed_test = self.trace.header.test.starts_with("TestSpeed");
         proven.or_else(|| match symptom {
             Symptom::TooSlow => self.diagnose_slow_puts(),
             Symptom::Waiting if self.has_shards() => self.diagnose_sharded_hang(),
             Symptom::Waiting => self
                 .diagnose_stuck_lock()
                 .or_else(|| self.diagnose_hang())
-                // A speed test with very slow Puts reaches the time limit before its own check.
-                .or_else(|| is_speed_test.then(|| self.diagnose_slow_puts())?),
+                .or_else(|| self.is_time_spent_on_puts().then(|| self.diagnose_slow_puts())?),
             Symptom::WrongPutCount => {
                 self.diagnose_last_result(symptom).or_else(|| self.diagnose_needless_retry())
             }

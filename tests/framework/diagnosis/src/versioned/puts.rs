@@ -97,7 +97,11 @@ impl Evidence<'_> {
             (Outcome::WrongVersion, _) if is_missing && call.version > Some(0) => {
                 Some(causes::version_error_for_missing_key())
             }
-            (Outcome::WrongVersion, 2..) => Some(causes::version_error_after_retry()),
+            (Outcome::WrongVersion, 2..) => {
+                let earlier = self.executed_attempt(call).unwrap_or(&call.attempts[0]);
+                Self::describe_earlier_attempt(earlier, &mut findings);
+                Some(causes::version_error_after_retry())
+            }
             (Outcome::NoKey | Outcome::WrongVersion, 1)
                 if is_missing && call.next_version() == Some(1) =>
             {
@@ -135,22 +139,32 @@ impl Evidence<'_> {
         findings.add_line(at, format!("{}, {source}", call.describe()));
     }
 
-    /// Adds lines for a call, its first log entry, the attempt that may have been executed before
-    /// the last one, and its result.
+    /// Adds lines for a call, its first committed entry (or else its first entry), the attempt that
+    /// may have been executed before the last one, and its result.
     fn describe_attempts(&self, call: &Call<'_>, findings: &mut Findings) {
         findings.add_line(call.at, format!("{} calls {}", call.client, call.format_operation()));
-        if let Some(entry) = self.entries_of(call).first().filter(|_| call.is_write()) {
-            findings.add_line(entry.at, self.describe_entry(entry, "it"));
+        let entries = self.entries_of(call);
+        let entry = entries.iter().find(|entry| entry.committed.is_some()).or(entries.first());
+        if let Some(entry) = entry.filter(|_| call.is_write()) {
+            findings.add_line(entry.at, self.describe_entry(entry, &call.format_operation()));
         }
         if let Some(attempt) = self.executed_attempt(call) {
-            let outcome = match attempt.reply_received_at() {
-                Some(_) => format!("which replies {}", shorten_and_quote(attempt.reply)),
-                None => "but no reply arrives".to_owned(),
-            };
-            let at = attempt.ended.unwrap_or(attempt.at);
-            findings.add_line(at, format!("an attempt has reached {}, {outcome}", attempt.to));
+            Self::describe_earlier_attempt(attempt, findings);
         }
         Self::describe_result(call, findings);
+    }
+
+    /// Adds a line about an attempt after which the clerk has tried again.
+    fn describe_earlier_attempt(attempt: &Attempt<'_>, findings: &mut Findings) {
+        let text = match (attempt.delivered, attempt.reply_received_at()) {
+            (None, _) => "an attempt gets no reply".to_owned(),
+            (_, None) => format!("an attempt has reached {}, but no reply arrives", attempt.to),
+            _ => {
+                let reply = shorten_and_quote(attempt.reply);
+                format!("an attempt has reached {}, which replies {reply}", attempt.to)
+            }
+        };
+        findings.add_line(attempt.ended.unwrap_or(attempt.at), text);
     }
 
     /// Returns an attempt before the last one that was committed, or else may have been executed.
@@ -235,7 +249,11 @@ impl Evidence<'_> {
         own.retain(|entry| entry.server == server && entry.at >= delivered);
         if let Some(entry) = own.last().filter(|entry| log.replacing_entry(entry).is_some()) {
             findings.add_line(entry.at, self.describe_entry(entry, &call.format_operation()));
-            return Some(causes::reply_for_replaced_entry(server, entry.index));
+            return Some(causes::reply_for_replaced_entry(
+                call.format_operation(),
+                server,
+                entry.index,
+            ));
         }
         if delivered.micros < replied.micros
             || self.has_round_trip(server, delivered.event..replied.event)

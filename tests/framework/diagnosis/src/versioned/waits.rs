@@ -124,6 +124,7 @@ impl Evidence<'_> {
             && (!is_querying || last.reply.is_empty())
             && !self.has_undeliverable_request(call.client, event)
         {
+            findings.lines.extend(self.leader_line(last.to));
             return Some(causes::caller_asks_one_server(format!("the {who}"), last.to, leader?));
         }
         self.diagnose_refused_shard(call, answered.filter(|_| !call.is_change())?.to, findings)
@@ -231,6 +232,17 @@ impl Evidence<'_> {
             }
             Some(_) => None,
         }
+    }
+
+    /// Returns whether completed Puts have taken most of the run's time, although no message was
+    /// lost. A test with very slow Puts reaches the time limit before it can check their speed.
+    pub(super) fn is_time_spent_on_puts(&self) -> bool {
+        let puts = self.calls.iter().filter(|call| call.is_write());
+        let since = puts.clone().next().map_or(0, |first| first.at.event);
+        let total: u64 =
+            puts.filter_map(|put| Some(put.returned_at()?.micros - put.at.micros)).sum();
+        2 * total > self.end.micros
+            && self.messages_sent_since(since).iter().all(|message| message.dropped.is_none())
     }
 
     /// Says where the time goes if the Puts of a speed test take too long.

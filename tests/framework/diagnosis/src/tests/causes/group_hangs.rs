@@ -8,7 +8,7 @@ const OLD: &str = GROUP_100_LEADER;
 const NEW: &str = GROUP_101_LEADER;
 
 /// Ends a run in which these requests between groups keep being refused, as does a Get.
-fn end_with_refusals(run: &mut TraceBuilder, requests: &[(&str, &str)]) -> TraceBuilder {
+pub(super) fn end_with_refusals(run: &mut TraceBuilder, requests: &[(&str, &str)]) -> TraceBuilder {
     run.begin_call("Get", "").wait().add_heartbeat(NEW);
     for (from, to) in requests {
         run.exchange(from, to, "NotReady");
@@ -39,10 +39,14 @@ fn missing_shards() -> Runs {
     let mut deleted = lab_4b_run();
     deleted.add_snapshot(OLD, 2, &encode_state("first", true)).add_configuration(2, 101, LEADERS);
     let moving = || moving_run(LEADERS);
+    // The old owner has the shard, but its handler does not reply.
+    let mut unanswered = moving();
+    unanswered.send(NEW, OLD, "pull");
     vec![
+        (NO_CAUSE, unanswered.end_with_hang(NEW)),
         ("transfer_not_attempted", moving().end_with_hang(NEW)),
         (
-            "transfer_not_resumed",
+            "transfer_not_attempted",
             moving().add_snapshot(NEW, 2, b"state").start(NEW).end_with_hang(NEW),
         ),
         ("shard_deleted_early", deleted.add_snapshot(OLD, 3, b"empty").end_with_hang(NEW)),
@@ -66,9 +70,9 @@ fn ignored_shards() -> Runs {
     };
     let shard = encode_state("first", true);
     vec![
-        ("early_shard_dropped", early(lab_4b_run(), &shard)),
+        ("transfer_not_attempted", early(lab_4b_run(), &shard)),
         ("shard_not_committed", in_time(lab_4b_run(), &shard)),
-        ("early_shard_dropped", early(empty_lab_4b_run(), b"no keys")),
+        (NO_CAUSE, early(empty_lab_4b_run(), b"no keys")),
         (NO_CAUSE, in_time(empty_lab_4b_run(), b"no keys")),
     ]
 }
@@ -78,6 +82,8 @@ fn cycles() -> Runs {
     let mut unanswered = moving_run(LEADERS);
     unanswered.send(OLD, NEW, "push");
     unanswered.send(NEW, OLD, "pull");
+    let mut without_cycle = moving_run(LEADERS);
+    without_cycle.transfer_shard(&shard).send(NEW, OLD, "delete");
     let mut ahead = moving_run(LEADERS);
     ahead.transfer_shard(&shard).add_configuration(3, 101, &[NEW]);
     // Whether the old owner waits for the new one depends on the design, and no message shows it.
@@ -89,6 +95,7 @@ fn cycles() -> Runs {
     assumed.add_configuration(4, 101, &[OLD]);
     vec![
         ("groups_deadlock", unanswered.end_with_hang(NEW)),
+        (NO_CAUSE, without_cycle.end_with_hang(NEW)),
         ("old_request_refused", end_with_refusals(&mut ahead, &[(OLD, NEW), (NEW, OLD)])),
         ("shard_not_handed_over", end_with_refusals(&mut assumed, &[(NEW, OLD)])),
         (

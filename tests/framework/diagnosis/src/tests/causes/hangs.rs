@@ -88,19 +88,24 @@ fn stuck_handlers() -> Runs {
 
 /// The pauses come before the request, before the entry, and before the reply.
 fn slow_puts() -> Runs {
-    let run = |pauses: [u64; 3]| {
+    let run = |pauses: [u64; 3], symptom| {
         let mut run = versioned_run("kvraft1");
         run.begin_put("first", 0).millis += pauses[0];
         let (call, command) = (run.send_current_request(SERVER), run.current_entry_bytes());
         run.millis += pauses[1];
         run.send_entry(SERVER, &command, true).millis += pauses[2];
-        run.add_reply(call, Some("Ok")).finish(CLIENT, Outcome::Done).fail(Symptom::TooSlow)
+        run.add_reply(call, Some("Ok")).finish(CLIENT, Outcome::Done).fail(symptom)
     };
     vec![
-        ("slow_clerk", run([90, 0, 0])),
-        ("slow_replication", run([0, 90, 0])),
-        ("slow_commit", run([0, 0, 90])),
-        (NO_CAUSE, run([30, 30, 30])),
+        ("slow_clerk", run([90, 0, 0], Symptom::TooSlow)),
+        ("slow_replication", run([0, 90, 0], Symptom::TooSlow)),
+        ("slow_commit", run([0, 0, 90], Symptom::TooSlow)),
+        (NO_CAUSE, run([30, 30, 30], Symptom::TooSlow)),
+        // The run reaches its time limit before the test can check the speed.
+        ("slow_clerk", run([90, 0, 0], Symptom::Waiting)),
+        ("slow_replication", run([0, 90, 0], Symptom::Waiting)),
+        ("slow_commit", run([0, 0, 90], Symptom::Waiting)),
+        (NO_CAUSE, run([30, 30, 30], Symptom::Waiting)),
     ]
 }
 

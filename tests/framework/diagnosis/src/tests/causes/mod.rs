@@ -1,7 +1,8 @@
 //! Runs scripted bugs against all causes.
 //!
 //! A *family* is a list of runs that are alike, but have different bugs. Each run names the cause
-//! that it must get. It is a near miss for the causes of the other runs with the same symptom.
+//! that it must get. A run that must get no cause is the near miss for the causes of its family that
+//! have the same symptom.
 //!
 //! `reports.txt` has the wording of all their reports. To rewrite it, run
 //! `UPDATE_REPORTS=1 cargo test -p diagnosis`.
@@ -11,6 +12,7 @@ mod group_hangs;
 mod hangs;
 mod locks;
 mod moves;
+mod other_designs;
 mod puts;
 mod storage;
 mod submits;
@@ -22,7 +24,7 @@ use trace::{Operation, Outcome};
 
 use super::{builder::*, versioned_builder::*, *};
 
-/// What a run expects if its report must list the facts, but no cause.
+/// What a run expects if its report must name no cause. `reports.txt` has the facts that it lists.
 const NO_CAUSE: &str = "no cause";
 
 /// The runs of a family, each after the ID of its cause.
@@ -73,7 +75,7 @@ fn assert_causes_after(change: impl Fn(&mut Value)) {
     for (name, expected, mut run) in all_runs() {
         run.events.iter_mut().for_each(&change);
         let diagnosis = diagnose(&run.trace());
-        let found = diagnosis.as_ref().map_or("no diagnosis", |it| it.cause_id.unwrap_or(NO_CAUSE));
+        let found = diagnosis.as_ref().and_then(|it| it.cause_id).unwrap_or(NO_CAUSE);
         if found != expected {
             let report = diagnosis.map(|it| it.to_string()).unwrap_or_default();
             mismatches += &format!("\n{name}: expected {expected}, found {found}\n{report}");
@@ -92,15 +94,31 @@ fn each_cause_has_a_case_and_a_near_miss_for_each_of_its_symptoms() {
     let mut covered = BTreeSet::new();
     for (_, runs) in all_families() {
         let runs: Vec<_> = runs.iter().map(|(id, run)| (*id, symptom_of(run).name())).collect();
-        let has_near_miss = |(id, symptom): &&(&str, &str)| {
-            *id != NO_CAUSE && runs.iter().any(|other| other.0 != *id && other.1 == *symptom)
-        };
+        let has_near_miss =
+            |(id, symptom): &&(&str, &str)| *id != NO_CAUSE && runs.contains(&(NO_CAUSE, *symptom));
         covered.extend(runs.iter().filter(has_near_miss));
     }
     let listed = CAUSES.iter().flat_map(|row| row.symptoms.iter().map(|it| (row.id, it.name())));
     let listed: BTreeSet<(&str, &str)> = listed.collect();
     let differences: Vec<_> = listed.symmetric_difference(&covered).collect();
     assert!(differences.is_empty(), "only in the table, or only in the tests: {differences:#?}");
+}
+
+#[test]
+fn a_report_describes_each_log_entry_only_once() {
+    for (name, _, run) in all_runs() {
+        assert_entries_are_described_once(&name, &diagnosis_text(&run.trace()));
+    }
+}
+
+/// Asserts that no two lines of a report are about the same entry of the same leader.
+#[track_caller]
+fn assert_entries_are_described_once(name: &str, report: &str) {
+    let mut entries = BTreeSet::new();
+    for (before, after) in report.lines().filter_map(|line| line.split_once(" as log entry ")) {
+        let entry = (before.split(" sends ").next(), after.split(';').next());
+        assert!(entries.insert(entry), "{name}:\n{report}");
+    }
 }
 
 /// The new texts have the phrases by which earlier releases chose a diagnosis.

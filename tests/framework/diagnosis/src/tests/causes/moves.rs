@@ -25,9 +25,16 @@ fn duplicates_after_moves() -> Runs {
         .add_configuration(3, 100, LEADERS)
         .add_message(NEW, OLD, &shard)
         .send_entry(OLD, &shard, true);
+    // The old owner may have lost its session table when it restarted.
+    let mut restarted = lab_4b_run();
+    restarted.begin_call("Append", "second").add_committed_attempt(OLD, None);
+    restarted.add_snapshot(OLD, 3, &shard).start(OLD);
+    restarted.add_configuration(2, 101, LEADERS).transfer_shard(&shard);
     vec![
-        ("sessions_not_moved", retry(&mut moved(&shard), NEW)),
-        ("sessions_not_moved", retry(&mut returned, OLD)),
+        (NO_CAUSE, retry(&mut moved(b"compressed keys and values"), NEW)),
+        ("sessions_not_merged", retry(&mut restarted, NEW)),
+        ("sessions_not_merged", retry(&mut moved(&shard), NEW)),
+        ("sessions_not_merged", retry(&mut returned, OLD)),
         ("sessions_not_merged", retry(&mut moved(&encode_state("firstsecond", true)), NEW)),
     ]
 }

@@ -62,6 +62,11 @@ fn wrong_versions() -> Runs {
     let read = |run: &mut TraceBuilder| run.end_with_get(SERVER, Found("second", 1));
     vec![
         ("version_not_incremented", read(&mut written())),
+        // Another server answers, which may have restored a snapshot unnoticed.
+        (
+            NO_CAUSE,
+            written().add_snapshot(SERVER, 2, b"state").end_with_get(SUCCESSOR, Found("second", 1)),
+        ),
         (
             "versions_not_in_snapshot",
             read(written().add_snapshot(SERVER, 2, b"state").start(SERVER)),

@@ -52,6 +52,7 @@ fn kept_shards() -> Runs {
             "shard_deleted_outside_log",
             run(3).add_snapshot(GROUP_100_LEADER, 5, b"still empty").fail(symptom),
         ),
+        (NO_CAUSE, run(5).add_snapshot("server-100-1", 5, b"empty").fail(symptom)),
         ("shard_not_deleted", run(5).fail(symptom)),
         ("shard_not_deleted", run(1).fail(symptom)),
     ]

@@ -30,7 +30,9 @@ fn unearned_acknowledgements() -> Runs {
     linearizable.add_replaced_attempt("0", "1", "Ok").complete_call("");
     vec![
         (NO_CAUSE, appended_run().end_with_wrong_read("0", "first")),
-        ("request_id_reused", lose(reused.add_committed_attempt("0", Some("Ok")), "0")),
+        (NO_CAUSE, lose(reused.add_committed_attempt("0", Some("Ok")), "0")),
+        // This reply differs from that of the first write, but may also mean success.
+        (NO_CAUSE, lose(appending_run().add_committed_attempt("0", Some("Duplicate")), "0")),
         ("clerk_gives_up", lose(appending_run().add_local_attempt("0", None), "0")),
         (
             "clerk_accepts_refusal",
@@ -95,10 +97,13 @@ fn duplicates() -> Runs {
     vec![
         ("duplicate_not_detected", retry(&mut unanswered())),
         ("duplicate_not_detected", among_equals.end_with_wrong_read("0", "firststssu")),
-        ("retry_renumbered", retry(&mut renumbered)),
-        ("sessions_not_in_snapshot", retry(&mut restarted(unanswered(), 2, false))),
+        ("duplicate_not_detected", retry(&mut renumbered)),
+        ("sessions_not_restored", retry(&mut restarted(unanswered(), 2, false))),
         ("sessions_not_restored", retry(&mut restarted(unanswered(), 2, true))),
-        ("session_overwritten", merged.end_with_wrong_read(GROUP_100_LEADER, "firstsecondsecond")),
+        (
+            "duplicate_not_detected",
+            merged.end_with_wrong_read(GROUP_100_LEADER, "firstsecondsecond"),
+        ),
         ("snapshot_index_too_low", doubled(&mut restarted(appended_run(), 1, true))),
         ("entry_applied_after_snapshot", doubled(&mut restarted(appended_run(), 2, true))),
         (NO_CAUSE, doubled(&mut appended_run())),
