@@ -1,10 +1,7 @@
 //! Tracks how much of a solution's messages the referee can read. Where it cannot, the absence of
 //! findings proves nothing, and the student must be told what to rename.
 
-use std::{
-    borrow::Cow,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use labgob::fields::Contents;
 
@@ -16,14 +13,18 @@ use crate::{
 /// The phrase by which a report says that some or all of a solution's messages were unreadable.
 pub const RULES_NOT_CHECKED_PHRASE: &str = "of Figure 2 were not checked";
 
-/// The advice for a solution whose requests have unrecognized names.
-const RENAME_REQUESTS_ADVICE: &str = "Name the requests and their fields as Figure 2 does, or write \
-    an attribute such as #[serde(rename = \"AppendEntries\")] above a variant, or #[serde(rename = \
-    \"term\")] above a field";
-
-/// The advice for a solution that seems to send its replies as separate requests.
-const ONE_WAY_REPLIES_ADVICE: &str = "Send each reply as the return value of its RPC, not as a \
-    separate request, and give the reply the fields that Figure 2 lists";
+/// Every name that the referee needs. A message that is not recognised hides its other faults, so
+/// the advice is always complete. It puts attributes only on fields, because tarpc generates the
+/// variants for the methods.
+const NAMES_ADVICE: &str = "\
+To have them checked, use these names as far as you have these methods and fields:
+    request_vote: term, last_log_index, last_log_term; reply: term, vote_granted (a bool)
+    append_entries: term, prev_log_index, prev_log_term, entries (each with term, command),
+        leader_commit; reply: term, success (a bool)
+    install_snapshot: term, last_included_index, last_included_term; reply: term
+  Rename the methods of your service trait. Make each reply a struct that is the return value of
+  its method, and replace tuples by named fields. Further fields do no harm. A field of a struct
+  can keep its name if you write an attribute such as #[serde(rename = \"term\")] above it.";
 
 /// Returns the note for a solution whose log has entries without a command.
 pub(crate) fn note_on_entries_without_commands() -> String {
@@ -60,10 +61,8 @@ pub(crate) struct MessageCoverage {
     has_one_way_replies: bool,
     vote_replies: ReplyReadability,
     append_replies: ReplyReadability,
-    /// The fields of the paper that this solution seems to send under other names. Each key is the
-    /// name of a message and the names of the fields that were not found in it. The value lists the
-    /// message's unrecognised names.
-    unread: BTreeMap<(&'static str, &'static str), BTreeSet<Cow<'static, str>>>,
+    /// For each message, the fields of the paper that it seems to have under other names.
+    unread: BTreeMap<&'static str, Vec<&'static str>>,
 }
 
 impl MessageCoverage {
@@ -76,7 +75,7 @@ impl MessageCoverage {
     ) {
         self.has_votes |= matches!(read, Some(Request::Vote { .. }));
         self.has_appends |= matches!(read, Some(Request::Append { .. }));
-        let absent = match read {
+        let fields: &[(bool, &str)] = match read {
             None => {
                 self.has_lost_logs |= may_lead;
                 let rest = messages::unrecognized_parts(contents, names);
@@ -84,13 +83,17 @@ impl MessageCoverage {
                 self.unknown.insert(rest.method);
                 return;
             }
-            Some(Request::Vote { last: None, .. }) => Some("last_log_index, last_log_term"),
-            Some(Request::Append { prev: None, .. }) => Some("prev_log_index, prev_log_term"),
-            Some(Request::Append { count: None, .. }) => Some("entries"),
-            Some(Request::Append { commit: None, .. }) => Some("leader_commit"),
-            Some(Request::Append { entries: None, .. }) => None,
+            Some(Request::Vote { last: None, .. }) => &[(true, "last_log_index, last_log_term")],
+            Some(Request::Append { prev: Some(_), entries: Some(_), commit: Some(_), .. }) => {
+                return;
+            }
+            Some(Request::Append { prev, count, commit, .. }) => &[
+                (prev.is_none(), "prev_log_index, prev_log_term"),
+                (count.is_none(), "entries"),
+                (commit.is_none(), "leader_commit"),
+            ],
             Some(Request::Install { last: None, .. }) => {
-                Some("last_included_index, last_included_term")
+                &[(true, "last_included_index, last_included_term")]
             }
             Some(_) => return,
         };
@@ -103,11 +106,19 @@ impl MessageCoverage {
                 Some(Request::Append { prev: Some(_), count: Some(count), .. }) => *count > 0,
                 _ => rest.has_position,
             };
-        if let Some(absent) = absent.filter(|_| is_misnamed) {
-            self.unread.entry((rest.method, absent)).or_default().extend(rest.unknown_names);
+        if is_misnamed {
+            self.note_unread(rest.method, fields);
         }
-        if rest.lacks_entry_terms {
-            self.unread.entry((rest.method, "term of an entry")).or_default();
+        self.note_unread(rest.method, &[(rest.lacks_entry_terms, "term of an entry")]);
+    }
+
+    /// Records those fields of a message whose flag says that they were not found.
+    fn note_unread(&mut self, message: &'static str, fields: &[(bool, &'static str)]) {
+        for (_, field) in fields.iter().filter(|(is_absent, _)| *is_absent) {
+            let known = self.unread.entry(message).or_default();
+            if !known.contains(field) {
+                known.push(field);
+            }
         }
     }
 
@@ -131,29 +142,25 @@ impl MessageCoverage {
         } else {
             ReplyReadability::Readable
         });
-        let (method, absent) = match request {
+        let (message, verdict) = match request {
             _ if is_blank => return,
-            Request::Vote { .. } if reply.term.is_none() => ("the reply to RequestVote", "term"),
-            Request::Vote { .. } if reply.vote.is_none() => {
-                ("the reply to RequestVote", "vote_granted")
-            }
-            Request::Append { .. } if reply.term.is_none() => {
-                ("the reply to AppendEntries", "term")
+            Request::Vote { .. } => {
+                ("the reply to RequestVote", (reply.vote.is_none(), "vote_granted"))
             }
             // A heartbeat without a previous entry or a list of entries cannot be rejected, so its
             // reply needs no `success` field.
-            Request::Append { prev: None, count: None, .. } => return,
-            Request::Append { .. } if reply.success.is_none() => {
-                let rest = messages::unrecognized_parts(contents, names);
-                if rest.has_conflict || rest.unknown == 0 {
-                    return;
-                }
-                ("the reply to AppendEntries", "success")
+            Request::Append { prev: None, count: None, .. } => {
+                ("the reply to AppendEntries", (false, "success"))
             }
-            _ => return,
+            _ => {
+                let is_misnamed = reply.success.is_none() && {
+                    let rest = messages::unrecognized_parts(contents, names);
+                    !rest.has_conflict && rest.unknown > 0
+                };
+                ("the reply to AppendEntries", (is_misnamed, "success"))
+            }
         };
-        let rest = messages::unrecognized_parts(contents, names);
-        self.unread.entry((method, absent)).or_default().extend(rest.unknown_names);
+        self.note_unread(message, &[(reply.term.is_none(), "term"), verdict]);
     }
 
     /// Returns whether the solution may send RequestVote or AppendEntries, or the replies to them,
@@ -175,49 +182,22 @@ impl MessageCoverage {
         !self.may_have_unrecognized_messages() && self.unread.is_empty()
     }
 
-    /// Shows how to declare the meaning of the first field that was not found.
-    fn renaming_advice(&self) -> Option<String> {
-        let ((message, fields), names) = self.unread.first_key_value()?;
-        let field = fields.split([',', ' ']).next()?;
-        let names: Vec<_> =
-            names.iter().filter(|name| !name.is_empty()).map(|name| format!("`{name}`")).collect();
-        let candidates = if names.is_empty() {
-            String::new()
-        } else {
-            format!("The unknown names in {message} are {}. ", names.join(", "))
-        };
-        let other_form = match field {
-            "prev_log_index" => ", or \"prev\" for a struct with `term` and `index`",
-            "last_log_index" | "last_included_index" => {
-                ", or \"last\" for a struct with `term` and `index`"
-            }
-            "success" => ", or \"Success\" and \"Rejected\" for variants",
-            "vote_granted" => ", or \"Granted\" and \"Rejected\" for variants",
-            _ => "",
-        };
-        Some(format!(
-            "{candidates}To declare a meaning, write #[serde(rename = \"{field}\")] above your \
-             field{other_form}"
-        ))
-    }
-
     /// Describes what could not be read and what the student can do about it.
     pub(crate) fn advice(&self) -> Option<String> {
         let matters = self.may_have_unrecognized_messages() || self.has_lost_logs;
         let unknown =
             self.unknown.iter().filter(|_| matters).map(|method| format!("the request {method}"));
-        let unread = self.unread.keys().map(|(message, fields)| format!("{fields} in {message}"));
+        let unread = self
+            .unread
+            .iter()
+            .map(|(message, fields)| format!("{} in {message}", fields.join(", ")));
         let replies = [(self.vote_replies, "RequestVote"), (self.append_replies, "AppendEntries")];
         let blank = replies.iter().filter(|(replies, _)| *replies == ReplyReadability::Blank);
         let blank = blank.map(|(_, request)| format!("the reply to {request}"));
         let all = unknown.chain(blank).chain(unread).collect::<Vec<_>>().join("; ");
-        let remedy = if self.may_have_unrecognized_replies() {
-            ONE_WAY_REPLIES_ADVICE.to_owned()
-        } else {
-            self.renaming_advice().unwrap_or_else(|| RENAME_REQUESTS_ADVICE.to_owned())
-        };
         let rules = if self.may_have_unrecognized_messages() { "the rules" } else { "some rules" };
-        (!all.is_empty())
-            .then(|| format!("{rules} {RULES_NOT_CHECKED_PHRASE}. Not recognised: {all}. {remedy}"))
+        (!all.is_empty()).then(|| {
+            format!("{rules} {RULES_NOT_CHECKED_PHRASE}. Not recognised: {all}. {NAMES_ADVICE}")
+        })
     }
 }

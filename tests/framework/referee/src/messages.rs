@@ -5,8 +5,6 @@
 //! in `Append { .. }`, or the verdict of a reply, as in `Stale`. A log position may be a struct, as
 //! in `prev: LogId { term, index }`. A form that could have two meanings stays unrecognised.
 
-use std::borrow::Cow;
-
 use crate::names::{Field, FieldNameCache, MessageKind, field_for_name, is_variant};
 use labgob::fields::{Contents, Reader, Value};
 
@@ -103,8 +101,6 @@ pub(crate) struct UnrecognizedParts {
     /// The number of integers, flags and lists with unrecognized names. The field for the sender's
     /// ID is never recognized, so it is included in this count.
     pub(crate) unknown: usize,
-    /// The names of the fields and variants that were not recognised.
-    pub(crate) unknown_names: Vec<Cow<'static, str>>,
     /// Whether the message has entries whose terms cannot be read.
     pub(crate) lacks_entry_terms: bool,
     /// Whether the message has a conflict field, which may replace `success`.
@@ -142,7 +138,6 @@ pub(crate) fn unrecognized_parts(
     UnrecognizedParts {
         method,
         unknown,
-        unknown_names: read.unknown_names,
         lacks_entry_terms: count.is_some() && read.entries.is_none(),
         has_conflict,
         is_reply,
@@ -193,7 +188,6 @@ struct MessageReader<'n> {
     leaf: Option<LeafStruct>,
     /// Whether the message contains bytes or a list.
     has_data: bool,
-    unknown_names: Vec<Cow<'static, str>>,
     depth: usize,
     /// The recognised values with their nesting depths. The outermost value wins, because deeper
     /// ones belong to a part of the message.
@@ -222,8 +216,8 @@ struct MessageReader<'n> {
 /// A struct with only primitive fields. If it is a log ID, its term is not the message's term.
 struct LeafStruct {
     name: &'static str,
-    /// The message's term, and the counts of its unknown values and names, before this struct.
-    before: (Option<(usize, FieldValue)>, usize, usize),
+    /// The message's term, and the count of its unknown values, before this struct.
+    before: (Option<(usize, FieldValue)>, usize),
     term: Option<FieldValue>,
     index: Option<FieldValue>,
     /// Whether it has a field such as `conflict_term` in addition to `term`.
@@ -253,7 +247,6 @@ impl<'n> MessageReader<'n> {
             is_verdict_doubtful: false,
             leaf: None,
             has_data: false,
-            unknown_names: Vec::new(),
             depth: 0,
             values: [None; Field::COUNT],
             is_marked: false,
@@ -352,7 +345,7 @@ impl<'n> MessageReader<'n> {
             self.store_outermost_value(field, known);
         }
         if !is_understood {
-            self.note_unknown(name.into());
+            self.unknown += 1;
         }
     }
 
@@ -363,13 +356,8 @@ impl<'n> MessageReader<'n> {
         }
         self.is_marked |= !field.is_some_and(Field::is_understood_alone);
         if is_variant(text) {
-            self.note_unknown(text.to_owned().into());
+            self.unknown += 1;
         }
-    }
-
-    fn note_unknown(&mut self, name: Cow<'static, str>) {
-        self.unknown += 1;
-        self.unknown_names.push(name);
     }
 
     /// Finishes a struct with only primitive fields, which may be a log ID.
@@ -377,7 +365,7 @@ impl<'n> MessageReader<'n> {
         let field = self.names.look_up(leaf.name);
         let parts = field.and_then(Field::parts_of_log_id);
         let is_log_id = leaf.fields == 2 && leaf.index.is_some() && leaf.term.is_some();
-        let (term, unknown, unknown_names) = leaf.before;
+        let (term, unknown) = leaf.before;
         if parts.is_some()
             || (is_log_id && self.depth > 1 && !is_variant(leaf.name))
             || (field == Some(Field::Conflict) && !leaf.has_second_term)
@@ -390,11 +378,9 @@ impl<'n> MessageReader<'n> {
             self.store_outermost_value(index_field, index);
             term_field.into_iter().for_each(|field| self.store_outermost_value(field, term));
             self.unknown = unknown;
-            self.unknown_names.truncate(unknown_names);
-        } else if is_log_id && !is_variant(leaf.name) {
-            self.unknown_names.truncate(unknown_names);
-            self.unknown_names.push(leaf.name.into());
-        } else if let (Some(Field::Success), Some(index)) = (field, leaf.index) {
+        } else if let (Some(Field::Success), Some(index)) = (field, leaf.index)
+            && (!is_log_id || is_variant(leaf.name))
+        {
             self.store_outermost_value(Field::MatchIndex, index);
         }
     }
@@ -545,7 +531,7 @@ impl Reader for MessageReader<'_> {
         self.has_data |= is_list;
         self.leaf = (is_outside_lists && !is_list).then(|| LeafStruct {
             name,
-            before: (self.values[Field::Term as usize], self.unknown, self.unknown_names.len()),
+            before: (self.values[Field::Term as usize], self.unknown),
             term: None,
             index: None,
             has_second_term: false,
@@ -553,9 +539,7 @@ impl Reader for MessageReader<'_> {
         });
         if self.leaf.is_some() && (self.depth == 0 || is_variant(name)) {
             let kind_before = self.kind;
-            if !self.read_variant(name, field) && self.depth > 0 {
-                self.unknown_names.push(name.into());
-            }
+            self.read_variant(name, field);
             if kind_before.is_none() || self.kind != kind_before {
                 self.method = name;
             }
@@ -565,7 +549,7 @@ impl Reader for MessageReader<'_> {
             self.list = Some(self.depth + 1);
         } else if is_outer_list {
             (self.other_list, self.has_other_list) = (Some(self.depth), true);
-            self.note_unknown(name.into());
+            self.unknown += 1;
         } else if self.list.is_some_and(|list| self.depth > list)
             && field == Some(Field::Command)
             && self.entry.inside.is_none()

@@ -122,8 +122,8 @@ fn note_premature_election(
     group.suspicions.record(candidate, at, Rule::PutOff, why);
 }
 
-/// After a test has failed, looks for votes that were never requested and elections that never
-/// started.
+/// After a test has failed, looks for requests for votes that were never sent. The messages do not
+/// show why: the server may have begun no election, or its calls may have been dropped.
 pub(crate) fn find_missing_elections(group: &mut Group, at: Duration) {
     for number in 0..group.servers.len() {
         let server = &group.servers[number];
@@ -136,7 +136,7 @@ pub(crate) fn find_missing_elections(group: &mut Group, at: Duration) {
             let (term, others) = (campaign.term, group.servers.len() - 1);
             let why = || {
                 format!(
-                    "server {name} has asked {asked} of {others} servers for their votes in term {term}, and waits for an answer instead of asking the others"
+                    "server {name} has sent its request for a vote in term {term} to only {asked} of the {others} other servers"
                 )
             };
             group.suspicions.record(number, at, Rule::AskAll, why);
@@ -150,7 +150,7 @@ pub(crate) fn find_missing_elections(group: &mut Group, at: Duration) {
             let silent = (at - since).as_secs_f64();
             let why = || {
                 format!(
-                    "server {name} has begun no election for {silent:.1} s, though it has neither heard from a leader nor given a vote"
+                    "server {name} has sent no request for a vote in {silent:.1} s, though it has neither heard from a leader nor given a vote"
                 )
             };
             group.suspicions.record(number, at, Rule::Timeout, why);

@@ -135,7 +135,7 @@ pub(crate) fn assert_only_isolated_runs_fail(
         let must_pass = passing.iter().any(|name| test["name"] == *name);
         assert_eq!(test["status"], if must_pass { "passed" } else { "failed" }, "{test:#}");
         assert_eq!(test["runs"][0]["isolated"], true, "{test:#}");
-        assert!(!test.to_string().contains("has begun no election"), "{test:#}");
+        assert!(!test.to_string().contains("has sent no request for a vote"), "{test:#}");
     }
     grade
 }

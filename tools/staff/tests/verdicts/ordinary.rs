@@ -128,7 +128,7 @@ fn reports_name_everyday_mistakes() {
 
     let output =
         raft.assert_make_fails("test-2A TEST=TestReElection2A SEED=3 MISTAKE=one-election");
-    assert_contains_all(&output, &["server 0: leader", "has begun no election"]);
-    assert!(!output.contains("server 0 has begun no election"), "{output}");
+    assert_contains_all(&output, &["server 0: leader", "has sent no request for a vote"]);
+    assert!(!output.contains("server 0 has sent no request for a vote"), "{output}");
     assert!(!output.contains("`context.deadline`"), "{output}");
 }

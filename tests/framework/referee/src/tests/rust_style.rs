@@ -144,17 +144,44 @@ fn ambiguous_forms_stay_unrecognized() {
     assert_eq!(reply("Conflict(term=3 conflict_term=1)").term, Some(3));
 }
 
+/// Returns the note for a group that has exchanged only this request and reply.
+fn note_after(method: &str, request: &str, reply: &str) -> String {
+    let (mut watched, call) = (RefereedGroup::new(), 99);
+    let request = &RecordedMessage { method, text: request };
+    watched.observe(Observation::Asks { call, from: 0, to: 1, incarnation: 0, request });
+    watched.observe(Observation::Arrives { call, to: 1 });
+    let reply = &RecordedMessage { method: "", text: reply };
+    watched.observe(Observation::Answers { call, reply });
+    watched.referee.unrecognized_messages_advice().unwrap_or_default()
+}
+
 #[test]
-fn the_note_shows_the_attribute_for_the_fields_at_hand() {
-    let mut watched = RefereedGroup::new();
-    watched.elect(0, 1, (0, 0));
-    let text = "term=1 from=0 Append(anchor(term=0 index=0) entries[] commit=0)";
-    let request = &RecordedMessage { method: "deliver", text };
-    watched.observe(Observation::Asks { call: 99, from: 0, to: 1, incarnation: 0, request });
-    let advice = watched.referee.unrecognized_messages_advice().expect("a field is unknown");
-    for part in ["in Append are `anchor`, `from`.", "rename = \"prev_log_index\"", "\"prev\" for"] {
-        assert!(advice.contains(part), "{advice}");
-    }
+fn the_note_lists_all_missing_fields_at_once() {
+    let request = "term=1 from=0 Append(anchor(term=0 index=0) items[] safe=0)";
+    let note = note_after("deliver", request, "term=1");
+    let missing = "prev_log_index, prev_log_term, entries, leader_commit in Append.";
+    assert!(note.contains(missing), "{note}");
+}
+
+/// Builds each message from the names in the note, and checks that nothing more is asked for.
+#[test]
+fn following_the_note_once_is_enough() {
+    let note = note_after("ballot", "epoch=1 who=0 tip(0 0)", "Aye=1");
+    assert!(note.contains("the request ballot.") && !note.contains("variant"), "{note}");
+    let rows = note.replace(",\n       ", ",").replace(" (a bool)", "=true");
+    let rows = rows.replace(" (each with term, command)", "[(term=1 command=7)]");
+    let rows = rows.lines().filter_map(|row| {
+        let (method, fields) = row.trim().split_once(": ")?;
+        Some((method, fields.split_once("; reply: ")?))
+    });
+    let with_values = |fields: &str| {
+        let field = |name: &str| format!("{name}{} ", if name.contains('=') { "" } else { "=1" });
+        fields.split(", ").map(field).collect::<String>() + "own=3 other=4"
+    };
+    let notes = rows.map(|(method, (request, reply))| {
+        note_after(method, &with_values(request), &with_values(reply))
+    });
+    assert_eq!(notes.collect::<Vec<_>>(), ["", "", ""]);
 }
 
 /// Returns a group in which server 1 has accepted entries 1 and 2, of terms 1 and 2, from server 0.

@@ -167,3 +167,13 @@ fn suspicious_behaviour_is_reported_only_when_a_test_fails() {
         assert_eq!(watched.found, [], "nobody is accused");
     }
 }
+
+/// A server that begins elections but drops its calls sends as little as one without a timer.
+#[test]
+fn a_silent_server_is_not_said_to_have_begun_no_election() {
+    let mut watched = RefereedGroup::new();
+    watched.observe(Observation::Starts { server: 1 });
+    let found = watched.referee.likely_cause_of_failure(Duration::from_secs(5));
+    let why = found.expect("the silence is suspicious").why;
+    assert!(why.contains("has sent no request for a vote") && !why.contains("election"), "{why}");
+}
