@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use diagnosis::{Diagnosis, HistorySubject, diagnose};
+use diagnosis::{Diagnosis, HistorySubject, TracedFailure, diagnose};
 use protocol::{Clock, Failure, FailureKind, RunRecord, TestKind, course::edition_of, shell};
 use runner::{
     failure::{
@@ -137,7 +137,9 @@ impl Report {
         let mut explanation = explain_failure(&outcome.record, failure, diagnosis.as_ref());
         explanation.add(Part::Notes, &notes);
         let diagnosed = add_diagnosis(&mut explanation, diagnosis.as_ref(), cause);
-        task_lines::add_tasks(&mut explanation, &outcome.record, diagnosis.as_ref(), has_cause);
+        let symptom = trace.as_ref().and_then(TracedFailure::find).map(|found| found.symptom);
+        let needs_others = !has_cause && task_lines::may_come_from_waiting(failure, symptom);
+        task_lines::add_tasks(&mut explanation, &outcome.record, diagnosis.as_ref(), needs_others);
 
         let needs_shrinking = !has_cause
             && trace.as_ref().is_some_and(|trace| may_depend_on_lost_messages(job, outcome, trace));
@@ -192,7 +194,7 @@ impl Report {
     pub(super) fn explanation(&self, room: usize) -> String {
         let mut text = self.explanation.fit(room);
         if let Some(trace) = &self.undiagnosed_trace {
-            text += &last_events::last_server_events(trace, room - text.lines().count());
+            text += &last_events::screen_events(trace, room - text.lines().count());
         }
         text
     }
@@ -250,9 +252,6 @@ fn explain_failure(
     if diagnosis.is_none() && (failure.stated_cause().is_none() || record.clock == Clock::Real) {
         let mut servers = failure.servers.clone();
         servers.retain(|line| Some(line.as_str()) != failure.stated_cause());
-        // Say only once that Raft does not report its state.
-        let is_unknown = |line: &String| line.ends_with("the optional method status()");
-        servers.dedup_by(|one, other| is_unknown(one) && is_unknown(other));
         explanation.add(Part::Servers, &indented(&servers.join("\n"), 4));
     }
     explanation
@@ -368,7 +367,7 @@ fn is_lab_1_verdict_line(line: &str) -> bool {
 }
 
 /// Limits the length and the number of a message's lines. An expected and a received value are
-/// shortened around their first difference.
+/// shortened around their first difference, and aligned.
 fn shortened_message(message: &str) -> String {
     let mut lines: Vec<String> = message
         .lines()
@@ -392,6 +391,10 @@ fn shortened_message(message: &str) -> String {
             );
             lines[at] = if skipped > 0 { format!("…{rest}") } else { rest };
         }
+        // A screen may lack room for the last line, and a label alone would suggest an empty value.
+        let label = lines.remove(at) + " ";
+        lines[at - 1].insert_str(0, &" ".repeat(label.len()));
+        lines[at].insert_str(0, &label);
     }
     if lines.len() > MESSAGE_LINES_MAX {
         // Keep the last line of Lab 1, which is the verdict in the format of the course's script.
@@ -434,11 +437,14 @@ mod tests {
         let message = format!("Get(0): expected:\n{same}LOST{rest}\nreceived:\n{same}{rest}");
         let short = shortened_message(&message);
         let lines: Vec<&str> = short.lines().collect();
-        assert!(lines[1].starts_with("…aaa") && lines[1].contains("aLOSTz"), "{short}");
-        assert!(lines[3].contains("aazz") && short.len() < 300, "{short}");
+        assert!(
+            lines[1].trim_start().starts_with("…aaa") && lines[1].contains("aLOSTz"),
+            "{short}"
+        );
+        assert!(lines[2].contains("aazz") && short.len() < 300, "{short}");
         assert_eq!(
             shortened_message("Get(0): expected:\nab\nreceived:\na"),
-            "Get(0): expected:\nab\nreceived:\na"
+            "Get(0): expected:\n          ab\nreceived: a"
         );
     }
 }

@@ -25,14 +25,18 @@ const LINE_CHARS_MAX: usize = 120;
 /// Returns the details for a full report: the last events of every server and, in a run with
 /// shards, the history of the key that the failure is about.
 pub(super) fn full_report_details(trace: &Trace) -> String {
-    key_history(trace).unwrap_or_default() + &last_server_events(trace, usize::MAX)
+    let events =
+        |server: &String| format_last_events(trace, server, EVENTS_PER_SERVER_MAX, |_| true);
+    key_history(trace).unwrap_or_default() + &trace.servers().iter().map(events).collect::<String>()
 }
 
-/// Returns the last events of every server, in at most `room` lines.
-pub(super) fn last_server_events(trace: &Trace, room: usize) -> String {
+/// Returns the last events of every server, in at most `room` lines. It leaves out connections and
+/// disconnections, because the screen already says which servers are disconnected.
+pub(super) fn screen_events(trace: &Trace, room: usize) -> String {
     let servers = trace.servers();
     let each = (room / servers.len().max(1)).saturating_sub(1).min(EVENTS_PER_SERVER_MAX);
-    servers.iter().map(|server| format_last_events(trace, server, each)).collect()
+    let is_shown = |event: &Event| event.topic() != "NET";
+    servers.iter().map(|server| format_last_events(trace, server, each, is_shown)).collect()
 }
 
 /// If `report` states that there is no leader, returns a `make why` command that explains why one
@@ -92,12 +96,18 @@ pub(super) fn describe_first_violation(trace: &Trace, report: &str) -> String {
     })
 }
 
-/// Formats the last `count` events of `server`, not counting network messages, under a heading.
-fn format_last_events(trace: &Trace, server: &str, count: usize) -> String {
-    let of_server = |event: &&Event| event.server() == server && !event.is_message_step();
+/// Formats the last `count` events of `server` that `is_shown` accepts, not counting network
+/// messages, under a heading.
+fn format_last_events(
+    trace: &Trace,
+    server: &str,
+    count: usize,
+    is_shown: fn(&Event) -> bool,
+) -> String {
+    let of_server =
+        |event: &&Event| event.server() == server && !event.is_message_step() && is_shown(event);
     let mut events: Vec<&Event> = trace.events.iter().rev().filter(of_server).take(count).collect();
-    // Show nothing if the server has no events after time 0, because its status line in the report
-    // is enough.
+    // Show nothing if the server has no events after time 0, because they only show its start.
     if events.first().is_none_or(|last| last.micros() == 0) {
         return String::new();
     }
@@ -161,10 +171,20 @@ mod tests {
             let file = tempfile::NamedTempFile::new().expect("a file can be made");
             fs::write(&file, TRACE_HEADER.to_owned() + &events.map(line).concat())
                 .expect("it can be written");
-            format_last_events(&Trace::read(file.path()).expect("a trace"), "0", 2)
+            format_last_events(&Trace::read(file.path()).expect("a trace"), "0", 2, |_| true)
         };
         assert!(after(9_100_000).contains("CRASH start"));
         assert!(!after(10_000_000).contains("CRASH start"));
+    }
+
+    #[test]
+    fn connections_are_only_in_the_full_report() {
+        let events = "{\"t\":0,\"topic\":\"CRASH\",\"event\":\"start\",\"server\":\"0\"}\n\
+                      {\"t\":9,\"topic\":\"NET\",\"event\":\"connect\",\"server\":\"0\"}\n";
+        let text = TRACE_HEADER.to_owned() + events;
+        let trace = Trace::from_reader(text.as_bytes()).expect("a trace");
+        assert_eq!(screen_events(&trace, 20), "");
+        assert!(full_report_details(&trace).contains("NET connect"));
     }
 
     /// A report of a missing leader includes the command that explains it.

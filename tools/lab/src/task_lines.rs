@@ -3,7 +3,7 @@
 use std::fs;
 
 use diagnosis::Diagnosis;
-use protocol::{Failure, FailureKind, RunRecord, TaskLocation, TaskState};
+use protocol::{Failure, FailureKind, RunRecord, Symptom, TaskLocation, TaskState};
 use runner::workspace;
 
 use super::screen::{Explanation, Part};
@@ -16,25 +16,36 @@ const CANCELLED_LINES_MAX: usize = 1;
 /// diagnosis.
 const UNINVOLVED_LINES_MAX: usize = 3;
 
-/// Adds the tasks of a failed run to its explanation.
+/// Returns whether a task that waits for too long could have led to this failure. It cannot explain
+/// a wrong value, a wrong delivery or a violated invariant, which has no location in a test.
+pub(super) fn may_come_from_waiting(failure: &Failure, symptom: Option<Symptom>) -> bool {
+    let is_open = matches!(symptom, None | Some(Symptom::Waiting | Symptom::Other));
+    has_stalled(failure)
+        || is_open && failure.kind != FailureKind::Apply && !failure.file.is_empty()
+}
+
+fn has_stalled(failure: &Failure) -> bool {
+    matches!(failure.kind, FailureKind::TimeLimit | FailureKind::Deadlock)
+}
+
+/// Adds the tasks that are involved in a failure to its explanation, and other waiting tasks if
+/// `needs_others` is true.
 pub(super) fn add_tasks(
     explanation: &mut Explanation,
     record: &RunRecord,
     diagnosis: Option<&Diagnosis>,
-    has_cause: bool,
+    needs_others: bool,
 ) {
     let Some(failure) = &record.failure else { return };
     let stuck = diagnosis.map_or(&[][..], |found| &found.blocked);
     let (involved, mut others) = partition_tasks(&record.tasks, stuck);
-    let has_stalled = matches!(failure.kind, FailureKind::TimeLimit | FailureKind::Deadlock);
-    // A violated invariant has no location in a test, and has nothing to do with waiting.
-    if has_cause || !has_stalled && failure.file.is_empty() {
+    if !needs_others {
         others.clear();
-    } else if !has_stalled || diagnosis.is_some() {
+    } else if !has_stalled(failure) || diagnosis.is_some() {
         others.retain(|tasks| tasks.solution_line.is_some() && tasks.state != TaskState::Crashed);
-        // A diagnosis without a stuck server is usually about a wrong result.
-        let may_be_stuck = has_stalled || diagnosis.is_none() || !stuck.is_empty();
-        others.retain(|tasks| may_be_stuck || tasks.state == TaskState::Idle);
+        // A task that keeps waking up, such as a timer, matters only if something is stuck.
+        let is_stuck = has_stalled(failure) || !stuck.is_empty();
+        others.retain(|tasks| is_stuck || tasks.state == TaskState::Idle);
         others.truncate(UNINVOLVED_LINES_MAX);
     }
     for (part, lines) in [(Part::InvolvedTasks, involved), (Part::OtherTasks, others)] {
@@ -88,6 +99,21 @@ fn format_with_code(tasks: &TaskLocation) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn waiting_tasks_do_not_explain_a_wrong_result() {
+        let may_explain = |kind, symptom| {
+            let file = "generic.rs".to_owned();
+            may_come_from_waiting(
+                &Failure { file, ..Failure::new(kind, String::new(), 1.0) },
+                symptom,
+            )
+        };
+        assert!(may_explain(FailureKind::Check, Some(Symptom::Other)));
+        assert!(may_explain(FailureKind::TimeLimit, None));
+        assert!(!may_explain(FailureKind::Check, Some(Symptom::WrongResult)));
+        assert!(!may_explain(FailureKind::Apply, Some(Symptom::Other)));
+    }
 
     #[test]
     fn blocked_tasks_come_first_and_involve_the_other_tasks_of_their_servers() {

@@ -423,7 +423,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Returns one line per server for a failure report. Does not block.
+    /// Returns a line for each server about which something is known, for a failure report. Does
+    /// not block.
     pub fn server_status_lines(&self) -> Vec<String> {
         let Some(slots) = self.slots.try_lock() else {
             return vec![
@@ -433,26 +434,17 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         };
         let line = |(i, slot): (usize, &ServerSlot<R>)| {
             let net = if slot.connected { "" } else { " [disconnected]" };
-            match &slot.living {
-                Some(living) => match (living.controls.status)() {
-                    Some(status) => format!("{status}{net}"),
-                    None if !living.has_status => {
-                        format!(
-                            "server {}: state unknown because Raft reports nothing through the optional method status(){net}",
-                            self.name(i)
-                        )
-                    }
-                    None => {
-                        format!(
-                            "server {}: state unknown because its lock is held, so the server is busy or has panicked{net}",
-                            self.name(i)
-                        )
-                    }
-                },
-                None => format!("server {}: dead", self.name(i)),
+            let name = self.name(i);
+            let Some(living) = &slot.living else { return Some(format!("server {name}: dead")) };
+            match (living.controls.status)() {
+                Some(status) => Some(format!("{status}{net}")),
+                None if living.has_status => Some(format!(
+                    "server {name}: its lock is held, so it is busy or has panicked{net}"
+                )),
+                None => (!slot.connected).then(|| format!("server {name}: disconnected")),
             }
         };
-        slots.list.iter().enumerate().map(line).collect()
+        slots.list.iter().enumerate().filter_map(line).collect()
     }
 }
 

@@ -23,9 +23,6 @@ const THREAD_SLEEP_HINT: &str = "the thread sleeps in std::thread::sleep: that b
 /// The maximum number of servers or other task owners that one line of the report names.
 const OWNERS_PER_LINE_MAX: usize = 3;
 
-/// The maximum number of lines in the report of where tasks wait.
-const REPORT_LINES_MAX: usize = 16;
-
 /// A task that has not been woken for this long counts as idle. Heartbeats and election timers
 /// wake their tasks more often.
 const IDLE_TIME_MIN: Duration = Duration::from_secs(1);
@@ -73,12 +70,7 @@ pub(crate) async fn locate_waiting_tasks(sim: &Sim, body: impl Future) -> StallR
         .and_then(|task| task.stacks.first());
     let test = test.and_then(|stack| places::relevant_frames_of(stack).test);
     let mut tasks = describe_wait_locations(&waiting, &lab_folder);
-    let hidden = tasks.len().saturating_sub(REPORT_LINES_MAX);
-    let mut places: Vec<String> =
-        tasks.iter().take(REPORT_LINES_MAX).map(|tasks| tasks.sentence.clone()).collect();
-    if hidden > 0 {
-        places.push(format!("{hidden} more source lines with waiting tasks are not shown"));
-    }
+    let places = tasks.iter().map(|tasks| tasks.sentence.clone()).collect();
     tasks.extend(cancelled);
     StallReport { test, places, tasks }
 }

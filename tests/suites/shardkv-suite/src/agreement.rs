@@ -4,7 +4,7 @@
 /// role.
 pub(super) fn merge_status_lines(lines: Vec<String>) -> Vec<String> {
     if lines.len() > 1 && lines.iter().all(|line| line.ends_with(": dead")) {
-        return vec![format!("all {} servers: dead", lines.len())];
+        return vec![format!("{} servers: dead", lines.len())];
     }
     let parts: Option<Vec<_>> = lines.iter().map(|line| split_status_line(line)).collect();
     let Some(parts) = parts.filter(|parts| parts.len() > 1) else { return lines };
@@ -53,7 +53,7 @@ mod tests {
             ["server 0: follower  term 2, committed 8", "server 1: leader    term 2, committed 9"];
         assert_eq!(merge_lines(&behind), behind);
         let dead = ["server 0: dead", "server 1: dead"];
-        assert_eq!(merge_lines(&dead), ["all 2 servers: dead"]);
+        assert_eq!(merge_lines(&dead), ["2 servers: dead"]);
         assert_eq!(merge_lines(&behind[..1]), behind[..1]);
     }
 }

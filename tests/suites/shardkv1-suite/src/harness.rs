@@ -118,7 +118,8 @@ impl Harness {
             let mut lines = Vec::new();
             for (gid, group) in groups.unwrap_or_default() {
                 let mut servers = group.cluster.server_status_lines();
-                if servers.iter().all(|line| line.ends_with(": dead")) {
+                let dead = servers.iter().filter(|line| line.ends_with(": dead")).count();
+                if dead == group.cluster.len() {
                     servers = vec![format!("all {} servers: dead", servers.len())];
                 }
                 lines.extend(servers.iter().map(|line| format!("group {gid}, {line}")));

@@ -179,15 +179,10 @@ fn the_full_backtrace_is_printed_on_request() {
 }
 
 #[test]
-fn a_server_without_a_status_method_is_reported_as_unknown_not_busy() {
+fn a_server_without_a_status_method_is_reported_only_as_disconnected() {
     let text = run_lab_expecting_code(1, &["test", "TestFixtureNoStatus2A"]);
-    assert_contains_all(
-        &text,
-        &[
-            "    server 0: state unknown because Raft reports nothing through the optional method status() [disconnected]\n",
-        ],
-    );
-    assert!(!text.contains("busy"), "{text}");
+    assert_contains_all(&text, &["    server 0: disconnected\n"]);
+    assert!(!text.contains("busy") && !text.contains("unknown"), "{text}");
 }
 
 /// Checks that a test that needs a missing optional method is reported as skipped, not as failed or
