@@ -28,6 +28,6 @@ pub struct TaskLocation {
     /// The file and the line, if they belong to a lab's solution rather than to a test.
     pub solution_line: Option<(String, u32)>,
     /// The description for people. If the tasks wait, it is also one of
-    /// [`Failure::places`](crate::Failure::places), unless those are too many.
+    /// [`Failure::places`](crate::Failure::places).
     pub sentence: String,
 }

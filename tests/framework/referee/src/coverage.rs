@@ -23,7 +23,7 @@ To have them checked, use these names as far as you have these methods and field
         leader_commit; reply: term, success (a bool)
     install_snapshot: term, last_included_index, last_included_term; reply: term
   Rename the methods of your service trait. Make each reply a struct that is the return value of
-  its method, and replace tuples by named fields. Further fields do no harm. A field of a struct
+  its method, and replace tuples by named fields. Further numbers do no harm. A field of a struct
   can keep its name if you write an attribute such as #[serde(rename = \"term\")] above it.";
 
 /// Returns the note for a solution whose log has entries without a command.
