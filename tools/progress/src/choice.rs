@@ -81,7 +81,7 @@ mod tests {
         assert_eq!(next("1", &["1"], &[]), Some("2A"));
         assert_eq!(next("2", &["2"], &[]), Some("3A"));
         assert_eq!(next("4B", &["2", "3", "4A", "4B"], &[]), None);
-        assert_eq!(next("2", &["2", "4A", "4B"], &[]), None);
+        assert_eq!(next("2", &["2", "3", "4A", "4B"], &[]), None);
         // The learner may return to it.
         assert_eq!(next("1", &["2", "3", "4A", "4B"], &[]), Some("1"));
         // A lab that was finished, or that a finished lab needs, is not skipped.
