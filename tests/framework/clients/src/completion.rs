@@ -6,7 +6,7 @@ use simulator::{Sim, Symptom};
 
 /// How long a call may take if the servers that it needs are available. This allows for several
 /// elections and shard transfers, even with a slow Raft.
-const CALL_TIMEOUT: Duration = Duration::from_secs(30);
+pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Awaits `call`, and fails the run if it is stuck. `description` becomes the subject of the
 /// failure message, as in `the first Put`.

@@ -21,6 +21,7 @@ mod pace;
 pub mod play;
 mod preempted;
 mod section;
+mod story;
 
 pub use caller::CallRecorder;
 #[doc(hidden)]
@@ -35,4 +36,5 @@ pub use history::{CHECK_OF_KEYS, OperationLog};
 pub use pace::CallsPerInstantCounter;
 pub use preempted::PreemptedLeader;
 pub use section::SectionStartCounters;
+pub use story::{Story, wait_until};
 pub use trace::{Operation, Outcome};

@@ -39,10 +39,47 @@ pub(super) struct EndpointFactory {
     /// The endpoints of each owner. This is an ordered map because creating one more hash map would
     /// change the seeds of the hash maps in the code under test.
     owners: Lock<BTreeMap<String, EndpointOwner>>,
-    /// The endpoints from a group's server to another group, each with the sender's group.
-    between_groups: Lock<Vec<(Gid, String)>>,
-    /// The group whose requests to other groups the network holds back for later delivery, if any.
-    delayed: Lock<Option<Gid>>,
+    /// The endpoints that lead to a group's server from a client or from another group.
+    links: Lock<Vec<Link>>,
+    /// The delays that are in force. They also apply to endpoints that are created later.
+    delays: Lock<Vec<Delay>>,
+}
+
+/// An endpoint, with the names of its owner and of the server that it leads to.
+struct Link {
+    end: String,
+    from: String,
+    to: String,
+}
+
+/// What the network does with the messages of a link, whatever they mean.
+#[derive(Clone, Copy)]
+pub(super) enum Delayed {
+    /// Calls fail, and [`EndpointFactory::deliver_delayed_requests`] delivers their requests later.
+    Requests,
+    /// Requests are executed, but their callers wait until [`EndpointFactory::end_delays`].
+    Replies,
+    /// Requests and their callers wait until [`EndpointFactory::release_delayed_calls`].
+    Calls,
+}
+
+/// A delay on all links from one of the clients or servers `from` to one of the servers `to`.
+struct Delay {
+    from: Vec<String>,
+    to: Vec<String>,
+    messages: Delayed,
+}
+
+impl Delay {
+    fn apply(&self, net: &Network, link: &Link) {
+        if self.from.contains(&link.from) && self.to.contains(&link.to) {
+            match self.messages {
+                Delayed::Requests => net.keep_requests(&link.end, 0),
+                Delayed::Replies => net.hold_replies(&link.end),
+                Delayed::Calls => net.hold_requests(&link.end),
+            }
+        }
+    }
 }
 
 /// A server or client that owns network endpoints.
@@ -54,8 +91,8 @@ struct EndpointOwner {
 
 impl EndpointFactory {
     pub(super) fn new(net: Network) -> Arc<EndpointFactory> {
-        let (owners, between_groups, delayed) = Default::default();
-        Arc::new(EndpointFactory { net, count: AtomicU64::new(0), owners, between_groups, delayed })
+        let (owners, links, delays) = Default::default();
+        Arc::new(EndpointFactory { net, count: AtomicU64::new(0), owners, links, delays })
     }
 
     /// Creates an endpoint from `owner` to `server`, which is enabled unless the owner is cut off.
@@ -65,11 +102,10 @@ impl EndpointFactory {
         let end = self.net.make_end(&name);
         self.net.connect(&name, server);
         self.net.set_owner(&name, owner);
-        if let Some(gid) = gid_of(owner).filter(|_| gid_of(server).is_some()) {
-            self.between_groups.lock().push((gid, name.clone()));
-            if *self.delayed.lock() == Some(gid) {
-                self.net.keep_requests(&name, 0);
-            }
+        if gid_of(server).is_some() {
+            let link = Link { end: name.clone(), from: owner.to_owned(), to: server.to_owned() };
+            self.delays.lock().iter().for_each(|delay| delay.apply(&self.net, &link));
+            self.links.lock().push(link);
         }
         let mut owners = self.owners.lock();
         let owner = owners.entry(owner.to_owned()).or_default();
@@ -78,25 +114,35 @@ impl EndpointFactory {
         (name, end)
     }
 
-    /// Makes the network hold back this group's requests to other groups, and no other group's. The
-    /// calls fail, and [`EndpointFactory::deliver_delayed_requests`] delivers the requests later.
-    pub(super) fn delay_requests_of(&self, delayed: Option<Gid>) {
-        *self.delayed.lock() = delayed;
-        for (gid, end) in self.between_groups.lock().iter() {
-            if delayed == Some(*gid) {
-                self.net.keep_requests(end, 0);
-            } else {
-                self.net.keep_no_requests(end);
-            }
+    /// Delays these messages of all calls from the clients or servers `from` to the servers `to`.
+    pub(super) fn delay(&self, messages: Delayed, from: Vec<String>, to: Vec<String>) {
+        let delay = Delay { from, to, messages };
+        self.links.lock().iter().for_each(|link| delay.apply(&self.net, link));
+        self.delays.lock().push(delay);
+    }
+
+    /// Lets the calls that are waiting continue, and ends all delays.
+    pub(super) fn release_delayed_calls(&self) {
+        self.links.lock().iter().for_each(|link| self.net.release(&link.end));
+        self.end_delays();
+    }
+
+    /// Lets all later messages through. The delayed replies are lost, and the delayed requests can
+    /// still be delivered.
+    pub(super) fn end_delays(&self) {
+        self.delays.lock().clear();
+        for link in self.links.lock().iter() {
+            self.net.keep_no_requests(&link.end);
+            self.net.lose_held(&link.end);
         }
     }
 
-    /// Delivers one held-back request from each of the first `count` endpoints that have such a
-    /// request.
+    /// Delivers one delayed request from each of the first `count` endpoints that have such a
+    /// request, even if its receiver has restarted since.
     pub(super) fn deliver_delayed_requests(&self, count: usize) {
-        let ends = self.between_groups.lock();
-        let waiting = ends.iter().filter(|(_, end)| self.net.kept(end) > 0);
-        waiting.take(count).for_each(|(_, end)| self.net.deliver_kept(end, 1));
+        let links = self.links.lock();
+        let waiting = links.iter().filter(|link| self.net.kept(&link.end) > 0);
+        waiting.take(count).for_each(|link| self.net.deliver_kept_all_the_same(&link.end, 1));
     }
 
     /// Enables or disables all of an owner's endpoints, including those that it creates later.

@@ -7,7 +7,7 @@ use shardctrler::{Config as Configuration, ConfigNum, ShardCtrlerServer};
 use simulator::Sim;
 
 /// The reason that is reported when these tests are skipped.
-const OTHER_CONTROLLER_SKIP_REASON: &str = "this test imitates the reference controller's protocol, so it cannot run with another controller, such as your own; leave out SHARDCTRLER=… to run it";
+const OTHER_CONTROLLER_SKIP_REASON: &str = "this test imitates the reference controller's protocol, so it cannot run with any other controller";
 
 /// Skips the test, because a service that answers Query RPCs cannot be built without knowing the
 /// controller's protocol.

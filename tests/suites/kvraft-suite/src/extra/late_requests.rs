@@ -3,6 +3,7 @@
 
 use std::{pin::pin, time::Duration};
 
+use clients::Story;
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
@@ -58,7 +59,8 @@ async fn late_requests_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, false, None).begin_with_test_title();
     let (mut late, mut other) =
         (cfg.make_client(&cfg.all_server_ids()), cfg.make_client(&cfg.all_server_ids()));
-    late.put("k", "").await;
+    let story = Story::new(&sim);
+    story.complete("The first Put", late.put("k", "")).await;
     let mut value = String::new();
     for round in 0..6 {
         let leader = cfg.leader().unwrap_or(0);
@@ -68,12 +70,22 @@ async fn late_requests_3a(sim: Sim) {
         hold_first_attempt(&cfg, &end, late.append("k", &text)).await;
         value += &text;
         deliver_held_requests(&cfg, &end).await;
-        other.check_value("k", &value).await;
+        story.add(format!(
+            "A client's Get and its Append(k, {text:?}) returned. Their first attempts, which the \
+             network had delayed, arrived afterwards."
+        ));
+        story.check_value("k", &other.get("k").await, &value);
+        story.clear();
         hold_first_attempt(&cfg, &end, late.put("k", "an old one")).await;
         value = format!("of round {round} ");
         other.put("k", &value).await;
         deliver_held_requests(&cfg, &end).await;
-        other.check_value("k", &value).await;
+        story.add(format!(
+            "Put(k, \"an old one\") returned, and then another client's Put(k, {value:?}). The \
+             delayed first attempt of the older Put arrived afterwards."
+        ));
+        story.check_value("k", &other.get("k").await, &value);
+        story.clear();
     }
     cfg.finish();
 }

@@ -1,29 +1,39 @@
-//! Small extra tests for the milestones of `make next`. Each needs only the work of its own
-//! milestone and the earlier ones.
+//! The checks of the rules that `make next` shows. Each brings about one situation, and needs only
+//! the work of its own milestone and the earlier ones.
 
 use std::time::Duration;
 
-use clients::expect_completion;
-use simulator::{Case, Sim, Symptom, cases};
-use tokio::time::sleep;
+use clients::{Story, wait_until};
+use simulator::{Case, Sim, cases};
+use tokio::time::{Instant, sleep, timeout};
 
-use crate::{client::Client, config::Config};
+use super::stage::{ALL, KEY, RAFT_STATE_BYTES_MAX, Stage, others};
+use crate::{config::Config, generic::RECOVERY_TIMEOUT};
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Extra "TestPutReachesLog3A" put_reaches_log_3a "Test: a Put reaches Raft's log (3A)";
     "3A" Extra "TestReadAfterWrite3A" read_after_write_3a "Test: clients read what they have written (3A)";
+    "3A" Extra "TestUncommittedPut3A" uncommitted_put_3a "Test: a Put that cannot be committed does not return (3A)";
+    "3A" Extra "TestNewLeader3A" new_leader_3a "Test: a new leader has the earlier writes (3A)";
+    "3A" Extra "TestCutOffLeader3A" cut_off_leader_3a "Test: a clerk leaves a leader that is cut off (3A)";
+    "3A" Extra "TestGetAtOldLeader3A" get_at_old_leader_3a "Test: a replaced leader answers no Get (3A)";
+    "3A" Extra "TestReplacedEntry3A" replaced_entry_3a "Test: another command takes the index of a Put (3A)";
     "3A" Extra "TestLostReply3A" lost_reply_3a "Test: a request whose reply is lost is executed once (3A)";
+    "3A" Extra "TestTwoCopiesInLog3A" two_copies_in_log_3a "Test: two copies of a request arrive together (3A)";
+    "3A" Extra "TestRetryAtNewLeader3A" retry_at_new_leader_3a "Test: a request is sent again to a new leader (3A)";
+    "3A" Extra "TestQuickOperations3A" quick_operations_3a "Test: a few operations are fast enough (3A)";
+    "3B" Extra "TestShortLog3B" short_log_3b "Test: every server trims its log (3B)";
     "3B" Extra "TestRestartFromSnapshot3B" restart_from_snapshot_3b "Test: servers restart from their snapshots (3B)";
     "3B" Extra "TestLeaderFromSnapshot3B" leader_from_snapshot_3b "Test: a server that has received a snapshot becomes the leader (3B)";
     "3B" Extra "TestLostReplyAndRestart3B" lost_reply_and_restart_3b "Test: a request is sent again after a restart from a snapshot (3B)";
+    "3B" Extra "TestLostReplyAndInstall3B" lost_reply_and_install_3b "Test: a request is sent again to a server that has received a snapshot (3B)";
+    "3B" Extra "TestLastCommandInSnapshot3B" last_command_in_snapshot_3b "Test: a snapshot contains the command at its index (3B)";
 };
 
-/// The first milestones cannot handle a leader change, so their tests let the elections end first.
-const FIRST_ELECTION_TIME: Duration = Duration::from_secs(5);
-/// The labs' `maxraftstate` in the tests with snapshots.
-const RAFT_STATE_BYTES_MAX: usize = 1000;
-/// How long a test waits before it checks a condition again.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// How long a call is watched that must not return.
+const WATCH_TIME: Duration = Duration::from_secs(1);
+/// After this time, a request that has reached the leader is executed.
+const EXECUTION_TIME: Duration = Duration::from_millis(300);
 
 /// Goal: a clerk finds the leader, and the leader passes the clerk's Put to Raft.
 /// Method: three clerks, which know the servers in different orders, each put a long value. The
@@ -31,22 +41,20 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Error: the clerk asks only one server, or the handler does not call Start().
 async fn put_reaches_log_3a(sim: Sim) {
     const VALUE_BYTES: usize = 1000;
-    let cfg = Config::make_fast(&sim, 3, false, None).begin_with_test_title();
-    sleep(FIRST_ELECTION_TIME).await;
+    let Stage { cfg, story } = Stage::start(&sim, None).await;
     for _ in 0..3 {
         let value: String =
             (0..VALUE_BYTES).map(|_| char::from(b'!' + cfg.random(93) as u8)).collect();
-        let (mut client, before) = (cfg.make_client(&cfg.all_server_ids()), cfg.log_size());
-        expect_completion(&sim, "a Put without any fault", client.put("k", &value)).await;
-        sleep(Duration::from_secs(1)).await;
-        let growth = cfg.log_size().saturating_sub(before);
-        sim.check(
-            growth >= VALUE_BYTES / 2,
-            format!(
-                "a Put of {VALUE_BYTES} bytes should be in Raft's log after it has returned, but \
-                 the saved Raft state has grown by {growth} bytes"
-            ),
+        let (mut client, before) = (cfg.make_client(&ALL), cfg.log_size());
+        story.complete("A Put without any fault", client.put(KEY, &value)).await;
+        let growth = || cfg.log_size().saturating_sub(before);
+        let has_grown = wait_until(WATCH_TIME, &|| growth() >= VALUE_BYTES / 2).await;
+        let outcome = format!(
+            "A Put of {VALUE_BYTES} bytes returned, but a second later the saved Raft state had \
+             grown by only {} bytes.",
+            growth()
         );
+        story.check(has_grown, outcome);
     }
     cfg.finish();
 }
@@ -55,50 +63,196 @@ async fn put_reaches_log_3a(sim: Sim) {
 /// client that asked.
 /// Method: one client writes and reads its key, and then three clients do so at the same time. No
 /// server fails, and no message is lost.
-/// Error: committed commands are not applied, or a handler replies before its command is applied.
+/// Error: committed commands are not applied, or a handler holds a lock while it waits.
 async fn read_after_write_3a(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, false, None).begin_with_test_title();
-    sleep(FIRST_ELECTION_TIME).await;
-    write_and_read(&cfg, "k").await;
-    futures::future::join_all(["x", "y", "z"].map(|key| write_and_read(&cfg, key))).await;
-    cfg.finish();
+    let stage = Stage::start(&sim, None).await;
+    stage.story.add("No server failed, and no message was lost.");
+    write_and_read(&stage, KEY).await;
+    stage.story.add("Three clients used one key each at the same time.");
+    futures::future::join_all(["x", "y", "z"].map(|key| write_and_read(&stage, key))).await;
+    stage.cfg.finish();
 }
 
 /// Tries each operation on a key that does not exist yet, with a new client.
-async fn write_and_read(cfg: &Config, key: &str) {
-    let (sim, mut client) = (cfg.sim(), cfg.make_client(&cfg.all_server_ids()));
-    expect_value(sim, &mut client, key, "", "before any write").await;
-    for value in [format!("{key}1"), format!("{key}2")] {
-        expect_completion(sim, "a Put without any fault", client.put(key, &value)).await;
-        expect_value(sim, &mut client, key, &value, "after a Put of that value").await;
-        expect_completion(sim, "an Append without any fault", client.append(key, "+")).await;
-        let situation = format!("after a Put of {value:?} and an Append of \"+\"");
-        expect_value(sim, &mut client, key, &format!("{value}+"), &situation).await;
+async fn write_and_read(Stage { cfg, story }: &Stage, key: &str) {
+    let (mut client, mut wanted) = (cfg.make_client(&ALL), String::new());
+    let mut calls = String::from("no write");
+    for step in 0..5 {
+        let got = story.complete(&format!("Get({key})"), client.get(key)).await;
+        let outcome = format!("After {calls}, Get({key}) returned {got:?} instead of {wanted:?}.");
+        story.check(got == wanted, outcome);
+        if step % 2 == 0 {
+            wanted = format!("{key}{step}");
+            calls = format!("Put({key}, {wanted:?})");
+            story.complete(&calls, client.put(key, &wanted)).await;
+        } else {
+            let call = format!("Append({key}, \"+\")");
+            story.complete(&call, client.append(key, "+")).await;
+            (wanted, calls) = (wanted + "+", format!("{calls} and {call}"));
+        }
     }
 }
 
+/// Goal: a Put that is not committed does not return.
+/// Method: the leader is cut off, and gets a Put from a client that reaches no other server.
+/// Error: the handler replies as soon as Start() has accepted the command.
+async fn uncommitted_put_3a(sim: Sim) {
+    let stage = Stage::start(&sim, None).await;
+    let mut client = stage.cfg.make_client(&[stage.cut_off_leader().await]);
+    let is_waiting = timeout(2 * WATCH_TIME, client.put(KEY, "x")).await.is_err();
+    stage
+        .story
+        .check(is_waiting, "It could commit nothing, but a Put that reached only it returned.");
+    stage.cfg.finish();
+}
+
+/// Goal: followers apply the committed commands too.
+/// Method: the leader crashes after a Put, and a client reads from the other servers.
+/// Error: a server applies only the commands for which one of its handlers waits.
+async fn new_leader_3a(sim: Sim) {
+    let stage = Stage::start(&sim, None).await;
+    stage.put(&ALL, "early").await;
+    // The followers learn that the Put is committed while they are still followers.
+    sleep(EXECUTION_TIME).await;
+    let leader = stage.leader().await;
+    stage.cfg.shutdown_server(leader);
+    stage.story.add(format!("The leader, server {leader}, crashed."));
+    stage.expect(&others(leader), "early").await;
+    stage.cfg.finish();
+}
+
+/// Goal: a clerk that can reach a majority does not wait forever for another server.
+/// Method: the leader that a clerk has just used is cut off for good, and the clerk writes again.
+/// Error: neither the clerk nor the handler has a timeout.
+async fn cut_off_leader_3a(sim: Sim) {
+    let stage = Stage::start(&sim, None).await;
+    let mut client = stage.put(&ALL, "old").await;
+    stage.cut_off_leader().await;
+    let subject = "The same clerk could still reach all servers, but its next Put";
+    stage.story.complete(subject, client.put(KEY, "new")).await;
+    stage.cfg.finish();
+}
+
+/// Goal: a leader that has been replaced does not answer a Get from its own map.
+/// Method: the leader is cut off, the others execute a Put, and a client reads from the old leader.
+/// Error: a Get does not go through the log.
+async fn get_at_old_leader_3a(sim: Sim) {
+    let stage = Stage::start(&sim, None).await;
+    stage.put(&ALL, "old").await;
+    let old = stage.cut_off_leader().await;
+    stage.put(&others(old), "new").await;
+    if let Ok(got) = timeout(WATCH_TIME, stage.cfg.make_client(&[old]).get(KEY)).await {
+        stage.story.check(false, format!("Server {old} then answered Get({KEY}) with {got:?}."));
+    }
+    stage.cfg.finish();
+}
+
+/// Goal: a handler does not mistake another command at its index for its own.
+/// Method: a replaced leader appends a Put at an index at which the others have committed another
+/// command. The partition heals at once, while the handler is still waiting.
+/// Error: the handler reports success as soon as its index is applied.
+async fn replaced_entry_3a(sim: Sim) {
+    let stage = Stage::start(&sim, None).await;
+    let Stage { cfg, story } = &stage;
+    let mut client = stage.put(&ALL, "first").await;
+    let (number, old) = (client.number(), stage.cut_off_leader().await);
+    stage.put(&others(old), "second").await;
+    cfg.disconnect_client(number, &others(old));
+    let before = cfg.log_sizes()[old];
+    let put = tokio::spawn(async move { client.put(KEY, "third").await });
+    wait_until(WATCH_TIME, &|| cfg.log_sizes()[old] > before).await;
+    cfg.connect_all();
+    cfg.connect_client(number, &ALL);
+    story.add(format!(
+        "Put({KEY}, \"third\") was sent to server {old}, whose next index the others had already \
+         used, and the partition healed."
+    ));
+    story.complete("That Put", put).await.expect("the clerk does not panic");
+    story.add("That Put returned.");
+    stage.expect(&ALL, "third").await;
+    cfg.finish();
+}
+
 /// Goal: a request that is sent again because its reply was lost takes effect only once.
-/// Method: the reply to a Put is held back until another client has overwritten the value, and is
-/// then lost. The reply to an Append is lost too.
+/// Method: the reply to an Append is lost. The reply to a Put is lost too, and another client
+/// overwrites the value before the Put is sent again.
 /// Error: the servers do not detect duplicates, or the retry has a new serial number.
 async fn lost_reply_3a(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, false, None).begin_with_test_title();
-    let mut other = cfg.make_client(&cfg.all_server_ids());
-    let put = async |client: &mut Client| client.put("k", "old").await;
-    let overwrite = async {
-        wait_until_value_is_visible(&sim, &mut other, "old").await;
-        other.put("k", "new").await;
-    };
-    lose_reply_after(&cfg, put, overwrite).await;
-    let situation =
-        "after a Put of \"old\", whose reply was lost, had been overwritten by another client";
-    expect_value(&sim, &mut other, "k", "new", situation).await;
+    let stage = Stage::start(&sim, None).await;
+    let append = stage.lose_reply(true, "+").await;
+    stage.resend(append, &ALL).await;
+    stage.expect(&ALL, "+").await;
+    stage.story.clear();
+    let put = stage.lose_reply(false, "old").await;
+    stage.put(&ALL, "new").await;
+    stage.resend(put, &ALL).await;
+    stage.expect(&ALL, "new").await;
+    stage.cfg.finish();
+}
 
-    let append = async |client: &mut Client| client.append("k", "+").await;
-    lose_reply_after(&cfg, append, wait_until_value_is_visible(&sim, &mut other, "+")).await;
-    let situation = "after one Append of \"+\", whose reply was lost";
-    expect_value(&sim, &mut other, "k", "new+", situation).await;
+/// Goal: a duplicate is recognised even if it arrives before the original has been applied.
+/// Method: two attempts of an Append are kept back, and then reach the leader together.
+/// Error: only the handler looks at the session table.
+async fn two_copies_in_log_3a(sim: Sim) {
+    let stage = Stage::start(&sim, None).await;
+    let Stage { cfg, story } = &stage;
+    let mut client = stage.put(&ALL, "").await;
+    let end = cfg.name_of_clerk_endpoint(client.number(), stage.leader().await);
+    cfg.net().keep_requests(&end, 0);
+    let append = tokio::spawn(async move { client.append(KEY, "+").await });
+    if !wait_until(RECOVERY_TIMEOUT, &|| cfg.net().kept(&end) >= 2).await {
+        sim.skip("the clerk did not send its request to the leader twice");
+    }
+    cfg.net().keep_no_requests(&end);
+    cfg.net().deliver_kept(&end, 2);
+    story.add(format!("Two attempts of one Append({KEY}, \"+\") reached the leader together."));
+    story.complete("The Append", append).await.expect("the clerk does not panic");
+    stage.expect(&ALL, "+").await;
     cfg.finish();
+}
+
+/// Goal: followers know which requests have been executed.
+/// Method: the reply to an Append is lost, and the leader crashes before the Append is sent again.
+/// Error: the handler updates the session table, so only the leader's table is complete.
+async fn retry_at_new_leader_3a(sim: Sim) {
+    let stage = Stage::start(&sim, None).await;
+    let append = stage.lose_reply(true, "+").await;
+    let leader = stage.leader().await;
+    stage.cfg.shutdown_server(leader);
+    stage.story.add(format!("The leader, server {leader}, crashed."));
+    stage.resend(append, &ALL).await;
+    stage.expect(&ALL, "+").await;
+    stage.cfg.finish();
+}
+
+/// Goal: operations do not wait for heartbeats.
+/// Method: the test has the network and the limit of `TestSpeed3A`, but passes as soon as fifty or
+/// more operations have been fast enough on average.
+/// Error: Raft sends a new entry only with the next heartbeat, or the clerk pauses in every call.
+async fn quick_operations_3a(sim: Sim) {
+    const OPERATION_TIME_MAX: Duration = Duration::from_nanos(33_333_333);
+    let cfg = Config::start_on_network(&sim, sim.create_network(), ALL.len(), false, None);
+    let (cfg, story) = (cfg.begin_with_test_title(), Story::new(&sim));
+    let mut client = cfg.make_client(&ALL);
+    story.complete("The first Get", client.get(KEY)).await;
+    let (start, mut done) = (Instant::now(), 0);
+    while done < 50 || start.elapsed() > done * OPERATION_TIME_MAX {
+        story.complete("An Append without any fault", client.append(KEY, "+")).await;
+        done += 1;
+        let average = (start.elapsed() / done).as_millis();
+        let outcome = format!("Without any fault, {done} Appends took {average} ms on average.");
+        story.check(start.elapsed() <= 1000 * OPERATION_TIME_MAX, outcome);
+    }
+    cfg.finish();
+}
+
+/// Goal: every server takes snapshots.
+/// Method: a client writes ten times as much as the log may hold.
+/// Error: no server takes a snapshot, or only the leader does.
+async fn short_log_3b(sim: Sim) {
+    let stage = Stage::start(&sim, Some(RAFT_STATE_BYTES_MAX)).await;
+    stage.fill_log(&ALL).await;
+    stage.cfg.finish();
 }
 
 /// Goal: a server that restarts has the values whose log entries a snapshot has replaced.
@@ -106,115 +260,69 @@ async fn lost_reply_3a(sim: Sim) {
 /// servers restart.
 /// Error: the server starts with an empty map instead of the saved snapshot.
 async fn restart_from_snapshot_3b(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, false, Some(RAFT_STATE_BYTES_MAX)).begin_with_test_title();
-    put_and_fill_log(&cfg, &cfg.all_server_ids()).await;
-    restart_all_servers(&cfg);
-    let mut client = cfg.make_client(&cfg.all_server_ids());
-    expect_value(&sim, &mut client, "k", "early", "after all servers have restarted").await;
-    cfg.finish();
+    let stage = Stage::start(&sim, Some(RAFT_STATE_BYTES_MAX)).await;
+    stage.put(&ALL, "early").await;
+    stage.fill_log(&ALL).await;
+    stage.restart_all();
+    stage.expect(&ALL, "early").await;
+    stage.cfg.finish();
 }
 
 /// Goal: a server that receives the leader's snapshot replaces its own state with it.
-/// Method: server 2 is cut off while the others write and trim their logs. It catches up, and is
+/// Method: a follower is cut off while the others write and trim their logs. It catches up, and is
 /// then the only server of its partition that can win an election.
 /// Error: the service ignores a snapshot that arrives on the apply channel.
 async fn leader_from_snapshot_3b(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, false, Some(RAFT_STATE_BYTES_MAX)).begin_with_test_title();
-    // With DISK=1, a server whose disk is empty takes part only after all others have answered it.
-    sleep(FIRST_ELECTION_TIME).await;
-    cfg.partition(&[0, 1], &[2]);
-    put_and_fill_log(&cfg, &[0, 1]).await;
-    cfg.partition(&[0, 2], &[1]);
-    // Server 1 misses this entry, so server 2 will not vote for it.
-    let mut client = cfg.make_client(&[0, 2]);
-    expect_completion(&sim, "a Put that needs the lagging server 2", client.put("late", "x")).await;
-    cfg.partition(&[1, 2], &[0]);
-    let situation = "from server 2, which had missed that Put and has caught up since";
-    expect_value(&sim, &mut cfg.make_client(&[1, 2]), "k", "early", situation).await;
-    cfg.finish();
+    let stage = Stage::start(&sim, Some(RAFT_STATE_BYTES_MAX)).await;
+    let lagging = stage.cut_off_follower().await;
+    stage.put(&others(lagging), "early").await;
+    stage.fill_log(&others(lagging)).await;
+    stage.expect(&stage.catch_up_and_promote(lagging).await, "early").await;
+    stage.cfg.finish();
 }
 
 /// Goal: a server recognises a duplicate even if a snapshot has replaced the original's log entry.
-/// Method: the reply to an Append is held back until the logs are trimmed and all servers have
-/// restarted, and is then lost.
+/// Method: the reply to an Append is lost. It is sent again after the logs have been trimmed and
+/// all servers have restarted.
 /// Error: the snapshot contains the map, but not the table that detects duplicates.
 async fn lost_reply_and_restart_3b(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, false, Some(RAFT_STATE_BYTES_MAX)).begin_with_test_title();
-    let mut other = cfg.make_client(&cfg.all_server_ids());
-    let append = async |client: &mut Client| client.append("k", "+").await;
-    let trim_and_restart = async {
-        wait_until_value_is_visible(&sim, &mut other, "+").await;
-        fill_log(&cfg, &mut other).await;
-        restart_all_servers(&cfg);
-    };
-    lose_reply_after(&cfg, append, trim_and_restart).await;
-    let situation = "after one Append of \"+\", whose reply was lost before all servers restarted";
-    expect_value(&sim, &mut other, "k", "+", situation).await;
+    let stage = Stage::start(&sim, Some(RAFT_STATE_BYTES_MAX)).await;
+    let append = stage.lose_reply(true, "+").await;
+    stage.fill_log(&ALL).await;
+    stage.restart_all();
+    stage.resend(append, &ALL).await;
+    stage.expect(&ALL, "+").await;
+    stage.cfg.finish();
+}
+
+/// Goal: a server that has caught up through a snapshot knows which requests have been executed.
+/// Method: a follower misses an Append whose reply is lost. It receives a snapshot and becomes the
+/// leader, and then the Append is sent again.
+/// Error: the server takes the map from the leader's snapshot, but keeps its own session table.
+async fn lost_reply_and_install_3b(sim: Sim) {
+    let stage = Stage::start(&sim, Some(RAFT_STATE_BYTES_MAX)).await;
+    let lagging = stage.cut_off_follower().await;
+    let append = stage.lose_reply(true, "+").await;
+    stage.fill_log(&others(lagging)).await;
+    let majority = stage.catch_up_and_promote(lagging).await;
+    stage.resend(append, &majority).await;
+    stage.expect(&majority, "+").await;
+    stage.cfg.finish();
+}
+
+/// Goal: a snapshot contains the effect of the command at its index.
+/// Method: the last Put before a restart is so long that it causes a snapshot by itself.
+/// Error: the state is encoded before the command is applied.
+async fn last_command_in_snapshot_3b(sim: Sim) {
+    let stage = Stage::start(&sim, Some(RAFT_STATE_BYTES_MAX)).await;
+    let Stage { cfg, story } = &stage;
+    let (mut client, value) = (cfg.make_client(&ALL), "x".repeat(2 * RAFT_STATE_BYTES_MAX));
+    story.complete("A long Put", client.put(KEY, &value)).await;
+    story.add(format!("A Put of {} bytes, which fills the log by itself, returned.", value.len()));
+    sleep(EXECUTION_TIME).await;
+    stage.restart_all();
+    let got = story.complete("A Get", client.get(KEY)).await;
+    story
+        .check(got == value, format!("Get({KEY}) returned another value, of {} bytes.", got.len()));
     cfg.finish();
-}
-
-/// Reads `key`, and fails unless it has the value `wanted`. `situation` completes the sentence
-/// "Get(k) should return this value …".
-async fn expect_value(sim: &Sim, client: &mut Client, key: &str, wanted: &str, situation: &str) {
-    let got = expect_completion(sim, &format!("Get({key})"), client.get(key)).await;
-    sim.check_with_symptom(
-        Symptom::WrongResult,
-        got == wanted,
-        format!("Get({key}) should return {wanted:?} {situation}, but it returned {got:?}"),
-    );
-}
-
-/// Lets a new client make one call. The leader's replies to that client are held back until
-/// `meanwhile` has finished, and are then lost.
-async fn lose_reply_after(
-    cfg: &Config,
-    call: impl AsyncFnOnce(&mut Client),
-    meanwhile: impl Future<Output = ()>,
-) {
-    let mut client = cfg.make_client(&cfg.all_server_ids());
-    expect_completion(cfg.sim(), "a Put without any fault", client.put("other key", "x")).await;
-    let end = cfg.name_of_clerk_endpoint(client.number(), cfg.leader().unwrap_or(0));
-    cfg.net().hold_replies(&end);
-    let lose_reply = async {
-        meanwhile.await;
-        cfg.net().lose_held(&end);
-    };
-    let both = futures::future::join(call(&mut client), lose_reply);
-    expect_completion(cfg.sim(), "a write whose reply was lost", both).await;
-}
-
-/// Reads the key `k` until its value ends with `text`, which another client is writing.
-async fn wait_until_value_is_visible(sim: &Sim, client: &mut Client, text: &str) {
-    const ATTEMPTS: usize = 100;
-    for _ in 0..ATTEMPTS {
-        if client.get("k").await.ends_with(text) {
-            return;
-        }
-        sleep(POLL_INTERVAL).await;
-    }
-    sim.fail(format!("another client is writing {text:?}, but {ATTEMPTS} Gets have not seen it"));
-}
-
-/// Sets the key `k` to `early` on these servers, and makes them discard that Put's log entry.
-async fn put_and_fill_log(cfg: &Config, servers: &[usize]) {
-    let mut client = cfg.make_client(servers);
-    expect_completion(cfg.sim(), "the first Put", client.put("k", "early")).await;
-    fill_log(cfg, &mut client).await;
-}
-
-/// Writes more than the log may hold, and fails unless the servers trim their logs.
-async fn fill_log(cfg: &Config, client: &mut Client) {
-    let value = "x".repeat(RAFT_STATE_BYTES_MAX / 2);
-    for _ in 0..20 {
-        expect_completion(cfg.sim(), "a Put that fills the log", client.put("filler", &value))
-            .await;
-    }
-    // A server may check the size of its log only from time to time.
-    sleep(Duration::from_secs(1)).await;
-    cfg.check_log_and_snapshot_sizes();
-}
-
-fn restart_all_servers(cfg: &Config) {
-    cfg.all_server_ids().into_iter().for_each(|i| cfg.start_server(i));
-    cfg.connect_all();
 }

@@ -7,6 +7,7 @@ mod late_requests;
 mod milestones;
 mod preempted;
 mod random_faults;
+mod stage;
 
 use simulator::Case;
 

@@ -1,45 +1,188 @@
-//! Small extra tests for the milestones of `make next`. Each needs only the work of its own
-//! milestone and the earlier ones.
+//! The checks of the rules that `make next` shows. Each brings about one situation, and needs only
+//! the work of its own milestone and the earlier ones.
 
-use clients::expect_completion;
-use shardctrler::{Config as ShardConfig, Gid, N_SHARDS};
+use std::time::Duration;
+
+use clients::{Story, wait_until};
+use shardctrler::{Config as ShardConfig, ConfigNum, Gid, N_SHARDS};
 use simulator::{Case, Sim, cases};
+use tokio::time::{sleep, timeout};
 
+use self::Change::{Join, Leave, Move};
+use super::{fewest_moves, moved_shards};
 use crate::{
-    checks::check_groups_and_balance,
-    client::{group, group_with_gid_prefixed_servers},
+    client::{Client, Groups, group_with_gid_prefixed_servers},
     config::Config,
+    interface::NEWEST,
 };
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestFirstJoin4A" first_join_4a "Test: the first Join creates configuration 1 (4A)";
+    "4A" Extra "TestQueryNumbers4A" query_numbers_4a "Test: a Query returns the configuration that it asks for (4A)";
+    "4A" Extra "TestQueryAtOldLeader4A" query_at_old_leader_4a "Test: a replaced leader answers no Query (4A)";
     "4A" Extra "TestBalance4A" balance_4a "Test: Join and Leave spread the shards evenly (4A)";
+    "4A" Extra "TestSameAssignment4A" same_assignment_4a "Test: a new leader has computed the same configurations (4A)";
+    "4A" Extra "TestLargerShares4A" larger_shares_4a "Test: the groups that own the most keep the larger shares (4A)";
+    "4A" Extra "TestMoveOneShard4A" move_one_shard_4a "Test: a Move changes one shard (4A)";
+    "4A" Extra "TestUnevenStart4A" uneven_start_4a "Test: Join and Leave even out earlier Moves (4A)";
+    "4A" Extra "TestLostReply4A" lost_reply_4a "Test: a change whose reply is lost is made once (4A)";
+    "4A" Extra "TestSeveralGroups4A" several_groups_4a "Test: a change of several groups creates one configuration (4A)";
 };
 
-/// Goal: the first Join creates configuration 1, which gives the group all shards, and leaves
-/// configuration 0 unchanged.
-/// Method: one group joins, and another clerk queries the newest configuration and both numbers.
+/// The IDs of the servers.
+const ALL: [usize; 3] = [0, 1, 2];
+/// After this time, a request that can be executed has been.
+const EXECUTION_TIME: Duration = Duration::from_secs(1);
+/// How long an election may take.
+const ELECTION_TIME_MAX: Duration = Duration::from_secs(10);
+
+/// A request that creates a configuration. Its `Debug` form appears in failure messages.
+#[derive(Debug)]
+enum Change {
+    Join(Vec<Gid>),
+    Leave(Vec<Gid>),
+    Move(usize, Gid),
+}
+
+/// Three servers and a client, and the story of what a check has done to them.
+struct Stage {
+    cfg: Config,
+    story: Story,
+    client: Client,
+    /// The configuration that the client has seen last.
+    newest: ShardConfig,
+}
+
+impl Stage {
+    fn start(sim: &Sim) -> Stage {
+        let cfg = Config::make(sim, ALL.len(), false).begin_with_test_title();
+        let client = cfg.make_client(&ALL);
+        Stage { cfg, story: Story::new(sim), client, newest: ShardConfig::default() }
+    }
+
+    /// Makes a change, starts a new story with it, and returns the configuration before it.
+    async fn change(&mut self, change: &Change) -> ShardConfig {
+        let call = async {
+            match change {
+                Join(gids) => self.client.join(groups(gids)).await,
+                Leave(gids) => self.client.leave(gids).await,
+                Move(shard, gid) => self.client.move_shard(*shard, *gid).await,
+            }
+        };
+        let after = self.story.complete(&format!("{change:?}"), call).await;
+        self.story.clear();
+        self.story.add(format!(
+            "The owners of the shards were {:?} before {change:?}, and {:?} after it.",
+            self.newest.shards, after.shards
+        ));
+        std::mem::replace(&mut self.newest, after)
+    }
+
+    /// Makes a Join or Leave, and checks its groups and their shares. Returns the configuration
+    /// before it.
+    async fn change_and_check_balance(&mut self, change: &Change) -> ShardConfig {
+        let before = self.change(change).await;
+        let mut wanted = before.groups.clone();
+        match change {
+            Join(gids) => wanted.extend(groups(gids)),
+            Leave(gids) => wanted.retain(|gid, _| !gids.contains(gid)),
+            Move(..) => {}
+        }
+        let ShardConfig { shards, groups, .. } = &self.newest;
+        self.story.check(*groups == wanted, format!("The groups were {groups:?}, not {wanted:?}."));
+        let share = |gid: &Gid| shards.iter().filter(|&owner| owner == gid).count();
+        let mut shares: Vec<_> = groups.keys().map(|gid| (share(gid), gid)).collect();
+        shares.sort_unstable();
+        if let (Some((least, poor)), Some((most, rich))) = (shares.first(), shares.last()) {
+            let orphan = shards.iter().position(|gid| !groups.contains_key(gid));
+            let outcome = format!("Shard {} belonged to none of the groups.", orphan.unwrap_or(0));
+            self.story.check(orphan.is_none(), outcome);
+            let outcome =
+                format!("Group {rich} then had {most} shards, and group {poor} had {least}.");
+            self.story.check(*most <= least + 1, outcome);
+        }
+        before
+    }
+
+    /// Fails unless a new client's Query for `num` returns `wanted`.
+    async fn expect(&self, num: ConfigNum, wanted: &ShardConfig) {
+        let call = if num == NEWEST { "Query(NEWEST)".into() } else { format!("Query({num})") };
+        let got = self.story.complete(&call, self.cfg.make_client(&ALL).query(num)).await;
+        let outcome = if got.num == wanted.num && got.groups == wanted.groups {
+            format!("{call} returned the owners {:?} instead of {:?}.", got.shards, wanted.shards)
+        } else {
+            format!("{call} returned {got:?} instead of {wanted:?}.")
+        };
+        self.story.check(got == *wanted, outcome);
+    }
+
+    /// Fails unless the newest configuration directly follows `before`.
+    fn check_next_number(&self, before: &ShardConfig) {
+        let (old, new) = (before.num, self.newest.num);
+        let outcome = format!("The newest configuration was {old} before, and {new} afterwards.");
+        self.story.check(new == old + 1, outcome);
+    }
+
+    /// Returns a server that believes it is the leader, and waits for one if necessary.
+    async fn leader(&self) -> usize {
+        wait_until(ELECTION_TIME_MAX, &|| self.cfg.leader().is_some()).await;
+        let leader = self.cfg.leader();
+        self.story.check(leader.is_some(), format!("No server led within {ELECTION_TIME_MAX:?}."));
+        leader.unwrap_or_default()
+    }
+}
+
+/// Returns these groups, each with one server.
+fn groups(gids: &[Gid]) -> Groups {
+    gids.iter().flat_map(|&gid| group_with_gid_prefixed_servers(gid, &["a"])).collect()
+}
+
+/// Returns the changes with which these groups join one by one, and then leave in the same order.
+fn join_and_leave(gids: &[Gid]) -> Vec<Change> {
+    let joins = gids.iter().map(|&gid| Join(vec![gid]));
+    joins.chain(gids.iter().map(|&gid| Leave(vec![gid]))).collect()
+}
+
+/// Goal: the first Join creates configuration 1, which gives the group all shards.
+/// Method: one group joins, and another clerk queries the newest configuration.
 async fn first_join_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
-    let groups = group(7, &["a", "b", "c"]);
-    let mut ck = cfg.make_client(&cfg.all_server_ids());
-    expect_completion(&sim, "the first Join", ck.join(groups.clone())).await;
-    let first = ShardConfig { num: 1, shards: [7; N_SHARDS], groups };
-    let mut ck = cfg.make_client(&cfg.all_server_ids());
-    let check = |query: &str, got: ShardConfig, wanted: &ShardConfig| {
-        sim.check(
-            got == *wanted,
-            format!(
-                "after the Join of group 7, {query} should return {wanted:?}, but it returned \
-                 {got:?}"
-            ),
-        );
-    };
-    let newest = expect_completion(&sim, "a Query", ck.query_newest_config()).await;
-    check("Query(NEWEST)", newest, &first);
-    for wanted in [ShardConfig::default(), first] {
-        let got = expect_completion(&sim, "a Query", ck.query(wanted.num)).await;
-        check(&format!("Query({})", wanted.num), got, &wanted);
+    let mut stage = Stage::start(&sim);
+    stage.change(&Join(vec![7])).await;
+    stage
+        .expect(NEWEST, &ShardConfig { num: 1, shards: [7; N_SHARDS], groups: groups(&[7]) })
+        .await;
+    stage.cfg.finish_test();
+}
+
+/// Goal: a Query returns the configuration with its number, or else the newest one.
+/// Method: one group joins, and a clerk queries configurations 0, 1 and 2.
+/// Error: a Join changes configuration 0, or a number that is too large is not handled.
+async fn query_numbers_4a(sim: Sim) {
+    let mut stage = Stage::start(&sim);
+    let empty = stage.change(&Join(vec![7])).await;
+    for (num, wanted) in [(0, &empty), (1, &stage.newest), (2, &stage.newest)] {
+        stage.expect(num, wanted).await;
+    }
+    stage.cfg.finish_test();
+}
+
+/// Goal: a leader that has been replaced does not answer a Query from its own list.
+/// Method: the leader is cut off, a group joins at the others, and a clerk asks the old leader.
+/// Error: a Query does not go through the log.
+async fn query_at_old_leader_4a(sim: Sim) {
+    let stage = Stage::start(&sim);
+    let Stage { cfg, story, .. } = &stage;
+    stage.expect(NEWEST, &stage.newest).await;
+    let old = stage.leader().await;
+    let others: Vec<usize> = ALL.into_iter().filter(|&i| i != old).collect();
+    cfg.partition(&others, &[old]);
+    story.add(format!("The leader, server {old}, was cut off from the other servers."));
+    story.complete("A Join at those servers", cfg.make_client(&others).join(groups(&[7]))).await;
+    story.add("They executed the first Join.");
+    if let Ok(got) = timeout(EXECUTION_TIME, cfg.make_client(&[old]).query(NEWEST)).await {
+        let num = got.num;
+        story
+            .check(false, format!("Server {old} answered Query(NEWEST) with configuration {num}."));
     }
     cfg.finish_test();
 }
@@ -49,19 +192,114 @@ async fn first_join_4a(sim: Sim) {
 /// Method: twelve groups join one by one, which is more than there are shards. Then they leave.
 /// Error: the shards that remain after an even split all go to one group, or stay unassigned.
 async fn balance_4a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, false).begin_with_test_title();
-    let mut ck = cfg.make_client(&cfg.all_server_ids());
-    let gids: Vec<Gid> = (1..=12).collect();
-    for (index, &gid) in gids.iter().enumerate() {
-        let join = ck.join(group_with_gid_prefixed_servers(gid, &["a"]));
-        let config = expect_completion(&sim, &format!("the Join of group {gid}"), join).await;
-        check_groups_and_balance(&sim, &gids[..=index], &config);
+    let mut stage = Stage::start(&sim);
+    for change in join_and_leave(&Vec::from_iter(1..=12)) {
+        stage.change_and_check_balance(&change).await;
     }
-    for (index, &gid) in gids.iter().enumerate() {
-        let leaving = [gid];
-        let leave = ck.leave(&leaving);
-        let config = expect_completion(&sim, &format!("the Leave of group {gid}"), leave).await;
-        check_groups_and_balance(&sim, &gids[index + 1..], &config);
+    stage.cfg.finish_test();
+}
+
+/// Goal: all servers compute the same assignments.
+/// Method: groups join and leave so that there are many ties. The leader crashes, and its successor
+/// must return the same configurations.
+/// Error: ties are broken by the order of a hash map.
+async fn same_assignment_4a(sim: Sim) {
+    let mut stage = Stage::start(&sim);
+    let mut history = Vec::new();
+    for change in join_and_leave(&[1, 2, 3, 4, 5, 6, 7]) {
+        stage.change(&change).await;
+        history.push(stage.newest.clone());
     }
-    cfg.finish_test();
+    let leader = stage.leader().await;
+    stage.cfg.shutdown_server(leader);
+    stage.story.clear();
+    stage.story.add(format!(
+        "Seven groups joined and left, and the test noted each configuration. The leader, server \
+         {leader}, crashed, so another server answered."
+    ));
+    for config in &history {
+        stage.expect(config.num, config).await;
+    }
+    stage.cfg.finish_test();
+}
+
+/// Goal: a Join or Leave moves as few shards as a balanced assignment allows.
+/// Method: twelve groups join and leave. The new group has sometimes the lowest gid, and sometimes
+/// the highest.
+/// Error: the larger shares go to the groups with the lowest or highest gids.
+async fn larger_shares_4a(sim: Sim) {
+    let mut stage = Stage::start(&sim);
+    for change in join_and_leave(&[6, 7, 5, 8, 4, 9, 3, 10, 2, 11, 1, 12]) {
+        let before = stage.change_and_check_balance(&change).await;
+        let gids: Vec<Gid> = stage.newest.groups.keys().copied().collect();
+        let (moved, fewest) = (moved_shards(&before, &stage.newest), fewest_moves(&before, &gids));
+        let outcome = format!("It moved shards {moved:?}, although moving {fewest} is enough.");
+        stage.story.check(moved.len() == fewest, outcome);
+    }
+    stage.cfg.finish_test();
+}
+
+/// Goal: a Move assigns its shard to its group, and changes no other shard.
+/// Method: all shards are moved to one of two groups.
+/// Error: a Move rebalances.
+async fn move_one_shard_4a(sim: Sim) {
+    let mut stage = Stage::start(&sim);
+    stage.change(&Join(vec![1])).await;
+    stage.change(&Join(vec![2])).await;
+    for shard in 0..N_SHARDS {
+        let mut wanted = stage.change(&Move(shard, 2)).await.shards;
+        wanted[shard] = 2;
+        stage.story.check(stage.newest.shards == wanted, format!("They should be {wanted:?}."));
+    }
+    stage.cfg.finish_test();
+}
+
+/// Goal: a Join or Leave balances the shards even if they were not balanced before.
+/// Method: Moves give all shards to one group before a Join, and again before a Leave.
+/// Error: a Join only fills the new group, or a Leave only places the orphaned shards.
+async fn uneven_start_4a(sim: Sim) {
+    let mut stage = Stage::start(&sim);
+    stage.change(&Join(vec![1])).await;
+    stage.change(&Join(vec![2])).await;
+    for change in [Join(vec![3]), Leave(vec![2])] {
+        for shard in 0..N_SHARDS {
+            stage.change(&Move(shard, 1)).await;
+        }
+        stage.change_and_check_balance(&change).await;
+    }
+    stage.cfg.finish_test();
+}
+
+/// Goal: a change that is sent again because its reply was lost creates one configuration.
+/// Method: the leader's reply to a Join, a Move and a Leave is held back, and then lost.
+/// Error: the servers do not detect duplicates, or reject the retry of a Join.
+async fn lost_reply_4a(sim: Sim) {
+    let mut stage = Stage::start(&sim);
+    stage.change(&Join(vec![1])).await;
+    for change in [Join(vec![2]), Move(0, 2), Leave(vec![2])] {
+        let cluster = stage.cfg.cluster();
+        let end = cluster.clerk_endpoint_name(stage.client.number(), stage.leader().await);
+        let net = cluster.net.clone();
+        net.hold_replies(&end);
+        let lose_reply = async {
+            sleep(EXECUTION_TIME).await;
+            net.lose_held(&end);
+        };
+        let (before, ()) = tokio::join!(biased; stage.change(&change), lose_reply);
+        stage.story.add("The leader's replies to that call were lost for a second.");
+        stage.check_next_number(&before);
+    }
+    stage.cfg.finish_test();
+}
+
+/// Goal: one call creates one configuration, however many groups it names.
+/// Method: four groups join in one call, and two of them leave in another.
+/// Error: the clerk or the server makes one change per group.
+async fn several_groups_4a(sim: Sim) {
+    let mut stage = Stage::start(&sim);
+    for change in [Join(vec![1, 2, 3, 4]), Leave(vec![1, 3])] {
+        let before = stage.change_and_check_balance(&change).await;
+        stage.check_next_number(&before);
+    }
+    stage.cfg.finish_test();
 }

@@ -7,8 +7,12 @@ use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{Instant, sleep};
 
 use crate::{
-    client::ExpectedValues, config::Config, group::SERVERS_PER_GROUP, ms,
-    random_ops::RandomOpClients, script::ScriptedController,
+    client::ExpectedValues,
+    config::Config,
+    group::{Delayed, SERVERS_PER_GROUP},
+    ms,
+    random_ops::RandomOpClients,
+    script::ScriptedController,
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -76,12 +80,13 @@ async fn late_transfer(sim: Sim) {
     let mut values = ExpectedValues::put_random_values(&cfg, &mut client, 1, 10).await;
     // The source sends the requests if shards are pushed, and the destination if they are pulled.
     for (destination, delayed) in [(1, 0), (0, 1), (1, 1), (0, 0), (1, 0)] {
-        ends.delay_requests_of(Some(cfg.group(delayed).gid));
+        let [from, to] = [delayed, 1 - delayed].map(|group| cfg.group(group).server_names());
+        ends.delay(Delayed::Requests, from, to);
         cfg.move_shard(shard, destination).await;
         sleep(ms(600)).await;
         ends.deliver_delayed_requests(SERVERS_PER_GROUP);
         sleep(ms(200)).await;
-        ends.delay_requests_of(None);
+        ends.end_delays();
         sleep(ms(500)).await;
         values.verify_and_append(&cfg, &mut client, 10).await;
         ends.deliver_delayed_requests(SERVERS_PER_GROUP);

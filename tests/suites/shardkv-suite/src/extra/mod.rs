@@ -21,7 +21,9 @@ const LARGE_SHARD_CASES: &[Case] = &[];
 
 pub(super) fn cases() -> Vec<Case> {
     [
-        milestones::CASES,
+        milestones::serving::CASES,
+        milestones::transfers::CASES,
+        milestones::recovery::CASES,
         ownership::CASES,
         faults::CASES,
         bounds::CASES,

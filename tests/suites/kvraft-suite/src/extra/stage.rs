@@ -1,0 +1,167 @@
+//! The steps from which the checks of the milestones are built.
+
+use std::time::Duration;
+
+use clients::{Story, wait_until};
+use simulator::Sim;
+use tokio::{task::JoinHandle, time::sleep};
+
+use crate::{client::Client, config::Config, generic::RECOVERY_TIMEOUT};
+
+/// The key that the checks write and read.
+pub(super) const KEY: &str = "k";
+/// The labs' `maxraftstate` in the checks with snapshots.
+pub(super) const RAFT_STATE_BYTES_MAX: usize = 1000;
+/// The IDs of the servers.
+pub(super) const ALL: [usize; 3] = [0, 1, 2];
+
+/// Three servers, and the story of what a check has done to them.
+pub(super) struct Stage {
+    pub(super) cfg: Config,
+    pub(super) story: Story,
+}
+
+/// Returns the two servers other than `server`.
+pub(super) fn others(server: usize) -> [usize; 2] {
+    [(server + 1) % ALL.len(), (server + 2) % ALL.len()]
+}
+
+impl Stage {
+    /// Starts the servers, and waits until one of them has led for a second. The first milestones
+    /// cannot handle a change of leader.
+    pub(super) async fn start(sim: &Sim, raft_state_bytes_max: Option<usize>) -> Stage {
+        let cfg = Config::make_fast(sim, ALL.len(), false, raft_state_bytes_max);
+        let stage = Stage { cfg: cfg.begin_with_test_title(), story: Story::new(sim) };
+        for _ in 0..10 {
+            let leader = stage.leader().await;
+            sleep(Duration::from_secs(1)).await;
+            if stage.cfg.leader() == Some(leader) {
+                break;
+            }
+        }
+        stage
+    }
+
+    /// Returns a server that believes it is the leader, and waits for one if necessary.
+    pub(super) async fn leader(&self) -> usize {
+        wait_until(RECOVERY_TIMEOUT, &|| self.cfg.leader().is_some()).await;
+        let leader = self.cfg.leader();
+        self.story.check(leader.is_some(), format!("No server led within {RECOVERY_TIMEOUT:?}."));
+        leader.unwrap_or_default()
+    }
+
+    /// Cuts the leader off from the other servers, but not from clients, and returns its ID.
+    pub(super) async fn cut_off_leader(&self) -> usize {
+        let leader = self.leader().await;
+        self.cfg.partition(&others(leader), &[leader]);
+        self.story.add(format!("The leader, server {leader}, was cut off from the other servers."));
+        leader
+    }
+
+    /// Sets [`KEY`] to `value` with a new client of these servers, and returns that client.
+    pub(super) async fn put(&self, servers: &[usize], value: &str) -> Client {
+        let (mut client, call) = (self.cfg.make_client(servers), format!("Put({KEY}, {value:?})"));
+        self.story.complete(&call, client.put(KEY, value)).await;
+        self.story.add(format!("{call} returned."));
+        client
+    }
+
+    /// Reads [`KEY`] with a new client of these servers, and fails unless it has this value.
+    pub(super) async fn expect(&self, servers: &[usize], wanted: &str) {
+        let got = self.story.complete("A Get", self.cfg.make_client(servers).get(KEY)).await;
+        self.story.check_value(KEY, &got, wanted);
+    }
+
+    /// Lets a new client set [`KEY`] to `value`, or append to it, and loses the leader's reply. The
+    /// client stays disconnected until [`Stage::resend`].
+    pub(super) async fn lose_reply(&self, is_append: bool, value: &'static str) -> PendingWrite {
+        let mut client = self.cfg.make_client(&ALL);
+        self.story.complete("A Put of another key", client.put("other", "x")).await;
+        let number = client.number();
+        let end = self.cfg.name_of_clerk_endpoint(number, self.leader().await);
+        self.cfg.net().hold_replies(&end);
+        let call = tokio::spawn(async move {
+            if is_append { client.append(KEY, value).await } else { client.put(KEY, value).await }
+        });
+        let mut reader = self.cfg.make_client(&ALL);
+        let executed = async {
+            while !reader.get(KEY).await.ends_with(value) {
+                sleep(Duration::from_millis(50)).await;
+            }
+        };
+        self.story.complete(&format!("A client that waited to read {value:?}"), executed).await;
+        if call.is_finished() {
+            self.cfg.sim().skip("the leader changed before the test could lose its reply");
+        }
+        self.cfg.disconnect_client(number, &ALL);
+        self.cfg.net().lose_held(&end);
+        let operation = if is_append { "Append" } else { "Put" };
+        self.story
+            .add(format!("{operation}({KEY}, {value:?}) took effect, but its reply was lost."));
+        PendingWrite { number, call }
+    }
+
+    /// Reconnects the client whose reply was lost to these servers, and waits for its call.
+    pub(super) async fn resend(&self, write: PendingWrite, servers: &[usize]) {
+        self.cfg.connect_client(write.number, servers);
+        let ended = self.story.complete("The call whose reply was lost", write.call).await;
+        ended.expect("the clerk does not panic");
+        self.story.add("The clerk whose reply was lost was reconnected, and its call returned.");
+    }
+
+    /// Writes more than the log may hold to these servers, and fails unless all logs are short.
+    pub(super) async fn fill_log(&self, servers: &[usize]) {
+        let mut client = self.cfg.make_client(servers);
+        let value = "x".repeat(RAFT_STATE_BYTES_MAX / 2);
+        for _ in 0..20 {
+            self.story.complete("A Put that fills the log", client.put("filler", &value)).await;
+            // A follower that keeps up needs no snapshot from the leader, and must take its own.
+            sleep(Duration::from_millis(20)).await;
+        }
+        self.story.add(format!("Twenty Puts of {} bytes filled the log.", value.len()));
+        // A server may check the size of its log only from time to time.
+        sleep(Duration::from_secs(1)).await;
+        for (server, size) in self.cfg.log_sizes().into_iter().enumerate() {
+            let outcome = format!(
+                "A second later, the Raft state of server {server} had {size} bytes, more than \
+                 eight times `maxraftstate`, which is {RAFT_STATE_BYTES_MAX}."
+            );
+            self.story.check(size <= 8 * RAFT_STATE_BYTES_MAX, outcome);
+        }
+    }
+
+    /// Cuts a follower off from the other servers, and returns its ID.
+    pub(super) async fn cut_off_follower(&self) -> usize {
+        let [follower, _] = others(self.leader().await);
+        self.cfg.partition(&others(follower), &[follower]);
+        self.story.add(format!("Server {follower} was cut off."));
+        follower
+    }
+
+    /// Lets the cut-off server `lagging` catch up, and leaves it in a majority in which only it can
+    /// win an election. Returns that majority.
+    pub(super) async fn catch_up_and_promote(&self, lagging: usize) -> [usize; 2] {
+        let [one, other] = others(lagging);
+        self.cfg.partition(&[lagging, one], &[other]);
+        // The server `other` misses this entry, so `lagging` will not vote for it.
+        let mut client = self.cfg.make_client(&[lagging, one]);
+        let subject = format!("A Put that needs the lagging server {lagging}");
+        self.story.complete(&subject, client.put("late", "x")).await;
+        self.cfg.partition(&[lagging, other], &[one]);
+        self.story.add(format!("Server {lagging} caught up, and then only it could be elected."));
+        [lagging, other]
+    }
+
+    /// Crashes and restarts all servers.
+    pub(super) fn restart_all(&self) {
+        ALL.into_iter().for_each(|i| self.cfg.start_server(i));
+        self.cfg.connect_all();
+        self.story.add("All servers restarted.");
+    }
+}
+
+/// A write that has taken effect, but whose client is still waiting.
+pub(super) struct PendingWrite {
+    number: u64,
+    call: JoinHandle<()>,
+}
