@@ -6,61 +6,95 @@ pub(crate) const SERVICE: &[Milestone] = &[
     Milestone {
         title: "A Put reaches the log",
         task: "Let the clerk send a Put to one server after the other until the leader accepts it. \
-               The leader passes the Put to Raft as a command. Each server reads its apply \
-               channel, but may ignore the commands for now.",
+               The leader passes the Put to Raft as a command.",
         section: "a-put-reaches-the-log",
         rules: &[Rule {
-            id: "a-put-reaches-the-log",
-            statement: "A Put reaches the log.",
+            id: "kv-put-reaches-the-log",
+            statement: "A Put returns only after the leader has passed it to Raft.",
             tests: &["TestPutReachesLog3A"],
         }],
     },
     Milestone {
         title: "Clients read what they wrote",
-        task: "Apply each committed command to a map on every server. Add Get and Append, and \
-               reply to a request only when its command has been applied.",
+        task: "Apply each committed command to a map. Add Get and Append, and reply to a request \
+               only when its command has been applied.",
         section: "clients-read-what-they-wrote",
-        rules: &[Rule {
-            id: "clients-read-what-they-wrote",
-            statement: "Clients read what they wrote.",
-            tests: &["TestReadAfterWrite3A"],
-        }],
+        rules: &[
+            Rule {
+                id: "kv-read-after-write",
+                statement: "Every call returns, and a Get sees all earlier Puts and Appends.",
+                tests: &["TestReadAfterWrite3A"],
+            },
+            Rule {
+                id: "kv-reply-after-apply",
+                statement: "A handler replies only when its command has been applied.",
+                tests: &["TestUncommittedPut3A"],
+            },
+        ],
     },
     Milestone {
         title: "Clients survive a change of leader",
-        task: "A leader that has been replaced must not answer a Get, and must not report success \
-               for a command that was lost. A clerk that gets no reply within about a second tries \
-               the next server.",
+        task: "A new leader must have all earlier writes. A leader that has been replaced must not \
+               answer a Get, and must not report success for a command that was lost. A clerk that \
+               gets no answer tries the next server.",
         section: "clients-survive-a-change-of-leader",
-        rules: &[Rule {
-            id: "clients-survive-a-change-of-leader",
-            statement: "Clients survive a change of leader.",
-            tests: &[
-                "TestSilentLeaderStrict3A",
-                "TestStaleLeaderStrict3A",
-                "TestHealedGetStrict3A",
-                "TestOnePartition3A",
-            ],
-        }],
+        rules: &[
+            Rule {
+                id: "kv-followers-apply",
+                statement: "Followers apply every committed command too.",
+                tests: &["TestNewLeader3A"],
+            },
+            Rule {
+                id: "kv-leave-silent-server",
+                statement: "A clerk that gets no answer from one server tries the next.",
+                tests: &["TestCutOffLeader3A"],
+            },
+            Rule {
+                id: "kv-get-through-log",
+                statement: "A leader that is cut off from the majority answers no Get.",
+                tests: &["TestGetAtOldLeader3A"],
+            },
+            Rule {
+                id: "kv-own-command-applied",
+                statement: "A handler reports success only if the applied command is its own.",
+                tests: &["TestReplacedEntry3A"],
+            },
+        ],
     },
     Milestone {
         title: "A resent request is executed once",
         task: "A clerk whose reply is lost sends its request again. Make every server recognise \
                the copy, however late it arrives, and reply without executing it a second time.",
         section: "a-resent-request-is-executed-once",
-        rules: &[Rule {
-            id: "a-resent-request-is-executed-once",
-            statement: "A resent request is executed once.",
-            tests: &["TestLostReply3A", "TestLateRequestsStrict3A", "TestUnreliableOneKey3A"],
-        }],
+        rules: &[
+            Rule {
+                id: "kv-retry-executed-once",
+                statement: "A write that is resent after a lost reply is executed only once.",
+                tests: &["TestLostReply3A"],
+            },
+            Rule {
+                id: "kv-sessions-at-apply",
+                statement: "Every server checks and updates the session table when it applies a \
+                            command.",
+                tests: &["TestTwoCopiesInLog3A", "TestRetryAtNewLeader3A"],
+            },
+            Rule {
+                id: "kv-late-copy-ignored",
+                statement: "A copy of an older request has no effect, however late it arrives.",
+                tests: &["TestLateRequestsStrict3A"],
+            },
+        ],
     },
     Milestone {
         title: "The service is fast and survives restarts",
-        task: "An operation may take 33 ms on average, so it must wait neither for a heartbeat nor \
-               for a search for the leader. The other official tests combine restarts, partitions \
-               and lost messages.",
+        task: "An operation may take 33 ms on average, so it has no time to wait for a heartbeat. \
+               The other official tests combine restarts, partitions and lost messages.",
         section: "the-service-is-fast-and-survives-restarts",
-        rules: &[],
+        rules: &[Rule {
+            id: "kv-fast-operations",
+            statement: "An operation takes at most 33 ms on average.",
+            tests: &["TestQuickOperations3A"],
+        }],
     },
 ];
 
@@ -70,40 +104,65 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         task: "When the saved Raft state reaches `maxraftstate`, let each server give Raft a \
                snapshot of its state. The snapshot must not grow with the number of requests.",
         section: "the-log-stays-short",
-        rules: &[Rule {
-            id: "the-log-stays-short",
-            statement: "The log stays short.",
-            tests: &["TestSnapshotSize3B"],
-        }],
+        rules: &[
+            Rule {
+                id: "kv-log-stays-short",
+                statement: "Every server takes a snapshot when its Raft state reaches \
+                            `maxraftstate`.",
+                tests: &["TestShortLog3B"],
+            },
+            Rule {
+                id: "kv-snapshot-stays-small",
+                statement: "A snapshot does not grow with the number of requests.",
+                tests: &["TestSnapshotSize3B"],
+            },
+        ],
     },
     Milestone {
         title: "A server continues from a snapshot",
         task: "Let a server that restarts begin with the state in its saved snapshot. When a \
                snapshot arrives on the apply channel, replace the server's state with it.",
         section: "a-server-continues-from-a-snapshot",
-        rules: &[Rule {
-            id: "a-server-continues-from-a-snapshot",
-            statement: "A server continues from a snapshot.",
-            tests: &["TestRestartFromSnapshot3B", "TestLeaderFromSnapshot3B", "TestSnapshotRPC3B"],
-        }],
+        rules: &[
+            Rule {
+                id: "kv-restart-from-snapshot",
+                statement: "A server that restarts begins with the state in its snapshot.",
+                tests: &["TestRestartFromSnapshot3B"],
+            },
+            Rule {
+                id: "kv-install-snapshot",
+                statement: "A snapshot on the apply channel replaces the server's state.",
+                tests: &["TestLeaderFromSnapshot3B"],
+            },
+        ],
     },
     Milestone {
         title: "Duplicates are recognised after a snapshot",
         task: "A request can be sent again after a snapshot has replaced its log entry. A server \
                that has restored that snapshot must still not execute it a second time.",
         section: "duplicates-are-recognised-after-a-snapshot",
-        rules: &[Rule {
-            id: "duplicates-are-recognised-after-a-snapshot",
-            statement: "Duplicates are recognised after a snapshot.",
-            tests: &["TestLostReplyAndRestart3B", "TestLateAfterSnapshotStrict3B"],
-        }],
+        rules: &[
+            Rule {
+                id: "kv-sessions-in-snapshot",
+                statement: "A snapshot contains the session table, and a restart restores it.",
+                tests: &["TestLostReplyAndRestart3B"],
+            },
+            Rule {
+                id: "kv-install-sessions",
+                statement: "A snapshot from the leader replaces the session table too.",
+                tests: &["TestLostReplyAndInstall3B"],
+            },
+        ],
     },
     Milestone {
         title: "Snapshots survive every fault",
-        task: "The official tests repeat the earlier faults and the speed test with snapshots. \
-               Each snapshot must contain exactly the commands up to its index, even with many \
-               clients.",
+        task: "Each snapshot must contain the effect of every command up to its index. The \
+               official tests repeat the earlier faults and the speed test with snapshots.",
         section: "snapshots-survive-every-fault",
-        rules: &[],
+        rules: &[Rule {
+            id: "kv-snapshot-matches-index",
+            statement: "A snapshot contains the effect of every command up to its index.",
+            tests: &["TestLastCommandInSnapshot3B"],
+        }],
     },
 ];

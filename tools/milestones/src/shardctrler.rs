@@ -5,15 +5,29 @@ use crate::{Milestone, Rule};
 pub(crate) const CONFIGURATIONS: &[Milestone] = &[
     Milestone {
         title: "The first group joins",
-        task: "Replicate a list of configurations as you replicated the key/value map, with \
-               retries and duplicate detection. Implement Query, and a Join that gives all shards \
-               to the first group.",
+        task: "Replicate a list of configurations as you replicated the key/value map. Implement a \
+               Join that gives all shards to the first group, and Query, which a replaced leader \
+               must not answer.",
         section: "the-first-group-joins",
-        rules: &[Rule {
-            id: "the-first-group-joins",
-            statement: "The first group joins.",
-            tests: &["TestFirstJoin4A"],
-        }],
+        rules: &[
+            Rule {
+                id: "ctrler-first-join",
+                statement: "The first Join creates configuration 1, in which its group owns all \
+                            shards.",
+                tests: &["TestFirstJoin4A"],
+            },
+            Rule {
+                id: "ctrler-query-by-number",
+                statement: "A Query returns the configuration with its number, or the newest if \
+                            there is none.",
+                tests: &["TestQueryNumbers4A"],
+            },
+            Rule {
+                id: "ctrler-query-through-log",
+                statement: "A leader that is cut off from the majority answers no Query.",
+                tests: &["TestQueryAtOldLeader4A"],
+            },
+        ],
     },
     Milestone {
         title: "Join and Leave balance the shards",
@@ -21,11 +35,25 @@ pub(crate) const CONFIGURATIONS: &[Milestone] = &[
                most one, and every server computes the same assignment. There may be more groups \
                than shards, or no group at all.",
         section: "join-and-leave-balance-the-shards",
-        rules: &[Rule {
-            id: "join-and-leave-balance-the-shards",
-            statement: "Join and Leave balance the shards.",
-            tests: &["TestBalance4A", "TestLastGroupLeavesStrict4A", "TestReusedGidStrict4A"],
-        }],
+        rules: &[
+            Rule {
+                id: "ctrler-balanced",
+                statement: "After a Join or Leave, the groups share all shards, and their shares \
+                            differ by at most one.",
+                tests: &["TestBalance4A"],
+            },
+            Rule {
+                id: "ctrler-no-groups",
+                statement: "When the last group leaves, all shards go to gid 0 until any group \
+                            joins.",
+                tests: &["TestLastGroupLeavesStrict4A", "TestReusedGidStrict4A"],
+            },
+            Rule {
+                id: "ctrler-same-assignment",
+                statement: "Every server computes the same assignment.",
+                tests: &["TestSameAssignment4A"],
+            },
+        ],
     },
     Milestone {
         title: "As few shards as possible move",
@@ -33,28 +61,52 @@ pub(crate) const CONFIGURATIONS: &[Milestone] = &[
                shards.",
         section: "as-few-shards-as-possible-move",
         rules: &[Rule {
-            id: "as-few-shards-as-possible-move",
-            statement: "As few shards as possible move.",
-            tests: &["TestMinimalMovementStrict4A", "TestMinimalTransfersStrict4A"],
+            id: "ctrler-fewest-moves",
+            statement: "A Join or Leave moves as few shards as possible.",
+            tests: &["TestLargerShares4A", "TestMinimalTransfersStrict4A"],
         }],
     },
     Milestone {
         title: "Each change creates one configuration",
-        task: "Add Move, which reassigns one shard and does not rebalance. Each Join, Leave and \
-               Move creates exactly one configuration, even if its request is sent twice.",
+        task: "Add Move, which reassigns one shard and leaves rebalancing to the next Join or \
+               Leave. Each Join, Leave and Move creates exactly one configuration, even if its \
+               request is sent twice.",
         section: "each-change-creates-one-configuration",
-        rules: &[Rule {
-            id: "each-change-creates-one-configuration",
-            statement: "Each change creates one configuration.",
-            tests: &["TestNumbersStrict4A", "TestFewestMovesStrict4A", "TestUnreliableStrict4A"],
-        }],
+        rules: &[
+            Rule {
+                id: "ctrler-move-one-shard",
+                statement: "A Move changes the owner of its shard, and of no other.",
+                tests: &["TestMoveOneShard4A"],
+            },
+            Rule {
+                id: "ctrler-rebalance-after-move",
+                statement: "The next Join or Leave balances the shards again.",
+                tests: &["TestUnevenStart4A"],
+            },
+            Rule {
+                id: "ctrler-one-configuration",
+                statement: "Every change creates one configuration, even a Move to the current \
+                            owner.",
+                tests: &["TestNumbersStrict4A"],
+            },
+            Rule {
+                id: "ctrler-change-executed-once",
+                statement: "A change that is resent after a lost reply succeeds, and is made only \
+                            once.",
+                tests: &["TestLostReply4A"],
+            },
+        ],
     },
     Milestone {
         title: "Every server gives the same answers",
-        task: "The official tests crash servers, and expect the next leader to return the same \
-               configurations. They also use ten clerks at once, and change several groups in one \
-               call.",
+        task: "A Join or Leave of several groups creates one configuration. The official tests \
+               also use ten clerks at once, crash servers, and compare the next leader's answers \
+               with the earlier ones.",
         section: "every-server-gives-the-same-answers",
-        rules: &[],
+        rules: &[Rule {
+            id: "ctrler-several-groups",
+            statement: "A Join or Leave of several groups creates only one configuration.",
+            tests: &["TestSeveralGroups4A"],
+        }],
     },
 ];

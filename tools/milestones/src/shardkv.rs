@@ -9,11 +9,19 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                without snapshots for now. Let the clerk ask the controller which group owns a key, \
                and send its request to that group's servers.",
         section: "one-group-serves-all-shards",
-        rules: &[Rule {
-            id: "one-group-serves-all-shards",
-            statement: "One group serves all shards.",
-            tests: &["TestOneGroup4B"],
-        }],
+        rules: &[
+            Rule {
+                id: "shard-clerk-finds-owner",
+                statement: "A clerk asks the controller until its key has an owner, and that group \
+                            executes the request.",
+                tests: &["TestOneGroup4B"],
+            },
+            Rule {
+                id: "shard-retry-executed-once",
+                statement: "A group executes a resent write only once.",
+                tests: &["TestRetryInGroup4B"],
+            },
+        ],
     },
     Milestone {
         title: "A group serves only its own shards",
@@ -21,35 +29,109 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                its servers at the same point in their log. It rejects requests for shards that it \
                does not own, and the clerk then asks the controller again.",
         section: "a-group-serves-only-its-own-shards",
-        rules: &[Rule {
-            id: "a-group-serves-only-its-own-shards",
-            statement: "A group serves only its own shards.",
-            tests: &["TestWrongGroup4B", "TestLostShard4B"],
-        }],
+        rules: &[
+            Rule {
+                id: "shard-wrong-group-rejects",
+                statement: "A group rejects requests for shards that it does not own.",
+                tests: &["TestWrongGroup4B"],
+            },
+            Rule {
+                id: "shard-lost-shard-stops",
+                statement: "A group learns of each configuration by itself, and stops serving the \
+                            shards that it loses.",
+                tests: &["TestLostShard4B"],
+            },
+            Rule {
+                id: "shard-switch-through-log",
+                statement: "A configuration reaches a group's servers through their log.",
+                tests: &["TestSwitchInLog4B"],
+            },
+            Rule {
+                id: "shard-rejected-clerk-asks",
+                statement: "A clerk that is rejected asks the controller again.",
+                tests: &["TestRejectedClerk4B"],
+            },
+        ],
     },
     Milestone {
         title: "A shard moves with its data",
         task: "When a shard changes its owner, bring its keys and values to every server of the \
-               new group, by pulling or by pushing. Retry if the other group does not know of the \
-               change yet. The new group serves the shard only once the data has arrived.",
+               new group, by pulling or by pushing. Retry if a call fails, or if the destination \
+               does not know of the change yet. The new group serves the shard only once the data \
+               has arrived.",
         section: "a-shard-moves-with-its-data",
-        rules: &[Rule {
-            id: "a-shard-moves-with-its-data",
-            statement: "A shard moves with its data.",
-            tests: &["TestShardsMove4B"],
-        }],
+        rules: &[
+            Rule {
+                id: "shard-data-moves",
+                statement: "The new owner of a shard gets its data, even from a group that has \
+                            left.",
+                tests: &["TestShardsMove4B"],
+            },
+            Rule {
+                id: "shard-served-after-arrival",
+                statement: "A group serves a gained shard only once its data has arrived.",
+                tests: &["TestShardInTransit4B"],
+            },
+            Rule {
+                id: "shard-install-through-log",
+                statement: "The data goes through the destination's log.",
+                tests: &["TestInstallInLog4B"],
+            },
+            Rule {
+                id: "shard-transfer-retried",
+                statement: "A transfer is retried until it is done.",
+                tests: &["TestTransferRetry4B"],
+            },
+            Rule {
+                id: "shard-early-push-refused",
+                statement: "A transfer succeeds even if the destination learns of it after the \
+                            source.",
+                tests: &["TestLaggingDestination4B"],
+            },
+        ],
     },
     Milestone {
         title: "No write is lost or repeated",
-        task: "The two groups of a transfer learn of it at different times. Every write that the \
-               old owner has executed must reach the new owner, which must not execute it again if \
-               the clerk resends it.",
+        task: "The two groups of a transfer learn of it at different times, and their leaders can \
+               crash. Every write that has returned must reach the new owner. No group may execute \
+               it again if the clerk resends it, and a write that was rejected must still be \
+               executed later.",
         section: "no-write-is-lost-or-repeated",
-        rules: &[Rule {
-            id: "no-write-is-lost-or-repeated",
-            statement: "No write is lost or repeated.",
-            tests: &["TestLaggingGroup4B", "TestLostReply4B"],
-        }],
+        rules: &[
+            Rule {
+                id: "shard-frozen-before-transfer",
+                statement: "The source hands a shard over only after it has applied the \
+                            configuration that freezes it.",
+                tests: &["TestLaggingGroup4B", "TestPutBeforeFreeze4B"],
+            },
+            Rule {
+                id: "shard-owner-checked-at-apply",
+                statement: "A group checks that it serves a shard when it applies a request.",
+                tests: &["TestPutAfterFreeze4B"],
+            },
+            Rule {
+                id: "shard-rejection-not-recorded",
+                statement: "A rejected request is not recorded in the session table.",
+                tests: &["TestRejectedPut4B"],
+            },
+            Rule {
+                id: "shard-offered-until-committed",
+                statement: "The source keeps offering a shard until the destination has committed \
+                            it.",
+                tests: &["TestUncommittedInstall4B"],
+            },
+            Rule {
+                id: "shard-sessions-move",
+                statement: "The session table moves with the shard.",
+                tests: &["TestLostReply4B"],
+            },
+            Rule {
+                id: "shard-sessions-merge",
+                statement: "An arriving table never lowers a serial number that the group has \
+                            recorded.",
+                tests: &["TestArrivingSessions4B"],
+            },
+        ],
     },
     Milestone {
         title: "Changes can follow each other quickly",
@@ -57,47 +139,94 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                owner. Its current data must reach each owner in turn, and two groups must never \
                wait for each other forever. A late request of an earlier transfer changes nothing.",
         section: "changes-can-follow-each-other-quickly",
-        rules: &[Rule {
-            id: "changes-can-follow-each-other-quickly",
-            statement: "Changes can follow each other quickly.",
-            tests: &[
-                "TestStaticShards",
-                "TestJoinLeave",
-                "TestRejoinStrict4B",
-                "TestBothWaysStrict4B",
-                "TestLateTransferStrict4B",
-            ],
-        }],
+        rules: &[
+            Rule {
+                id: "shard-passed-on-after-arrival",
+                statement: "A group passes a shard on only after its data has arrived.",
+                tests: &["TestReassignedInTransit4B"],
+            },
+            Rule {
+                id: "shard-configurations-in-order",
+                statement: "A group takes every configuration, in order.",
+                tests: &["TestMissedConfigurations4B"],
+            },
+            Rule {
+                id: "shard-answers-earlier-transfer",
+                statement: "A group answers requests of earlier transfers, even while it is ahead \
+                            or waiting.",
+                tests: &["TestGroupIsAhead4B"],
+            },
+            Rule {
+                id: "shard-transfers-kept-apart",
+                statement: "A transfer never uses the data or a late request of an earlier one.",
+                tests: &["TestSecondTransfer4B"],
+            },
+        ],
     },
     Milestone {
         title: "Groups recover from crashes",
-        task: "Add snapshots. A group that restarts in the middle of a transfer continues it, and \
-               a step that is repeated changes nothing. A clerk also asks the controller again if \
-               a whole group is silent.",
+        task: "Add snapshots. A group that restarts in the middle of a transfer continues it, even \
+               without clients, and an install that is repeated changes nothing. A clerk also asks \
+               the controller again if a whole group is silent.",
         section: "groups-recover-from-crashes",
-        rules: &[Rule {
-            id: "groups-recover-from-crashes",
-            statement: "Groups recover from crashes.",
-            tests: &[
-                "TestSnapshot",
-                "TestMissChange",
-                "TestWaitingClientsStrict4B",
-                "TestCrashedHandOverStrict4B",
-                "TestRepeatedTransferStrict4B",
-                "TestSilentGroupStrict4B",
-            ],
-        }],
+        rules: &[
+            Rule {
+                id: "shard-log-stays-short",
+                statement: "Every server takes a snapshot when its Raft state reaches the limit.",
+                tests: &["TestShortLog4B"],
+            },
+            Rule {
+                id: "shard-restart-continues",
+                statement: "A group that restarts continues its transfers from its snapshot.",
+                tests: &["TestRestartInTransfer4B"],
+            },
+            Rule {
+                id: "shard-install-snapshot",
+                statement: "A snapshot from the leader replaces all of that state.",
+                tests: &["TestLeaderFromSnapshot4B"],
+            },
+            Rule {
+                id: "shard-install-once",
+                statement: "An install takes effect only if the group is still waiting for that \
+                            transfer when it applies the entry.",
+                tests: &["TestRepeatedInstall4B"],
+            },
+            Rule {
+                id: "shard-no-op",
+                statement: "A restarted group moves on without any request from a client.",
+                tests: &["TestIdleGroup4B"],
+            },
+            Rule {
+                id: "shard-clerk-leaves-silent-group",
+                statement: "A clerk also asks the controller again when a whole group is silent.",
+                tests: &["TestOldOwnerDown4B"],
+            },
+        ],
     },
     Milestone {
         title: "The old owner deletes its copy",
-        task: "Once the new owner has committed a shard, and no earlier, remove the shard's data \
-               from every server of the old owner. This is the course's first challenge.",
+        task: "Once the new owner has committed a shard, remove the shard's data from every server \
+               of the old owner, even if the groups restart. A late request must not delete a \
+               shard that has returned. This is the course's first challenge.",
         section: "the-old-owner-deletes-its-copy",
-        rules: &[Rule {
-            id: "the-old-owner-deletes-its-copy",
-            statement: "The old owner deletes its copy.",
-            tests: &["TestChallenge1Delete"],
-        }],
+        rules: &[
+            Rule {
+                id: "shard-old-copy-deleted",
+                statement: "Every server of the old owner deletes a shard that has moved.",
+                tests: &["TestDeletion4B"],
+            },
+            Rule {
+                id: "shard-deletion-retried",
+                statement: "A deletion is retried until the source has committed it, even after a \
+                            restart.",
+                tests: &["TestDeletionAfterRestart4B"],
+            },
+            Rule {
+                id: "shard-late-deletion-ignored",
+                statement: "A late request deletes only the data of its own transfer.",
+                tests: &["TestLateDeletion4B"],
+            },
+        ],
     },
     Milestone {
         title: "Shards stay available during a change",
@@ -105,6 +234,17 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                soon as it arrives, even if another source is down. This is the second challenge. \
                The other official tests add concurrent clients and lost messages.",
         section: "shards-stay-available-during-a-change",
-        rules: &[],
+        rules: &[
+            Rule {
+                id: "shard-unaffected-served",
+                statement: "A group keeps serving the shards that a change does not affect.",
+                tests: &["TestOtherShards4B"],
+            },
+            Rule {
+                id: "shard-served-on-arrival",
+                statement: "A group serves each new shard as soon as that shard has arrived.",
+                tests: &["TestOneSourceDown4B"],
+            },
+        ],
     },
 ];
