@@ -15,7 +15,10 @@ use std::{
 use bytes::Bytes;
 use tokio::sync::Notify;
 
+use self::order::DeliveryOrder;
 use crate::{Index, Term};
+
+mod order;
 
 /// A message from Raft to its service. The two variants replace the two "valid" flags of the
 /// course's `ApplyMsg`.
@@ -81,6 +84,7 @@ struct ChannelState {
     first_discarded_batch: Option<u64>,
     /// How many times a sender has offered messages, withdrawn them, or closed the channel.
     turns: u64,
+    order: DeliveryOrder,
 }
 
 #[derive(Debug)]
@@ -158,12 +162,17 @@ impl SharedChannel {
     fn take(&self) -> Option<QueuedMessage> {
         let mut state = self.lock();
         let waiting = state.first_waiting_batch();
-        let queued = state.queue.pop_front();
-        if state.first_waiting_batch() != waiting {
-            drop(state);
+        let queued = state.queue.pop_front()?;
+        let expected = state.order.record(&queued.message);
+        let is_batch_complete = state.first_waiting_batch() != waiting;
+        drop(state);
+        if is_batch_complete {
             self.taken.notify_waiters();
         }
-        queued
+        if let (Some(expected), ApplyMsg::Command { index, .. }) = (expected, &queued.message) {
+            order::report(expected, *index);
+        }
+        Some(queued)
     }
 }
 
@@ -305,6 +314,13 @@ impl Drop for ApplySender {
 }
 
 impl ApplyReceiver {
+    /// Lets the tests learn of every command that is taken out of order from any channel of this
+    /// process. `observer` gets the expected index and the actual one, and replaces earlier ones.
+    #[doc(hidden)]
+    pub fn observe_commands_out_of_order(observer: impl Fn(Index, Index) + Send + 'static) {
+        order::set_observer(Box::new(observer));
+    }
+
     /// Returns how many times a sender has offered messages, withdrawn them, or closed the channel.
     pub fn turns(&self) -> u64 {
         self.shared.lock().turns

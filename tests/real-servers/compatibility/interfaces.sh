@@ -34,7 +34,8 @@ inline_storage() (
     [ -d support/raft-storage ] || exit 0
     reexport='pub use raft_storage::{apply, persister, status};'
     grep -qxF "$reexport" raft/src/lib.rs || { echo "raft/src/lib.rs lacks the line: $reexport" >&2; exit 1; }
-    for source in apply.rs persister.rs status.rs disk; do
+    cp -R support/raft-storage/src/apply* raft/src/
+    for source in persister.rs status.rs disk; do
         cp -R "support/raft-storage/src/$source" raft/src/
     done
     sed -i "s/^$reexport\$/pub mod apply; pub mod persister; pub mod status; #[cfg(feature = \"disk\")] mod disk;/" raft/src/lib.rs

@@ -5,39 +5,89 @@ use crate::{Milestone, Rule};
 pub(crate) const ELECTION: &[Milestone] = &[
     Milestone {
         title: "A server asks for votes",
-        task: "Give each server a term and a random election timer, and let `get_state` return \
-               the term. When the timer expires, the server begins the next term and sends \
-               RequestVote to all other servers at once. The replies do not matter yet.",
+        task: "Give each server a term and a random election timer, and let `get_state` return the \
+               term. When the timer expires, the server begins the next term and sends RequestVote \
+               to all other servers at once. The replies do not matter yet.",
         section: "ask-for-votes",
-        rules: &[Rule {
-            id: "ask-for-votes",
-            statement: "A server asks for votes.",
-            tests: &["TestAsksForVotes"],
-        }],
+        rules: &[
+            Rule {
+                id: "starts-election",
+                statement: "A server that hears from no leader begins the next term and asks all \
+                            others for their votes.",
+                tests: &["TestAsksForVotes"],
+            },
+            Rule {
+                id: "asks-all-at-once",
+                statement: "A candidate does not wait for one reply before it asks the next \
+                            server.",
+                tests: &["TestAsksAllAtOnce"],
+            },
+            Rule {
+                id: "random-timeouts",
+                statement: "Election timeouts are random.",
+                tests: &["TestRandomTimeouts"],
+            },
+        ],
     },
     Milestone {
         title: "A majority elects a leader",
         task: "Let a server grant one vote per term, and adopt any newer term that it sees. A \
-               candidate becomes the leader once a majority, including itself, has voted for it \
-               in its current term.",
+               candidate becomes the leader once a majority, including itself, has voted for it.",
         section: "win-an-election",
-        rules: &[Rule {
-            id: "win-an-election",
-            statement: "A majority elects a leader.",
-            tests: &["TestMajorityElects"],
-        }],
+        rules: &[
+            Rule {
+                id: "needs-majority-of-votes",
+                statement: "A candidate needs the votes of a majority of all servers.",
+                tests: &["TestMinorityLoses"],
+            },
+            Rule {
+                id: "majority-elects",
+                statement: "A server that sees a newer term adopts it and may vote again, so any \
+                            connected majority elects a leader.",
+                tests: &["TestMajorityElects"],
+            },
+            Rule {
+                id: "one-vote-per-term",
+                statement: "A server votes for at most one candidate per term.",
+                tests: &["TestOneVotePerTerm"],
+            },
+        ],
     },
     Milestone {
         title: "Heartbeats keep the leader in office",
         task: "Add the AppendEntries RPC, without entries. The leader sends it to every other \
-               server at once when it wins, and then at most ten times per second. A server that \
-               hears from the leader of its term follows it and resets its election timer.",
+               server about every 100 ms, without waiting for replies. A server that hears from \
+               the leader of its term follows it, resets its election timer, and keeps its vote.",
         section: "send-heartbeats",
-        rules: &[Rule {
-            id: "send-heartbeats",
-            statement: "Heartbeats keep the leader in office.",
-            tests: &["TestInitialElection", "TestQuietLeader"],
-        }],
+        rules: &[
+            Rule {
+                id: "heartbeats-prevent-elections",
+                statement: "While nothing fails, heartbeats keep every server from starting an \
+                            election.",
+                tests: &["TestQuietLeader"],
+            },
+            Rule {
+                id: "heartbeats-do-not-wait",
+                statement: "The leader sends the next heartbeat even if the previous one has no \
+                            reply yet.",
+                tests: &["TestUnansweredHeartbeat"],
+            },
+            Rule {
+                id: "ten-heartbeats-per-second",
+                statement: "The leader sends each server at most ten heartbeats per second.",
+                tests: &["TestHeartbeatRate"],
+            },
+            Rule {
+                id: "candidate-follows-leader",
+                statement: "A candidate that hears from the leader of its term becomes a follower.",
+                tests: &["TestCandidateFollows"],
+            },
+            Rule {
+                id: "follower-keeps-vote",
+                statement: "A server keeps its vote until its term changes.",
+                tests: &["TestFollowerKeepsVote"],
+            },
+        ],
     },
     Milestone {
         title: "A successor replaces a lost leader",
@@ -45,98 +95,232 @@ pub(crate) const ELECTION: &[Milestone] = &[
                calls to it. The old leader must step down when it sees the newer term, even if it \
                sees it only in a reply.",
         section: "replace-a-lost-leader",
-        rules: &[Rule {
-            id: "replace-a-lost-leader",
-            statement: "A successor replaces a lost leader.",
-            tests: &["TestReElection", "TestNewerTermInAppendReply"],
-        }],
+        rules: &[
+            Rule {
+                id: "successor-does-not-wait",
+                statement: "The others elect a successor without waiting for calls to the lost \
+                            leader.",
+                tests: &["TestSuccessor"],
+            },
+            Rule {
+                id: "newer-term-in-request",
+                statement: "A leader steps down when a request has a newer term.",
+                tests: &["TestNewerTermInRequest"],
+            },
+            Rule {
+                id: "newer-term-in-reply",
+                statement: "A leader steps down when a reply has a newer term.",
+                tests: &["TestNewerTermInAppendReply"],
+            },
+        ],
     },
     Milestone {
         title: "Old messages do no harm",
-        task: "Count a vote only in the term in which it was requested. Granting a vote must \
-               reset the election timer, and refusing one must not.",
+        task: "Count a vote only in the term in which it was requested. Granting a vote must reset \
+               the election timer. Refusing a vote, or a heartbeat from an older term, must not.",
         section: "ignore-old-messages",
-        rules: &[Rule {
-            id: "ignore-old-messages",
-            statement: "Old messages do no harm.",
-            tests: &["TestLateVotes", "TestVotePutsElectionOff", "TestRefusedVotes"],
-        }],
+        rules: &[
+            Rule {
+                id: "votes-count-in-their-term",
+                statement: "A vote counts only in the term in which it was requested.",
+                tests: &["TestVoteOfOldTerm"],
+            },
+            Rule {
+                id: "granted-vote-resets-timer",
+                statement: "Granting a vote resets the election timer.",
+                tests: &["TestVotePutsElectionOff"],
+            },
+            Rule {
+                id: "refused-vote-keeps-timer",
+                statement: "Refusing a vote does not reset the election timer.",
+                tests: &["TestRefusedVotes"],
+            },
+            Rule {
+                id: "old-heartbeat-keeps-timer",
+                statement: "A heartbeat from an older term does not reset the election timer.",
+                tests: &["TestOldLeaderIgnored"],
+            },
+        ],
     },
     Milestone {
         title: "Seven servers elect leaders",
         task: "Pass the official tests, in which up to three of seven servers are cut off. Each \
                election must end within five seconds, even if the votes are split at first.",
         section: "the-official-tests",
-        rules: &[],
+        rules: &[Rule {
+            id: "elections-end-in-time",
+            statement: "Each election ends within five seconds, even if the votes are split at \
+                        first.",
+            tests: &["TestManyElections"],
+        }],
     },
 ];
 
 pub(crate) const LOG: &[Milestone] = &[
     Milestone {
         title: "The leader accepts commands",
-        task: "Give each server a log of entries with a term and a command. On the leader, \
-               `start` appends an entry and returns its index, beginning with 1. On any other \
-               server, it refuses the command.",
+        task: "Give each server a log of entries with a term and a command. On the leader, `start` \
+               appends an entry and returns its index, beginning with 1. On any other server, it \
+               refuses the command.",
         section: "accept-a-command",
-        rules: &[Rule {
-            id: "accept-a-command",
-            statement: "The leader accepts commands.",
-            tests: &["TestLeaderAccepts"],
-        }],
+        rules: &[
+            Rule {
+                id: "start-returns-next-index",
+                statement: "On the leader, `start` appends an entry and returns its index, \
+                            beginning with 1.",
+                tests: &["TestLeaderAccepts"],
+            },
+            Rule {
+                id: "only-leader-accepts",
+                statement: "On any other server, `start` refuses the command.",
+                tests: &["TestOthersRefuse"],
+            },
+        ],
     },
     Milestone {
         title: "The leader commits a command",
-        task: "Send new entries in AppendEntries, and let the followers store them. Once a \
-               majority has an entry of the leader's term, the leader commits it and sends it on \
-               its apply channel.",
+        task: "Send new entries in AppendEntries, let the followers store them at their indices, \
+               and record what each reply acknowledges. Once a majority has an entry of the \
+               leader's term, the leader commits it. It sends committed entries on its apply \
+               channel in order, even if the service is slow.",
         section: "commit-on-the-leader",
-        rules: &[Rule {
-            id: "commit-on-the-leader",
-            statement: "The leader commits a command.",
-            tests: &["TestLeaderCommits"],
-        }],
+        rules: &[
+            Rule {
+                id: "commit-with-majority",
+                statement: "The leader delivers an entry once a majority has stored it, and no \
+                            sooner.",
+                tests: &["TestLeaderCommits"],
+            },
+            Rule {
+                id: "entries-stored-at-their-indices",
+                statement: "A follower stores entries at their indices, so a request that arrives \
+                            twice does no harm.",
+                tests: &["TestRepeatedRequest"],
+            },
+            Rule {
+                id: "match-index-from-request",
+                statement: "A success acknowledges only the entries of its own request.",
+                tests: &["TestLogGrowsMeanwhile"],
+            },
+            Rule {
+                id: "next-index-advances",
+                statement: "After a success, the leader sends only later entries.",
+                tests: &["TestSentOnce"],
+            },
+            Rule {
+                id: "commit-own-term-only",
+                statement: "An entry of an older term is committed only together with a later \
+                            entry of the leader's own term.",
+                tests: &["TestOldEntryWaits"],
+            },
+            Rule {
+                id: "delivery-survives-busy-service",
+                statement: "Every committed entry is delivered once and in order, even if the \
+                            service is busy for a while.",
+                tests: &["TestBusyService"],
+            },
+        ],
     },
     Milestone {
         title: "Every server delivers the commands",
-        task: "Tell the followers the leader's commit index. Every server sends each committed \
-               entry on its apply channel once, in order, even if the service is slow to take it.",
+        task: "Tell the followers the leader's commit index. They deliver the committed entries, \
+               and no others, without waiting for a further command.",
         section: "deliver-on-every-server",
-        rules: &[Rule {
-            id: "deliver-on-every-server",
-            statement: "Every server delivers the commands.",
-            tests: &["TestBasicAgree", "TestConcurrentStarts", "TestCommitWhileBusy"],
-        }],
+        rules: &[
+            Rule {
+                id: "followers-deliver",
+                statement: "Followers deliver committed entries without waiting for a further \
+                            command.",
+                tests: &["TestFollowersDeliver"],
+            },
+            Rule {
+                id: "followers-wait-for-commit",
+                statement: "A follower delivers only entries that the leader has committed.",
+                tests: &["TestFollowersWait"],
+            },
+        ],
     },
     Milestone {
         title: "A follower catches up",
-        task: "A follower rejects a request whose previous entry it lacks, and the leader then \
-               tries again from an earlier index. A server refuses its vote to a candidate whose \
-               log is behind its own.",
+        task: "A server refuses its vote to a candidate whose log is behind its own. A follower \
+               rejects a request whose previous entry it lacks, but still resets its election \
+               timer. The leader then tries again from an earlier index.",
         section: "catch-up",
-        rules: &[Rule {
-            id: "catch-up",
-            statement: "A follower catches up.",
-            tests: &["TestFailAgree"],
-        }],
+        rules: &[
+            Rule {
+                id: "no-vote-for-shorter-log",
+                statement: "A server refuses its vote to a candidate whose log has the same last \
+                            term but is shorter.",
+                tests: &["TestShorterLogLoses"],
+            },
+            Rule {
+                id: "no-vote-for-older-log",
+                statement: "A server refuses its vote to a candidate whose last term is older, \
+                            however long its log is.",
+                tests: &["TestOlderLogLoses"],
+            },
+            Rule {
+                id: "rejection-backs-up",
+                statement: "A follower rejects any request whose previous entry it lacks, even a \
+                            heartbeat, and the leader tries again from an earlier index.",
+                tests: &["TestMissedEntries"],
+            },
+            Rule {
+                id: "rejected-entries-reset-timer",
+                statement: "A request from the current leader resets the election timer even if it \
+                            is rejected.",
+                tests: &["TestRefusedEntries"],
+            },
+        ],
     },
     Milestone {
         title: "Only conflicting entries are replaced",
         task: "A follower deletes entries that conflict with the leader's, and no others, even if \
-               a request arrives late. A leader counts no acknowledgement from an earlier term.",
+               a request arrives late. It commits no further than the last entry of a request. A \
+               leader counts no acknowledgement from an earlier term.",
         section: "replace-conflicting-entries",
-        rules: &[Rule {
-            id: "replace-conflicting-entries",
-            statement: "Only conflicting entries are replaced.",
-            tests: &["TestRejoin", "TestFailNoAgree", "TestLatePrefix", "TestOldAcks"],
-        }],
+        rules: &[
+            Rule {
+                id: "conflicts-are-replaced",
+                statement: "A follower deletes an entry whose term differs from the leader's at \
+                            that index, and all that follow.",
+                tests: &["TestConflictReplaced"],
+            },
+            Rule {
+                id: "late-request-deletes-nothing",
+                statement: "A follower deletes no entries unless they conflict.",
+                tests: &["TestLatePrefix"],
+            },
+            Rule {
+                id: "commit-stops-at-request",
+                statement: "A follower commits no further than the last entry of the request.",
+                tests: &["TestCommitLimit"],
+            },
+            Rule {
+                id: "old-acknowledgements-ignored",
+                statement: "A leader counts no acknowledgement from an earlier term.",
+                tests: &["TestOldAcks"],
+            },
+        ],
     },
     Milestone {
         title: "Replication is quick and economical",
-        task: "Pass the official tests, which also count RPCs and bytes, and repair fifty \
-               conflicting entries. Send waiting commands together, and retry at once after a \
-               rejection.",
+        task: "Pass the official tests, which also count RPCs and bytes, and allow ten seconds to \
+               repair fifty conflicting entries.",
         section: "the-official-tests",
-        rules: &[],
+        rules: &[
+            Rule {
+                id: "few-rpcs-and-bytes",
+                statement: "Twelve commands take at most 42 RPCs, and ten commands of 5000 bytes \
+                            at most 200,000 bytes.",
+                tests: &["TestCount", "TestRPCBytes"],
+            },
+            Rule {
+                id: "repair-in-time",
+                statement: "Fifty conflicting entries are repaired within ten seconds.",
+                tests: &["TestBackup"],
+            },
+        ],
     },
 ];
 
@@ -146,119 +330,240 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
         task: "Save the term and the vote with the persister whenever either changes, before any \
                message leaves. Let `make` read them back.",
         section: "save-the-term-and-the-vote",
-        rules: &[Rule {
-            id: "save-the-term-and-the-vote",
-            statement: "The term survives a crash.",
-            tests: &["TestTermSurvives"],
-        }],
+        rules: &[
+            Rule {
+                id: "term-is-saved",
+                statement: "A restarted server continues in the term that it was in.",
+                tests: &["TestTermSurvives"],
+            },
+            Rule {
+                id: "vote-is-saved",
+                statement: "A server saves its vote before it replies.",
+                tests: &["TestVoterRestarts"],
+            },
+        ],
     },
     Milestone {
         title: "The log survives a crash",
         task: "Save and restore the log too, on the leader as well as on the followers. A \
                restarted server delivers its commands again from index 1.",
         section: "save-the-log",
-        rules: &[Rule {
-            id: "save-the-log",
-            statement: "The log survives a crash.",
-            tests: &["TestPersist1", "TestPersist2", "TestPersist3"],
-        }],
+        rules: &[
+            Rule {
+                id: "restart-delivers-again",
+                statement: "A restarted server delivers its commands again from index 1.",
+                tests: &["TestDeliversAgain"],
+            },
+            Rule {
+                id: "follower-saves-entries",
+                statement: "A follower saves new entries before it replies.",
+                tests: &["TestFollowerSaves"],
+            },
+            Rule {
+                id: "leader-saves-entries",
+                statement: "The leader saves an entry before it counts its own copy.",
+                tests: &["TestLeaderSaves"],
+            },
+        ],
     },
     Milestone {
         title: "A crash at any moment loses nothing",
-        task: "Save every change before a message reveals it, including a replaced entry and the \
-               term of a rejected request. Commit an entry of an older term only by committing a \
-               later entry of the leader's own term.",
+        task: "Save every change before a message reveals it, including a replaced entry, a term \
+               from a rejected request or from a reply, and a vote in a term that is already \
+               saved.",
         section: "crash-at-any-moment",
-        rules: &[Rule {
-            id: "crash-at-any-moment",
-            statement: "A crash at any moment loses nothing.",
-            tests: &[
-                "TestCommittedSurvives",
-                "TestVoteSurvivesCrash",
-                "TestReplacedEntrySaved",
-                "TestRefusalSavesTerm",
-                "TestFigure8Scripted",
-            ],
-        }],
+        rules: &[
+            Rule {
+                id: "replaced-entry-is-saved",
+                statement: "An entry that replaces another is saved, although the log is no longer \
+                            than before.",
+                tests: &["TestReplacedEntrySaved"],
+            },
+            Rule {
+                id: "term-of-rejection-is-saved",
+                statement: "A term that comes with a rejected request is saved.",
+                tests: &["TestRefusalSavesTerm"],
+            },
+            Rule {
+                id: "term-of-reply-is-saved",
+                statement: "A term that comes with a reply is saved.",
+                tests: &["TestReplySavesTerm"],
+            },
+            Rule {
+                id: "vote-in-known-term-is-saved",
+                statement: "A vote is saved even if its term was saved before.",
+                tests: &["TestVoteAloneSaved"],
+            },
+        ],
     },
     Milestone {
         title: "The leader backs up quickly",
-        task: "Let a rejection say where the logs may still match, so that the leader skips a \
-               whole term of conflicting entries at once.",
+        task: "Let the leader skip many conflicting entries after one rejection. For example, the \
+               rejection can say where the logs may still match.",
         section: "back-up-quickly",
         rules: &[Rule {
             id: "back-up-quickly",
-            statement: "The leader backs up quickly.",
+            statement: "One rejection lets the leader skip many conflicting entries.",
             tests: &["TestLongConflict"],
         }],
     },
     Milestone {
         title: "Raft works on an unreliable network",
-        task: "Pass the official tests, which lose messages and delay replies by up to two \
-               seconds. Keep sending while replies are outstanding, and let no late reply move an \
-               index backwards.",
+        task: "Pass the official tests, in which the servers must keep agreeing while messages are \
+               lost and replies are delayed by up to two seconds.",
         section: "the-official-tests",
-        rules: &[],
+        rules: &[Rule {
+            id: "agrees-despite-lost-messages",
+            statement: "The servers keep agreeing while the network loses and delays messages.",
+            tests: &["TestUnreliableAgree"],
+        }],
     },
 ];
 
 pub(crate) const SNAPSHOTS: &[Milestone] = &[
     Milestone {
         title: "A snapshot trims the log",
-        task: "Let the log begin at any index. `snapshot` discards the entries up to its index, \
-               remembers that entry's index and term, and saves the snapshot together with the \
-               Raft state.",
+        task: "Let the log begin at any index. `snapshot` ignores an outdated index, and otherwise \
+               discards the entries up to it, remembers that entry's index and term, and saves the \
+               snapshot together with the Raft state. Votes, requests and rejections must still \
+               work on a trimmed log.",
         section: "trim-the-log",
-        rules: &[Rule {
-            id: "trim-the-log",
-            statement: "A snapshot trims the log.",
-            tests: &["TestLogTrimmed"],
-        }],
+        rules: &[
+            Rule {
+                id: "snapshot-trims-log",
+                statement: "`snapshot` stores the snapshot, and discards the entries that it \
+                            covers.",
+                tests: &["TestLogTrimmed"],
+            },
+            Rule {
+                id: "snapshot-and-log-saved-together",
+                statement: "The trimmed log and the snapshot are saved in one step.",
+                tests: &["TestSavedTogether"],
+            },
+            Rule {
+                id: "older-snapshot-call-ignored",
+                statement: "`snapshot` ignores an index that is not beyond the current snapshot.",
+                tests: &["TestOlderSnapshotCall"],
+            },
+            Rule {
+                id: "snapshot-keeps-last-term",
+                statement: "The index and term of the snapshot's last entry take the place of that \
+                            entry.",
+                tests: &["TestVoterWithEmptyLog"],
+            },
+            Rule {
+                id: "request-inside-snapshot",
+                statement: "A follower makes progress even if a request begins inside its \
+                            snapshot.",
+                tests: &["TestRequestInSnapshot"],
+            },
+            Rule {
+                id: "back-up-stops-at-snapshot",
+                statement: "A leader that backs up reads no entry that it has discarded.",
+                tests: &["TestBackUpAfterTrim"],
+            },
+        ],
     },
     Milestone {
         title: "A server restarts from its snapshot",
         task: "After a restart, the service reads the snapshot itself. Raft continues with the \
                entry after the snapshot, and keeps the snapshot when it saves again.",
         section: "restart-from-a-snapshot",
-        rules: &[Rule {
-            id: "restart-from-a-snapshot",
-            statement: "A server restarts from its snapshot.",
-            tests: &["TestResumesAfterTrim"],
-        }],
+        rules: &[
+            Rule {
+                id: "saves-keep-snapshot",
+                statement: "Later saves keep the stored snapshot.",
+                tests: &["TestSnapshotKept"],
+            },
+            Rule {
+                id: "restart-resumes-after-snapshot",
+                statement: "A restarted server continues with the entry after its snapshot.",
+                tests: &["TestResumesAfterTrim"],
+            },
+        ],
     },
     Milestone {
         title: "A lagging follower gets a snapshot",
         task: "If a follower needs an entry that the leader has discarded, the leader sends \
-               InstallSnapshot instead. The follower saves the snapshot, and delivers it before \
-               the entries that follow it.",
+               InstallSnapshot instead, until it gets a reply. The follower treats it as a \
+               heartbeat, saves the snapshot, and delivers it. Both then continue with the entries \
+               that follow it.",
         section: "send-a-snapshot",
-        rules: &[Rule {
-            id: "send-a-snapshot",
-            statement: "A lagging follower gets a snapshot.",
-            tests: &["TestSnapshotBasic", "TestSnapshotInstall", "TestOneBehind"],
-        }],
+        rules: &[
+            Rule {
+                id: "snapshot-is-sent",
+                statement: "A follower that needs a discarded entry gets the leader's snapshot, \
+                            and delivers it.",
+                tests: &["TestSnapshotSent"],
+            },
+            Rule {
+                id: "installed-snapshot-is-saved",
+                statement: "The follower saves the snapshot before it replies.",
+                tests: &["TestInstalledIsSaved"],
+            },
+            Rule {
+                id: "entries-follow-snapshot",
+                statement: "Both sides then continue with the entry after the snapshot.",
+                tests: &["TestGoesOnAfterInstall"],
+            },
+            Rule {
+                id: "snapshot-delivered-in-order",
+                statement: "A snapshot is delivered before the entries that follow it.",
+                tests: &["TestSnapshotInOrder"],
+            },
+            Rule {
+                id: "lost-snapshot-is-resent",
+                statement: "The leader sends the snapshot again if no reply arrives.",
+                tests: &["TestLostSnapshot"],
+            },
+            Rule {
+                id: "snapshot-is-heartbeat",
+                statement: "A snapshot from the leader resets the election timer.",
+                tests: &["TestSnapshotResetsTimer"],
+            },
+        ],
     },
     Milestone {
         title: "Late snapshots do no harm",
         task: "A snapshot must not roll the service back, or remove matching entries that follow \
-               it. A follower must accept entries that begin inside its snapshot.",
+               it, but it replaces a log that conflicts with it. A late reply acknowledges only \
+               the snapshot that was sent.",
         section: "ignore-late-snapshots",
-        rules: &[Rule {
-            id: "ignore-late-snapshots",
-            statement: "Late snapshots do no harm.",
-            tests: &[
-                "TestLateSnapshot",
-                "TestEntriesBehindSnapshot",
-                "TestEntriesBelowSnapshot",
-                "TestSnapshotInstallUnreliable",
-            ],
-        }],
+        rules: &[
+            Rule {
+                id: "old-snapshot-ignored",
+                statement: "A follower does not go back to a snapshot that ends before an entry \
+                            which it has delivered.",
+                tests: &["TestSnapshotTwice"],
+            },
+            Rule {
+                id: "snapshot-keeps-matching-entries",
+                statement: "If the log has the snapshot's last entry, with the same index and \
+                            term, the entries after it stay.",
+                tests: &["TestSnapshotOfPrefix"],
+            },
+            Rule {
+                id: "snapshot-replaces-conflicting-log",
+                statement: "If the log does not have the snapshot's last entry, the whole log is \
+                            discarded.",
+                tests: &["TestConflictDropped"],
+            },
+            Rule {
+                id: "reply-means-snapshot-sent",
+                statement: "A reply acknowledges only the snapshot that was sent.",
+                tests: &["TestNewerSnapshotMeanwhile"],
+            },
+        ],
     },
     Milestone {
         title: "Snapshots survive crashes and lost messages",
         task: "Pass the official tests, which combine snapshots with crashes and an unreliable \
-               network. A follower must save a snapshot from the leader before it replies.",
+               network. Every server's Raft state must stay below 2000 bytes.",
         section: "the-official-tests",
-        rules: &[],
+        rules: &[Rule {
+            id: "raft-state-stays-small",
+            statement: "Every server's Raft state stays below 2000 bytes.",
+            tests: &["TestSnapshotBasic"],
+        }],
     },
 ];

@@ -12,6 +12,7 @@
 
 #![warn(clippy::disallowed_methods)]
 
+mod apply_order;
 mod changes;
 mod compat;
 mod controls;
@@ -41,6 +42,9 @@ pub use controls::ServerControls;
 
 /// The reason for skipping a test that needs to see the state of a server.
 pub const MISSING_STATUS_SKIP_REASON: &str = "this test needs the optional method Raft::status()";
+
+/// Whether the servers save to simulated disks, on which a save takes time.
+pub const HAS_DISKS: bool = cfg!(feature = "disk");
 
 /// The maximum number of times that a newly started server is asked for its status before it is
 /// assumed not to report one.
@@ -106,7 +110,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Creates a group of `servers` servers on a network that it shares with other groups. None of
     /// them is started yet. Each server's name is `prefix` followed by its number.
     pub fn with_name_prefix(sim: &Sim, net: Network, prefix: &str, servers: usize) -> Self {
-        sim.declare_whether_servers_have_disks(cfg!(feature = "disk"));
+        sim.declare_whether_servers_have_disks(HAS_DISKS);
+        apply_order::warn_about_commands_out_of_order(sim);
         let slot = |_| ServerSlot {
             living: None,
             persister: None,
@@ -392,6 +397,12 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                 }
             }
         });
+    }
+
+    /// Keeps the referee from failing the run. This is for a test of a single rule, which must
+    /// accept a solution that does not obey the later rules yet.
+    pub fn mute_referee(&self) {
+        self.referee.mute();
     }
 
     /// Returns whether a leader has sent a log entry without a command, such as the no-op of §8.

@@ -1,7 +1,10 @@
 //! Passes the messages between a group's servers to the referee, which checks them against the
 //! rules of the Raft paper.
 
-use std::sync::Arc;
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
+};
 
 use labgob::fields::Contents;
 use labrpc::Listener;
@@ -19,6 +22,7 @@ pub(crate) struct RefereeHandle {
     pure: Arc<Lock<referee::Referee>>,
     sim: Sim,
     states: Arc<Lock<Vec<ObservedServer>>>,
+    is_muted: Arc<AtomicBool>,
 }
 
 type StatusReader = Box<dyn Fn() -> Option<Status> + Send + Sync>;
@@ -61,7 +65,12 @@ impl RefereeHandle {
             .add_skipped_checks_reporter(move || asked.try_lock()?.unrecognized_messages_advice());
         let counted = pure.clone();
         sim.checks().add_rule_counter(move || rule_statistics(&counted.lock()));
-        RefereeHandle { pure, sim: sim.clone(), states }
+        RefereeHandle { pure, sim: sim.clone(), states, is_muted: Arc::default() }
+    }
+
+    /// Stops reporting the referee's findings as warnings.
+    pub(crate) fn mute(&self) {
+        self.is_muted.store(true, Ordering::Relaxed);
     }
 
     /// Returns a listener for the requests that the current incarnation of server `from` sends to
@@ -149,7 +158,7 @@ impl RefereeHandle {
     /// Passes an observation to the referee, and reports a warning if it violates a rule.
     fn check_observation(&self, seen: Observation<'_>) {
         let found = self.pure.lock().observe(self.sim.now(), seen);
-        if let Some(finding) = found {
+        if let Some(finding) = found.filter(|_| !self.is_muted.load(Ordering::Relaxed)) {
             self.sim.checks().report_warning(finding.rule.place_in_figure(), finding.to_string());
         }
     }

@@ -33,6 +33,8 @@ struct Progress {
     /// rejection moves it back.
     next: Index,
     matched: Index,
+    /// Whether a request is in flight. New entries then wait for its reply or for a heartbeat.
+    is_awaiting_reply: bool,
 }
 
 enum Role {
@@ -131,7 +133,7 @@ impl Peer {
         let (term, is_leader) = self.state();
         if is_leader {
             self.change().log.push(Entry { term, command });
-            self.others().for_each(|to| self.replicate(to));
+            self.others().for_each(|to| self.send_new_entries(to));
             self.advance_commit_index();
         }
         (self.last_index(), term, is_leader)
@@ -223,7 +225,9 @@ impl Peer {
         let follower = &mut followers[from];
         if reply.success {
             follower.matched = follower.matched.max(reply.next_index - 1);
+            follower.is_awaiting_reply = reply.next_index < follower.next;
             self.advance_commit_index();
+            self.send_new_entries(from);
         } else if (follower.matched + 1..follower.next)
             .contains(&reply.next_index.max(follower.matched + 1))
         {
@@ -292,7 +296,8 @@ impl Peer {
         let Role::Candidate { votes } = &mut self.role else { return };
         *votes += 1;
         if *votes > self.servers / 2 {
-            let follower = Progress { next: self.last_index() + 1, matched: 0 };
+            let follower =
+                Progress { next: self.last_index() + 1, matched: 0, is_awaiting_reply: false };
             self.role = Role::Leader { followers: vec![follower; self.servers] };
             self.send_heartbeats();
         }
@@ -303,10 +308,20 @@ impl Peer {
         self.others().for_each(|to| self.replicate(to));
     }
 
+    /// Sends a follower its unsent entries, unless a request is in flight. Requests that travel
+    /// together can overtake each other, and each rejection would cost a further request.
+    fn send_new_entries(&mut self, to: ServerId) {
+        let Role::Leader { followers } = &self.role else { return };
+        if !followers[to].is_awaiting_reply && followers[to].next <= self.last_index() {
+            self.replicate(to);
+        }
+    }
+
     /// Queues a request with everything that has not been sent to this follower yet.
     fn replicate(&mut self, to: ServerId) {
         let (term, leader_id, last) = (self.durable.term, self.me, self.last_index());
         let Role::Leader { followers } = &mut self.role else { return };
+        followers[to].is_awaiting_reply = true;
         let prev_log_index = std::mem::replace(&mut followers[to].next, last + 1) - 1;
         let (base, base_term) = self.durable.base;
         if prev_log_index < base {

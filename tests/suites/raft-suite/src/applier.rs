@@ -48,7 +48,8 @@ type SnapshotContent = (Index, Vec<Option<Value>>);
 /// its process in this case.
 #[track_caller]
 fn fail_with_apply_error(config: &Config, error: impl std::fmt::Display) -> ! {
-    config.sim().fail_at(FailureKind::Apply, format!("apply error: {error}"), Location::caller())
+    let message = config.with_story(format!("apply error: {error}"));
+    config.sim().fail_at(FailureKind::Apply, message, Location::caller())
 }
 
 /// The apply channel of one instance of a server.
@@ -121,6 +122,7 @@ pub(super) async fn apply_and_snapshot(
 ) {
     let server = channel.server;
     while channel.receiver.ready().await {
+        config.wait_while_service_is_busy(server).await;
         sleep_random_ms(&config, pace.before_message).await;
         let outcome = {
             let mut logs = config.lock_delivered_logs();
@@ -268,6 +270,10 @@ fn install_snapshot(
             "server {server} has applied up to index {applied}, and then delivers an older snapshot up to index {index} \
              (Figure 13, InstallSnapshot 5 and 8; §7)"
         );
+        // Only extra tests tell a story, and a warning would fail them without it.
+        if config.has_story() {
+            return Err(message);
+        }
         config.sim().checks().report_warning("InstallSnapshot 5 and 8", message);
     }
     warn_if_snapshots_differ(config, logs.record_snapshot(server, index, Some(term), snapshot));

@@ -32,7 +32,7 @@ const NO_MESSAGES_SENT: &str = "expected one leader, got none\n\
 
 impl Config {
     fn fail_at(&self, at: SourceLocation, message: impl std::fmt::Display) -> ! {
-        self.sim().fail_at(FailureKind::Check, message, at)
+        self.sim().fail_at(FailureKind::Check, self.with_story(message), at)
     }
 
     /// Waits until a connected server is the leader, and returns the leader of the latest term. A

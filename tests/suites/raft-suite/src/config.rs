@@ -35,6 +35,7 @@ pub(super) struct HarnessState {
     sim: Sim,
     pub(super) cluster: Cluster<Raft>,
     logs: Lock<DeliveredCommands>,
+    pub(super) script: Lock<crate::script::Script>,
     rng: Lock<SmallRng>,
     /// When the service on top of each server takes snapshots, or `None` if the services take none.
     pub(super) pace: Option<ServiceTimingByServer>,
@@ -128,6 +129,7 @@ impl Config {
             sim: sim.clone(),
             cluster,
             logs: Lock::new(DeliveredCommands::new(servers)),
+            script: Lock::default(),
             rng: Lock::new(sim.rng(rng)),
             pace,
             is_reliable: reliable,

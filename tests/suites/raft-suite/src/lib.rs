@@ -35,6 +35,7 @@ mod persistence_2c;
 mod play;
 mod scenarios;
 mod scenarios_election;
+mod script;
 mod snapshot_2d;
 mod snapshot_stage;
 mod spring_2026;

@@ -4,11 +4,11 @@
 mod busy_service;
 mod late_snapshots;
 pub(crate) mod later_years;
-mod milestones;
 mod preempted;
 mod quiet_leader;
 mod random_faults;
 mod refused_snapshot;
+mod rules;
 mod safety;
 mod saved_terms;
 mod single_messages;
@@ -37,7 +37,10 @@ pub(super) fn cases() -> Vec<Case> {
         busy_service::CASES,
         preempted::CASES,
         random_faults::CASES,
-        milestones::CASES,
+        rules::election::CASES,
+        rules::log::CASES,
+        rules::persistence::CASES,
+        rules::snapshots::CASES,
     ]
     .concat()
 }

@@ -208,15 +208,26 @@ async fn late_append_removes_no_entries_2c(sim: Sim) {
     let servers = 3;
     let cfg =
         Config::make(&sim, servers, true, false).begin_with_test_title().without_long_delays();
-    for _ in 0..5 {
-        cfg.one(cfg.random_command(), servers, true).await;
+    let mut played = 0;
+    for base in [100, 200, 300, 400, 500] {
+        cfg.tell_preparing();
+        cfg.one(base, servers, true).await;
         let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let [follower, other] = [1, 2].map(|k| (leader + k) % servers);
         cfg.disconnect(other);
-        let committed = try_delivering_earlier_append_late(&cfg, leader, follower).await;
+        let commands = [base + 1, base + 2].map(Value::Int);
+        let committed = try_delivering_earlier_append_late(&cfg, leader, follower, commands).await;
+        if let [(first, _), (second, command)] = &committed[..] {
+            played += 1;
+            cfg.tell(format!(
+                "A request to server {follower} with entry {first} was delayed until entry \
+                 {second}, the command {command}, was committed. Leader {leader}, which has the \
+                 only other copy, was cut off."
+            ));
+        }
         cfg.disconnect(leader);
         cfg.connect(other);
-        cfg.one(cfg.random_command(), 2, true).await;
+        cfg.one(base + 3, 2, true).await;
         for (index, value) in committed {
             let found = cfg.n_committed(index);
             let there = cfg.lock_delivered_logs().describe_deliveries_at(index);
@@ -232,7 +243,8 @@ async fn late_append_removes_no_entries_2c(sim: Sim) {
         // term. Deliver them.
         cfg.net().deliver_kept(&end, usize::MAX);
     }
-    cfg.one(cfg.random_command(), servers, true).await;
+    cfg.one(600, servers, true).await;
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
@@ -243,11 +255,11 @@ async fn try_delivering_earlier_append_late(
     cfg: &Config,
     leader: usize,
     follower: usize,
+    [first, second]: [Value; 2],
 ) -> Vec<(Index, Value)> {
     let end = cfg.endpoint_name(leader, follower);
     let net = cfg.net();
     net.keep_requests(&end, 0);
-    let [first, second] = [cfg.random_command(), cfg.random_command()];
     let Some((first_index, term, true)) = cfg.start_on(leader, first.clone()) else {
         return Vec::new();
     };

@@ -54,27 +54,35 @@ async fn replaced_entry_saved_2c(sim: Sim) {
     let cfg =
         Config::make(&sim, servers, true, false).begin_with_test_title().without_long_delays();
     let mut played = 0;
-    for _ in 0..5 {
-        cfg.one(cfg.random_command(), servers, true).await;
+    for base in [100, 200, 300, 400, 500] {
+        cfg.tell_preparing();
+        cfg.one(base, servers, true).await;
         let (old, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let others = [1, 2].map(|k| (old + k) % servers);
         cfg.disconnect(old);
-        cfg.start_on(old, cfg.random_command());
+        cfg.start_on(old, base + 1);
         let (new, _) = cfg.wait_for_leader_among(&others).await;
         let third = if new == others[0] { others[1] } else { others[0] };
         cfg.disconnect(third);
-        let started = cfg.start_on(new, cfg.random_command());
+        let started = cfg.start_on(new, base + 2);
         cfg.connect(old);
         let (index, start) = (started.map_or(0, |(index, ..)| index), Instant::now());
         while cfg.n_committed(index).0 == 0 && start.elapsed() < ELECTION_TIMEOUT {
             cfg.sleep_ms(1).await;
         }
-        played += usize::from(cfg.n_committed(index).0 > 0);
+        if cfg.n_committed(index).0 > 0 {
+            played += 1;
+            cfg.tell(format!(
+                "Server {old} had the uncommitted command {} when leader {new} committed entry \
+                 {index} with it. It then crashed, and went on without that leader.",
+                base + 1
+            ));
+        }
         cfg.disconnect(new);
         cfg.restart(old);
         cfg.connect(third);
         // The run fails here if the old entry is delivered in the place of the committed one.
-        cfg.one(cfg.random_command(), 2, true).await;
+        cfg.one(base + 3, 2, true).await;
         cfg.connect(new);
     }
     cfg.skip_if_no_attempt_succeeded(played);

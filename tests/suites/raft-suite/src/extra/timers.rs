@@ -124,8 +124,8 @@ async fn candidate_accepts_leader_of_same_term_2a(sim: Sim) {
 const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(100);
 
 /// Goal: granting a vote resets the voter's election timer (Figure 2, *Followers*).
-/// Method: one server repeatedly votes for a candidate, which never receives the replies. The third
-/// server is cut off. For twenty seconds, the voter must not start an election within 100 ms of a
+/// Method: one server repeatedly votes for a candidate, which never receives the votes. The third
+/// server is cut off. For one minute, the voter must not start an election within 100 ms of a
 /// vote.
 /// Error: the timer keeps running, so voters compete with the candidate that they have just voted
 /// for.
@@ -138,17 +138,21 @@ async fn granting_vote_resets_election_timer_2a(sim: Sim) {
     let end = cfg.endpoint_name(candidate, voter);
     let (start, mut before, mut voted) =
         (Instant::now(), cfg.running_raft(voter).get_state().0, None);
-    for ms in 0.. {
-        if start.elapsed() > Duration::from_secs(20) {
+    for ms in (0..).step_by(10) {
+        if start.elapsed() > Duration::from_secs(60) {
             break;
         }
         // Report lost replies only every 20 ms, because a candidate may retry as soon as a call
         // fails.
         if ms % 20 == 0 {
+            // A candidate that has fallen behind must learn the term, or it gets no more votes.
+            if cfg.state(candidate).0 < before {
+                cfg.net().release(&end);
+            }
             cfg.net().lose_held(&end);
             cfg.net().hold_replies(&end);
         }
-        cfg.sleep_ms(1).await;
+        cfg.sleep_ms(10).await;
         let [asked, now] = [candidate, voter].map(|i| cfg.running_raft(i).get_state().0);
         if now == before {
             continue;

@@ -1,0 +1,10 @@
+//! The checks of the rules of `make next`, with one file for each part.
+//!
+//! A check brings about one situation, and needs only the work up to its milestone. It observes
+//! `get_state`, `start`, the apply channel, the storage, and the number and size of messages. It
+//! never reads a message.
+
+pub(super) mod election;
+pub(super) mod log;
+pub(super) mod persistence;
+pub(super) mod snapshots;
