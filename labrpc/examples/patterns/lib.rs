@@ -6,6 +6,7 @@
 pub mod actor;
 pub mod deadline;
 pub mod delivery;
+pub mod feeding;
 pub mod majority;
 #[cfg(test)]
 mod traps;

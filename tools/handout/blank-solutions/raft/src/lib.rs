@@ -88,7 +88,7 @@ impl Raft {
         let _ = (index, snapshot);
     }
 
-    /// Returns this server's state for failure reports, `make logs` and `make view`. It must not
+    /// Optional. Returns this server's state for failure reports and traces. It must not
     /// wait for a lock, so use `try_lock` and return `None` if that fails.
     pub fn status(&self) -> Option<Status> {
         None
