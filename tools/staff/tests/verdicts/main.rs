@@ -31,6 +31,8 @@ static FOLDER: Mutex<()> = Mutex::new(());
 struct Solution {
     /// The value of `RAFT=`.
     raft: String,
+    /// Further variables of `make`, separated by spaces.
+    variables: String,
     _turn: MutexGuard<'static, ()>,
 }
 
@@ -121,8 +123,15 @@ impl Solution {
     fn named(name: &str) -> Self {
         Solution {
             raft: name.to_owned(),
+            variables: String::new(),
             _turn: FOLDER.lock().unwrap_or_else(PoisonError::into_inner),
         }
+    }
+
+    /// Returns the classic stack with these switches on, which are separated by commas.
+    fn with_mistakes(names: &str) -> Self {
+        let (raft, services) = classic_stack();
+        Solution { variables: format!("{services} MISTAKE={names}"), ..raft }
     }
 
     /// Returns a copy of the classic Raft with these patches applied.
@@ -137,6 +146,7 @@ impl Solution {
     /// Runs `make` with these arguments.
     fn make(&self, arguments: &str) -> Output {
         let mut make = Command::new("make");
+        make.args(self.variables.split_whitespace());
         make.args(arguments.split(' ')).arg(format!("RAFT={}", self.raft)).current_dir(workspace());
         make.env_remove("MAKEFLAGS").output().expect("make can be started")
     }
@@ -214,7 +224,7 @@ fn a_passing_run_reports_an_unrecognised_rpc_field() {
 
 #[test]
 fn a_hidden_empty_log_entry_is_not_reported_as_a_bug() {
-    let raft = Solution::patched(&["hidden-empty-entry"]);
+    let raft = Solution::with_mistakes("hidden-empty-entry");
     let output = raft.assert_make_passes("test-2C TEST=TestFigure8Scripted2C SEED=1");
     assert_contains_all(&output, &["Skipped", "a leader must not append entries of its own"]);
     raft.assert_make_passes("test-2B SEED=1 RUNS=5 ARGS=--strict");
@@ -222,7 +232,9 @@ fn a_hidden_empty_log_entry_is_not_reported_as_a_bug() {
 
 #[test]
 fn reports_begin_with_the_proven_violation() {
-    let raft = Solution::patched(&["harmless-headline", "snapshot-of-old-leader"]);
+    let raft = Solution::with_mistakes(
+        "state-under-two-locks,reply-with-earlier-term,snapshot-of-old-leader",
+    );
     let output = raft.assert_make_fails("test-2D TEST=TestRefusedSnapshot2D SEED=1");
     assert_contains_all(
         first_line_of_failure_report(&output),
@@ -242,7 +254,7 @@ fn reports_begin_with_the_proven_violation() {
 /// The course's `TestBasicAgree2B` does not notice that the leader commits alone.
 #[test]
 fn an_inferred_violation_is_a_warning_in_an_official_test() {
-    let raft = Solution::patched(&["commit-without-majority"]);
+    let raft = Solution::with_mistakes("commit-with-majority");
     let (run, rule) = ("test-2B TEST=TestBasicAgree2B SEED=1", "Figure 2, Leaders, match_index");
     let replay = format!("{run} ARGS=--strict");
     assert_contains_all(

@@ -87,10 +87,9 @@ fn a_raft_that_saves_more_completes_fewer_operations() {
     assert!(wasteful < thrifty * 0.9, "{wasteful} and {thrifty} operations");
 }
 
-/// One patch has all the mistakes, so that they share a build. The variable `MISTAKE` selects one.
 #[test]
 fn reports_name_everyday_mistakes() {
-    let raft = Solution::patched(&["everyday-mistakes"]);
+    let raft = Solution::with_mistakes("tracing-event");
     let election = "test-2A TEST=TestInitialElection2A SEED=1";
     assert_contains_all(&raft.assert_make_passes(election), &["server 2: is starting"]);
     assert_contains_all(
