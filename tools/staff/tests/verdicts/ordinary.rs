@@ -131,3 +131,10 @@ fn reports_name_everyday_mistakes() {
     assert!(!output.contains("server 0 has sent no request for a vote"), "{output}");
     assert!(!output.contains("`context.deadline`"), "{output}");
 }
+
+#[test]
+fn a_test_of_a_service_names_raft_if_it_delivers_out_of_order() {
+    let raft = Solution::with_mistakes("snapshot-is-sent/not-delivered");
+    let output = raft.assert_make_fails("test-3B TEST=TestSnapshotRPC3B SEED=1 ARGS=--strict");
+    assert_contains_all(&output, &["Raft on server ", "on the apply channel where entry"]);
+}

@@ -281,8 +281,8 @@ async fn try_delivering_earlier_append_late(
     vec![(first_index, first), (second_index, second)]
 }
 
-/// Lets requests through one by one until the leader has committed `index`, so that it cannot tell
-/// the follower about the commit.
+/// Lets few requests through until the leader has committed `index`, so that it cannot tell the
+/// follower about the commit. Each try allows one more, because a leader may need a rejection first.
 async fn deliver_until_committed(
     cfg: &Config,
     leader: usize,
@@ -291,10 +291,11 @@ async fn deliver_until_committed(
     term: Term,
 ) -> bool {
     let end = cfg.endpoint_name(leader, follower);
-    let start = Instant::now();
+    let (start, mut passing) = (Instant::now(), 0);
     while start.elapsed() < ELECTION_TIMEOUT && cfg.running_raft(follower).get_state().0 == term {
         let before = cfg.rpc_count(follower);
-        cfg.net().keep_requests(&end, 1);
+        passing += 1;
+        cfg.net().keep_requests(&end, passing);
         while cfg.rpc_count(follower) == before && start.elapsed() < ELECTION_TIMEOUT {
             cfg.sleep_ms(1).await;
         }
