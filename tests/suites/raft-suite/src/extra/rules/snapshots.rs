@@ -218,6 +218,8 @@ async fn catch_up_by_snapshot(cfg: &Config) -> usize {
     cfg.submit(leader, 101);
     cfg.commit_on(&[leader, other], 102.into()).await;
     [leader, other].into_iter().for_each(|i| cfg.take_snapshot(i, 2));
+    // No request with the two entries may be left, or the follower would need no snapshot.
+    cfg.sleep_ms(2 * HEARTBEAT_MS).await;
     cfg.connect(behind);
     cfg.tell(format!(
         "Server {behind} missed entries 1 and 2, which the others replaced with a snapshot. Then \
