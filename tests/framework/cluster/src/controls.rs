@@ -4,7 +4,7 @@ use labrpc::Server;
 use raft::{Raft, Status, Term};
 use tokio::sync::watch;
 
-use crate::views;
+use crate::{signatures, views};
 
 /// The functions that control a server from outside. Each suite creates them for its lab's servers.
 pub struct ServerControls {
@@ -39,7 +39,7 @@ impl ServerControls {
             services,
             status: Box::new(move || views::status(&asked).map(|status| status.to_string())),
             look: Box::new(move || views::status(&looked_at)),
-            state: Box::new(move || elected.get_state()),
+            state: Box::new(move || signatures::get_state(&elected)),
             changes: views::watch_state(raft),
         }
     }

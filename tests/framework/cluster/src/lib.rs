@@ -21,6 +21,7 @@ mod links;
 mod payloads;
 mod power_failure;
 mod sample;
+mod signatures;
 mod storage;
 #[cfg(test)]
 mod tests;

@@ -98,9 +98,9 @@ impl Client {
     async fn call(&mut self, op: Op, key: &str, value: &str) -> String {
         let answer = async {
             match op {
-                Op::Get => return self.clerk.get(key).await,
-                Op::Put => self.clerk.put(key, value).await,
-                Op::Append => self.clerk.append(key, value).await,
+                Op::Get => return Clerk::get(&mut self.clerk, key).await,
+                Op::Put => Clerk::put(&mut self.clerk, key, value).await,
+                Op::Append => Clerk::append(&mut self.clerk, key, value).await,
             }
             String::new()
         };

@@ -16,7 +16,7 @@ use tokio::{task::JoinHandle, time::Instant};
 use super::{
     client::{check_appends, text_to_append},
     config::{Config, Harness},
-    interface::Server,
+    interface::{Clerk, Server},
 };
 
 /// A server is expected to finish an election within about this time.
@@ -242,19 +242,19 @@ pub(super) async fn run_speed_test_with_work(
         .begin_with_test_title();
     let mut clerk = cfg.make_client(&cfg.all_server_ids());
     // This Get returns only when a leader has been elected.
-    clerk.inner_clerk().get("x").await;
+    Clerk::get(clerk.inner_clerk(), "x").await;
     let done = Arc::new(AtomicUsize::new(0));
     let count = done.clone();
     sim.set_work_done_reporter(move || format!("{} operations", count.load(Ordering::Relaxed)));
     let (start, worked) = (Instant::now(), sim.cpu_time());
     for j in 0..SPEED_TEST_OPERATIONS {
-        clerk.inner_clerk().append("x", &text_to_append(0, j)).await;
+        Clerk::append(clerk.inner_clerk(), "x", &text_to_append(0, j)).await;
         done.store(j + 1, Ordering::Relaxed);
         work();
         check_cpu_time_per_operation(&sim, sim.cpu_time() - worked, j + 1);
     }
     let took = start.elapsed();
-    let value = clerk.inner_clerk().get("x").await;
+    let value = Clerk::get(clerk.inner_clerk(), "x").await;
     check_appends(0, &value, SPEED_TEST_OPERATIONS)
         .unwrap_or_else(|error| sim.fail_with_symptom(Symptom::WrongResult, error));
     let message = format!("Operations completed too slowly {:?}/op > 33.333333ms/op", took / 1000);

@@ -35,7 +35,7 @@ impl Config {
 
 impl Client {
     pub(super) fn new(config: Config, number: u64, ends: &[End]) -> Self {
-        Client { config, clerk: shardctrler::Clerk::new(ends), number }
+        Client { config, clerk: Clerk::new(ends), number }
     }
 
     /// Returns the number that identifies this clerk's network endpoints, for
@@ -56,7 +56,7 @@ impl Client {
         let at = Location::caller();
         let step = self.begin_call_step(format!("Query({num})"), at);
         async move {
-            let config = self.clerk.query(num).await;
+            let config = Clerk::query(&mut self.clerk, num).await;
             drop(step);
             config
         }
@@ -126,7 +126,7 @@ impl Client {
     ) -> ShardConfig {
         match answer {
             Ok(Some(made)) => made,
-            Ok(None) => self.clerk.query(NEWEST).await,
+            Ok(None) => Clerk::query(&mut self.clerk, NEWEST).await,
             Err(refusal) => self.config.sim().fail_at(
                 FailureKind::Check,
                 format!("{what} was refused: {refusal}"),

@@ -129,7 +129,8 @@ impl Config {
     #[track_caller]
     pub fn raft_status(&self, i: usize) -> raft::Status {
         self.cluster().skip_test_unless_status_is_reported(self.sim());
-        let status = self.cluster().replica(i).and_then(|server| views::status(server.raft()));
+        let status =
+            self.cluster().replica(i).and_then(|server| views::status(Server::raft(&server)));
         status.unwrap_or_else(|| {
             self.sim().fail(format!(
                 "cannot read the Raft status of server {i}, because it has crashed or is busy"
@@ -214,6 +215,9 @@ pub fn start_server(cluster: &Cluster<ShardCtrlerServer>, i: usize) {
     let server =
         cluster.on_behalf_of(i, || <ShardCtrlerServer as Server>::start(ends, i, persister));
     let killed = server.clone();
-    let controls = ServerControls::new(server.raft(), server.services(), move || killed.kill());
+    let controls =
+        ServerControls::new(Server::raft(&server), Server::services(&server), move || {
+            Server::kill(&killed)
+        });
     cluster.install_server(i, server, controls);
 }

@@ -6,7 +6,7 @@ use clients::CallRecorder;
 use linearizability::kv::Op;
 use simulator::Symptom;
 
-use super::config::Config;
+use super::{config::Config, interface::Clerk};
 
 /// A clerk, together with the test harness that created it.
 pub struct Client {
@@ -87,9 +87,9 @@ impl Client {
             self.config.shared.sight.record_write(op, &key, &value);
             let answer = async {
                 match op {
-                    Op::Get => return self.clerk.get(&key).await,
-                    Op::Put => self.clerk.put(&key, &value).await,
-                    Op::Append => self.clerk.append(&key, &value).await,
+                    Op::Get => return Clerk::get(&mut self.clerk, &key).await,
+                    Op::Put => Clerk::put(&mut self.clerk, &key, &value).await,
+                    Op::Append => Clerk::append(&mut self.clerk, &key, &value).await,
                 }
                 String::new()
             };

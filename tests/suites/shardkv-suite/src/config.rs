@@ -308,7 +308,7 @@ impl Config {
         let number = self.shared.clients.fetch_add(1, Ordering::Relaxed);
         let name = super::client::client_name(number);
         let ends = &self.shared.ends;
-        let clerk = shardkv::Clerk::new(
+        let clerk = super::interface::Clerk::new(
             &ends.make_controller_endpoints(&name, controller).1,
             ends.make_end(&name),
         );

@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use super::{
     config::{Config, start_controller_server},
     group::SERVERS_PER_GROUP,
+    interface::Server,
     views,
 };
 
@@ -82,7 +83,7 @@ impl Config {
     pub fn leader(&self, group: usize) -> Option<usize> {
         let leads = |&i: &usize| {
             let server = self.group(group).cluster.replica(i);
-            server.is_some_and(|server| server.raft().get_state().1)
+            server.is_some_and(|server| Server::raft(&server).get_state().1)
         };
         (0..SERVERS_PER_GROUP).find(leads)
     }
@@ -119,7 +120,7 @@ impl Config {
     /// Returns the server of a group that has applied the most entries.
     fn most_advanced_server(&self, group: usize) -> Option<ShardKvServer> {
         let applied = |server: &ShardKvServer| {
-            cluster::views::status(server.raft()).map_or(0, |status| status.last_applied)
+            cluster::views::status(Server::raft(server)).map_or(0, |status| status.last_applied)
         };
         self.running_servers(group).into_iter().max_by_key(applied)
     }

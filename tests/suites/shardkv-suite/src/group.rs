@@ -236,7 +236,9 @@ impl Group {
 /// includes the server's shards, if the solution reports them.
 fn server_controls(server: &ShardKvServer) -> ServerControls {
     let (killed, asked) = (server.clone(), server.clone());
-    let controls = ServerControls::new(server.raft(), server.services(), move || killed.kill());
+    let controls = ServerControls::new(Server::raft(server), Server::services(server), move || {
+        Server::kill(&killed)
+    });
     let of_raft = controls.status;
     let status = move || {
         let (raft, shards) = (of_raft()?, views::describe(&asked));
