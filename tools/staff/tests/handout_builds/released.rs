@@ -38,7 +38,13 @@ const FIRST_RELEASE_WITH_2026: Release = Release {
     white_box: &[Lab::MAPREDUCE, Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV],
 };
 
-const RELEASES: [Release; 4] = [
+const RELEASES_WITH_2026: [Release; 3] = [
+    FIRST_RELEASE_WITH_2026,
+    Release { commit: "c17eba5b", ..FIRST_RELEASE_WITH_2026 },
+    Release { commit: "696315ef", ..FIRST_RELEASE_WITH_2026 },
+];
+
+const RELEASES_WITHOUT_2026: [Release; 3] = [
     Release {
         commit: "d9b76f1",
         blank_solutions: "tests/blank",
@@ -58,7 +64,6 @@ const RELEASES: [Release; 4] = [
         omits_real_servers: false,
         white_box: &[Lab::MAPREDUCE, Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV],
     },
-    FIRST_RELEASE_WITH_2026,
 ];
 
 const LABS: [Lab; 5] = [Lab::MAPREDUCE, Lab::RAFT, Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV];
@@ -85,7 +90,7 @@ const PROVIDED_PATHS: [&str; 14] = [
 pub(super) fn check_earlier_releases(workspace: &Workspace) {
     let arguments = check_arguments(&LABS);
     for style in [HandoutStyle::Guided, HandoutStyle::Blank] {
-        for release in &RELEASES {
+        for release in RELEASES_WITHOUT_2026.iter().chain(&RELEASES_WITH_2026) {
             let name = format!("{} {style:?}", release.commit);
             let submission = release.create_submission(&workspace.reference, &LABS, style);
             let prepared = grading::prepare(submission.path(), &workspace.reference);
@@ -107,15 +112,14 @@ pub(super) fn check_earlier_releases(workspace: &Workspace) {
             }
         }
     }
-    check_labs_of_2026(workspace);
+    RELEASES_WITH_2026.iter().for_each(|release| check_labs_of_2026(workspace, release));
 }
 
 /// Type-checks today's suites of Spring 2026 with the released blank solutions, which shows that
 /// the suites require nothing new. That edition has no guided handouts.
-fn check_labs_of_2026(workspace: &Workspace) {
+fn check_labs_of_2026(workspace: &Workspace, release: &Release) {
     let labs: Vec<Lab> = Lab::of_edition(Edition::Spring2026).collect();
-    let submission =
-        FIRST_RELEASE_WITH_2026.create_submission(&workspace.reference, &labs, HandoutStyle::Blank);
+    let submission = release.create_submission(&workspace.reference, &labs, HandoutStyle::Blank);
     let prepared = grading::prepare(submission.path(), &workspace.reference).expect("it is valid");
     for lab in &labs {
         let path = Path::new(lab.folder()).join("src/lib.rs");
@@ -124,7 +128,11 @@ fn check_labs_of_2026(workspace: &Workspace) {
     }
     let files = prepared.files.iter().map(|(path, bytes)| (&**path, &**bytes));
     workspace.synchronize_files(files, &HandoutScope::blank(Lab::SHARDKV));
-    assert_compiles(workspace, "Spring 2026", &check_arguments(&labs));
+    assert_compiles(
+        workspace,
+        &format!("{} of Spring 2026", release.commit),
+        &check_arguments(&labs),
+    );
 }
 
 /// Returns cargo's arguments for type-checking the programs that grading builds for these labs.
