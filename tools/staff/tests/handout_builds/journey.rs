@@ -26,8 +26,16 @@ use crate::{
 /// The line that keeps a lab from compiling until its turn has come.
 const BROKEN_LINE: &str = "compile_error!(\"half written\");\n";
 
-/// The labs whose archives are graded: one that runs real processes, and one that builds on another.
-const GRADED_LABS: [Lab; 2] = [Lab::MAPREDUCE, Lab::KVRAFT];
+/// The solution that is graded with the staff's own build profile, because it is the smallest.
+const SOLUTION_GRADED_WITH_OPTIMISATION: &str = "kvsrv1";
+
+/// Methods that the tests require not to be `async`, by the crate of their lab.
+const SYNCHRONOUS_METHODS: [(&str, &str); 4] = [
+    ("raft", "start"),
+    ("kvraft", "services"),
+    ("shardctrler", "services"),
+    ("shardkv", "services"),
+];
 
 pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
     let (start, scope) = (Stopwatch::start(), HandoutScope::course(edition));
@@ -39,8 +47,7 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
     let raft = scope.students_labs().find(|lab| lab.folder() == Lab::RAFT.folder());
     let raft = raft.expect("every course has Raft");
     let blank_raft = read(&workspace.folder.join("raft/src/lib.rs"));
-    // Only one edition tests a solved Raft, follows edits and grades archives, which takes minutes.
-    // `make test-fixtures` runs the same solutions on all tests of both.
+    // Following edits and the further commands work alike in all editions, so one tries them.
     let is_thorough = edition == Edition::default();
     for lab in scope.students_labs() {
         edit_library(workspace, lab, |text| text + BROKEN_LINE);
@@ -50,6 +57,9 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
         if lab == raft && is_thorough {
             milestones::check_failed_attempt(workspace, lab);
         }
+        if is_thorough {
+            check_wrong_signature(workspace, lab);
+        }
         paste_solution(workspace, lab);
         if lab == raft {
             update(workspace);
@@ -58,14 +68,13 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
             workspace,
             "git add --all && git -c user.name=Ada -c user.email=ada@example.org -c commit.gpgsign=false commit -qm Lab",
         );
+        pass_tests(workspace, lab);
         if lab == raft && is_thorough {
-            pass_tests_of_raft(workspace, lab);
+            run_further_tests_of_raft(workspace, lab);
         }
         let tested = start.format_elapsed_times();
         run_make(workspace, 0, &["hand-in", "ARGS=--only-archive"]);
-        if is_thorough && GRADED_LABS.contains(&lab) {
-            grade_archive(workspace, lab);
-        }
+        grade_archive(workspace, lab);
         assert_eq!(run_shell(workspace, "git status --short"), "", "{lab}");
         println!("{lab}: tested after {tested}, done after {}", start.format_elapsed_times());
     }
@@ -79,7 +88,9 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
     if is_thorough {
         edit_library(workspace, raft, |text| text + BROKEN_LINE);
         let progress = run_make(workspace, 0, &["progress"]);
-        let steps = raft.course_table_entry().steps().count();
+        let uses_raft = |lab: &Lab| *lab == raft || lab.prerequisites().any(|used| used == raft);
+        let labs = scope.students_labs().filter(uses_raft);
+        let steps = labs.flat_map(|lab| lab.course_table_entry().steps()).count();
         assert_eq!(progress.matches("passed, but not run").count(), steps, "{progress}");
         milestones::check_regression(workspace, raft, blank_raft);
     }
@@ -105,7 +116,8 @@ fn update(workspace: &Workspace) {
     // The placeholders of `Workspace` need packages that the handout's own lock file lacks.
     let lock = workspace.folder.join("Cargo.lock");
     let locked = read(&lock);
-    let printed = make_in_reference(workspace, &["update", &setting("OUT", &workspace.folder)]);
+    let printed =
+        run(make_in_reference(workspace).args(["update", &setting("OUT", &workspace.folder)]));
     fs::write(lock, locked).expect("it can be written");
     assert_contains_all(&printed, &["kept your work in raft"]);
     assert!(read(&workspace.folder.join("docs/src/debugging.md")).starts_with("# "));
@@ -126,6 +138,18 @@ fn check_blank_lab(workspace: &Workspace, lab: Lab) {
     }
 }
 
+/// Checks that a method that is `async` by mistake gets one error, which names that method.
+fn check_wrong_signature(workspace: &Workspace, lab: Lab) {
+    for (_, method) in SYNCHRONOUS_METHODS.iter().filter(|it| it.0 == lab.solution_crate_name()) {
+        let (right, wrong) = (format!("pub fn {method}("), format!("pub async fn {method}("));
+        edit_library(workspace, lab, |text| text.replace(&right, &wrong));
+        let output = workspace.command("make").arg(format!("test-{}", lab.parts()[0])).output();
+        let errors = output_to_string(&output.expect("make can be started").stderr);
+        assert_contains_all(&errors, &["due to 1 previous error", &format!("::{method}(")]);
+        edit_library(workspace, lab, |text| text.replace(&wrong, &right));
+    }
+}
+
 fn paste_solution(workspace: &Workspace, lab: Lab) {
     let solution = format!("tests/solutions/classic-{}/src", lab.solution_crate_name());
     copy_solution_into_handout(
@@ -140,17 +164,19 @@ fn paste_solution(workspace: &Workspace, lab: Lab) {
     edit_library(workspace, lab, |text| text + &item);
 }
 
-/// Runs the commands that `make progress` suggests, until it says that Raft passes.
-fn pass_tests_of_raft(workspace: &Workspace, raft: Lab) {
-    let row = raft.course_table_entry();
-    for step in row.steps() {
+/// Runs the commands that `make progress` suggests, until it says that the lab passes.
+fn pass_tests(workspace: &Workspace, lab: Lab) {
+    for step in lab.course_table_entry().steps() {
         let target = format!("test-{}", step.name);
         assert_contains_all(&run_make(workspace, 0, &["progress"]), &[step.page, &target]);
         run_make(workspace, 0, &[&target, "SEED=1"]);
     }
     assert_contains_all(&run_make(workspace, 0, &["progress"]), &["make hand-in"]);
-    milestones::check_solved_lab(workspace, raft);
-    let number = row.number;
+    milestones::check_solved_lab(workspace, lab);
+}
+
+fn run_further_tests_of_raft(workspace: &Workspace, raft: Lab) {
+    let number = raft.course_table_entry().number;
     run_make(workspace, 0, &[&format!("soak-{number}A"), "SEED=1", "RUNS=2"]);
     run_make(workspace, 0, &[&format!("explore-{number}A"), "SEED=1", "FAULTS=0"]);
     run_make(
@@ -164,20 +190,22 @@ fn grade_archive(workspace: &Workspace, lab: Lab) {
     let folder = workspace.folder.join("hand-in");
     let policy = folder.join("policy.toml");
     fs::write(&policy, short_policy(lab)).expect("it can be written");
-    make_in_reference(
-        workspace,
-        &[
-            "grade",
-            &setting("SUBMISSION", &folder.join(format!("lab-{}.zip", lab.name()))),
-            &setting("OUT", &folder.join(lab.name())),
-            &setting("POLICY", &policy),
-            "ARGS=--fail-under=100",
-        ],
-    );
+    let mut make = make_in_reference(workspace);
+    make.args([
+        "grade",
+        &setting("SUBMISSION", &folder.join(format!("lab-{}.zip", lab.name()))),
+        &setting("OUT", &folder.join(lab.name())),
+        &setting("POLICY", &policy),
+        "ARGS=--fail-under=100",
+    ]);
+    if lab.solution_crate_name() == SOLUTION_GRADED_WITH_OPTIMISATION {
+        make.env_remove("LAB_GRADE_UNOPTIMISED");
+    }
+    run(&mut make);
 }
 
 /// Returns a policy with one run of each test. In a simulated lab, it has only the first test of
-/// each step.
+/// each step, because [`pass_tests`] has just run them all.
 fn short_policy(lab: Lab) -> String {
     let (row, mut policy) = (lab.course_table_entry(), "[defaults]\nruns = 1\n".to_owned());
     if row.simulated {
@@ -202,9 +230,10 @@ fn setting(name: &str, path: &Path) -> String {
     format!("{name}={}", path.display())
 }
 
-#[track_caller]
-fn make_in_reference(workspace: &Workspace, words: &[&str]) -> String {
-    run(Command::new("make").args(words).current_dir(&workspace.reference).env_remove("MAKEFLAGS"))
+fn make_in_reference(workspace: &Workspace) -> Command {
+    let mut make = Command::new("make");
+    make.current_dir(&workspace.reference).env_remove("MAKEFLAGS");
+    make
 }
 
 #[track_caller]
