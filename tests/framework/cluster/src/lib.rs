@@ -18,6 +18,7 @@ mod compat;
 mod controls;
 mod faults;
 mod links;
+mod opaque;
 mod payloads;
 mod power_failure;
 mod sample;
@@ -40,6 +41,7 @@ use tokio::sync::watch;
 #[doc(hidden)]
 pub use compat::*;
 pub use controls::ServerControls;
+pub use opaque::{Opaque, opaque_call};
 
 /// The reason for skipping a test that needs to see the state of a server.
 pub const MISSING_STATUS_SKIP_REASON: &str = "this test needs the optional method Raft::status()";
@@ -90,7 +92,7 @@ struct ServerSlot<R> {
 
 /// A server that is alive.
 struct RunningServer<R> {
-    replica: R,
+    replica: Opaque<R>,
     controls: Arc<ServerControls>,
     /// Whether the server reports its status. This is determined when the server starts, because it
     /// cannot be stuck yet at that point.
@@ -165,7 +167,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Returns server `i`, if it is alive.
     pub fn replica(&self, i: usize) -> Option<R> {
-        self.slots.lock().list[i].living.as_ref().map(|living| living.replica.clone())
+        self.slots.lock().list[i].living.as_ref().map(|living| R::clone(&living.replica))
     }
 
     /// Returns whether the harness has connected server `i`.
@@ -180,7 +182,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             .list
             .iter()
             .filter_map(|slot| slot.living.as_ref())
-            .map(|living| living.replica.clone())
+            .map(|living| R::clone(&living.replica))
             .collect()
     }
 
@@ -323,6 +325,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             }
             has_answered
         });
+        let replica = Opaque::new(replica);
         self.slots.lock().list[i].living = Some(RunningServer { replica, controls, has_status });
         self.net.add_server(self.name(i), services);
     }

@@ -3,6 +3,7 @@
 use std::{fmt::Debug, panic::Location};
 
 use clients::{CallRecorder, OperationLog};
+use cluster::{Opaque, opaque_call};
 use kvraft::KvClerk;
 use linearizability::kv::Op;
 use simulator::Symptom;
@@ -15,7 +16,7 @@ use super::{
 /// A clerk, together with the test harness that created it.
 pub struct Client {
     config: Config,
-    clerk: KvClerk,
+    clerk: Opaque<KvClerk>,
     number: u64,
     caller: CallRecorder,
 }
@@ -26,7 +27,7 @@ impl Config {
     pub fn make_client(&self, to: &[usize]) -> Client {
         let (number, ends) = self.allocate_clerk_endpoints(to);
         let caller = CallRecorder::new(format!("client {number}"));
-        Client { config: self.clone(), clerk: Clerk::new(&ends), number, caller }
+        Client { config: self.clone(), clerk: Opaque::new(Clerk::new(&ends)), number, caller }
     }
 }
 
@@ -96,14 +97,14 @@ impl Client {
     }
 
     async fn call(&mut self, op: Op, key: &str, value: &str) -> String {
-        let answer = async {
+        let answer = opaque_call(async {
             match op {
-                Op::Get => return Clerk::get(&mut self.clerk, key).await,
-                Op::Put => Clerk::put(&mut self.clerk, key, value).await,
-                Op::Append => Clerk::append(&mut self.clerk, key, value).await,
+                Op::Get => return Clerk::get(&mut *self.clerk, key).await,
+                Op::Put => Clerk::put(&mut *self.clerk, key, value).await,
+                Op::Append => Clerk::append(&mut *self.clerk, key, value).await,
             }
             String::new()
-        };
+        });
         let output =
             self.caller.await_and_record(self.config.sim(), op, [key, value], answer).await;
         self.config.count_operation();

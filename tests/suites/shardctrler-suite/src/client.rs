@@ -3,6 +3,7 @@
 
 use std::{collections::BTreeMap, panic::Location};
 
+use cluster::{Opaque, opaque_call};
 use labrpc::End;
 use protocol::FailureKind;
 use shardctrler::{Config as ShardConfig, ConfigNum, Gid};
@@ -16,7 +17,7 @@ use super::{
 /// A clerk, together with the test harness that created it.
 pub struct Client {
     config: Config,
-    clerk: shardctrler::Clerk,
+    clerk: Opaque<shardctrler::Clerk>,
     number: u64,
 }
 
@@ -35,7 +36,7 @@ impl Config {
 
 impl Client {
     pub(super) fn new(config: Config, number: u64, ends: &[End]) -> Self {
-        Client { config, clerk: Clerk::new(ends), number }
+        Client { config, clerk: Opaque::new(Clerk::new(ends)), number }
     }
 
     /// Returns the number that identifies this clerk's network endpoints, for
@@ -56,7 +57,7 @@ impl Client {
         let at = Location::caller();
         let step = self.begin_call_step(format!("Query({num})"), at);
         async move {
-            let config = Clerk::query(&mut self.clerk, num).await;
+            let config = opaque_call(Clerk::query(&mut *self.clerk, num)).await;
             drop(step);
             config
         }
@@ -68,7 +69,7 @@ impl Client {
         let at = Location::caller();
         let step = self.begin_call_step(format!("Join({:?})", groups.keys()), at);
         async move {
-            let answer = Clerk::join(&mut self.clerk, groups).await;
+            let answer = opaque_call(Clerk::join(&mut *self.clerk, groups)).await;
             drop(step);
             self.expect_change_accepted("Join", answer, at).await
         }
@@ -80,7 +81,7 @@ impl Client {
         let (at, gids) = (Location::caller(), gids.to_vec());
         let step = self.begin_call_step(format!("Leave({gids:?})"), at);
         async move {
-            let answer = Clerk::leave(&mut self.clerk, &gids).await;
+            let answer = opaque_call(Clerk::leave(&mut *self.clerk, &gids)).await;
             drop(step);
             self.expect_change_accepted("Leave", answer, at).await
         }
@@ -96,7 +97,7 @@ impl Client {
         let at = Location::caller();
         let step = self.begin_call_step(format!("Move({shard}, {gid})"), at);
         async move {
-            let answer = Clerk::move_shard(&mut self.clerk, shard, gid).await;
+            let answer = opaque_call(Clerk::move_shard(&mut *self.clerk, shard, gid)).await;
             drop(step);
             self.expect_change_accepted("Move", answer, at).await
         }
@@ -126,7 +127,7 @@ impl Client {
     ) -> ShardConfig {
         match answer {
             Ok(Some(made)) => made,
-            Ok(None) => Clerk::query(&mut self.clerk, NEWEST).await,
+            Ok(None) => opaque_call(Clerk::query(&mut *self.clerk, NEWEST)).await,
             Err(refusal) => self.config.sim().fail_at(
                 FailureKind::Check,
                 format!("{what} was refused: {refusal}"),

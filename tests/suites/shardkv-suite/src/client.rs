@@ -3,6 +3,7 @@
 use std::panic::Location;
 
 use clients::CallRecorder;
+use cluster::{Opaque, opaque_call};
 use linearizability::kv::Op;
 use simulator::Symptom;
 
@@ -12,7 +13,7 @@ use super::{config::Config, interface::Clerk};
 pub struct Client {
     config: Config,
     number: u64,
-    clerk: shardkv::Clerk,
+    clerk: Opaque<shardkv::Clerk>,
     caller: CallRecorder,
 }
 
@@ -36,7 +37,12 @@ impl Config {
 
 impl Client {
     pub(super) fn new(config: Config, number: u64, clerk: shardkv::Clerk) -> Self {
-        Client { config, number, clerk, caller: CallRecorder::new(client_name(number)) }
+        Client {
+            config,
+            number,
+            clerk: Opaque::new(clerk),
+            caller: CallRecorder::new(client_name(number)),
+        }
     }
 
     /// Returns this client's name in the network, for [`Config::disconnect_client`] and
@@ -85,14 +91,14 @@ impl Client {
         async move {
             let _step = step;
             self.config.shared.sight.record_write(op, &key, &value);
-            let answer = async {
+            let answer = opaque_call(async {
                 match op {
-                    Op::Get => return Clerk::get(&mut self.clerk, &key).await,
-                    Op::Put => Clerk::put(&mut self.clerk, &key, &value).await,
-                    Op::Append => Clerk::append(&mut self.clerk, &key, &value).await,
+                    Op::Get => return Clerk::get(&mut *self.clerk, &key).await,
+                    Op::Put => Clerk::put(&mut *self.clerk, &key, &value).await,
+                    Op::Append => Clerk::append(&mut *self.clerk, &key, &value).await,
                 }
                 String::new()
-            };
+            });
             self.caller.await_and_record(self.config.sim(), op, [&key, &value], answer).await
         }
     }
