@@ -279,8 +279,7 @@ fn an_inferred_violation_is_a_warning_in_an_official_test() {
 fn a_raft_with_only_the_documented_interface_passes() {
     let raft = Solution::named("minimal");
     assert_contains_all(&raft.assert_make_passes("figure2 SEED=1"), &[" 0 broken"]);
-    let output = raft.assert_make_passes("test-3 SEED=1");
-    assert!(!output.contains("\n  failed: "), "an extra test fails:\n{output}");
+    raft.assert_make_passes("test-3 SEED=1 ARGS=--extra");
     raft.assert_make_passes("test-4 SEED=1");
 }
 

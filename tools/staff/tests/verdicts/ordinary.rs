@@ -25,10 +25,11 @@ pub(crate) fn assert_no_remarks(arguments: &str, output: &str) {
     }
 }
 
+/// Each run takes a new seed, so that CI keeps searching for false accusations.
 #[test]
 fn the_stack_passes_both_editions_with_random_habits() {
     for part in ["2", "3", "4", "kvsrv1", "lock1", "raft1", "rsm1", "kvraft1", "shardkv1"] {
-        assert_stack_is_accepted(&format!("test-{part} SEED=1 HABITS=random"));
+        assert_stack_is_accepted(&format!("test-{part} HABITS=random"));
     }
 }
 
