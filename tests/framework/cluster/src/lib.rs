@@ -167,7 +167,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Returns server `i`, if it is alive.
     pub fn replica(&self, i: usize) -> Option<R> {
-        self.slots.lock().list[i].living.as_ref().map(|living| R::clone(&living.replica))
+        self.slots.lock().list[i].living.as_mut().map(|living| living.replica.get_mut().clone())
     }
 
     /// Returns whether the harness has connected server `i`.
@@ -177,13 +177,9 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Returns the live servers, ordered by number.
     pub fn replicas(&self) -> Vec<R> {
-        let slots = self.slots.lock();
-        slots
-            .list
-            .iter()
-            .filter_map(|slot| slot.living.as_ref())
-            .map(|living| R::clone(&living.replica))
-            .collect()
+        let mut slots = self.slots.lock();
+        let running = slots.list.iter_mut().filter_map(|slot| slot.living.as_mut());
+        running.map(|living| living.replica.get_mut().clone()).collect()
     }
 
     /// Returns the current persisters, including those of dead servers.

@@ -7,31 +7,24 @@
 use std::{
     any::Any,
     marker::PhantomData,
-    ops::{Deref, DerefMut},
     pin::Pin,
+    sync::{Mutex, PoisonError},
 };
 
-/// A box whose layout, destructor and auto traits do not depend on `T`.
-pub struct Opaque<T>(Box<dyn Any + Send>, PhantomData<fn() -> T>);
+/// A box whose layout, destructor and auto traits do not depend on `T`. The mutex is never locked.
+/// It only makes the box `Sync`, which a solution's clerk need not be.
+pub struct Opaque<T>(Mutex<Box<dyn Any + Send>>, PhantomData<fn() -> T>);
 
 impl<T: Send + 'static> Opaque<T> {
     /// Moves `value` into a new box.
     pub fn new(value: T) -> Self {
-        Self(Box::new(value), PhantomData)
+        Self(Mutex::new(Box::new(value)), PhantomData)
     }
-}
 
-impl<T: 'static> Deref for Opaque<T> {
-    type Target = T;
-
-    fn deref(&self) -> &T {
-        self.0.downcast_ref().expect("the box was created from a T")
-    }
-}
-
-impl<T: 'static> DerefMut for Opaque<T> {
-    fn deref_mut(&mut self) -> &mut T {
-        self.0.downcast_mut().expect("the box was created from a T")
+    /// Returns the value.
+    pub fn get_mut(&mut self) -> &mut T {
+        let value = self.0.get_mut().unwrap_or_else(PoisonError::into_inner);
+        value.downcast_mut().expect("the box was created from a T")
     }
 }
 

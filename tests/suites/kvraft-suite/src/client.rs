@@ -63,7 +63,7 @@ impl Client {
 
     /// Returns the underlying clerk, for calls that should be neither counted nor recorded.
     pub fn inner_clerk(&mut self) -> &mut KvClerk {
-        &mut self.clerk
+        self.clerk.get_mut()
     }
 
     /// Sets the number by which reports and events refer to this client. It should be the number in
@@ -99,9 +99,9 @@ impl Client {
     async fn call(&mut self, op: Op, key: &str, value: &str) -> String {
         let answer = opaque_call(async {
             match op {
-                Op::Get => return Clerk::get(&mut *self.clerk, key).await,
-                Op::Put => Clerk::put(&mut *self.clerk, key, value).await,
-                Op::Append => Clerk::append(&mut *self.clerk, key, value).await,
+                Op::Get => return Clerk::get(self.clerk.get_mut(), key).await,
+                Op::Put => Clerk::put(self.clerk.get_mut(), key, value).await,
+                Op::Append => Clerk::append(self.clerk.get_mut(), key, value).await,
             }
             String::new()
         });

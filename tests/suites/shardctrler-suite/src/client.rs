@@ -57,7 +57,7 @@ impl Client {
         let at = Location::caller();
         let step = self.begin_call_step(format!("Query({num})"), at);
         async move {
-            let config = opaque_call(Clerk::query(&mut *self.clerk, num)).await;
+            let config = opaque_call(Clerk::query(self.clerk.get_mut(), num)).await;
             drop(step);
             config
         }
@@ -69,7 +69,7 @@ impl Client {
         let at = Location::caller();
         let step = self.begin_call_step(format!("Join({:?})", groups.keys()), at);
         async move {
-            let answer = opaque_call(Clerk::join(&mut *self.clerk, groups)).await;
+            let answer = opaque_call(Clerk::join(self.clerk.get_mut(), groups)).await;
             drop(step);
             self.expect_change_accepted("Join", answer, at).await
         }
@@ -81,7 +81,7 @@ impl Client {
         let (at, gids) = (Location::caller(), gids.to_vec());
         let step = self.begin_call_step(format!("Leave({gids:?})"), at);
         async move {
-            let answer = opaque_call(Clerk::leave(&mut *self.clerk, &gids)).await;
+            let answer = opaque_call(Clerk::leave(self.clerk.get_mut(), &gids)).await;
             drop(step);
             self.expect_change_accepted("Leave", answer, at).await
         }
@@ -97,7 +97,7 @@ impl Client {
         let at = Location::caller();
         let step = self.begin_call_step(format!("Move({shard}, {gid})"), at);
         async move {
-            let answer = opaque_call(Clerk::move_shard(&mut *self.clerk, shard, gid)).await;
+            let answer = opaque_call(Clerk::move_shard(self.clerk.get_mut(), shard, gid)).await;
             drop(step);
             self.expect_change_accepted("Move", answer, at).await
         }
@@ -105,7 +105,7 @@ impl Client {
 
     /// Returns the underlying clerk, for calls that are expected to be refused.
     pub fn inner_clerk(&mut self) -> &mut shardctrler::Clerk {
-        &mut self.clerk
+        self.clerk.get_mut()
     }
 
     /// Counts a call, and records it as the test's current step, so that the report of a hang names
@@ -127,7 +127,7 @@ impl Client {
     ) -> ShardConfig {
         match answer {
             Ok(Some(made)) => made,
-            Ok(None) => opaque_call(Clerk::query(&mut *self.clerk, NEWEST)).await,
+            Ok(None) => opaque_call(Clerk::query(self.clerk.get_mut(), NEWEST)).await,
             Err(refusal) => self.config.sim().fail_at(
                 FailureKind::Check,
                 format!("{what} was refused: {refusal}"),

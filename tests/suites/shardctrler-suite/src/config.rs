@@ -217,7 +217,7 @@ pub fn start_server(cluster: &Cluster<ShardCtrlerServer>, i: usize) {
     let killed = server.clone();
     let controls =
         ServerControls::new(Server::raft(&server), Server::services(&server), move || {
-            Server::kill(&killed)
+            Server::kill(&killed);
         });
     cluster.install_server(i, server, controls);
 }

@@ -93,9 +93,9 @@ impl Client {
             self.config.shared.sight.record_write(op, &key, &value);
             let answer = opaque_call(async {
                 match op {
-                    Op::Get => return Clerk::get(&mut *self.clerk, &key).await,
-                    Op::Put => Clerk::put(&mut *self.clerk, &key, &value).await,
-                    Op::Append => Clerk::append(&mut *self.clerk, &key, &value).await,
+                    Op::Get => return Clerk::get(self.clerk.get_mut(), &key).await,
+                    Op::Put => Clerk::put(self.clerk.get_mut(), &key, &value).await,
+                    Op::Append => Clerk::append(self.clerk.get_mut(), &key, &value).await,
                 }
                 String::new()
             });

@@ -237,7 +237,7 @@ impl Group {
 fn server_controls(server: &ShardKvServer) -> ServerControls {
     let (killed, asked) = (server.clone(), server.clone());
     let controls = ServerControls::new(Server::raft(server), Server::services(server), move || {
-        Server::kill(&killed)
+        Server::kill(&killed);
     });
     let of_raft = controls.status;
     let status = move || {

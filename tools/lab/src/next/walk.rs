@@ -10,6 +10,7 @@ use super::{
     check::{Checker, Place, Scope, Unmet},
     runs::Evidence,
 };
+use crate::saved_results::SavedResults;
 
 /// The milestone at which a walk has stopped.
 pub(super) struct Stop {
@@ -87,7 +88,8 @@ async fn attempt(checker: &mut Checker, place: Place, scope: Scope) -> io::Resul
     };
     let saved = checker.saved.as_ref();
     let last = saved.and_then(|saved| saved.last_attempt(step, milestone));
-    let is_unchanged = last.is_some_and(|last| Some(last.code) == saved.and_then(|it| it.code()));
+    let is_unchanged =
+        last.is_some_and(|last| Some(last.code) == saved.and_then(SavedResults::code));
     let history = match last.map(|last| last.outcome) {
         Some(Outcome::Reached | Outcome::Broken) => History::Reached,
         // Without rules, `make test-PART` alone reaches a milestone.

@@ -97,7 +97,7 @@ async fn overtake_clerks(mut fixture: Fixture, rounds: &[(Gid, Fate)]) {
         }
         match fate {
             Fate::ArrivesAfterMove | Fate::GroupIsGone => {
-                ends.iter().for_each(|end| net.hold_requests(end))
+                ends.iter().for_each(|end| net.hold_requests(end));
             }
             // A clerk that does not remember the leader must still get past the followers.
             _ => {
