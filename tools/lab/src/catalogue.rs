@@ -6,7 +6,7 @@ use protocol::TestCase;
 use runner::{exit::PASSED, suites};
 use serde::Serialize;
 
-use super::{cli, plan::RequestError};
+use crate::{cli, running::plan::RequestError};
 
 /// Lists the tests. A closed pipe, as in `lab list | head`, is not an error.
 pub(super) fn list(args: &cli::ListArgs) -> io::Result<u8> {

@@ -22,7 +22,7 @@ use runner::{
 };
 use tokio::runtime::Builder;
 
-use super::{cli, hints, plan::RequestError};
+use crate::{cli, hints, running::plan::RequestError};
 
 /// The subfolder of cargo's target folder that receives the programs built for a debugger. The
 /// build directory stays the same, so third-party crates are not compiled again.

@@ -1,21 +1,8 @@
 //! The `lab` command. It selects tests, runs each in its own process, reports the results, and
 //! helps to debug failures.
 //!
-//! `lab test 2A` passes through these files in order:
-//!
-//! | file | purpose |
-//! | --- | --- |
-//! | `cli` | parses the command line |
-//! | `plan` | plans the runs and checks that they are possible |
-//! | `workers` | executes runs in parallel and handles Ctrl-C |
-//! | `session`, `attempt` | executes one job, and repeats it if needed (`determinism`, `replay`) |
-//! | `extra_tests` | runs the quick extra tests after a part |
-//! | `warnings` | collects the warnings and skipped checks of runs that passed |
-//! | `report` | defines the types that carry results |
-//! | `writers` | picks `official`, `soak` (with `table`), `summary`, `figure2` or `jsonl` |
-//! | `saved_results` | saves the results for `make progress` |
-//! | `last_screen` | chooses the one failure that a command with several tests explains |
-//! | `failure`, `task_lines`, `screen` | format a failure, and fit it into 20 lines |
+//! For `lab test 2A`, `cli` parses the command line, `running` plans and executes the runs,
+//! `formats` writes their results, and `explaining` describes a failure.
 //!
 //! `next` checks milestones with the same workers. In addition, `hints` explains a test, `debug`
 //! opens one in a debugger, and `doctor` examines the machine. `scenario` acts out a question from
@@ -25,46 +12,22 @@
 //! This program contains no lab or test code. The tests are separate programs, the suites, which
 //! the `runner` crate finds and starts. `lab` therefore compiles even if a student's code does not,
 //! and is not rebuilt when that code changes. Some commands are separate programs (`subcommands`),
-//! because their dependencies take long to compile. Start reading at `plan`.
+//! because their dependencies take long to compile. Start reading at `running::plan`.
 
-mod attempt;
 mod catalogue;
 mod cli;
-mod confidence;
 mod debug;
-mod determinism;
 mod doctor;
-mod extra_tests;
-mod failure;
-mod figure2;
-mod hangs;
+mod explaining;
+mod formats;
 mod hints;
-mod jsonl;
-mod last_events;
-mod last_screen;
 mod logs;
 mod next;
-mod official;
-mod plan;
-mod progress_bar;
-mod replay;
-mod report;
-mod saved_results;
+mod running;
 mod scenario;
-mod screen;
-mod session;
-mod smallest;
-mod soak;
 mod subcommands;
-mod summary;
-mod table;
-mod task_lines;
-mod traces;
 mod view;
-mod warnings;
 mod why;
-mod workers;
-mod writers;
 
 use std::{io, process::ExitCode};
 
@@ -95,10 +58,10 @@ fn main() -> ExitCode {
 
 /// Runs `lab test`, and returns its exit status.
 fn run_test_command(args: cli::TestArgs) -> io::Result<u8> {
-    match plan::Plan::new(args) {
+    match running::plan::Plan::new(args) {
         Ok(plan) => {
             exit_if_dry_run();
-            workers::run(plan)
+            running::workers::run(plan)
         }
         Err(refusal) => Ok(refusal.print()),
     }

@@ -9,10 +9,12 @@ use protocol::{TestCase, course::Step};
 
 use super::runs::{self, Evidence, Trial};
 use crate::{
-    failure::one_line_report,
-    plan::Job,
-    report::JobOutcome,
-    saved_results::{SavedResults, is_official, tests_of_rule, tests_of_step},
+    explaining::failure::one_line_report,
+    running::{
+        plan::Job,
+        report::JobOutcome,
+        saved_results::{SavedResults, is_official, tests_of_rule, tests_of_step},
+    },
 };
 
 /// A milestone, and its place in the course.

@@ -33,14 +33,16 @@ use self::{
     check::{Checker, Place, Scope, Unmet},
     runs::Evidence,
 };
-use super::{
+use crate::{
     cli::NextArgs,
-    plan::{Job, Plan, RequestError},
-    replay,
-    report::JobOutcome,
-    saved_results::{SavedResults, tests_of_rule},
-    session::JobContext,
-    workers,
+    running::{
+        plan::{Job, Plan, RequestError},
+        replay,
+        report::JobOutcome,
+        saved_results::{SavedResults, tests_of_rule},
+        session::JobContext,
+        workers,
+    },
 };
 
 /// Runs `lab next`, and returns its exit status.

@@ -5,7 +5,7 @@ use std::{io, mem, num::NonZeroUsize};
 use progress::FailingRun;
 use protocol::TestCase;
 
-use crate::{
+use crate::running::{
     plan::{Job, Plan},
     report::JobOutcome,
     saved_results::is_official,

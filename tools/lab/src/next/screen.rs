@@ -11,8 +11,8 @@ use super::{
     walk::Stop,
 };
 use crate::{
-    failure::{build_and_save_report, replay_command_for_outcome},
-    replay::replay_command,
+    explaining::failure::{build_and_save_report, replay_command_for_outcome},
+    running::replay::replay_command,
 };
 
 /// The width of wrapped sentences.

@@ -10,7 +10,7 @@ use super::{
     check::{Checker, Place, Scope, Unmet},
     runs::Evidence,
 };
-use crate::saved_results::SavedResults;
+use crate::running::saved_results::SavedResults;
 
 /// The milestone at which a walk has stopped.
 pub(super) struct Stop {

@@ -25,12 +25,15 @@ use tokio::runtime::Builder;
 use trace::{Event, EventKind, Trace, format_micros_as_seconds};
 
 use self::questions::{SCENARIO_QUESTIONS, ScenarioQuestion};
-use super::{
-    attempt::execute_job,
-    cli, failure,
-    plan::{Plan, RequestError},
-    report::JobOutcome,
-    session::JobContext,
+use crate::{
+    cli,
+    explaining::failure,
+    running::{
+        attempt::execute_job,
+        plan::{Plan, RequestError},
+        report::JobOutcome,
+        session::JobContext,
+    },
     view,
 };
 

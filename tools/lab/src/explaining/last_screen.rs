@@ -8,15 +8,17 @@ use std::{cmp::Reverse, io, time::Duration};
 use protocol::{FailureKind, course::lab_of_part};
 use runner::{failure::is_todo_panic, signals::TerminationSignals};
 
-use super::{
-    failure::{Findings, Report, replay_command_for_outcome},
+use crate::{
+    explaining::failure::{Findings, Report, replay_command_for_outcome},
     next,
-    plan::{Job, Plan},
-    replay,
-    report::JobOutcome,
-    saved_results::is_official,
-    session::JobContext,
-    smallest,
+    running::{
+        plan::{Job, Plan},
+        replay,
+        report::JobOutcome,
+        saved_results::is_official,
+        session::JobContext,
+        smallest,
+    },
 };
 
 /// In search of a cause, this many failures after the first are repeated unless they are costly.
@@ -65,33 +67,33 @@ impl Promise {
 
 /// The first failed run of each test, whether or not the test was requested.
 #[derive(Default)]
-pub(super) struct FailedRuns(Vec<(Job, JobOutcome)>);
+pub(crate) struct FailedRuns(Vec<(Job, JobOutcome)>);
 
 /// The end of a failed command's output.
 #[derive(Default)]
-pub(super) struct LastScreen {
-    pub(super) text: String,
+pub(crate) struct LastScreen {
+    pub(crate) text: String,
     /// Whether a requested run has turned out not to be deterministic when it was repeated.
-    pub(super) has_found_fault: bool,
+    pub(crate) has_found_fault: bool,
 }
 
 impl FailedRuns {
     /// Keeps the run if it is its test's first failure.
-    pub(super) fn add(&mut self, job: &Job, outcome: &JobOutcome) {
+    pub(crate) fn add(&mut self, job: &Job, outcome: &JobOutcome) {
         if !outcome.passed() && self.0.iter().all(|(other, _)| other.case != job.case) {
             self.0.push((*job, outcome.without_output()));
         }
     }
 
     /// Returns whether the failure of a requested run shows its cause without a diagnosis.
-    pub(super) fn has_evident_cause(&self, plan: &Plan) -> bool {
+    pub(crate) fn has_evident_cause(&self, plan: &Plan) -> bool {
         self.0
             .iter()
             .any(|(job, run)| plan.is_requested(job) && Promise::of(run) <= Promise::Evident)
     }
 
     /// Explains the most useful failure, if there is one.
-    pub(super) async fn into_last_screen(
+    pub(crate) async fn into_last_screen(
         mut self,
         session: &JobContext,
         signals: &mut TerminationSignals,

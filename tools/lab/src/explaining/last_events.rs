@@ -24,7 +24,7 @@ const LINE_CHARS_MAX: usize = 120;
 
 /// Returns the details for a full report: the last events of every server and, in a run with
 /// shards, the history of the key that the failure is about.
-pub(super) fn full_report_details(trace: &Trace) -> String {
+pub(crate) fn full_report_details(trace: &Trace) -> String {
     let events =
         |server: &String| format_last_events(trace, server, EVENTS_PER_SERVER_MAX, |_| true);
     key_history(trace).unwrap_or_default() + &trace.servers().iter().map(events).collect::<String>()
@@ -32,7 +32,7 @@ pub(super) fn full_report_details(trace: &Trace) -> String {
 
 /// Returns the last events of every server, in at most `room` lines. It leaves out connections and
 /// disconnections, because the screen already says which servers are disconnected.
-pub(super) fn screen_events(trace: &Trace, room: usize) -> String {
+pub(crate) fn screen_events(trace: &Trace, room: usize) -> String {
     let servers = trace.servers();
     let each = (room / servers.len().max(1)).saturating_sub(1).min(EVENTS_PER_SERVER_MAX);
     let is_shown = |event: &Event| event.topic() != "NET";
@@ -42,7 +42,7 @@ pub(super) fn screen_events(trace: &Trace, room: usize) -> String {
 /// If `report` states that there is no leader, returns a `make why` command that explains why one
 /// of the servers is not the leader. Returns `None` for other failures, or if the servers' messages
 /// cannot be decoded.
-pub(super) fn why_command_if_no_leader(trace: &Trace, file: &Path, report: &str) -> Option<String> {
+pub(crate) fn why_command_if_no_leader(trace: &Trace, file: &Path, report: &str) -> Option<String> {
     let servers = trace.servers();
     // Ask about a connected server if possible, because it is obvious why a disconnected server is
     // not the leader.
@@ -74,7 +74,7 @@ fn key_history(trace: &Trace) -> Option<String> {
 }
 
 /// Describes the first event that violates an invariant. The test may have failed much later.
-pub(super) fn describe_first_violation(trace: &Trace, report: &str) -> String {
+pub(crate) fn describe_first_violation(trace: &Trace, report: &str) -> String {
     let found = suspect::find_first_bad_event(trace)
         .filter(|found| trace.events[found.event].topic() != "TEST");
     // Skip a client's result that is not linearizable, because the failure message already

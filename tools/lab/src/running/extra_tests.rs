@@ -11,15 +11,17 @@ use std::{
 use protocol::{Clock, TestCase, TestKind, course::lab_of_part};
 use runner::suites;
 
-use super::{
+use crate::{
     cli::OutputFormat,
-    plan::{Job, Plan},
-    report::JobOutcome,
+    running::{
+        plan::{Job, Plan},
+        report::JobOutcome,
+    },
 };
 
 /// Returns the quick extra tests to run after the tests of `plan`. The list is empty unless `plan`
 /// runs each test once, with text output and without options for debugging.
-pub(super) fn quick_extra_tests(plan: &Plan) -> Vec<TestCase> {
+pub(crate) fn quick_extra_tests(plan: &Plan) -> Vec<TestCase> {
     let asked_plainly = plan.format == OutputFormat::Text
         && plan.runs == NonZeroU64::MIN
         && plan.clock == Clock::Virtual
@@ -63,22 +65,22 @@ fn fully_selected_parts(plan: &Plan) -> BTreeSet<(&'static str, Option<&'static 
 const FAILED_NAMES_CHARS_MAX: usize = 300;
 
 /// How many seeds each test is tried with, if there is time.
-pub(super) const SEEDS_PER_EXTRA_TEST: u64 = 20;
+pub(crate) const SEEDS_PER_EXTRA_TEST: u64 = 20;
 /// Returns how long the extra tests may continue after all requested runs have finished. `is_green`
 /// is true if all requested runs passed. The time is then short, because the user wants to move on,
 /// whereas after a failure the user wants to know the cause. Even after this time, every extra test
 /// is tried with its first seed.
-pub(super) fn extra_tests_time_limit(is_green: bool) -> Duration {
+pub(crate) fn extra_tests_time_limit(is_green: bool) -> Duration {
     Duration::from_millis(if is_green { 200 } else { 500 })
 }
 
 /// How long a run of an extra test may take once a requested run has failed. The tests that show a
 /// cause are short, and the others would mostly hang for the same reason until their time limit.
-pub(super) const RUN_TIME_MAX_AFTER_FAILURE: Duration = Duration::from_secs(2);
+pub(crate) const RUN_TIME_MAX_AFTER_FAILURE: Duration = Duration::from_secs(2);
 
 /// Collects the results of the automatic extra tests, and summarizes them in a few lines.
 #[derive(Default)]
-pub(super) struct ExtraTestResults {
+pub(crate) struct ExtraTestResults {
     /// The tests with at least one finished run, even if that run was skipped.
     tried: BTreeSet<&'static str>,
     /// The tests that passed or failed (and were not skipped) with at least one seed.
@@ -90,7 +92,7 @@ pub(super) struct ExtraTestResults {
 
 impl ExtraTestResults {
     /// Records a finished run of an extra test.
-    pub(super) fn add(&mut self, job: &Job, outcome: &JobOutcome) {
+    pub(crate) fn add(&mut self, job: &Job, outcome: &JobOutcome) {
         let name = job.case.name;
         self.tried.insert(name);
         if let Some(why) = outcome.skip_reason() {
@@ -104,20 +106,20 @@ impl ExtraTestResults {
     }
 
     /// Records a run that was stopped before it had a result.
-    pub(super) fn add_abandoned(&mut self, job: &Job) {
+    pub(crate) fn add_abandoned(&mut self, job: &Job) {
         self.tried.insert(job.case.name);
     }
 
     /// Returns whether each of the extra tests has finished at least one run. `planned` is the
     /// number of these tests.
-    pub(super) fn each_test_ran_at_least_once(&self, planned: usize) -> bool {
+    pub(crate) fn each_test_ran_at_least_once(&self, planned: usize) -> bool {
         self.tried.len() >= planned
     }
 
     /// Returns the summary of the extra tests, which is printed before the totals. `is_green` is
     /// true if all official tests passed. In that case the summary is empty unless every extra test
     /// has finished a run, because the user may have interrupted the extra tests.
-    pub(super) fn summary_text(&self, plan: &Plan, is_green: bool) -> String {
+    pub(crate) fn summary_text(&self, plan: &Plan, is_green: bool) -> String {
         let (all, planned) = (self.tried.len(), plan.beyond.len());
         if planned == 0 || (is_green && all < planned) || (!is_green && self.failed.is_empty()) {
             return String::new();

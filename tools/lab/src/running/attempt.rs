@@ -4,7 +4,7 @@
 use protocol::{Clock, TraceMode};
 use runner::child::SectionEventCallback;
 
-use super::{determinism, plan::Job, replay, report::JobOutcome, session::JobContext};
+use crate::running::{determinism, plan::Job, replay, report::JobOutcome, session::JobContext};
 
 /// Executes `job`, and repeats the run if that is needed to check determinism or to record a trace.
 pub(crate) async fn execute_job(

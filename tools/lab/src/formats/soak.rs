@@ -8,11 +8,13 @@ use runner::{
     words::{clock_name, clock_option},
 };
 
-use super::{
-    confidence, failure,
-    plan::{Job, Plan},
-    progress_bar,
-    report::{JobOutcome, Reporter, Totals},
+use crate::{
+    explaining::failure,
+    formats::{confidence, progress_bar},
+    running::{
+        plan::{Job, Plan},
+        report::{JobOutcome, Reporter, Totals},
+    },
 };
 
 /// How many failures are printed in full. Later failures get one line each, because they probably
@@ -22,13 +24,13 @@ const FULL_REPORTS_MAX: u64 = 10;
 const OUTPUT_LINES_MAX: usize = 20;
 
 /// Writes the report of many runs.
-pub(super) struct ManyRunsReporter<W> {
+pub(crate) struct ManyRunsReporter<W> {
     out: W,
     bar: Bar,
 }
 
 impl<W: Write> ManyRunsReporter<W> {
-    pub(super) fn new(out: W, plan: &Plan) -> Self {
+    pub(crate) fn new(out: W, plan: &Plan) -> Self {
         Self { out, bar: progress_bar::new_progress_bar(plan) }
     }
 }

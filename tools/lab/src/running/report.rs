@@ -15,16 +15,17 @@ use runner::{
     source::Output,
 };
 
-use super::{
-    hangs,
-    plan::{Job, Plan},
-    replay::can_be_shrunk,
-    table::SummaryTable,
-    warnings::Warnings,
+use crate::{
+    formats::{table::SummaryTable, warnings::Warnings},
+    running::{
+        hangs,
+        plan::{Job, Plan},
+        replay::can_be_shrunk,
+    },
 };
 
 /// What the workers report.
-pub(super) enum WorkerEvent {
+pub(crate) enum WorkerEvent {
     /// A section of the run with this index began or ended. Sent only if
     /// [`Reporter::needs_progress_events`] returns true.
     Step(u64, Box<SectionEvent>),
@@ -37,17 +38,17 @@ pub(super) enum WorkerEvent {
 }
 
 /// A finished run, including its repetitions.
-pub(super) struct JobOutcome {
-    pub(super) record: RunRecord,
+pub(crate) struct JobOutcome {
+    pub(crate) record: RunRecord,
     /// What the run printed after its last [`SectionEvent`].
-    pub(super) output: Output,
+    pub(crate) output: Output,
     /// The path of the run's trace, if one was kept.
-    pub(super) trace: Option<PathBuf>,
+    pub(crate) trace: Option<PathBuf>,
     /// Additional notes for the user.
-    pub(super) notes: Vec<String>,
+    pub(crate) notes: Vec<String>,
     /// If true, the test framework is at fault (the run was not deterministic), whatever `record`
     /// contains.
-    pub(super) fault: bool,
+    pub(crate) fault: bool,
 }
 
 impl From<FinishedRun> for JobOutcome {
@@ -64,24 +65,24 @@ impl From<FinishedRun> for JobOutcome {
 
 impl JobOutcome {
     /// Returns a copy without the run's output.
-    pub(super) fn without_output(&self) -> Self {
+    pub(crate) fn without_output(&self) -> Self {
         let (record, trace, notes) = (self.record.clone(), self.trace.clone(), self.notes.clone());
         Self { record, output: Output::default(), trace, notes, fault: self.fault }
     }
 
-    pub(super) fn passed(&self) -> bool {
+    pub(crate) fn passed(&self) -> bool {
         self.record.failure.is_none() && !self.fault
     }
 
     /// Returns why the run was skipped, if it was. A skipped run has not failed, but proves
     /// nothing.
-    pub(super) fn skip_reason(&self) -> Option<&str> {
+    pub(crate) fn skip_reason(&self) -> Option<&str> {
         self.record.sections.iter().find_map(Section::why_skipped).filter(|_| self.passed())
     }
 
     /// Returns whether the test framework or the machine is at fault, rather than the code under
     /// test.
-    pub(super) fn is_framework_or_machine_fault(&self) -> bool {
+    pub(crate) fn is_framework_or_machine_fault(&self) -> bool {
         self.fault
             || self
                 .record
@@ -92,39 +93,39 @@ impl JobOutcome {
 }
 
 /// The combined results of all runs.
-pub(super) struct Totals {
+pub(crate) struct Totals {
     started: Instant,
     /// The number of planned runs.
-    pub(super) planned: u64,
+    pub(crate) planned: u64,
     /// Runs that have not failed.
-    pub(super) passed: u64,
+    pub(crate) passed: u64,
     /// How many of the runs counted in `passed` were actually skipped.
-    pub(super) skipped: u64,
-    pub(super) failed: u64,
-    pub(super) faults: u64,
+    pub(crate) skipped: u64,
+    pub(crate) failed: u64,
+    pub(crate) faults: u64,
     /// How many of the `faults` are runs that differed from their repetition.
     differences: u64,
     /// The number of runs that were left out, by part and test.
     left_out: BTreeMap<(&'static str, &'static str), u64>,
     /// Whether every run was executed twice.
     compared: bool,
-    pub(super) table: SummaryTable,
+    pub(crate) table: SummaryTable,
     /// The first run in the plan whose failure can be shrunk.
-    pub(super) first: Option<Job>,
+    pub(crate) first: Option<Job>,
     warnings: Warnings,
     /// The text before the totals: the summary of the unrequested extra tests, and the explanation
     /// of one failure.
-    pub(super) beyond: String,
+    pub(crate) beyond: String,
     /// Whether `beyond` ends with the explanation of a failure.
-    pub(super) has_last_screen: bool,
+    pub(crate) has_last_screen: bool,
     /// The total duration, once all runs are over.
     took: Option<Duration>,
     /// The exit status for the signal that interrupted the runs.
-    pub(super) interrupted: Option<u8>,
+    pub(crate) interrupted: Option<u8>,
 }
 
 impl Totals {
-    pub(super) fn new(plan: &Plan) -> Self {
+    pub(crate) fn new(plan: &Plan) -> Self {
         let table =
             SummaryTable::new(plan.clock, plan.cases.iter().map(|case| (case.part, case.name)));
         Self {
@@ -148,7 +149,7 @@ impl Totals {
     }
 
     /// Adds the result of a finished run to the totals.
-    pub(super) fn record_run(&mut self, job: &Job, outcome: &JobOutcome) {
+    pub(crate) fn record_run(&mut self, job: &Job, outcome: &JobOutcome) {
         let passed = outcome.passed();
         // Compare positions in the plan, because the order in which runs finish depends on the
         // machine.
@@ -161,7 +162,11 @@ impl Totals {
         self.skipped += u64::from(outcome.skip_reason().is_some());
         self.faults += u64::from(outcome.is_framework_or_machine_fault());
         self.differences += u64::from(
-            outcome.record.failure.as_ref().is_some_and(crate::determinism::reports_nondeterminism),
+            outcome
+                .record
+                .failure
+                .as_ref()
+                .is_some_and(crate::running::determinism::reports_nondeterminism),
         );
         self.table.add(passed, &outcome.record);
         self.warnings.record_run(job, outcome);
@@ -169,13 +174,13 @@ impl Totals {
     }
 
     /// Records that this run is left out, because its test has hung too often.
-    pub(super) fn record_left_out_run(&mut self, job: &Job) {
+    pub(crate) fn record_left_out_run(&mut self, job: &Job) {
         *self.left_out.entry((job.case.part, job.case.name)).or_default() += 1;
         self.stop_timer_if_complete();
     }
 
     /// Returns the number of runs that were left out because their tests hung too often.
-    pub(super) fn left_out_count(&self) -> u64 {
+    pub(crate) fn left_out_count(&self) -> u64 {
         self.left_out.values().sum()
     }
 
@@ -185,29 +190,29 @@ impl Totals {
     }
 
     /// Returns whether all runs are over.
-    pub(super) fn are_all_runs_over(&self) -> bool {
+    pub(crate) fn are_all_runs_over(&self) -> bool {
         self.finished_or_left_out_count() == self.planned
     }
 
     /// Returns the number of finished runs, whether they passed, failed or were skipped.
-    pub(super) fn finished_count(&self) -> u64 {
+    pub(crate) fn finished_count(&self) -> u64 {
         self.passed + self.failed
     }
 
     /// Returns the number of finished runs that were not skipped.
-    pub(super) fn unskipped_count(&self) -> u64 {
+    pub(crate) fn unskipped_count(&self) -> u64 {
         self.finished_count() - self.skipped
     }
 
     /// Describes the results so far.
-    pub(super) fn counts_text(&self) -> String {
+    pub(crate) fn counts_text(&self) -> String {
         let skipped =
             if self.skipped > 0 { format!(", {} skipped", self.skipped) } else { String::new() };
         format!("{} passed, {} failed{skipped}", self.passed - self.skipped, self.failed)
     }
 
     /// Returns the wall time of all runs, or the time so far if they are not over yet.
-    pub(super) fn wall_time(&self) -> Duration {
+    pub(crate) fn wall_time(&self) -> Duration {
         self.took.unwrap_or_else(|| self.started.elapsed())
     }
 
@@ -218,7 +223,7 @@ impl Totals {
 
     /// Returns the exit status. An error of the test framework takes precedence over failures,
     /// because it may have caused them.
-    pub(super) fn exit_code(&self) -> u8 {
+    pub(crate) fn exit_code(&self) -> u8 {
         match self.interrupted {
             Some(code) => code,
             // If a planned run has no result although nothing was interrupted, `lab` itself has a
@@ -232,7 +237,7 @@ impl Totals {
     }
 
     /// Returns the last lines of a report for people. The very last line is meant for scripts.
-    pub(super) fn closing_lines(&self) -> String {
+    pub(crate) fn closing_lines(&self) -> String {
         let mut text = self.warnings.text(self.failed > 0 || self.has_last_screen) + &self.beyond;
         if self.finished_or_left_out_count() < self.planned {
             let why = if self.interrupted.is_some() {
@@ -259,7 +264,7 @@ impl Totals {
 
 /// Writes the results in one output format. If a method returns an error, all runs are stopped,
 /// because their results could not be written.
-pub(super) trait Reporter {
+pub(crate) trait Reporter {
     /// Called before the first run.
     fn start(&mut self, plan: &Plan) -> io::Result<()>;
     /// Returns whether [`Reporter::on_run_progress`] should be called.

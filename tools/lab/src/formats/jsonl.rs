@@ -9,16 +9,17 @@ use runner::{bar::Bar, exit};
 use serde::Serialize;
 use trace::Trace;
 
-use super::{
-    confidence::failure_rate_upper_bound,
-    plan::{Job, Plan},
-    progress_bar,
-    report::{JobOutcome, Reporter, Totals, print_closing_lines},
+use crate::explaining::failure::replay_command_for_outcome;
+use crate::{
+    formats::{confidence::failure_rate_upper_bound, progress_bar},
+    running::{
+        plan::{Job, Plan},
+        report::{JobOutcome, Reporter, Totals, print_closing_lines},
+    },
 };
-use crate::failure::replay_command_for_outcome;
 
 /// Writes JSON lines.
-pub(super) struct JsonlReporter<W> {
+pub(crate) struct JsonlReporter<W> {
     out: W,
     bar: Bar,
     seed: u64,
@@ -100,7 +101,7 @@ struct Summary {
 }
 
 impl<W: Write> JsonlReporter<W> {
-    pub(super) fn new(out: W, plan: &Plan) -> Self {
+    pub(crate) fn new(out: W, plan: &Plan) -> Self {
         Self { out, bar: progress_bar::new_progress_bar(plan), seed: plan.seed }
     }
 

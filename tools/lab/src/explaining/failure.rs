@@ -18,13 +18,13 @@ use runner::{
 };
 use trace::{Event, EventKind, Trace, truncate_with_ellipsis};
 
-use super::{
-    last_events,
-    plan::Job,
-    replay,
-    report::JobOutcome,
-    screen::{Explanation, Part},
-    task_lines,
+use crate::{
+    explaining::{
+        last_events,
+        screen::{Explanation, Part},
+        task_lines,
+    },
+    running::{plan::Job, replay, report::JobOutcome},
 };
 
 /// The maximum number of lines in the report of a failure.
@@ -46,7 +46,7 @@ const BRIEF_SHRINK_RUN_SECONDS_MAX: f64 = 0.5;
 
 /// The trace of a failed run and its diagnosis.
 #[derive(Default)]
-pub(super) struct Findings {
+pub(crate) struct Findings {
     trace: Option<Trace>,
     diagnosis: Option<Diagnosis>,
     /// The line that says why the trace cannot be read, or an empty string.
@@ -55,7 +55,7 @@ pub(super) struct Findings {
 
 impl Findings {
     /// Reads and diagnoses the run's trace, if it has failed and has one.
-    pub(super) fn read(outcome: &JobOutcome) -> Self {
+    pub(crate) fn read(outcome: &JobOutcome) -> Self {
         let failure = outcome.record.failure.as_ref();
         let is_needed = failure.is_some_and(|failure| !is_handout_todo_panic(failure));
         match outcome.trace.as_deref().filter(|_| is_needed).map(Trace::read) {
@@ -70,25 +70,25 @@ impl Findings {
         }
     }
 
-    pub(super) fn has_diagnosis(&self) -> bool {
+    pub(crate) fn has_diagnosis(&self) -> bool {
         self.diagnosis.is_some()
     }
 
-    pub(super) fn has_diagnosed_cause(&self) -> bool {
+    pub(crate) fn has_diagnosed_cause(&self) -> bool {
         self.diagnosis.as_ref().is_some_and(|found| found.cause.is_some())
     }
 }
 
 /// The report of one failed run.
 #[derive(Default)]
-pub(super) struct Report {
+pub(crate) struct Report {
     /// The `--- FAIL` line, after the `apply error` line if there is one.
-    pub(super) heading: String,
+    pub(crate) heading: String,
     explanation: Explanation,
     /// The trace whose last events fill any room that is left, because nothing else is known.
     undiagnosed_trace: Option<Trace>,
     /// The file with the full report.
-    pub(super) file: Option<PathBuf>,
+    pub(crate) file: Option<PathBuf>,
     /// The lines about the trace's file.
     trace_lines: String,
     /// The line with the command that replays the run.
@@ -98,12 +98,12 @@ pub(super) struct Report {
     /// Whether that command would find more than the replay, as `make why` and `make shrink` do.
     needs_next: bool,
     /// Whether nothing explains the failure, and the run is short enough to be shrunk at once.
-    pub(super) is_worth_shrinking: bool,
+    pub(crate) is_worth_shrinking: bool,
 }
 
 /// Builds the report of a failed run, and writes the full version to a file. Returns an empty
 /// report if the run passed.
-pub(super) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
+pub(crate) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
     if outcome.passed() {
         Report::default()
     } else {
@@ -113,7 +113,7 @@ pub(super) fn build_and_save_report(job: &Job, outcome: &JobOutcome) -> Report {
 
 impl Report {
     /// Builds the report of a failed run, and writes the full version to a file.
-    pub(super) fn new(job: &Job, outcome: &JobOutcome, findings: Findings) -> Self {
+    pub(crate) fn new(job: &Job, outcome: &JobOutcome, findings: Findings) -> Self {
         let Findings { trace, diagnosis, note } = findings;
         let mut notes =
             outcome.notes.iter().map(|note| indented(note, 4)).collect::<String>() + &note;
@@ -172,7 +172,7 @@ impl Report {
     }
 
     /// Returns the whole report for the terminal, beginning with [`Report::heading`].
-    pub(super) fn screen(&self) -> String {
+    pub(crate) fn screen(&self) -> String {
         let next = self.next.as_deref().unwrap_or_default();
         let ending = self.file_line() + &self.trace_lines + &self.replay + next;
         let room =
@@ -182,7 +182,7 @@ impl Report {
 
     /// Returns the report that ends a command with several tests. It repeats none of the course's
     /// lines, because scripts count those. `faults` is the result of a brief shrink.
-    pub(super) fn last_screen(mut self, title: &str, faults: &str) -> String {
+    pub(crate) fn last_screen(mut self, title: &str, faults: &str) -> String {
         self.explanation.lines_mut(Part::Message).retain(|line| !is_lab_1_verdict_line(line));
         let command = self.next.as_ref().filter(|_| self.needs_next).unwrap_or(&self.replay);
         let ending = indented(faults, 4) + &self.file_line() + command;
@@ -191,7 +191,7 @@ impl Report {
     }
 
     /// Returns at most `room` lines with the message, the evidence and the cause.
-    pub(super) fn explanation(&self, room: usize) -> String {
+    pub(crate) fn explanation(&self, room: usize) -> String {
         let mut text = self.explanation.fit(room);
         if let Some(trace) = &self.undiagnosed_trace {
             text += &last_events::screen_events(trace, room - text.lines().count());
@@ -206,7 +206,7 @@ impl Report {
 
 /// Returns the course's lines for a failed run, and the short form of its message: the first line
 /// (unless the course's lines contain it), and the lines that the course's script for Lab 1 prints.
-pub(super) fn heading_and_short_message(job: &Job, outcome: &JobOutcome) -> (String, String) {
+pub(crate) fn heading_and_short_message(job: &Job, outcome: &JobOutcome) -> (String, String) {
     let Some(failure) = &outcome.record.failure else {
         return (fail_line(job.case.name, outcome.record.seconds), String::new());
     };
@@ -412,7 +412,7 @@ fn shortened_message(message: &str) -> String {
 }
 
 /// Returns a one-line report, for use when there are too many failures.
-pub(super) fn one_line_report(job: &Job, outcome: &JobOutcome) -> String {
+pub(crate) fn one_line_report(job: &Job, outcome: &JobOutcome) -> String {
     let failure = outcome.record.failure.as_ref();
     let first_line = failure.and_then(|failure| failure.message.lines().next()).unwrap_or_default();
     let kind = failure.map_or("fault", |failure| failure_kind_name(failure.kind));
@@ -421,7 +421,7 @@ pub(super) fn one_line_report(job: &Job, outcome: &JobOutcome) -> String {
 }
 
 /// Returns the command that replays this run.
-pub(super) fn replay_command_for_outcome(job: &Job, outcome: &JobOutcome) -> String {
+pub(crate) fn replay_command_for_outcome(job: &Job, outcome: &JobOutcome) -> String {
     let harness =
         outcome.record.failure.as_ref().is_some_and(|failure| failure.kind == FailureKind::Harness);
     replay::replay_command(job, outcome.record.clock, harness)

@@ -14,26 +14,26 @@ use runner::{
     workspace::{self, WorkspaceKind},
 };
 
-use super::{
+use crate::running::{
     plan::{Job, Plan},
     replay::{is_hang, replay_command},
     report::JobOutcome,
 };
 
 /// Returns whether the test is one of those that decide whether its step passes.
-pub(super) fn is_official(case: &TestCase) -> bool {
+pub(crate) fn is_official(case: &TestCase) -> bool {
     matches!(case.kind, TestKind::Official | TestKind::Threaded)
 }
 
 /// Returns the tests that decide whether a step passes.
-pub(super) fn tests_of_step(step: &Step) -> Vec<TestCase> {
+pub(crate) fn tests_of_step(step: &Step) -> Vec<TestCase> {
     let mut tests = suites::cases();
     tests.retain(|case| is_official(case) && step.contains_test(case.part, case.name));
     tests
 }
 
 /// Returns the tests of one of a step's rules, or `None` if one of them has not been built.
-pub(super) fn tests_of_rule(step: &Step, rule: &Rule) -> Option<Vec<TestCase>> {
+pub(crate) fn tests_of_rule(step: &Step, rule: &Rule) -> Option<Vec<TestCase>> {
     let all = suites::all().iter().flat_map(|suite| &suite.listing.tests);
     let of_step = all.filter(|case| step.parts.contains(&case.part));
     let find = |name: &&str| milestones::find_test(step, name, of_step.clone(), |case| case.name);
@@ -42,7 +42,7 @@ pub(super) fn tests_of_rule(step: &Step, rule: &Rule) -> Option<Vec<TestCase>> {
 
 /// The saved results of one of the learner's labs. A result that cannot be written is only shown as
 /// not run, so writing never fails.
-pub(super) struct SavedResults {
+pub(crate) struct SavedResults {
     root: PathBuf,
     /// The programs that this process runs, or `None` if it is not known what they were built from.
     /// No result is then current or saved.
@@ -51,7 +51,7 @@ pub(super) struct SavedResults {
 
 impl SavedResults {
     /// Returns `None` unless `lab` is the learner's, and runs on the workspace's own crates.
-    pub(super) fn open(lab: &Lab) -> Option<Self> {
+    pub(crate) fn open(lab: &Lab) -> Option<Self> {
         let root = workspace::find_root().filter(|_| variables_for_make_command().is_empty())?;
         if !WorkspaceKind::of(&root).learners_labs().contains(&lab) {
             return None;
@@ -62,16 +62,16 @@ impl SavedResults {
     }
 
     /// Returns the version of the code that is tested, unless a build has replaced that code.
-    pub(super) fn code(&self) -> Option<CodeVersion> {
+    pub(crate) fn code(&self) -> Option<CodeVersion> {
         self.build.as_ref().filter(|build| build.is_in_place()).map(|build| build.code)
     }
 
-    pub(super) fn read(&self, step: &'static Step) -> StepProgress {
+    pub(crate) fn read(&self, step: &'static Step) -> StepProgress {
         StepProgress::read(&self.root, step, self.code())
     }
 
     /// Remembers the seed of a run that has failed, or forgets the seed of one that has not.
-    pub(super) fn save_run(&self, step: &Step, job: &Job, outcome: &JobOutcome) {
+    pub(crate) fn save_run(&self, step: &Step, job: &Job, outcome: &JobOutcome) {
         self.update(step, &job.case, |record, code| {
             if outcome.passed() {
                 return record.remove_failure(job.seed, job.strict);
@@ -86,7 +86,7 @@ impl SavedResults {
     }
 
     /// Saves that a test has passed all the runs that a milestone requires of it.
-    pub(super) fn save_pass(&self, step: &Step, case: &TestCase) {
+    pub(crate) fn save_pass(&self, step: &Step, case: &TestCase) {
         self.update(step, case, |record, code| record.passed_with = Some(code));
     }
 
@@ -107,17 +107,17 @@ impl SavedResults {
         }
     }
 
-    pub(super) fn last_attempt(&self, step: &Step, milestone: &Milestone) -> Option<Attempt> {
+    pub(crate) fn last_attempt(&self, step: &Step, milestone: &Milestone) -> Option<Attempt> {
         Attempt::read(&self.root, step, milestone)
     }
 
-    pub(super) fn save_attempt(&self, step: &Step, milestone: &Milestone, outcome: Outcome) {
+    pub(crate) fn save_attempt(&self, step: &Step, milestone: &Milestone, outcome: Outcome) {
         if let Some(code) = self.code() {
             Attempt { outcome, code }.save(&self.root, step, milestone).ok();
         }
     }
 
-    pub(super) fn set_skipped(&self, step: &Step, id: &str, is_skipped: bool) {
+    pub(crate) fn set_skipped(&self, step: &Step, id: &str, is_skipped: bool) {
         progress::set_skipped(&self.root, step, id, is_skipped).ok();
     }
 
@@ -128,7 +128,7 @@ impl SavedResults {
 }
 
 /// Saves the runs of `lab test` that matter to a milestone.
-pub(super) struct ResultSaver(Vec<TestedStep>);
+pub(crate) struct ResultSaver(Vec<TestedStep>);
 
 /// A step whose results a plan affects.
 struct TestedStep {
@@ -140,7 +140,7 @@ struct TestedStep {
 
 impl ResultSaver {
     /// Returns a saver that does nothing unless the plan runs the tests as `lab next` would.
-    pub(super) fn new(plan: &Plan) -> Self {
+    pub(crate) fn new(plan: &Plan) -> Self {
         let is_ordinary = plan.schedule.is_none() && plan.clock == Clock::Virtual;
         let mut steps = Vec::new();
         for step in protocol::course::STEPS.iter().filter(|_| is_ordinary) {
@@ -160,7 +160,7 @@ impl ResultSaver {
     }
 
     /// Saves one run, unless its failure may be due to the machine, the framework or `--timeout`.
-    pub(super) fn save(&self, plan: &Plan, job: &Job, outcome: &JobOutcome) {
+    pub(crate) fn save(&self, plan: &Plan, job: &Job, outcome: &JobOutcome) {
         let is_cut_short = outcome.record.failure.as_ref().is_some_and(is_hang);
         if outcome.is_framework_or_machine_fault() || (is_cut_short && plan.timeout.is_some()) {
             return;

@@ -8,13 +8,13 @@ use std::{
 
 use runner::replace::{TRACE_MARKER, check_may_overwrite};
 
-use super::plan::Job;
+use crate::running::plan::Job;
 
 /// How many failures are traced. More would fill the disk and go unread.
 const TRACES_MAX: usize = 10;
 
 /// The folder for the traces of failed runs, and how many more may be written.
-pub(super) struct TraceFileAllocator {
+pub(crate) struct TraceFileAllocator {
     folder: PathBuf,
     left: AtomicUsize,
     /// The quick extra tests run last, but their short traces often show a cause best.
@@ -25,7 +25,7 @@ pub(super) struct TraceFileAllocator {
 }
 
 impl TraceFileAllocator {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self {
             folder: trace::failed_runs_folder(),
             left: AtomicUsize::new(TRACES_MAX),
@@ -40,7 +40,7 @@ impl TraceFileAllocator {
     /// Fails if the file cannot be created, for example because the folder belongs to another user
     /// or the disk is full.
     #[allow(deprecated, reason = "the successor of `fetch_update` needs Rust 1.95")]
-    pub(super) fn create_trace_file(&self, job: &Job, suffix: &str) -> io::Result<Option<PathBuf>> {
+    pub(crate) fn create_trace_file(&self, job: &Job, suffix: &str) -> io::Result<Option<PathBuf>> {
         let take = |left: usize| left.checked_sub(1);
         let is_first = self.first.fetch_min(job.index, Ordering::Relaxed) > job.index;
         let left = if job.case.early { &self.left_for_extra_tests } else { &self.left };

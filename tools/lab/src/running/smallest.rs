@@ -6,10 +6,10 @@ use std::{io, process::Stdio};
 use runner::{exit::FAILED, output::indented, signals::TerminationSignals};
 use tokio::process::Command;
 
-use super::{plan::Job, subcommands};
+use crate::{running::plan::Job, subcommands};
 
 /// Returns the report of the shrunk run, or an empty string if there is none.
-pub(super) async fn shrink_failed_run(
+pub(crate) async fn shrink_failed_run(
     job: &Job,
     jobs: usize,
     signals: &mut TerminationSignals,
@@ -19,7 +19,7 @@ pub(super) async fn shrink_failed_run(
 }
 
 /// Returns the faults that the failure needs, or an empty string unless they are few.
-pub(super) async fn find_needed_faults(
+pub(crate) async fn find_needed_faults(
     job: &Job,
     jobs: usize,
     signals: &mut TerminationSignals,

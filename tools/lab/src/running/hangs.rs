@@ -8,7 +8,7 @@ use std::{
 
 use protocol::{Clock, FailureKind, RunRecord};
 
-use super::plan::Job;
+use crate::running::plan::Job;
 
 /// After a test has hung this many times, its remaining runs are left out.
 const HANGS_MAX: u32 = 2;
@@ -51,7 +51,7 @@ fn is_hang(record: &RunRecord) -> bool {
 }
 
 /// Returns the closing line for a test whose runs were left out.
-pub(super) fn left_out_runs_line(part: &str, name: &str, runs: u64) -> String {
+pub(crate) fn left_out_runs_line(part: &str, name: &str, runs: u64) -> String {
     format!(
         "left out: {runs} runs of {part}/{name}, because that test hung or was too slow {HANGS_MAX} times\n"
     )

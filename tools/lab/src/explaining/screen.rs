@@ -2,7 +2,7 @@
 
 /// A part of an explanation. The parts are printed in this order.
 #[derive(Clone, Copy)]
-pub(super) enum Part {
+pub(crate) enum Part {
     /// The failure's location and message.
     Message,
     /// The kind of failure, unless it is a failed check.
@@ -56,21 +56,21 @@ const PART_COUNT: usize = Part::OtherTasks as usize + 1;
 
 /// The lines of each part of an explanation, with the most important first.
 #[derive(Clone, Default)]
-pub(super) struct Explanation([Vec<String>; PART_COUNT]);
+pub(crate) struct Explanation([Vec<String>; PART_COUNT]);
 
 impl Explanation {
     /// Appends the lines of `text` to a part.
-    pub(super) fn add(&mut self, part: Part, text: &str) {
+    pub(crate) fn add(&mut self, part: Part, text: &str) {
         self.0[part as usize].extend(text.lines().map(str::to_owned));
     }
 
     /// Returns the lines of a part.
-    pub(super) fn lines_mut(&mut self, part: Part) -> &mut Vec<String> {
+    pub(crate) fn lines_mut(&mut self, part: Part) -> &mut Vec<String> {
         &mut self.0[part as usize]
     }
 
     /// Returns the most important lines, but at most `room` of them.
-    pub(super) fn fit(&self, mut room: usize) -> String {
+    pub(crate) fn fit(&self, mut room: usize) -> String {
         let mut counts = [0; PART_COUNT];
         for (part, most) in PRIORITIES {
             let count = &mut counts[part as usize];

@@ -11,7 +11,7 @@ const BISECTION_STEPS: usize = 60;
 /// Returns the highest failure rate (0 to 1) that is consistent with `failed` failures in `runs`
 /// runs, at 95 % confidence. This is the exact one-sided Clopper-Pearson bound. Returns 1 if there
 /// were no runs.
-pub(super) fn failure_rate_upper_bound(failed: u64, runs: u64) -> f64 {
+pub(crate) fn failure_rate_upper_bound(failed: u64, runs: u64) -> f64 {
     if failed >= runs {
         return 1.0;
     }
@@ -50,7 +50,7 @@ fn probability_of_at_most(failed: u64, runs: u64, rate: f64) -> f64 {
 
 /// Returns the sentence that states the number of failed runs and the bound on the failure rate. It
 /// is printed after many runs, and has no line break.
-pub(super) fn failure_rate_sentence(failed: u64, runs: u64) -> String {
+pub(crate) fn failure_rate_sentence(failed: u64, runs: u64) -> String {
     let found = format!("{} of {} failed", format_with_commas(failed), format_with_commas(runs));
     if failed >= runs {
         return format!("{found}: the failure rate may be as high as 100 %");
@@ -63,7 +63,7 @@ pub(super) fn failure_rate_sentence(failed: u64, runs: u64) -> String {
 
 /// Formats a rate as a percentage with two significant digits. It rounds up, so that the statement
 /// "failure rate below X" stays true.
-pub(super) fn format_percentage(rate: f64) -> String {
+pub(crate) fn format_percentage(rate: f64) -> String {
     let percent = 100.0 * rate;
     let exponent = percent.log10().floor();
     let unit = 10_f64.powf(exponent - 1.0);

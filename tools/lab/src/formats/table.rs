@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, fmt::Write};
 
 use protocol::{Clock, RunRecord, Section};
 
-use super::confidence::{failure_rate_upper_bound, format_percentage};
+use crate::formats::confidence::{failure_rate_upper_bound, format_percentage};
 
 /// How many failing seeds are listed per test. The smallest are kept, since runs finish in no
 /// particular order.
@@ -80,14 +80,14 @@ impl TestStatistics {
 }
 
 /// All rows, in the order of the tests.
-pub(super) struct SummaryTable {
+pub(crate) struct SummaryTable {
     clock: Clock,
     rows: Vec<TestStatistics>,
 }
 
 impl SummaryTable {
     /// Creates a table of tests that have not run yet.
-    pub(super) fn new(
+    pub(crate) fn new(
         clock: Clock,
         tests: impl Iterator<Item = (&'static str, &'static str)>,
     ) -> Self {
@@ -100,7 +100,7 @@ impl SummaryTable {
     }
 
     /// Adds a run to the row of its test.
-    pub(super) fn add(&mut self, passed: bool, record: &RunRecord) {
+    pub(crate) fn add(&mut self, passed: bool, record: &RunRecord) {
         let names_it =
             |row: &&mut TestStatistics| row.part == record.part && row.name == record.test;
         if let Some(row) = self.rows.iter_mut().find(names_it) {
@@ -110,7 +110,7 @@ impl SummaryTable {
 
     /// Formats the rows of all tests that ran, under a heading. The column `rate below` is the
     /// bound from [`failure_rate_upper_bound`].
-    pub(super) fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let clock = if self.clock == Clock::Virtual { "virtual max s" } else { "clock max s" };
         let heading =
             ["test", "passed", "failed", "rate below", "wall max s", clock, "failing seeds"];

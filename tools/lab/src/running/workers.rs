@@ -24,16 +24,18 @@ use tokio::{
     time::{Instant, sleep_until, timeout},
 };
 
-use super::{
-    attempt::execute_job,
-    extra_tests::{self, ExtraTestResults},
-    last_screen::FailedRuns,
-    plan::{Job, Plan, Queue},
-    report::{JobOutcome, Reporter, Totals, WorkerEvent},
-    saved_results::ResultSaver,
-    session::JobContext,
-    smallest,
-    writers::new_reporter,
+use crate::{
+    explaining::last_screen::FailedRuns,
+    formats::writers::new_reporter,
+    running::{
+        attempt::execute_job,
+        extra_tests::{self, ExtraTestResults},
+        plan::{Job, Plan, Queue},
+        report::{JobOutcome, Reporter, Totals, WorkerEvent},
+        saved_results::ResultSaver,
+        session::JobContext,
+        smallest,
+    },
 };
 
 /// The capacity of the channel from the workers to the reporter. If nobody reads the report (as in
@@ -44,18 +46,18 @@ const EVENT_CHANNEL_CAPACITY: usize = 1024;
 const THREADS_MAX: usize = 4;
 
 /// Executes all runs of `plan`, reports them, and returns the exit status.
-pub(super) fn run(plan: Plan) -> io::Result<u8> {
+pub(crate) fn run(plan: Plan) -> io::Result<u8> {
     warn_about_machine_and_build(&plan);
     new_runtime(plan.jobs.get())?.block_on(run_plan(plan))
 }
 
 /// Creates the runtime that supervises up to `jobs` parallel runs.
-pub(super) fn new_runtime(jobs: usize) -> io::Result<Runtime> {
+pub(crate) fn new_runtime(jobs: usize) -> io::Result<Runtime> {
     Builder::new_multi_thread().worker_threads(jobs.min(THREADS_MAX)).enable_all().build()
 }
 
 /// Prints a warning for each reason why the runs of `plan` may not show what the user expects.
-pub(super) fn warn_about_machine_and_build(plan: &Plan) {
+pub(crate) fn warn_about_machine_and_build(plan: &Plan) {
     if let Some(warning) = machine_limitation_warning(plan) {
         print_note(&format!("warning: {warning}"));
     }
@@ -125,7 +127,7 @@ async fn run_plan(plan: Plan) -> io::Result<u8> {
 
 /// Executes the runs of `plan` without reporting them, and passes them to `on_finished` in the
 /// plan's order, up to the first that fails. The later runs are abandoned.
-pub(super) async fn run_until_first_failure(
+pub(crate) async fn run_until_first_failure(
     plan: Plan,
     mut on_finished: impl FnMut(Job, JobOutcome),
 ) -> io::Result<()> {

@@ -12,11 +12,11 @@ use runner::{
     },
 };
 
-use super::{
+use crate::explaining::failure::{build_and_save_report, heading_and_short_message};
+use crate::running::{
     plan::{Job, Plan},
     report::{JobOutcome, Reporter, Totals},
 };
-use crate::failure::{build_and_save_report, heading_and_short_message};
 
 /// The number of lines that the results of a part should not exceed, however many tests fail. The
 /// `=== RUN` lines do not count.
@@ -27,7 +27,7 @@ const LINES_RESERVED_FOR_SUMMARY: usize = 32;
 /// Writes runs in the order of the plan, whatever order they finish in. The first unfinished run is
 /// written as it progresses, and later runs are buffered. A failure gets a whole report here
 /// only if the plan has no other test.
-pub(super) struct GoTestReporter<W> {
+pub(crate) struct GoTestReporter<W> {
     out: W,
     slots: Vec<BufferedRun>,
     /// The index of the first unfinished run.
@@ -73,7 +73,7 @@ struct PackageTotals {
 }
 
 impl<W: Write> GoTestReporter<W> {
-    pub(super) fn new(out: W, plan: &Plan) -> Self {
+    pub(crate) fn new(out: W, plan: &Plan) -> Self {
         let slot = |case: &TestCase| {
             // The course's Makefile of 2026 passes `-v` by default.
             let is_verbose =

@@ -13,7 +13,7 @@ use runner::{
     suites,
 };
 
-use super::{
+use crate::running::{
     hangs::HangCounts,
     plan::{Job, Plan},
     traces::TraceFileAllocator,

@@ -6,7 +6,7 @@ use diagnosis::Diagnosis;
 use protocol::{Failure, FailureKind, RunRecord, Symptom, TaskLocation, TaskState};
 use runner::workspace;
 
-use super::screen::{Explanation, Part};
+use crate::explaining::screen::{Explanation, Part};
 
 /// The maximum number of characters that are quoted of a source line.
 const CODE_CHARS_MAX: usize = 70;
@@ -18,7 +18,7 @@ const UNINVOLVED_LINES_MAX: usize = 3;
 
 /// Returns whether a task that waits for too long could have led to this failure. It cannot explain
 /// a wrong value, a wrong delivery or a violated invariant, which has no location in a test.
-pub(super) fn may_come_from_waiting(failure: &Failure, symptom: Option<Symptom>) -> bool {
+pub(crate) fn may_come_from_waiting(failure: &Failure, symptom: Option<Symptom>) -> bool {
     let is_open = matches!(symptom, None | Some(Symptom::Waiting | Symptom::Other));
     has_stalled(failure)
         || is_open && failure.kind != FailureKind::Apply && !failure.file.is_empty()
@@ -30,7 +30,7 @@ fn has_stalled(failure: &Failure) -> bool {
 
 /// Adds the tasks that are involved in a failure to its explanation, and other waiting tasks if
 /// `needs_others` is true.
-pub(super) fn add_tasks(
+pub(crate) fn add_tasks(
     explanation: &mut Explanation,
     record: &RunRecord,
     diagnosis: Option<&Diagnosis>,
@@ -56,7 +56,7 @@ pub(super) fn add_tasks(
 }
 
 /// Returns a line for all tasks that the failure itself does not list, for the full report.
-pub(super) fn tasks_missing_from_places(record: &RunRecord, failure: &Failure) -> String {
+pub(crate) fn tasks_missing_from_places(record: &RunRecord, failure: &Failure) -> String {
     let missing = record.tasks.iter().filter(|tasks| !failure.places.contains(&tasks.sentence));
     missing.map(|tasks| format_with_code(tasks) + "\n").collect()
 }

@@ -24,14 +24,14 @@ use runner::{
     suites::{self, Suite},
 };
 
-use super::{
+use crate::{
     cli::{self, OutputFormat},
-    extra_tests,
+    running::extra_tests,
 };
 
 /// The reason why the request is refused before any test runs.
 #[derive(Debug)]
-pub(super) enum RequestError {
+pub(crate) enum RequestError {
     /// A pattern is invalid or matches no test.
     Unmatched(SelectionError),
     /// The options do not fit together, or the trace file cannot be written.
@@ -52,7 +52,7 @@ impl RequestError {
 
 impl RequestError {
     /// Prints why nothing was run, and returns the exit status.
-    pub(super) fn print(&self) -> u8 {
+    pub(crate) fn print(&self) -> u8 {
         print_note(&format!("error: {self}"));
         self.exit_code()
     }
@@ -68,56 +68,56 @@ impl fmt::Display for RequestError {
 }
 
 /// All runs of one invocation of `lab test`.
-pub(super) struct Plan {
+pub(crate) struct Plan {
     /// The tests, grouped by package.
-    pub(super) cases: Vec<TestCase>,
+    pub(crate) cases: Vec<TestCase>,
     /// The Go packages, such as `6.824/raft`, whose official tests are all in `cases`.
-    pub(super) whole: Vec<&'static str>,
+    pub(crate) whole: Vec<&'static str>,
     /// Runs per test.
-    pub(super) runs: NonZeroU64,
+    pub(crate) runs: NonZeroU64,
     /// Seed of the first run of every test.
-    pub(super) seed: u64,
+    pub(crate) seed: u64,
     /// If this is not empty, it has the seed of each of `cases`, and whether that run is strict.
     listed_runs: Vec<(u64, bool)>,
-    pub(super) clock: Clock,
+    pub(crate) clock: Clock,
     /// The number of parallel runs.
-    pub(super) jobs: NonZeroUsize,
+    pub(crate) jobs: NonZeroUsize,
     /// Overrides the clock's default time limit per run.
-    pub(super) timeout: Option<Duration>,
-    pub(super) trace: Option<PathBuf>,
-    pub(super) check_determinism: bool,
+    pub(crate) timeout: Option<Duration>,
+    pub(crate) trace: Option<PathBuf>,
+    pub(crate) check_determinism: bool,
     /// The schedule file whose faults replace the random ones. The path is leaked, so that `Job`
     /// can be `Copy`.
-    pub(super) schedule: Option<&'static Path>,
-    pub(super) format: OutputFormat,
+    pub(crate) schedule: Option<&'static Path>,
+    pub(crate) format: OutputFormat,
     /// Whether the text is that of `go test -v`, or `None` to follow each test's edition.
-    pub(super) verbose: Option<bool>,
+    pub(crate) verbose: Option<bool>,
     /// If true, warnings fail official tests too.
     strict: bool,
     /// Extra tests that were not requested. Each is run once, and then with further seeds while
     /// there is time.
-    pub(super) beyond: Vec<TestCase>,
+    pub(crate) beyond: Vec<TestCase>,
     /// If true, a failed run is not repeated at once, because one failure is chosen and explained
     /// after all runs.
-    pub(super) explains_one_failure: bool,
+    pub(crate) explains_one_failure: bool,
 }
 
 /// One combination of test and seed.
 #[derive(Clone, Copy)]
-pub(super) struct Job {
+pub(crate) struct Job {
     /// The job's index in the plan.
-    pub(super) index: u64,
-    pub(super) case: TestCase,
-    pub(super) seed: u64,
+    pub(crate) index: u64,
+    pub(crate) case: TestCase,
+    pub(crate) seed: u64,
     /// The schedule file whose faults replace the random ones, copied from the plan.
-    pub(super) schedule: Option<&'static Path>,
+    pub(crate) schedule: Option<&'static Path>,
     /// If true, a warning fails the run.
-    pub(super) strict: bool,
+    pub(crate) strict: bool,
 }
 
 /// A set of runs that has its own workers, and so its own limit on parallel runs.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Queue {
+pub(crate) enum Queue {
     Ordinary,
     /// Runs that wait for real processes, as in Lab 1, and leave the CPUs to the ordinary ones.
     MostlyAsleep,
@@ -125,7 +125,7 @@ pub(super) enum Queue {
 
 impl Plan {
     /// Builds the plan from the command line.
-    pub(super) fn new(args: cli::TestArgs) -> Result<Self, RequestError> {
+    pub(crate) fn new(args: cli::TestArgs) -> Result<Self, RequestError> {
         // No pattern means all tests, so `--extra` is implied.
         let extra = args.choice.extra || args.choice.patterns.is_empty();
         let all = suites::cases();
@@ -163,7 +163,7 @@ impl Plan {
     }
 
     /// Plans these runs on the virtual clock. Each has a test, a seed, and whether it is strict.
-    pub(super) fn of_runs(runs: &[(TestCase, u64, bool)], jobs: Option<NonZeroUsize>) -> Self {
+    pub(crate) fn of_runs(runs: &[(TestCase, u64, bool)], jobs: Option<NonZeroUsize>) -> Self {
         Self {
             cases: runs.iter().map(|(case, ..)| *case).collect(),
             whole: Vec::new(),
@@ -186,14 +186,14 @@ impl Plan {
 
     /// Returns the number of requested runs. On overflow it returns `u64::MAX`, which is harmless
     /// because so many runs would never finish anyway.
-    pub(super) fn len(&self) -> u64 {
+    pub(crate) fn len(&self) -> u64 {
         self.runs.get().saturating_mul(self.cases.len() as u64)
     }
 
     /// Returns the run at `index`. Every test runs once before any test runs with the next seed, so
     /// that a test that always fails shows up in the first minute of a long series of runs. The
     /// unrequested extra tests come last.
-    pub(super) fn job_at(&self, index: u64) -> Option<Job> {
+    pub(crate) fn job_at(&self, index: u64) -> Option<Job> {
         let (tests, asked) = (self.cases.len() as u64, self.len());
         let (cases, place, round) = match index.checked_sub(asked) {
             None => (&self.cases, index % tests, index / tests),
@@ -216,13 +216,13 @@ impl Plan {
     }
 
     /// Returns whether the user requested this run.
-    pub(super) fn is_requested(&self, job: &Job) -> bool {
+    pub(crate) fn is_requested(&self, job: &Job) -> bool {
         job.index < self.len()
     }
 
     /// Returns the queue from which a worker takes this run, or `None` if the run is exempt from
     /// the limit on parallel runs.
-    pub(super) fn queue_of(&self, job: &Job) -> Option<Queue> {
+    pub(crate) fn queue_of(&self, job: &Job) -> Option<Queue> {
         let may_overlap = self.jobs > NonZeroUsize::MIN && self.runs == NonZeroU64::MIN;
         // The official tests of real processes sleep for up to a minute, and their timing checks
         // have whole seconds to spare. The checks of rules, whose runs are listed, wait for events.
@@ -240,37 +240,37 @@ impl Plan {
     }
 
     /// Returns whether each test runs once and the results are written as text.
-    pub(super) fn is_text_report_of_single_runs(&self) -> bool {
+    pub(crate) fn is_text_report_of_single_runs(&self) -> bool {
         self.runs == NonZeroU64::MIN && self.format == OutputFormat::Text
     }
 
     /// Returns whether each test runs with many seeds and the results are written as text, without
     /// a determinism check. This is also called a soak run.
-    pub(super) fn is_text_report_of_many_runs(&self) -> bool {
+    pub(crate) fn is_text_report_of_many_runs(&self) -> bool {
         self.runs.get() > 1 && self.format == OutputFormat::Text && !self.check_determinism
     }
 
     /// Returns the clock to name in the report: the real clock if all tests require it, and
     /// otherwise the requested clock.
-    pub(super) fn effective_clock(&self) -> Clock {
+    pub(crate) fn effective_clock(&self) -> Clock {
         if self.cases.iter().all(|case| case.real_clock) { Clock::Real } else { self.clock }
     }
 
     /// Returns whether the seed determines all randomness that the code under test gets from the
     /// system.
-    pub(super) fn seed_controls_all_randomness(&self) -> bool {
+    pub(crate) fn seed_controls_all_randomness(&self) -> bool {
         self.suites().iter().all(|suite| suite.listing.seedable)
     }
 
     /// Returns the suites that contain the tests.
-    pub(super) fn suites(&self) -> Vec<&'static Suite> {
+    pub(crate) fn suites(&self) -> Vec<&'static Suite> {
         let has_one =
             |suite: &&Suite| self.cases.iter().any(|case| suite.listing.tests.contains(case));
         suites::all().iter().filter(has_one).collect()
     }
 
     /// Returns the specification for one run of `job`.
-    pub(super) fn spec(&self, job: &Job, trace: TraceMode) -> RunSpec {
+    pub(crate) fn spec(&self, job: &Job, trace: TraceMode) -> RunSpec {
         let play = self
             .schedule
             .map_or(FaultSelection::Chance, |file| FaultSelection::Schedule(file.to_owned()));

@@ -7,11 +7,15 @@ use protocol::{
 };
 use runner::{child::FinishedRun, failure::is_handout_todo_panic};
 
-use super::{determinism, hints, plan::Job, report::JobOutcome, session::JobContext, view};
+use crate::{
+    hints,
+    running::{determinism, plan::Job, report::JobOutcome, session::JobContext},
+    view,
+};
 
 /// Returns the `make` command that replays the run. If `twice` is true, the command also checks
 /// determinism.
-pub(super) fn replay_command(job: &Job, clock: Clock, twice: bool) -> String {
+pub(crate) fn replay_command(job: &Job, clock: Clock, twice: bool) -> String {
     let clock = if clock == Clock::Real && !job.case.real_clock { " CLOCK=real" } else { "" };
     let check = if twice { " CHECK=1" } else { "" };
     let (part, pattern, raft) =
@@ -26,7 +30,7 @@ pub(super) fn replay_command(job: &Job, clock: Clock, twice: bool) -> String {
 
 /// Returns the command that opens the run in a debugger. Returns `None` unless the failure is a
 /// hang, a deadlock or a panic, and the run would be the same in the debugger.
-pub(super) fn debug_command(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
+pub(crate) fn debug_command(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
     let is_stuck =
         matches!(failure.kind, FailureKind::Hang | FailureKind::Deadlock | FailureKind::Panic);
     let same = clock == Clock::Virtual
@@ -38,7 +42,7 @@ pub(super) fn debug_command(job: &Job, clock: Clock, failure: &Failure) -> Optio
 }
 
 /// Returns the command that opens the run in the browser, if `lab play` can show it.
-pub(super) fn play_command(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
+pub(crate) fn play_command(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
     let lab = course::lab_of_part(job.case.part);
     let is_playable = lab.is_playable() || *lab == course::FOUNDATION;
     (is_playable && can_be_shrunk(job, clock, failure)).then(|| {
@@ -54,7 +58,7 @@ pub(super) fn play_command(job: &Job, clock: Clock, failure: &Failure) -> Option
 /// For a failure in Lab 4B, returns the `make explore-4B` command, which tries all faults during a
 /// shard move. That finds most causes in seconds, and in fewer steps than shrinking the run of a
 /// whole test would leave.
-pub(super) fn explore_command(job: &Job, failure: &Failure) -> Option<String> {
+pub(crate) fn explore_command(job: &Job, failure: &Failure) -> Option<String> {
     let is_relevant = job.case.part == "4B"
         && !failure.kind.is_framework_or_machine_fault()
         && !is_handout_todo_panic(failure);
@@ -63,7 +67,7 @@ pub(super) fn explore_command(job: &Job, failure: &Failure) -> Option<String> {
 }
 
 /// Returns the command that shrinks the run, if it can be shrunk.
-pub(super) fn shrink_command(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
+pub(crate) fn shrink_command(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
     can_be_shrunk(job, clock, failure).then(|| {
         format!(
             "make shrink TEST={} SEED={}{}",
@@ -76,7 +80,7 @@ pub(super) fn shrink_command(job: &Job, clock: Clock, failure: &Failure) -> Opti
 
 /// Returns whether `lab shrink` can reduce this failed run to fewer faults. That requires a run
 /// whose message and server faults were chosen at random, and that does not take minutes.
-pub(super) fn can_be_shrunk(job: &Job, clock: Clock, failure: &Failure) -> bool {
+pub(crate) fn can_be_shrunk(job: &Job, clock: Clock, failure: &Failure) -> bool {
     let has_network = course::lab_of_part(job.case.part).programs.is_empty()
         && !["labgob", "labrpc"].contains(&job.case.part);
     let has_random_faults = clock == Clock::Virtual && job.schedule.is_none();
@@ -87,12 +91,12 @@ pub(super) fn can_be_shrunk(job: &Job, clock: Clock, failure: &Failure) -> bool 
 }
 
 /// Returns the command that explains the test, if it is one of the course's.
-pub(super) fn hint_command(case: &TestCase) -> Option<String> {
+pub(crate) fn hint_command(case: &TestCase) -> Option<String> {
     hints::has_hint(case).then(|| format!("make hint TEST={}", hints::unique_pattern(case)))
 }
 
 /// Repeats a failed run with tracing, which is too expensive to be always on.
-pub(super) async fn rerun_failure_with_tracing(
+pub(crate) async fn rerun_failure_with_tracing(
     session: &JobContext,
     job: &Job,
     outcome: &mut JobOutcome,
@@ -160,7 +164,7 @@ pub(super) async fn rerun_failure_with_tracing(
 /// Finds where the tasks waited when one of the test's checks failed, for example because a call
 /// had not returned in time. The failed run cannot tell, because failing drops its servers. So the
 /// run is repeated, and stopped at the last tick of the clock before the failure.
-pub(super) async fn locate_tasks_before_failure(
+pub(crate) async fn locate_tasks_before_failure(
     session: &JobContext,
     job: &Job,
     outcome: &mut JobOutcome,
@@ -182,7 +186,7 @@ pub(super) async fn locate_tasks_before_failure(
 }
 
 /// Returns whether the run was stopped for taking too long.
-pub(super) fn is_hang(failure: &Failure) -> bool {
+pub(crate) fn is_hang(failure: &Failure) -> bool {
     failure.kind.is_detected_by_watchdog()
 }
 

@@ -11,15 +11,18 @@ use std::{
 use protocol::RuleStatistics;
 use runner::bar::Bar;
 
-use super::{
-    failure::replay_command_for_outcome,
-    plan::{Job, Plan},
-    progress_bar, replay,
-    report::{JobOutcome, Reporter, Totals},
+use crate::{
+    explaining::failure::replay_command_for_outcome,
+    formats::progress_bar,
+    running::{
+        plan::{Job, Plan},
+        replay,
+        report::{JobOutcome, Reporter, Totals},
+    },
 };
 
 /// Accumulates the results of all runs for each rule.
-pub(super) struct Figure2Reporter<W> {
+pub(crate) struct Figure2Reporter<W> {
     out: W,
     bar: Bar,
     rows: Vec<RuleResults>,
@@ -66,7 +69,7 @@ impl RuleResults {
 }
 
 impl<W: Write> Figure2Reporter<W> {
-    pub(super) fn new(out: W, plan: &Plan) -> Self {
+    pub(crate) fn new(out: W, plan: &Plan) -> Self {
         Self { out, bar: progress_bar::new_progress_bar(plan), rows: Vec::new(), unexplained: None }
     }
 }

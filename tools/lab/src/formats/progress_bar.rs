@@ -2,7 +2,7 @@
 
 use runner::bar::Bar;
 
-use super::{plan::Plan, report::Totals};
+use crate::running::{plan::Plan, report::Totals};
 
 /// Returns a progress bar for all runs of a plan. It is hidden if each test runs only once, because
 /// that takes little time.

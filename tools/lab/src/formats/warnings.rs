@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 
 use runner::words::SINGLE_RUN_WARNING_HEADING;
 
-use super::{plan::Job, replay, report::JobOutcome};
+use crate::running::{plan::Job, replay, report::JobOutcome};
 
 /// The number of tests whose warning is printed. One bug usually shows in many tests.
 const TESTS_SHOWN_MAX: usize = 3;
 
 /// Collects the warnings of all runs.
 #[derive(Default)]
-pub(super) struct Warnings {
+pub(crate) struct Warnings {
     /// The number of runs that passed with a warning.
     runs: u64,
     /// The first warning of each test, by part and name.
@@ -33,7 +33,7 @@ struct Warning {
 impl Warnings {
     /// Records the warning of a finished run, if it has one. For each test, only the warning of the
     /// earliest run in the plan is kept.
-    pub(super) fn record_run(&mut self, job: &Job, outcome: &JobOutcome) {
+    pub(crate) fn record_run(&mut self, job: &Job, outcome: &JobOutcome) {
         let record = &outcome.record;
         if let Some(note) = &record.unchecked
             && self.unchecked.as_ref().is_none_or(|(index, _)| job.index < *index)
@@ -51,7 +51,7 @@ impl Warnings {
 
     /// Returns the lines to print, or an empty string if there is nothing to report. Failures
     /// matter more, so fewer warnings are shown if there are any.
-    pub(super) fn text(&self, has_failures: bool) -> String {
+    pub(crate) fn text(&self, has_failures: bool) -> String {
         let shown = if has_failures { 1 } else { TESTS_SHOWN_MAX };
         let mut text = match self.runs {
             0 => String::new(),

@@ -9,17 +9,17 @@ use std::{
 use protocol::{Failure, FailureKind, RunRecord, TraceMode};
 use runner::child::SectionEventCallback;
 
-use super::{plan::Job, replay::is_hang, report::JobOutcome, session::JobContext};
+use crate::running::{plan::Job, replay::is_hang, report::JobOutcome, session::JobContext};
 
 /// Events longer than this are truncated in messages.
 const EVENT_CHARS_MAX: usize = 400;
 
 /// The note that is printed when two runs with the same seed differ. It lists the usual causes.
-pub(super) const NONDETERMINISM_CAUSES_NOTE: &str = "the seed does not control threads, or random bytes that are read \
+pub(crate) const NONDETERMINISM_CAUSES_NOTE: &str = "the seed does not control threads, or random bytes that are read \
     from /dev/urandom or the CPU: see docs/src/network.md";
 
 /// Runs `job` twice and compares the runs.
-pub(super) async fn run_twice_and_compare(
+pub(crate) async fn run_twice_and_compare(
     session: &JobContext,
     job: &Job,
     scratch: &Path,

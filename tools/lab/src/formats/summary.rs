@@ -8,18 +8,20 @@ use protocol::{
 };
 use runner::bar::Bar;
 
-use super::{
-    failure,
-    plan::{Job, Plan},
-    progress_bar,
-    report::{JobOutcome, Reporter, Totals},
+use crate::{
+    explaining::failure,
+    formats::progress_bar,
+    running::{
+        plan::{Job, Plan},
+        report::{JobOutcome, Reporter, Totals},
+    },
 };
 
 /// How many failures of one lab are printed. The first gets a whole report, and the others a line.
 const FAILURES_PER_LAB_MAX: u64 = 5;
 
 /// Writes the report of `--format summary`.
-pub(super) struct SummaryReporter<W> {
+pub(crate) struct SummaryReporter<W> {
     out: W,
     bar: Bar,
     rows: Vec<Row>,
@@ -76,7 +78,7 @@ fn format_line(lab: &str, official: &str, extra: &str, result: &str) -> String {
 }
 
 impl<W: Write> SummaryReporter<W> {
-    pub(super) fn new(out: W, plan: &Plan) -> Self {
+    pub(crate) fn new(out: W, plan: &Plan) -> Self {
         let row = |lab| {
             let mut row = Row { lab, official: Counts::default(), extra: Counts::default() };
             for case in plan.cases.iter().filter(|case| lab_of_part(case.part) == lab) {

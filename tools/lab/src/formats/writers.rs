@@ -2,9 +2,13 @@
 
 use std::io;
 
-use super::{
-    cli::OutputFormat, figure2::Figure2Reporter, jsonl::JsonlReporter, official::GoTestReporter,
-    plan::Plan, report::Reporter, soak::ManyRunsReporter, summary::SummaryReporter,
+use crate::{
+    cli::OutputFormat,
+    formats::{
+        figure2::Figure2Reporter, jsonl::JsonlReporter, official::GoTestReporter,
+        soak::ManyRunsReporter, summary::SummaryReporter,
+    },
+    running::{plan::Plan, report::Reporter},
 };
 
 /// Creates the reporter for the plan's output format. It writes to standard output.

@@ -1,0 +1,8 @@
+//! Explains a failed run. `last_screen` chooses the one failure that a command with several tests
+//! explains, `failure` formats it, and `screen` fits it into 20 lines.
+
+pub(crate) mod failure;
+pub(crate) mod last_events;
+pub(crate) mod last_screen;
+pub(crate) mod screen;
+pub(crate) mod task_lines;

@@ -1,0 +1,23 @@
+//! Plans the runs of a command, and executes them.
+//!
+//! | file | purpose |
+//! | --- | --- |
+//! | `plan` | plans the runs and checks that they are possible |
+//! | `workers` | executes runs in parallel and handles Ctrl-C |
+//! | `session`, `attempt` | executes one job, and repeats it if needed (`determinism`, `replay`) |
+//! | `extra_tests` | runs the quick extra tests after a part |
+//! | `report` | defines the types that carry results |
+//! | `saved_results` | saves the results for `make next` and `make progress` |
+
+pub(crate) mod attempt;
+pub(crate) mod determinism;
+pub(crate) mod extra_tests;
+pub(crate) mod hangs;
+pub(crate) mod plan;
+pub(crate) mod replay;
+pub(crate) mod report;
+pub(crate) mod saved_results;
+pub(crate) mod session;
+pub(crate) mod smallest;
+pub(crate) mod traces;
+pub(crate) mod workers;
