@@ -9,8 +9,8 @@ use runner::{bar::Bar, exit};
 use serde::Serialize;
 use trace::Trace;
 
-use crate::explaining::failure::replay_command_for_outcome;
 use crate::{
+    explaining::failure::replay_command_for_outcome,
     formats::{confidence::failure_rate_upper_bound, progress_bar},
     running::{
         plan::{Job, Plan},

@@ -12,10 +12,12 @@ use runner::{
     },
 };
 
-use crate::explaining::failure::{build_and_save_report, heading_and_short_message};
-use crate::running::{
-    plan::{Job, Plan},
-    report::{JobOutcome, Reporter, Totals},
+use crate::{
+    explaining::failure::{build_and_save_report, heading_and_short_message},
+    running::{
+        plan::{Job, Plan},
+        report::{JobOutcome, Reporter, Totals},
+    },
 };
 
 /// The number of lines that the results of a part should not exceed, however many tests fail. The
