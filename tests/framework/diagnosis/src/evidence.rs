@@ -260,7 +260,7 @@ impl<'a> Evidence<'a> {
         let fate = match (entry.committed, replacement) {
             (Some(_), _) => "it is committed".to_owned(),
             (None, Some(other)) => format!("an entry of term {} is committed instead", other.term),
-            (None, None) => "no leader announces its commit".to_owned(),
+            (None, None) => "no message shows its outcome".to_owned(),
         };
         let (server, index, term) = (server_name(entry.server), entry.index, entry.term);
         format!("{server} sends {what} as log entry {index} of term {term}; {fate}")

@@ -162,7 +162,8 @@ async fn list_results(checker: &mut Checker, places: &[Place], explains: bool) -
             None if checker.has_skipped_rule(place.step, place.milestone) => "open  ",
             None => "passed",
         };
-        print_line(&format!("{word}  {}  {}", place.step.name, place.milestone.title))?;
+        let limit = if unmet.is_none() && place.is_last() { " (only its rules)" } else { "" };
+        print_line(&format!("{word}  {}  {}{limit}", place.step.name, place.milestone.title))?;
         let Some(mut unmet) = unmet else { continue };
         code = FAILED;
         if explains {
