@@ -260,6 +260,11 @@ pub(crate) const LOG: &[Milestone] = &[
                 tests: &["TestOlderLogLoses"],
             },
             Rule {
+                id: "newer-log-gets-vote",
+                statement: "A newer last term counts as more up to date, even in a shorter log.",
+                tests: &["TestNewerLogWins"],
+            },
+            Rule {
                 id: "rejection-backs-up",
                 statement: "A follower rejects any request whose previous entry it lacks, even a \
                             heartbeat, and the leader tries again from an earlier index.",
@@ -449,7 +454,7 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
                 id: "snapshot-keeps-last-term",
                 statement: "The index and term of the snapshot's last entry take the place of that \
                             entry.",
-                tests: &["TestVoterWithEmptyLog"],
+                tests: &["TestVoterWithEmptyLog", "TestTrimmedInLaterTerm"],
             },
             Rule {
                 id: "request-inside-snapshot",

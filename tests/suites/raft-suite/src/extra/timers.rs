@@ -293,6 +293,9 @@ async fn mismatched_append_resets_election_timer_2b(sim: Sim) {
         cfg.net().lose_held(&end);
         (0..3).for_each(|i| cfg.net().keep_no_requests(cfg.endpoint_name(old, i)));
         cfg.heal();
+        // A command for the old leader would become a conflicting entry, which only a later
+        // milestone replaces.
+        cfg.roles().await;
     }
     cfg.one(cfg.random_command(), 3, true).await;
     cfg.skip_if_no_attempt_succeeded(played);

@@ -21,6 +21,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "2B" Extra "TestFollowersWait2B" followers_wait_for_commit_2b "Test (2B): the followers wait for the commit";
     "2B" Extra "TestShorterLogLoses2B" shorter_log_loses_2b "Test (2B): a candidate lacks a committed entry";
     "2B" Extra "TestOlderLogLoses2B" older_log_loses_2b "Test (2B): a candidate's log is longer but older";
+    "2B" Extra "TestNewerLogWins2B" newer_log_wins_2b "Test (2B): a candidate's log is shorter but newer";
     "2B" Extra "TestMissedEntries2B" follower_gets_missed_entries_2b "Test (2B): a new leader finds a follower behind";
     "2B" Extra "TestConflictReplaced2B" conflict_is_replaced_2b "Test (2B): an old leader's entries are replaced";
     "2B" Extra "TestCommitLimit2B" commit_stops_at_request_2b "Test (2B): a heartbeat reaches a conflicting log";
@@ -281,6 +282,31 @@ async fn older_log_loses_2b(sim: Sim) {
          one entry of a later term."
     ));
     check_candidate_loses(&cfg, all).await;
+}
+
+/// Goal: a later last term wins a vote, even against a longer log (§5.4.1).
+/// Method: only two servers are left, one with two old entries and one with a newer entry. No entry
+/// is committed, so none needs to be replaced yet.
+/// Error: RequestVote requires both the last term and the last index to be at least its own.
+async fn newer_log_wins_2b(sim: Sim) {
+    let cfg = Config::for_script(&sim, 3);
+    let [new, follower, old] = let_logs_diverge(&cfg, &[]).await;
+    let (term, _) = cfg.state(new);
+    cfg.net().hold_replies(cfg.endpoint_name(new, follower));
+    cfg.submit(new, 201);
+    cfg.sleep_ms(HEARTBEAT_MS).await;
+    cfg.disconnect(new);
+    cfg.connect(old);
+    cfg.tell(format!(
+        "Leader {old} was cut off, and appended two entries. Its successor got one command while \
+         it was connected to server {follower}. Then only servers {old} and {follower} were connected."
+    ));
+    let has_won = |i| matches!(cfg.state(i), (now, true) if now > term);
+    cfg.require(
+        cfg.within(CATCH_UP_MS, &|| has_won(follower) || has_won(old)).await,
+        "Neither won an election within ten seconds.",
+    );
+    cfg.end("");
 }
 
 /// Goal: a leader finds out where a follower's log ends, and sends the rest (§5.3).

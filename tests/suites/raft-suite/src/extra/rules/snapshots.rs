@@ -18,6 +18,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "2D" Extra "TestSavedTogether2D" snapshot_and_log_are_one_save_2d "Test (2D): a snapshot and its log are one save";
     "2D" Extra "TestOlderSnapshotCall2D" older_snapshot_call_2d "Test (2D): the service passes an older snapshot";
     "2D" Extra "TestVoterWithEmptyLog2D" voter_with_empty_log_2d "Test (2D): a voter's last entry is in its snapshot";
+    "2D" Extra "TestTrimmedInLaterTerm2D" snapshot_in_later_term_2d "Test (2D): a snapshot is taken in a later term than its last entry";
     "2D" Extra "TestRequestInSnapshot2D" request_begins_in_snapshot_2d "Test (2D): a request begins inside the follower's snapshot";
     "2D" Extra "TestBackUpAfterTrim2D" back_up_after_snapshot_2d "Test (2D): a leader with a trimmed log backs up";
     "2D" Extra "TestSnapshotKept2D" later_saves_keep_snapshot_2d "Test (2D): saves after a restart keep the snapshot";
@@ -129,6 +130,25 @@ async fn voter_with_empty_log_2d(sim: Sim) {
     cfg.tell(format!(
         "Server {behind} missed entry 2. Server {voter} took a snapshot up to that entry, which \
          was its last."
+    ));
+    check_candidate_loses(&cfg, all).await;
+}
+
+/// Goal: a snapshot has the term of its last entry (§7).
+/// Method: a server that lacks an entry takes a snapshot after its term has risen, and asks for votes.
+/// Error: the snapshot gets the current term, which makes the log look more up to date.
+async fn snapshot_in_later_term_2d(sim: Sim) {
+    let cfg = Config::for_script(&sim, 3);
+    let all @ [leader, voter, behind] = commit_on_all(&cfg, 1).await;
+    let (term, _) = cfg.state(leader);
+    cfg.disconnect(behind);
+    cfg.commit_on(&[leader, voter], 2.into()).await;
+    cfg.within(TIMEOUT_MS, &|| cfg.state(behind).0 > term).await;
+    cfg.take_snapshot(behind, 1);
+    cfg.tell(format!(
+        "Server {behind} missed entry 2. In term {}, it took a snapshot up to entry 1, which is \
+         from term {term}.",
+        cfg.state(behind).0
     ));
     check_candidate_loses(&cfg, all).await;
 }
