@@ -434,8 +434,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Returns a line for each server about which something is known, for a failure report. Does
-    /// not block.
+    /// Returns what is known about the servers, as lines of a failure report. Does not block.
     pub fn server_status_lines(&self) -> Vec<String> {
         let Some(slots) = self.slots.try_lock() else {
             return vec![
@@ -443,6 +442,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                     .into(),
             ];
         };
+        let mut disconnected = Vec::new();
         let line = |(i, slot): (usize, &ServerSlot<R>)| {
             let net = if slot.connected { "" } else { " [disconnected]" };
             let name = self.name(i);
@@ -452,10 +452,18 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                 None if living.has_status => Some(format!(
                     "server {name}: its lock is held, so it is busy or has panicked{net}"
                 )),
-                None => (!slot.connected).then(|| format!("server {name}: disconnected")),
+                None => {
+                    disconnected.extend((!slot.connected).then_some(name));
+                    None
+                }
             }
         };
-        slots.list.iter().enumerate().filter_map(line).collect()
+        let mut lines: Vec<String> = slots.list.iter().enumerate().filter_map(line).collect();
+        if !disconnected.is_empty() {
+            let noun = if disconnected.len() == 1 { "server" } else { "servers" };
+            lines.push(format!("{noun} {}: disconnected", disconnected.join(", ")));
+        }
+        lines
     }
 }
 
