@@ -243,6 +243,10 @@ async fn quick_operations_3a(sim: Sim) {
         let outcome = format!("Without any fault, {done} Appends took {average} ms on average.");
         story.check(start.elapsed() <= 1000 * OPERATION_TIME_MAX, outcome);
     }
+    // A clerk that does nothing would be fast too.
+    let length = story.complete("The last Get", client.get(KEY)).await.len();
+    let outcome = format!("After {done} Appends of one byte, the value had {length} bytes.");
+    story.check(length == done as usize, outcome);
     cfg.finish();
 }
 
