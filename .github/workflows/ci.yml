@@ -20,7 +20,8 @@ jobs:
           - { name: tests, checks: check-workspace test check-explore }
           - { name: grading, checks: check-grade check-zoo }
           - { name: servers, checks: test-cluster check-disks }
-          - { name: handouts, checks: check-handout test-fixtures }
+          - { name: handouts, checks: check-handout }
+          - { name: solutions, checks: test-fixtures }
     env:
       # Ubuntu does not let the runner's chromium start its sandbox.
       CHROMIUM: google-chrome
