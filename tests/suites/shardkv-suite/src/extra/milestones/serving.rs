@@ -33,7 +33,13 @@ async fn one_group_4b(sim: Sim) {
         sleep(REACTION_TIME).await;
         cfg.join(&[A]).await;
     };
-    let both = async { tokio::join!(biased; client.put(KEYS[0], OLD), join) };
+    let put = async {
+        let start = tokio::time::Instant::now();
+        client.put(KEYS[0], OLD).await;
+        story
+            .check(start.elapsed() >= REACTION_TIME, "A Put returned before any group had joined.");
+    };
+    let both = async { tokio::join!(biased; put, join) };
     story.complete("A Put that started just before the first group joined", both).await;
     for key in KEYS {
         story.complete(&format!("Put({key})"), client.put(key, key)).await;
