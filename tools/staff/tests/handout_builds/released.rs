@@ -95,7 +95,10 @@ pub(super) fn check_earlier_releases(workspace: &Workspace) {
             let submission = release.create_submission(&workspace.reference, &LABS, style);
             let prepared = grading::prepare(submission.path(), &workspace.reference);
             let prepared = prepared.unwrap_or_else(|error| panic!("{name}: {error}"));
-            let is_about_age = |note: &String| note.contains("from an older handout");
+            // The submission is a whole clone, whose provided files differ from today's.
+            let is_about_age = |note: &String| {
+                note.contains("from an older handout") || note.ends_with("the original is used")
+            };
             assert!(prepared.notes.iter().all(is_about_age), "{name}: {:#?}", prepared.notes);
             for lab in LABS.into_iter().filter(|lab| *lab != Lab::RAFT) {
                 let manifest = Path::new(lab.course_table_entry().suite_folder).join("Cargo.toml");
