@@ -46,10 +46,12 @@ pub struct Lab {
     /// The parts whose official output prints a package other than `go_package`, as pairs of part
     /// and package.
     pub part_packages: &'static [(&'static str, &'static str)],
-    /// The name of the crate with the lab's tests, which is also the name of that crate's program.
+    /// The name of the crate whose program, of the same name, runs the lab's tests.
     pub suite: &'static str,
-    /// The folder of the crate with the lab's tests, relative to the workspace root.
+    /// The folder of that crate, relative to the workspace root.
     pub suite_folder: &'static str,
+    /// The folder of the tests' code, if it is a separate crate that does not depend on the lab.
+    pub separate_tests_folder: Option<&'static str>,
     /// The programs of the solution that the tests start.
     pub programs: &'static [&'static str],
     /// The programs that run one server or clerk each. Without them, `ISOLATE=1` is not available.
@@ -88,6 +90,7 @@ const LAB_DEFAULTS: Lab = Lab {
     part_packages: &[],
     suite: "",
     suite_folder: "",
+    separate_tests_folder: None,
     programs: &[],
     server_programs: &[],
     known_to: &[],
@@ -142,6 +145,7 @@ const RAFT: Lab = Lab {
     go_package: "6.824/raft",
     suite: "raft-suite",
     suite_folder: "tests/suites/raft-suite",
+    separate_tests_folder: Some("tests/suites/raft-tests"),
     server_programs: &["raft-host"],
     supports_disks: true,
     playable: true,
@@ -294,6 +298,11 @@ pub const LABS: [Lab; 10] = [
 ];
 
 impl Lab {
+    /// Returns the folder of the crate with the tests' code, relative to the workspace root.
+    pub fn tests_folder(&self) -> &'static str {
+        self.separate_tests_folder.unwrap_or(self.suite_folder)
+    }
+
     /// Returns whether the workspace at `root` contains this lab's tests.
     pub fn has_tests_in_workspace(&self, root: &Path) -> bool {
         root.join(self.suite_folder).is_dir()

@@ -169,7 +169,6 @@ impl Profile {
                 "--profile=grade",
                 "--config=profile.grade.incremental=true",
                 "--config=profile.grade.opt-level=0",
-                "--config=profile.grade.package.raft-suite.codegen-units=256",
                 "--config=profile.grade.package.raft.opt-level=0",
                 "--config=profile.grade.package.kvraft.opt-level=0",
             ],

@@ -35,7 +35,8 @@ const OLD_MAPREDUCE_SERVER_MODULES: [&str; 13] = [
 
 /// The folders of crates that contain no solution. They are never hidden, because Cargo would
 /// compile them again whenever another lab is graded.
-const FOLDERS_WITHOUT_SOLUTIONS: [&str; 3] = ["support/", "tests/framework/", "tests/isolation/"];
+const FOLDERS_WITHOUT_SOLUTIONS: [&str; 4] =
+    ["support/", "tests/framework/", "tests/isolation/", "tests/suites/raft-tests"];
 
 /// Overlays a submission on the workspace. The files that students write in `labs` come from
 /// `submitted`, and all others from `pristine`.

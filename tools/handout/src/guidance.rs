@@ -28,7 +28,7 @@ pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Erro
     for lab in solutions.filter(is_withheld) {
         let table = Path::new(MILESTONES_FOLDER).join(format!("{}.rs", lab.solution_crate_name()));
         edit_texts(files, |path| path == table, |_, text| Ok(last_milestones_only(text)))?;
-        let suite = Path::new(lab.course_table_entry().suite_folder);
+        let suite = Path::new(lab.course_table_entry().tests_folder());
         edit_crate(files, suite, |path, text| {
             // The modules in subfolders are extra tests and their helpers.
             let is_extra = path.iter().count() > 2 || EXTRA_TEST_ROW.is_match(text);
@@ -56,7 +56,7 @@ pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Erro
 /// Removes the answer to each question of `lab scenario`, unless a lab with guidance has its test.
 fn remove_answers_of_scenarios(files: &mut Files, scope: &HandoutScope) -> Result<(), Error> {
     let guided = scope.labs().filter(|lab| scope.has_guidance(*lab));
-    let suites: Vec<&str> = guided.map(|lab| lab.course_table_entry().suite_folder).collect();
+    let suites: Vec<&str> = guided.map(|lab| lab.course_table_entry().tests_folder()).collect();
     let sources = files.iter().filter(|(path, _)| suites.iter().any(|it| path.starts_with(it)));
     let tests: String = sources.map(|(_, bytes)| String::from_utf8_lossy(bytes)).collect();
     let entry = regex(r#"(test: ("\w+"),\n.*\n +answer: )".*""#);

@@ -44,6 +44,7 @@ const SUPPORT_CRATES: &[(&str, &[&str])] = &[
     ("support/raft-storage", &["2", "kvsrv1"]),
     ("tests/framework/clients", &["3", "kvsrv1"]),
     ("tests/framework/cluster", &["2"]),
+    ("tests/framework/cluster-core", &["2"]),
     ("tests/framework/diagnosis", &[]),
     ("tests/framework/linearizability", &["3", "kvsrv1"]),
     ("tests/framework/protocol", &[]),
@@ -256,7 +257,8 @@ impl HandoutScope {
         let solved = self.lab.prerequisites().filter(|_| !self.is_course);
         let used = solved.flat_map(Lab::labs_used_by_reference);
         let solutions = labs().chain(used).map(Lab::folder);
-        let suites = labs().map(|lab| lab.course_table_entry().suite_folder);
+        let suites =
+            labs().map(Lab::course_table_entry).flat_map(|it| [it.suite_folder, it.tests_folder()]);
         let support = SUPPORT_CRATES.iter().filter(|(_, needed_by)| {
             needed_by.is_empty() || labs().any(|lab| needed_by.contains(&lab.name()))
         });

@@ -31,11 +31,12 @@ const UNCOPIED_FOLDERS: [&str; 3] = ["docs/book", "tests/solutions", "tests/muta
 const MARKER_CRATE_NAME: &str = "workspace-copy-marker";
 /// The crates, and folders of crates, that work the same whichever workspace compiled them. The
 /// labs do too. Other crates, such as the handout generator, read files of their own workspace.
-const FRAMEWORK_CRATE_FOLDERS: [&str; 12] = [
+const FRAMEWORK_CRATE_FOLDERS: [&str; 13] = [
     "labgob",
     "labrpc",
     "support",
     "tests/framework",
+    "tests/suites/raft-tests",
     "tools/course",
     "tools/lab",
     "tools/milestones",
@@ -231,7 +232,7 @@ impl WorkspaceCopy {
 
 /// Returns whether the crate in this folder of the workspace is not a lab, and works the same
 /// whichever workspace compiled it.
-pub(crate) fn is_framework_crate(folder: &Path) -> bool {
+pub fn is_framework_crate(folder: &Path) -> bool {
     let is_listed =
         |folder: &Path| FRAMEWORK_CRATE_FOLDERS.iter().any(|listed| folder == Path::new(listed));
     is_listed(folder) || folder.parent().is_some_and(is_listed)

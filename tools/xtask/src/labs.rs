@@ -65,7 +65,7 @@ pub fn needed_for_pattern(root: &Path, pattern: &str) -> Vec<&'static Lab> {
     };
     let mut labs: Vec<_> = present().filter(is_selected).collect();
     if labs.is_empty() && pattern.starts_with("Test") {
-        labs.extend(present().filter(|lab| defines_test(&root.join(lab.suite_folder), pattern)));
+        labs.extend(present().filter(|lab| defines_test(&root.join(lab.tests_folder()), pattern)));
     }
     if labs.is_empty() { present().collect() } else { labs }
 }

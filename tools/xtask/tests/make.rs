@@ -252,7 +252,7 @@ fn extra_tests_build_with_a_kvraft_of_another_design() {
 #[test]
 fn only_the_suite_of_the_named_test_is_built() {
     let workspace = Workspace::new();
-    workspace.write("tests/suites/raft-suite/src/lib.rs", r#""TestPlain" "TestMisleading4A""#);
+    workspace.write("tests/suites/raft-tests/src/lib.rs", r#""TestPlain" "TestMisleading4A""#);
     for suite in ["shardctrler-suite", "kvraft1-suite"] {
         workspace.write(&format!("tests/suites/{suite}/src/lib.rs"), r#""TestOther""#);
         workspace.write(&format!("src/bin/{suite}.rs"), "broken");

@@ -17,6 +17,7 @@ mod difference;
 mod events;
 mod history;
 mod moments;
+mod opaque;
 mod pace;
 pub mod play;
 mod preempted;
@@ -33,6 +34,7 @@ pub use events::{
     trace_operation_return,
 };
 pub use history::{CHECK_OF_KEYS, OperationLog};
+pub use opaque::{OpaqueCall, opaque_call};
 pub use pace::CallsPerInstantCounter;
 pub use preempted::PreemptedLeader;
 pub use section::SectionStartCounters;

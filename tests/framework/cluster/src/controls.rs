@@ -1,4 +1,4 @@
-//! The operations that a cluster needs from a server of any lab.
+//! Creates the controls of a server from its Raft.
 
 use labrpc::Server;
 use raft::{Raft, Status, Term};
@@ -7,6 +7,8 @@ use tokio::sync::watch;
 use crate::{signatures, views};
 
 /// The functions that control a server from outside. Each suite creates them for its lab's servers.
+///
+/// This has the fields of [`cluster_core::ServerControls`], whose crate cannot name a `Raft`.
 pub struct ServerControls {
     /// Tells the server that it has been killed.
     pub kill: Box<dyn Fn() + Send + Sync>,
@@ -42,5 +44,12 @@ impl ServerControls {
             state: Box::new(move || signatures::get_state(&elected)),
             changes: views::watch_state(raft),
         }
+    }
+}
+
+impl From<ServerControls> for cluster_core::ServerControls {
+    fn from(controls: ServerControls) -> Self {
+        let ServerControls { kill, services, status, look, state, changes } = controls;
+        Self { kill, services, status, look, state, changes }
     }
 }

@@ -1,5 +1,5 @@
 //! Scenarios for `lab explore`, with two clients and one key. They are so short that every possible
-//! fault can be tried. See `tests/suites/raft-suite/src/bounded.rs` for how they work.
+//! fault can be tried. See `tests/suites/raft-tests/src/bounded.rs` for how they work.
 
 use linearizability::kv::Op;
 use simulator::{AllowedFaults, Case, Sim, cases};

@@ -2,8 +2,8 @@
 
 use std::{fmt::Debug, panic::Location};
 
-use clients::{CallRecorder, OperationLog};
-use cluster::{Opaque, opaque_call};
+use clients::{CallRecorder, OperationLog, opaque_call};
+use cluster::Opaque;
 use kvraft::KvClerk;
 use linearizability::kv::Op;
 use simulator::Symptom;

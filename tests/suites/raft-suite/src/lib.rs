@@ -1,79 +1,24 @@
-//! The Raft lab: the harness, the official tests, extra tests, and scenarios. The 25 official tests
-//! of Spring 2022 have one file per part. `spring_2026.rs` lists the 28 of Spring 2026, most of
-//! which are the same functions under new names.
+//! Connects the tests of Raft to the crate `raft`.
 //!
-//! To write your own test, use these types. The page *A test of your own* has an example.
+//! The tests and their harness are in the crate `raft-tests`, which does not depend on `raft`. An
+//! edit of Raft therefore recompiles only this crate. [`interface`] has the methods that the tests
+//! require.
 //!
-//! * [`Config`] is the harness. It holds the servers, the network and the delivered commands. It
-//!   checks (`check_one_leader`, `one`, `wait`, `n_committed`), waits (`poll_until_some`,
-//!   `wait_for_leader_among`), and injects and ends faults (`random_faults`, `heal`).
-//! * [`Submitters`] are background clients that report which commands they saw committed.
-//! * [`Value`] is a command, and [`DeliveredCommands`] records the commands that the servers have
-//!   delivered.
-//!
-//! This crate must not depend on how a solution is built. It uses only the labs' interface,
-//! [`interface::Server`], and none of the services on top of Raft. Start reading at
-//! `election_2a.rs`, and continue with the checks in `checks.rs`.
+//! To write your own test, use [`Config`], [`Submitters`] and [`Value`]. The page *A test of your
+//! own* has an example.
 
 #![warn(clippy::disallowed_methods)]
 
-mod agreement_2b;
-mod applier;
-mod bounded;
-mod bounded_liveness;
-mod checks;
-mod churn;
-mod compat;
-mod config;
-mod election_2a;
-mod extra;
-mod fixtures;
-mod fixtures_messages;
 pub mod interface;
-mod logs;
-mod persistence_2c;
-mod play;
-mod scenarios;
-mod scenarios_election;
-mod script;
-mod snapshot_2d;
-mod snapshot_stage;
-mod spring_2026;
-mod start;
-mod threaded;
-mod waits;
+mod solution;
 
-pub use applier::{ServiceTiming, ServiceTimingByServer};
-pub use checks::CommitWaitOutcome;
-pub use churn::Submitters;
-#[doc(hidden)]
-pub use compat::*;
-pub use config::{Config, ELECTION_TIMEOUT};
-pub use logs::{DeliveredCommands, Value};
-pub use waits::ELECTION_TIME_LIMIT;
+pub use raft_tests::*;
+pub use solution::LinkedSolution;
 
-use simulator::Case;
+/// The harness of one test. Its method `raft` returns the solution's own type.
+pub type Config = Harness<LinkedSolution>;
 
 /// The tests of Raft, in the course's order.
-pub fn cases() -> Vec<Case> {
-    let parts = [
-        election_2a::CASES,
-        agreement_2b::CASES,
-        persistence_2c::CASES,
-        snapshot_2d::CASES,
-        spring_2026::CASES,
-        threaded::CASES,
-        &extra::cases(),
-        scenarios_election::CASES,
-        scenarios::CASES,
-        bounded::CASES,
-        bounded_liveness::CASES,
-        bounded::HAND_WRITTEN_SCHEDULE_CASES,
-        play::CASES,
-        fixtures::CASES,
-        fixtures_messages::CASES,
-    ];
-    let cases = parts.concat();
-    let renamed = spring_2026::renamed_extra_tests(&cases);
-    [cases, renamed].concat()
+pub fn cases() -> Vec<simulator::Case> {
+    cases_for::<LinkedSolution>()
 }

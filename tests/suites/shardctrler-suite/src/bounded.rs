@@ -1,5 +1,5 @@
 //! A scenario for `lab explore`, with a few configuration changes. It is so short that every
-//! possible fault can be tried. See `tests/suites/raft-suite/src/bounded.rs` for how it works.
+//! possible fault can be tried. See `tests/suites/raft-tests/src/bounded.rs` for how it works.
 
 use simulator::{AllowedFaults, Case, Sim, cases};
 

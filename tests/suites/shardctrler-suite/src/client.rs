@@ -3,7 +3,8 @@
 
 use std::{collections::BTreeMap, panic::Location};
 
-use cluster::{Opaque, opaque_call};
+use clients::opaque_call;
+use cluster::Opaque;
 use labrpc::End;
 use protocol::FailureKind;
 use shardctrler::{Config as ShardConfig, ConfigNum, Gid};

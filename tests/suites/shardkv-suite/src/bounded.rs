@@ -1,5 +1,5 @@
 //! Scenarios for `lab explore`, with moving shards. They are so short that every possible fault can
-//! be tried. See `tests/suites/raft-suite/src/bounded.rs` for how they work.
+//! be tried. See `tests/suites/raft-tests/src/bounded.rs` for how they work.
 
 use std::time::Duration;
 

@@ -2,8 +2,8 @@
 
 use std::panic::Location;
 
-use clients::CallRecorder;
-use cluster::{Opaque, opaque_call};
+use clients::{CallRecorder, opaque_call};
+use cluster::Opaque;
 use linearizability::kv::Op;
 use simulator::Symptom;
 

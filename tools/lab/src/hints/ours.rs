@@ -49,7 +49,7 @@ impl ExtraTest {
     /// whose name ends with the step's name only once, and runs it in all of them.
     fn in_edition(&self, edition: Edition, root: &Path) -> Option<Self> {
         let step = step_of(&self.part, &self.name)
-            .filter(|step| self.list.starts_with(root.join(step.lab().suite_folder)))?;
+            .filter(|step| self.list.starts_with(root.join(step.lab().tests_folder())))?;
         let other = step.in_edition(edition).filter(|other| *other != step)?;
         let name = format!("{}{}", self.name.strip_suffix(step.name)?, other.name);
         Some(Self { part: other.parts[0].to_owned(), name, ..self.clone() })

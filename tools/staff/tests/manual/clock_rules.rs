@@ -27,15 +27,17 @@ pub fn receive(source: &mpsc::Receiver<()>) { source.recv_timeout(DELAY).ok(); }
 const ENABLE_RULES_ATTRIBUTE: &str = "#![warn(clippy::disallowed_methods)]\n";
 
 /// The crates that run in virtual time.
-const VIRTUAL_TIME_CRATES: [&str; 14] = [
+const VIRTUAL_TIME_CRATES: [&str; 16] = [
     "labrpc",
     "raft",
     "kvraft",
     "shardctrler",
     "shardkv",
     "tests/framework/cluster",
+    "tests/framework/cluster-core",
     "tests/framework/clients",
     "tests/suites/raft-suite",
+    "tests/suites/raft-tests",
     "tests/suites/kvraft-suite",
     "tests/suites/shardctrler-suite",
     "tests/suites/shardkv-suite",

@@ -50,7 +50,7 @@ fn dependency_graph() -> DependencyGraph {
 
 /// No tool depends on a lab or a suite, so the tools compile even if a student's code does not.
 #[test]
-fn tools_do_not_depend_on_labs() {
+fn tools_and_the_tests_of_raft_do_not_depend_on_labs() {
     let graph = dependency_graph();
     let reachable_from = |from: &str| {
         let (mut seen, mut next) = (BTreeSet::new(), vec![from.to_owned()]);
@@ -65,7 +65,9 @@ fn tools_do_not_depend_on_labs() {
     };
     let tools: Vec<Value> = packages().into_iter().filter(is_tool).collect();
     assert!(!tools.is_empty(), "no package is in the folder `tools`");
-    for tool in tools.iter().filter_map(|package| package["name"].as_str()) {
+    // An edit of Raft would otherwise recompile its tests.
+    let names = tools.iter().filter_map(|package| package["name"].as_str()).chain(["raft-tests"]);
+    for tool in names {
         let mut labs = reachable_from(tool);
         labs.retain(|name| course::lab_of_crate(name).is_some());
         assert!(labs.is_empty(), "{tool} depends on {labs:?}");

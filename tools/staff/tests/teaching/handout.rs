@@ -253,6 +253,7 @@ const FRAMEWORK_CRATES: &[&str] = &[
     "support/raft-storage",
     "tests/framework/clients",
     "tests/framework/cluster",
+    "tests/framework/cluster-core",
     "tests/framework/diagnosis",
     "tests/framework/linearizability",
     "tests/framework/protocol",
@@ -319,7 +320,8 @@ fn only_known_files_are_handed_out() {
     for (part, scope, handout) in all_handouts() {
         let solutions = allowed_solution_folders(scope);
         let labs = || Lab::ALL.into_iter().filter(|lab| solutions.contains(&lab.folder()));
-        let suites = labs().map(|lab| lab.course_table_entry().suite_folder);
+        let suites =
+            labs().map(Lab::course_table_entry).flat_map(|it| [it.suite_folder, it.tests_folder()]);
         let crates: Vec<&str> =
             suites.chain([solutions, FRAMEWORK_CRATES, TOOL_CRATES].concat()).collect();
         let mut others =

@@ -1,0 +1,386 @@
+//! The checks of the rules of leader election.
+
+use raft_storage::Term;
+use simulator::{Case, Sim, cases};
+
+use crate::{
+    config::Config,
+    script::{ELECTION_MS, POLL_MS, ROUND_TRIP_MS, TIMEOUT_MS},
+};
+
+pub(crate) const CASES: &[Case] = cases! {
+    "2A" Extra "TestAsksForVotes2A" server_asks_for_votes_2a "Test (2A): a server asks for votes";
+    "2A" Extra "TestAsksAllAtOnce2A" candidate_asks_all_at_once_2a "Test (2A): a candidate asks all servers at once";
+    "2A" Extra "TestRandomTimeouts2A" timeouts_are_random_2a "Test (2A): election timeouts differ";
+    "2A" Extra "TestMinorityLoses2A" minority_elects_nobody_2a "Test (2A): a minority elects no leader";
+    "2A" Extra "TestMajorityElects2A" majority_elects_leader_2a "Test (2A): a majority elects a leader";
+    "2A" Extra "TestOneVotePerTerm2A" one_vote_per_term_2a "Test (2A): two candidates ask for the same vote";
+    "2A" Extra "TestUnansweredHeartbeat2A" heartbeats_do_not_wait_2a "Test (2A): a heartbeat gets no reply";
+    "2A" Extra "TestHeartbeatRate2A" new_leader_sends_no_burst_2a "Test (2A): the heartbeats of a new leader";
+    "2A" Extra "TestCandidateFollows2A" candidate_follows_leader_2a "Test (2A): a candidate hears from the leader";
+    "2A" Extra "TestFollowerKeepsVote2A" follower_keeps_vote_2a "Test (2A): a follower is asked for a second vote";
+    "2A" Extra "TestSuccessor2A" successor_is_elected_2a "Test (2A): calls to the lost leader do not return";
+    "2A" Extra "TestNewerTermInRequest2A" newer_term_in_request_2a "Test (2A): a leader learns of a newer term from a request";
+    "2A" Extra "TestVoteOfOldTerm2A" vote_of_old_term_2a "Test (2A): a vote arrives one term late";
+    "2A" Extra "TestOldLeaderIgnored2A" old_leader_is_ignored_2a "Test (2A): only a deposed leader is heard";
+};
+
+/// A server that is restarted at this interval never starts an election.
+const RESTART_INTERVAL_MS: u64 = 80;
+
+/// Starts servers that cannot reach each other.
+fn isolated(sim: &Sim, servers: usize) -> Config {
+    let cfg = Config::for_script(sim, servers);
+    (0..servers).for_each(|i| cfg.disconnect(i));
+    cfg
+}
+
+/// Records the requests from `i` to `j` without delivering them, and returns the endpoint's name.
+fn record_requests(cfg: &Config, i: usize, j: usize) -> String {
+    let end = cfg.open_link(i, j);
+    cfg.net().keep_requests(&end, 0);
+    end
+}
+
+/// Goal: a server that hears from no leader starts an election (Figure 2, *Followers* and
+/// *Candidates*).
+/// Method: three servers start, and no request is delivered. Within five seconds, one of them must
+/// have called both others. If its requests then arrive, some server must be in a term above 0.
+/// Error: there is no election timer, or `get_state` does not return the current term.
+async fn server_asks_for_votes_2a(sim: Sim) {
+    let cfg = isolated(&sim, 3);
+    cfg.tell("Three servers started, and heard from no leader.");
+    let ends = [0, 1, 2].map(|i| [1, 2].map(|k| record_requests(&cfg, i, (i + k) % 3)));
+    let has_asked = || ends.iter().any(|own| own.iter().all(|end| cfg.net().kept(end) > 0));
+    let has_asked = cfg.within(ELECTION_MS, &has_asked).await;
+    cfg.require(cfg.net().total_count() > 0, "None sent a request within five seconds.");
+    cfg.require(has_asked, "None sent a request to both others within five seconds.");
+    // With pre-vote, a term begins only after a reply.
+    ends.iter().flatten().for_each(|end| cfg.net().keep_no_requests(end));
+    cfg.require(
+        cfg.within(ELECTION_MS, &|| (0..3).any(|i| cfg.state(i).0 > 0)).await,
+        "They sent requests, but `get_state` still returns term 0 on every server.",
+    );
+    cfg.end("");
+}
+
+/// Goal: a candidate asks all servers in parallel (§5.2).
+/// Method: each candidate's calls to one server never return. It must still call the other.
+/// Error: a loop awaits one call after the other.
+async fn candidate_asks_all_at_once_2a(sim: Sim) {
+    let cfg = isolated(&sim, 3);
+    let ends = [0, 1, 2].map(|i| {
+        cfg.net().hold_requests(cfg.open_link(i, (i + 1) % 3));
+        record_requests(&cfg, i, (i + 2) % 3)
+    });
+    for (i, end) in ends.iter().enumerate() {
+        let [silent, other] = [1, 2].map(|k| (i + k) % 3);
+        cfg.tell(format!("Server {i} heard from no leader, and calls to server {silent} hung."));
+        cfg.require(
+            cfg.within(ELECTION_MS, &|| cfg.net().kept(end) > 0).await,
+            format!("It did not ask server {other} for its vote within five seconds."),
+        );
+    }
+    cfg.end("");
+}
+
+/// Goal: election timeouts are random, so that votes rarely split (§5.2).
+/// Method: twenty servers start together. They must not all send their first request within 10 ms.
+/// Error: the timeout is a constant.
+async fn timeouts_are_random_2a(sim: Sim) {
+    const SERVERS: usize = 20;
+    let cfg = isolated(&sim, SERVERS);
+    cfg.tell("Twenty servers started at the same moment.");
+    let ends: Vec<_> = (0..SERVERS).map(|i| record_requests(&cfg, i, (i + 1) % SERVERS)).collect();
+    let has_begun = cfg.within(ELECTION_MS, &|| cfg.net().total_count() > 0).await;
+    cfg.require(has_begun, "None sent a request within five seconds.");
+    cfg.sleep_ms(POLL_MS).await;
+    cfg.require(
+        ends.iter().any(|end| cfg.net().kept(end) == 0),
+        "All of them sent their first request within the same 10 ms.",
+    );
+    cfg.end("");
+}
+
+/// Goal: a candidate needs the votes of a majority of all servers (§5.2).
+/// Method: only two of five servers can reach each other, and no server may lead.
+/// Error: the candidate counts refusals, or needs only `n / 2` votes.
+async fn minority_elects_nobody_2a(sim: Sim) {
+    let cfg = Config::for_script(&sim, 5);
+    (2..5).for_each(|i| cfg.disconnect(i));
+    cfg.tell("Of five servers, only servers 0 and 1 could reach each other.");
+    let leader = || (0..5).find(|&i| cfg.state(i).1);
+    cfg.within(TIMEOUT_MS, &|| leader().is_some()).await;
+    if let Some(leader) = leader() {
+        cfg.require(false, format!("Server {leader} became the leader without a majority."));
+    }
+    cfg.end("");
+}
+
+/// Goal: a server may vote again in a newer term, and a bare majority elects a leader (§5.2).
+/// Method: five servers are cut off until each has voted for itself. Then three are connected, and
+/// one must lead within five seconds. It need not stay the leader.
+/// Error: a vote is not cleared in a new term, or the candidate does not count its own vote.
+async fn majority_elects_leader_2a(sim: Sim) {
+    let cfg = isolated(&sim, 5);
+    cfg.sleep_ms(TIMEOUT_MS).await;
+    (0..3).for_each(|i| cfg.connect(i));
+    cfg.tell("Five servers were cut off for 2.5 seconds. Then servers 0, 1 and 2 were connected.");
+    cfg.require(
+        cfg.within(ELECTION_MS, &|| (0..3).any(|i| cfg.state(i).1)).await,
+        "They are a majority, but none of them became the leader within five seconds.",
+    );
+    cfg.end("");
+}
+
+/// Waits until `candidate` has reached `term`, and holds back its request to `voter`. Earlier
+/// requests, such as those of pre-vote, pass. The servers in `waiting` are restarted meanwhile, so
+/// that they stay in term 0. Returns the endpoint's name.
+pub(super) async fn hold_vote_request(
+    cfg: &Config,
+    [candidate, voter]: [usize; 2],
+    term: Term,
+    waiting: &[usize],
+) -> String {
+    let end = cfg.endpoint_name(candidate, voter);
+    for elapsed in (0..ELECTION_MS).step_by(POLL_MS as usize) {
+        if cfg.state(candidate).0 >= term {
+            cfg.sleep_ms(POLL_MS).await;
+            return end;
+        }
+        if elapsed.is_multiple_of(RESTART_INTERVAL_MS) {
+            waiting.iter().for_each(|&i| cfg.start_server(i));
+        }
+        cfg.net().release(&end);
+        cfg.net().hold_requests(cfg.open_link(candidate, voter));
+        cfg.sleep_ms(POLL_MS).await;
+    }
+    cfg.require(cfg.net().total_count() > 0, "No server sent a request within five seconds.");
+    cfg.sim().skip(format!("server {candidate} did not reach term {term}, as the test needs"))
+}
+
+/// Goal: a server votes for at most one candidate per term (Figure 2, RequestVote 2).
+/// Method: two candidates of term 1 ask the third server, one after the other. The second must lose.
+/// Error: the vote is not recorded, or is not compared with the candidate.
+async fn one_vote_per_term_2a(sim: Sim) {
+    check_second_candidate_loses(&sim, false).await;
+}
+
+/// Lets servers 0 and 1 ask server 2 for its vote in term 1. If `crashes` is set, server 2 restarts
+/// between the two requests.
+pub(super) async fn check_second_candidate_loses(sim: &Sim, crashes: bool) {
+    let cfg = isolated(sim, 3);
+    let first = hold_vote_request(&cfg, [0, 2], 1, &[1, 2]).await;
+    cfg.net().keep_requests(&first, 0);
+    cfg.net().release(&first);
+    cfg.sleep_ms(POLL_MS).await;
+    let second = hold_vote_request(&cfg, [1, 2], 1, &[2]).await;
+    cfg.skip_if_no_attempt_succeeded(cfg.net().kept(&first));
+    cfg.net().deliver_kept_all_the_same(&first, 1);
+    cfg.sleep_ms(ROUND_TRIP_MS).await;
+    if crashes {
+        cfg.start_server(2);
+        cfg.open_link(1, 2);
+    }
+    let between = if crashes { "Server 2 then crashed and restarted. " } else { "" };
+    cfg.tell(format!(
+        "Server 0 was the first to ask server 2 for its vote in term 1. {between}Server 1 asked \
+         it next, in the same term."
+    ));
+    cfg.net().release(&second);
+    cfg.sleep_ms(ROUND_TRIP_MS).await;
+    cfg.require(cfg.state(1) != (1, true), "Server 1 became the leader with that vote.");
+    cfg.end("");
+}
+
+/// Goal: a heartbeat is sent on time, even if the previous one has no reply yet (§5.2).
+/// Method: the replies of each follower in turn are held back. Heartbeats must keep reaching it.
+/// Error: the task that sends heartbeats awaits its call.
+async fn heartbeats_do_not_wait_2a(sim: Sim) {
+    let cfg = Config::for_script(&sim, 3);
+    let [leader, followers @ ..] = cfg.roles().await;
+    let state = cfg.state(leader);
+    for follower in followers {
+        let (end, before) = (cfg.endpoint_name(leader, follower), cfg.rpc_count(follower));
+        cfg.net().hold_replies(&end);
+        cfg.tell(format!("The replies of server {follower} to leader {leader} were held back."));
+        let has_elected = cfg.within(TIMEOUT_MS, &|| cfg.state(leader) != state).await;
+        let requests = cfg.rpc_count(follower) - before;
+        let ending = if has_elected { "before the leader lost its role" } else { "in 2.5 seconds" };
+        cfg.require(
+            !has_elected && requests > 2,
+            format!("Server {follower} received {requests} request(s) {ending}."),
+        );
+        cfg.net().release(&end);
+    }
+    cfg.end("");
+}
+
+/// Goal: a leader sends at most ten heartbeats per second, even just after its election.
+/// Method: a server that has long been a follower is elected. In its first second, the other server
+/// may get fifteen requests, which leaves room for those of the election.
+/// Error: `tokio::time::interval` makes up for the ticks that it has missed.
+async fn new_leader_sends_no_burst_2a(sim: Sim) {
+    const REQUESTS_MAX: u64 = 15;
+    let cfg = Config::for_script(&sim, 3);
+    let [old, one, other] = cfg.roles().await;
+    cfg.sleep_ms(TIMEOUT_MS).await;
+    cfg.disconnect(old);
+    for _ in 0..ELECTION_MS / POLL_MS {
+        let before = [0, 1, 2].map(|i| cfg.rpc_count(i));
+        cfg.sleep_ms(POLL_MS).await;
+        let Some((leader, _)) = cfg.leader_of_latest_term(&[one, other]) else { continue };
+        let follower = one + other - leader;
+        cfg.tell(format!("Server {leader} was elected after some seconds as a follower."));
+        cfg.sleep_ms(1000).await;
+        let requests = cfg.rpc_count(follower) - before[follower];
+        cfg.require(
+            requests <= REQUESTS_MAX,
+            format!("In the next second, server {follower} received {requests} requests."),
+        );
+        return cfg.end("");
+    }
+    cfg.require(false, "The leader was cut off, and the others elected none within five seconds.");
+}
+
+/// Lets servers 0 and 1 elect a leader, and server 2 reach the same term without hearing from it.
+/// Returns the leader, its follower, and the endpoint that holds server 2's request to the follower.
+async fn add_rival_of_leader(cfg: &Config) -> (usize, usize, String) {
+    let leader = || cfg.leader_of_latest_term(&[0, 1]);
+    for _ in 0..ELECTION_MS / RESTART_INTERVAL_MS {
+        cfg.start_server(2);
+        if cfg.within(RESTART_INTERVAL_MS, &|| leader().is_some()).await {
+            break;
+        }
+    }
+    cfg.require(leader().is_some(), "Servers 0 and 1 elected no leader within five seconds.");
+    let (leader, term) = leader().expect("there is a leader");
+    let end = hold_vote_request(cfg, [2, 1 - leader], term, &[]).await;
+    cfg.skip_if_no_attempt_succeeded((cfg.state(leader) == (term, true)).into());
+    (leader, 1 - leader, end)
+}
+
+/// Goal: a candidate follows the leader of its own term (Figure 2, *Candidates*).
+/// Method: a server that is cut off becomes a candidate in a term that has a leader. When it is
+/// connected again, that leader must keep its role.
+/// Error: only a newer term makes a candidate a follower, or resets its timer.
+async fn candidate_follows_leader_2a(sim: Sim) {
+    let cfg = Config::for_script(&sim, 3);
+    let (leader, _, end) = add_rival_of_leader(&cfg).await;
+    let (term, _) = cfg.state(leader);
+    cfg.net().lose_held(&end);
+    cfg.connect(2);
+    cfg.tell(format!(
+        "Server 2 reached term {term} without hearing from server {leader}, which leads that \
+         term. Then it was connected, and nothing failed."
+    ));
+    cfg.require(
+        !cfg.within(TIMEOUT_MS, &|| cfg.state(leader) != (term, true)).await,
+        format!("Server {leader} lost its role."),
+    );
+    cfg.end("");
+}
+
+/// Goal: only a newer term clears a server's vote (Figure 2, *State*).
+/// Method: a server votes for the leader and gets its heartbeats. Then another candidate of the same
+/// term asks for its vote, and must lose.
+/// Error: one function makes a server a follower, and always clears the vote.
+async fn follower_keeps_vote_2a(sim: Sim) {
+    let cfg = Config::for_script(&sim, 3);
+    let (leader, voter, end) = add_rival_of_leader(&cfg).await;
+    let (term, _) = cfg.state(leader);
+    cfg.tell(format!(
+        "Server {leader} won term {term} with the vote of server {voter}, and sent it heartbeats. \
+         Then server 2 asked server {voter} for its vote in the same term."
+    ));
+    cfg.net().release(&end);
+    cfg.sleep_ms(ROUND_TRIP_MS).await;
+    cfg.require(cfg.state(2) != (term, true), "Server 2 became a second leader of that term.");
+    cfg.end("");
+}
+
+/// Goal: a lost leader is replaced within five seconds (§5.2).
+/// Method: the leader is cut off, and calls to it do not return.
+/// Error: a candidate waits for all replies before it counts the votes.
+async fn successor_is_elected_2a(sim: Sim) {
+    let cfg = Config::for_script(&sim, 3);
+    let [old, others @ ..] = cfg.roles().await;
+    cfg.disconnect(old);
+    others.iter().for_each(|&i| cfg.net().hold_requests(cfg.endpoint_name(i, old)));
+    cfg.tell(format!("Leader {old} was cut off, and calls to it hung."));
+    cfg.require(
+        cfg.within(ELECTION_MS, &|| cfg.leader_of_latest_term(&others).is_some()).await,
+        "The other two servers elected no leader within five seconds.",
+    );
+    cfg.end("");
+}
+
+/// Goal: a leader steps down when a request has a newer term (§5.1).
+/// Method: the leader is cut off and replaced. Then only its successor's requests reach it.
+/// Error: the handler of AppendEntries adopts the term but keeps the role, or a leader ignores it.
+async fn newer_term_in_request_2a(sim: Sim) {
+    let cfg = Config::for_script(&sim, 3);
+    let [old, others @ ..] = cfg.roles().await;
+    cfg.disconnect(old);
+    let [new, _] = cfg.roles_among(others).await;
+    let (term, _) = cfg.state(new);
+    cfg.open_link(new, old);
+    cfg.tell(format!(
+        "Leader {old} was cut off, and server {new} won term {term}. Then the requests of server \
+         {new} could reach server {old} again."
+    ));
+    cfg.require(
+        cfg.within(TIMEOUT_MS, &|| !cfg.state(old).1).await,
+        format!("After 2.5 seconds, server {old} still says that it is the leader."),
+    );
+    cfg.end("");
+}
+
+/// Goal: a vote counts only in the term in which it was requested (§5.2).
+/// Method: the only reply to a candidate of term 1 is held back until it has begun term 2.
+/// Error: the candidate counts a vote without checking the term of its request.
+async fn vote_of_old_term_2a(sim: Sim) {
+    let cfg = isolated(&sim, 3);
+    let end = hold_vote_request(&cfg, [0, 1], 1, &[1]).await;
+    cfg.net().release(&end);
+    cfg.net().hold_replies(&end);
+    cfg.sleep_ms(ROUND_TRIP_MS).await;
+    cfg.disconnect(0);
+    // With pre-vote, a server that is cut off begins no further term, so no vote can be too old.
+    cfg.within(TIMEOUT_MS, &|| cfg.state(0).0 > 1).await;
+    cfg.tell(
+        "Server 0 asked server 1 for its vote in term 1, and was cut off. The reply was delayed \
+         until server 0 had begun another term.",
+    );
+    cfg.net().release(&end);
+    cfg.sleep_ms(ROUND_TRIP_MS).await;
+    let (term, leads) = cfg.state(0);
+    cfg.require(
+        !leads || term == 1,
+        format!("Server 0 became the leader of term {term}, in which nobody else voted for it."),
+    );
+    cfg.end("");
+}
+
+/// Goal: a heartbeat from an older term does not reset the election timer (Figure 2, *Followers*).
+/// Method: a follower hears only from a deposed leader, which gets no replies. The follower must
+/// start an election.
+/// Error: the handler resets the timer before it checks the term.
+async fn old_leader_is_ignored_2a(sim: Sim) {
+    let cfg = Config::for_script(&sim, 3);
+    let [old, others @ ..] = cfg.roles().await;
+    cfg.disconnect(old);
+    let [new, follower] = cfg.roles_among(others).await;
+    cfg.disconnect(new);
+    cfg.net().hold_replies(cfg.open_link(old, follower));
+    let end = record_requests(&cfg, follower, new);
+    cfg.tell(format!(
+        "Server {new} replaced leader {old}, and was cut off. Server {follower} could then hear \
+         only from server {old}, whose term is over."
+    ));
+    cfg.require(
+        cfg.within(ELECTION_MS, &|| cfg.net().kept(&end) > 0).await,
+        format!("Server {follower} asked for no vote within five seconds."),
+    );
+    cfg.end("");
+}
