@@ -1,7 +1,8 @@
-//! Removes the framework's own tests and benchmarks from the handout of a whole course.
+//! Removes the framework's own tests and benchmarks from the handout of a whole course, and from
+//! any handout that withholds guidance.
 //!
-//! The handout of one lab keeps them. Its crates then stay equal to the reference's, so each new
-//! handout can reuse what the reference has compiled.
+//! The unit tests stay in the crates that a handout can reuse from the reference, because those must
+//! have the same sources. They are removed only with the guidance, which they quote.
 
 use std::path::Path;
 
@@ -9,6 +10,7 @@ use crate::{
     Error, Files, HandoutScope, Lab,
     features::{TEST_PSEUDO_FEATURE, remove_feature_gated_code},
     manifest,
+    workspace::is_shared_with_reference,
 };
 
 /// The file with which `cargo test` and editors run a suite's official tests.
@@ -18,8 +20,8 @@ const OFFICIAL_TESTS_FILE: &str = "tests/official.rs";
 pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Error> {
     let is_framework = |folder: &&str| Lab::ALL.iter().all(|lab| lab.folder() != *folder);
     for folder in scope.folders().into_iter().filter(is_framework).map(Path::new) {
-        let [tests, benches, examples, manifest] =
-            ["tests", "benches", "examples", "Cargo.toml"].map(|name| folder.join(name));
+        let [src, tests, benches, examples, manifest] =
+            ["src", "tests", "benches", "examples", "Cargo.toml"].map(|name| folder.join(name));
         if !files.contains_key(&manifest) {
             continue;
         }
@@ -27,10 +29,15 @@ pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Erro
             !path.starts_with(&tests) && !path.starts_with(&benches)
                 || path.ends_with(OFFICIAL_TESTS_FILE)
         });
-        remove_feature_gated_code(files, &folder.join("src"), &[TEST_PSEUDO_FEATURE])?;
-        let remaining = files
-            .iter()
-            .filter(|(path, _)| path.starts_with(&tests) || path.starts_with(&examples));
+        let keeps_unit_tests = is_shared_with_reference(folder) && scope.has_full_guidance();
+        if !keeps_unit_tests {
+            remove_feature_gated_code(files, &src, &[TEST_PSEUDO_FEATURE])?;
+        }
+        let remaining = files.iter().filter(|(path, _)| {
+            path.starts_with(&tests)
+                || path.starts_with(&examples)
+                || keeps_unit_tests && path.starts_with(&src)
+        });
         let remaining: String =
             remaining.map(|(_, bytes)| String::from_utf8_lossy(bytes)).collect();
         manifest::edit(files, &manifest, |manifest| {

@@ -165,7 +165,6 @@ impl Handout {
             )?;
         }
         features::remove_feature_gated_code(&mut files, Path::new("tools/grading"), &["staff"])?;
-        // The framework's own tests quote the guidance.
         if scope.is_course() || !scope.has_full_guidance() {
             framework_tests::remove(&mut files, scope)?;
         }

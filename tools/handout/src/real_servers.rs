@@ -1,11 +1,14 @@
 //! Removes the real servers, which run the solutions on a real network and disk, from a handout:
 //! their code, programs, features and third-party crates.
+//!
+//! The framework keeps its sources and features, which stay turned off. A handout can then reuse the
+//! crates that the reference has compiled.
 
 use std::path::{Path, PathBuf};
 
 use toml_edit::{Array, DocumentMut, Item, TableLike, Value};
 
-use crate::{Error, Files, features, manifest};
+use crate::{Error, Files, features, manifest, workspace::is_shared_with_reference};
 
 /// The features of the lab crates and the framework that only real servers use.
 const REAL_SERVER_FEATURES: [&str; 8] =
@@ -28,9 +31,11 @@ pub(crate) fn remove(files: &mut Files) -> Result<(), Error> {
             let own_folder = target.parent().filter(|_| target.ends_with("main.rs"));
             files.retain(|path, _| !path.starts_with(own_folder.unwrap_or(&target)));
         }
-        remove_features(&mut manifest);
+        if !is_shared_with_reference(&folder) {
+            remove_features(&mut manifest);
+            remove_from_sources(files, &folder)?;
+        }
         files.insert(path, manifest.to_string().into());
-        remove_from_sources(files, &folder)?;
     }
     Ok(())
 }

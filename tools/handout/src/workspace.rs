@@ -81,6 +81,13 @@ pub fn is_handout(workspace: &Path) -> bool {
     workspace.join(TASK_PAGE).exists()
 }
 
+/// Returns whether a handout can reuse the reference's build of the crate in this folder. The
+/// sources of such a crate must be handed out unchanged.
+pub(crate) fn is_shared_with_reference(folder: &Path) -> bool {
+    // `cluster` is the only crate of the framework that depends on a lab.
+    xtask::copy::is_framework_crate(folder) && folder != Path::new("tests/framework/cluster")
+}
+
 fn is_workspace(folder: &Path) -> bool {
     ["Cargo.toml", "labgob/Cargo.toml", "labrpc/Cargo.toml"]
         .iter()

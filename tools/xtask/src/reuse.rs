@@ -4,7 +4,7 @@
 //! Two kinds of crate are copied, and neither can make a workspace run another one's code:
 //!
 //! * Third-party crates. Cargo identifies them by their version and their registry.
-//! * Crates of the framework whose files are the same in both workspaces. The files in the
+//! * Crates of the framework whose sources are the same in both workspaces. The files in the
 //!   destination get the modification times of the originals. Cargo then considers a copied crate
 //!   up to date exactly if it is up to date in the workspace that it came from.
 //!
@@ -139,10 +139,12 @@ fn framework_packages(workspace: &Metadata) -> Vec<(String, PathBuf)> {
 /// `origin`. If so, gives each file the modification time of its original.
 ///
 /// A file that only `origin` has does not matter: if a crate needs it, cargo sees that it is
-/// missing.
+/// missing. Nor do the manifest and the README, which a handout adapts: no crate includes them, and
+/// cargo compares the settings of a build by itself.
 fn adopt_times_if_equal(origin: &Path, root: &Path, folder: &Path) -> io::Result<bool> {
     let mut times = Vec::new();
-    for (name, file) in files::list_files_to_copy(&root.join(folder), folder, &|_| false)? {
+    let is_adapted = |name: &Path| ["Cargo.toml", "README.md"].iter().any(|it| name.ends_with(it));
+    for (name, file) in files::list_files_to_copy(&root.join(folder), folder, &is_adapted)? {
         let original = origin.join(name);
         if fs::read(&original)? != fs::read(&file)? {
             return Ok(false);

@@ -474,6 +474,9 @@ fn a_handout_reuses_the_framework_but_not_the_labs() {
         let workspace = workspace_with_framework_crate();
         workspace.run_shell_command(0, &format!("{layout} make test-2A"));
         create_handout(&workspace, "handout");
+        // The generator adapts manifests and pages.
+        workspace.run_shell_command(0, "echo '[dev-dependencies]' >>../handout/labgob/Cargo.toml");
+        workspace.write("../handout/labgob/README.md", "adapted");
         let test = format!("{layout} make -C ../handout test-2A");
         let text = workspace.run_shell_command(0, &test);
         assert!(text.contains("Compiling raft") && !text.contains("Compiling labgob"), "{text}");

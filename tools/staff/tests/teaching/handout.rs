@@ -355,8 +355,32 @@ fn only_known_files_are_handed_out() {
     }
 }
 
+/// Returns whether a file is in `src` of a crate that a handout should not compile again.
+fn is_source_of_reusable_crate(path: &Path) -> bool {
+    let src = path.ancestors().find(|folder| folder.ends_with("src"));
+    let folder = src.and_then(Path::parent);
+    folder.is_some_and(xtask::copy::is_framework_crate)
+        && !path.starts_with("tests/framework/cluster")
+}
+
+/// A single changed line would make a new workspace compile that crate and all crates above it.
+#[test]
+fn the_framework_has_the_sources_of_the_reference() {
+    let workspace = find_workspace_root().expect("the tests run in the workspace");
+    for (part, _, handout) in all_handouts() {
+        let sources = handout.files().filter(|(path, _)| is_source_of_reusable_crate(path));
+        let sources: Vec<_> = sources.collect();
+        assert!(sources.len() > 100, "{part}: the framework is missing");
+        for (path, bytes) in sources {
+            let original = fs::read(workspace.join(path)).expect("the file can be read");
+            assert!(original == bytes, "{part}: {} differs from the reference", path.display());
+        }
+    }
+}
+
 /// The real servers are removed by their feature gates. This test looks for their usual paths
-/// instead, so that it notices a gate that the generator does not understand.
+/// instead, so that it notices a gate that the generator does not understand. The framework keeps
+/// its part of them, turned off.
 #[test]
 fn the_real_servers_are_omitted() {
     let gate = Regex::new(r#"cfg.*feature = "(disk|faults|programs|read-index|servers?|tcp)""#);
@@ -364,15 +388,14 @@ fn the_real_servers_are_omitted() {
     // Most files are the same in all handouts.
     let mut searched = BTreeSet::new();
     for (part, _, handout) in all_handouts() {
-        let is_new =
-            |file: &(&'static Path, &'static [u8])| is_rust(file.0) && searched.insert(*file);
+        let is_new = |file: &(&'static Path, &'static [u8])| {
+            is_rust(file.0) && !is_source_of_reusable_crate(file.0) && searched.insert(*file)
+        };
         for (path, bytes) in handout.files().filter(is_new) {
             let text = String::from_utf8_lossy(bytes);
             let name = path.to_string_lossy();
             let is_server =
-                ["/real_server/", "/real_server.rs", "labrpc/src/tcp", "raft-storage/src/disk"]
-                    .iter()
-                    .any(|folder| name.contains(folder))
+                ["/real_server/", "/real_server.rs"].iter().any(|folder| name.contains(folder))
                     || name.contains("src/bin/")
                         && (name.starts_with("kvraft") || name.starts_with("shard"));
             assert!(!is_server, "{part}: {name} is handed out");
