@@ -10,7 +10,7 @@ use std::{
 };
 
 use cluster::ServerControls;
-use kvraft1::rsm::{Rsm, StateMachine};
+use kvraft1::rsm::StateMachine;
 use kvsrv1_suite::{Operation, Outcome, Reliability, Tester, trace_call};
 use labgob::{DecodeError, Decoder};
 use labrpc::Latency;
@@ -23,7 +23,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use crate::{Group, Server};
+use crate::{Group, Server, interface::CounterRsm};
 
 /// The number of servers in every test of `rsm`.
 pub(crate) const SERVER_COUNT: usize = 3;
@@ -80,7 +80,7 @@ impl StateMachine for Counter {
 /// One server and its copy of the counter.
 #[derive(Clone)]
 pub(crate) struct CounterServer {
-    pub(crate) rsm: Rsm<Counter>,
+    pub(crate) rsm: CounterRsm,
     value: Arc<AtomicU64>,
     has_crashed: watch::Receiver<bool>,
     me: ServerId,
@@ -132,7 +132,7 @@ impl Server for CounterServer {
         maxraftstate: Option<usize>,
     ) -> (Self, ServerControls) {
         let value = Arc::new(AtomicU64::new(0));
-        let rsm = Rsm::make(peers, me, persister, maxraftstate, Counter(value.clone()));
+        let rsm = CounterRsm::make(peers, me, persister, maxraftstate, Counter(value.clone()));
         let (services, killed) = (labrpc::Server::new().with(rsm.raft().service()), rsm.clone());
         let (crash, has_crashed) = watch::channel(false);
         let controls = ServerControls::new(rsm.raft(), services, move || {

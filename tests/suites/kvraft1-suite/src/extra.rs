@@ -8,6 +8,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::{
     counter::{Command, CounterCluster},
+    interface::leader_known_to,
     service::{ELECTION_TIMEOUT, KvCluster, TestParameters},
 };
 
@@ -106,7 +107,7 @@ async fn deposed_leader_put_4b(sim: Sim) {
     let mut version = client.put_at_least_once("k", "first", 0).await;
 
     for round in 0..5 {
-        let leader = client.clerk.leader() % 3;
+        let leader = leader_known_to(&client.clerk) % 3;
         let (follower, isolated) = ((leader + 1) % 3, (leader + 2) % 3);
         cluster.disconnect(isolated);
         sleep(2 * ELECTION_TIMEOUT).await;

@@ -11,6 +11,7 @@ mod counter;
 mod directed;
 mod extra;
 mod group;
+mod interface;
 mod leader_checks;
 mod milestones;
 mod rsm_tests;

@@ -11,6 +11,7 @@ use crate::{
     counter::{Command, CounterCluster, INCREMENT_COMMAND, SERVER_COUNT},
     directed::{RETRIED_SUBMIT, poll, wait_for_leader, wait_for_value},
     extra::{check_preempted_submits, find_raft_mutex},
+    interface::leader_known_to,
     service::{ELECTION_TIMEOUT, KvCluster, TestParameters},
 };
 
@@ -277,6 +278,6 @@ async fn crashed_leader_4b(sim: Sim) {
 async fn reported_leader_4b(sim: Sim) {
     let service = KvCluster::start(&sim, TestParameters::new(1, 3));
     let mut client = service.create_client();
-    service.group.check_reported_leader(&mut client, |clerk| Some(clerk.leader())).await;
+    service.group.check_reported_leader(&mut client, |clerk| Some(leader_known_to(clerk))).await;
     service.tester.end_section();
 }

@@ -3,18 +3,16 @@
 
 use std::{sync::Arc, time::Duration};
 
-use cluster::ServerControls;
 use kvraft1::{Clerk, KvServer};
 use kvsrv1_suite::{
     Client, PutCounts, Reliability, Tester, numbered_keys, spawn_concurrent_writers,
 };
 use labrpc::{End, Latency};
-use raft::{Persister, RaftEnd, ServerId};
 use rand::{RngExt, rngs::SmallRng};
 use simulator::{Sim, Symptom};
 use tokio::{sync::oneshot, time::sleep};
 
-use crate::{Group, Server};
+use crate::{Group, interface};
 
 /// The time that the tests allow for an election.
 pub(crate) const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
@@ -25,21 +23,6 @@ const RAFT_STATE_BYTES_MAX: usize = 1000;
 /// The generic tests with snapshots append this text to every key. The course's limit on the size
 /// of the log is meant for Go's encoding, in which an entry has about 50 bytes more than in ours.
 const KEY_PADDING: &str = "-padded-so-that-entries-are-as-large-as-in-go";
-
-impl Server for KvServer {
-    fn boot(
-        _: u64,
-        peers: Vec<RaftEnd>,
-        me: ServerId,
-        persister: Persister,
-        maxraftstate: Option<usize>,
-    ) -> (Self, ServerControls) {
-        let server = KvServer::start(peers, me, persister, maxraftstate);
-        let killed = server.clone();
-        let controls = ServerControls::new(server.raft(), server.services(), move || killed.kill());
-        (server, controls)
-    }
-}
 
 /// The numbers of clients and servers in a test, and the faults that it injects.
 #[derive(Clone, Copy)]
@@ -113,7 +96,7 @@ impl KvCluster {
         Client::new(&self.tester, |endpoints| {
             let ends: Vec<End> =
                 self.group.names().iter().map(|name| endpoints.endpoint_to(name)).collect();
-            Clerk::new(&ends)
+            interface::new_clerk(&ends)
         })
     }
 

@@ -6,7 +6,10 @@ use kvsrv1::KvClerk;
 use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::service::{ELECTION_TIMEOUT, KvCluster, TestParameters, run_generic_test};
+use crate::{
+    interface::leader_known_to,
+    service::{ELECTION_TIMEOUT, KvCluster, TestParameters, run_generic_test},
+};
 
 pub(crate) const CASES: &[Case] = cases! {
     "kvraft1" Official "TestBasic4B" basic_4b "Test: one client (4B basic)";
@@ -198,7 +201,7 @@ async fn one_partition_4b(sim: Sim) {
     let mut client = service.create_client();
     let version = client.put_at_least_once("1", "13", 0).await;
 
-    let (majority, minority) = group.put_leader_in_minority(client.clerk.leader());
+    let (majority, minority) = group.put_leader_in_minority(leader_known_to(&client.clerk));
     let mut in_majority = service.client_connected_to(&majority);
     let [mut writer, mut reader] = [(); 2].map(|()| service.client_connected_to(&minority));
     let version = in_majority.put_at_least_once("1", "14", version).await;

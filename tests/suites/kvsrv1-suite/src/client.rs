@@ -3,7 +3,8 @@
 use std::panic::Location;
 
 use clients::{
-    CallsPerInstantCounter, Operation, Outcome, trace_operation_call, trace_operation_return,
+    CallsPerInstantCounter, Operation, Outcome, opaque_call, trace_operation_call,
+    trace_operation_return,
 };
 use kvsrv1::{Error, KvClerk, Version};
 use linearizability::versioned::{Input, Output};
@@ -29,15 +30,16 @@ pub struct Client<C> {
 impl<C: KvClerk> KvClerk for Client<C> {
     async fn get(&mut self, key: &str) -> Result<(String, Version), Error> {
         let traced = self.trace_call(|| model_input_for_get(key));
-        let result = self.tester.sim().throttle_costly_call(self.clerk.get(key)).await;
+        let get = opaque_call(self.clerk.get(key));
+        let result = self.tester.sim().throttle_costly_call(get).await;
         self.count_and_trace_returned_call(traced, || model_output_for_get(&result));
         result
     }
 
     async fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
         let traced = self.trace_call(|| model_input_for_put(key, value, version));
-        let result =
-            self.tester.sim().throttle_costly_call(self.clerk.put(key, value, version)).await;
+        let put = opaque_call(self.clerk.put(key, value, version));
+        let result = self.tester.sim().throttle_costly_call(put).await;
         self.count_and_trace_returned_call(traced, || model_output_for_put(result));
         result
     }

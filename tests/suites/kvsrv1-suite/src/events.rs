@@ -5,6 +5,8 @@ use std::fmt::Display;
 use clients::{Operation, Outcome, trace_operation_call, trace_operation_return};
 use kvsrv1::{KvClerk, Lock};
 
+use crate::interface;
+
 /// Awaits `future`, and writes its beginning and its outcome to the trace, as an operation that
 /// `caller` makes. `call` describes the operation for people.
 pub async fn trace_call<T>(
@@ -50,7 +52,7 @@ impl TracedLock {
     /// Creates the handle with which `client` uses the lock called `name`.
     pub(crate) fn new(name: &str, client: &str) -> TracedLock {
         TracedLock {
-            lock: Lock::new(name),
+            lock: interface::new_lock(name),
             name: name.into(),
             user: client.into(),
             caller: format!("lock of {client}"),
@@ -60,14 +62,14 @@ impl TracedLock {
     pub(crate) async fn acquire(&mut self, clerk: &mut impl KvClerk) {
         let call = format!("acquire('{}')", self.name);
         let operation = Operation::Acquire { lock: &self.name, user: &self.user };
-        trace_call(&self.caller, &call, operation, self.lock.acquire(clerk), |()| Outcome::Done)
-            .await;
+        let acquire = interface::acquire(&mut self.lock, clerk);
+        trace_call(&self.caller, &call, operation, acquire, |()| Outcome::Done).await;
     }
 
     pub(crate) async fn release(&mut self, clerk: &mut impl KvClerk) {
         let call = format!("release('{}')", self.name);
         let operation = Operation::Release { lock: &self.name, user: &self.user };
-        trace_call(&self.caller, &call, operation, self.lock.release(clerk), |()| Outcome::Done)
-            .await;
+        let release = interface::release(&mut self.lock, clerk);
+        trace_call(&self.caller, &call, operation, release, |()| Outcome::Done).await;
     }
 }

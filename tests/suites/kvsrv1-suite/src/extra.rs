@@ -7,12 +7,12 @@ use std::{
     time::Duration,
 };
 
-use kvsrv1::{KvClerk, KvServer};
+use kvsrv1::KvClerk;
 use labrpc::{Latency, Server, Service};
 use simulator::{Case, Lock, Preempter, Sim, cases};
 use tokio::time::sleep;
 
-use crate::{Reliability::Reliable, SERVER_NAME, Tester, client::result_name};
+use crate::{Reliability::Reliable, SERVER_NAME, Tester, client::result_name, interface};
 
 pub(crate) const CASES: &[Case] = cases! {
     "kvsrv1" Extra "TestRacingPuts" racing_handlers "Test: two Puts with one version arrive together";
@@ -43,9 +43,9 @@ async fn preempted_put(sim: Sim) {
 /// Starts a server that is not on the network yet, and prints the test's title.
 fn start_server(sim: &Sim, latency: Latency) -> (Tester, Arc<Server>) {
     let tester = Tester::new(sim, 1, Reliable, latency);
-    let server = labrpc::tasks::on_behalf_of(SERVER_NAME, KvServer::start);
+    let services = interface::start_server();
     tester.begin(sim.title());
-    (tester, Arc::new(server.services()))
+    (tester, Arc::new(services))
 }
 
 async fn check_preempted_puts(tester: &Tester, services: &Arc<Server>, preempter: Preempter) {

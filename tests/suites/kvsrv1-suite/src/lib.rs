@@ -16,6 +16,7 @@ mod directed;
 mod endpoints;
 mod events;
 mod extra;
+mod interface;
 mod lock_tests;
 mod lost_messages;
 mod memory;
@@ -25,7 +26,7 @@ mod tester;
 mod workload;
 
 pub use client::Client;
-pub use clients::{Operation, Outcome};
+pub use clients::{OpaqueCall, Operation, Outcome, opaque_call};
 pub use directed::{CALL_TIME_LIMIT, StatedCause};
 pub use endpoints::{CallDetector, Endpoints};
 pub use events::{trace_call, trace_configuration};

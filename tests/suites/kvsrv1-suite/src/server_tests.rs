@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kvsrv1::{Error, KvClerk, KvServer};
+use kvsrv1::{Error, KvClerk};
 use labrpc::Latency;
 use protocol::Clock;
 use simulator::{Case, Sim, Symptom, cases};
@@ -11,6 +11,7 @@ use crate::{
     Reliability::{Reliable, Unreliable},
     SERVER_NAME, Tester,
     client::result_name,
+    interface,
     memory::HeapMeasurement,
     spawn_concurrent_writers,
 };
@@ -71,8 +72,7 @@ async fn mem_put_many_clients_reliable(sim: Sim) {
     // In real time, delaying 40,000 calls would use up most of the test's time limit.
     let latency = if sim.clock() == Clock::Real { Latency::None } else { Latency::Jitter };
     let tester = Tester::new(&sim, 1, Reliable, latency);
-    let server = labrpc::tasks::on_behalf_of(SERVER_NAME, KvServer::start);
-    let (heap, services) = HeapMeasurement::start(server.services());
+    let (heap, services) = HeapMeasurement::start(interface::start_server());
     tester.net().add_server(SERVER_NAME, services);
     let value = tester.random_letters(1000);
 

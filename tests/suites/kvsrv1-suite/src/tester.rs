@@ -9,14 +9,14 @@ use std::{
 };
 
 use clients::{OperationLog, SectionStartCounters};
-use kvsrv1::{Clerk, KvServer};
+use kvsrv1::Clerk;
 use labrpc::{Latency, Network};
 use linearizability::versioned::VersionedModel;
 use protocol::Section;
 use rand::{RngExt, distr::Alphabetic, rngs::SmallRng};
 use simulator::{Lock, Sim};
 
-use crate::{Client, Endpoints};
+use crate::{Client, Endpoints, interface};
 
 /// The name of the single server of Lab 2, which stores the configurations in Lab 5.
 pub const SERVER_NAME: &str = "server-0-0";
@@ -77,8 +77,7 @@ impl Tester {
     /// Creates a tester with Lab 2's server on its network, and prints the test's title.
     pub fn with_server(sim: &Sim, reliability: Reliability, latency: Latency) -> Tester {
         let tester = Tester::new(sim, 1, reliability, latency);
-        let server = labrpc::tasks::on_behalf_of(SERVER_NAME, KvServer::start);
-        tester.net().add_server(SERVER_NAME, server.services());
+        tester.net().add_server(SERVER_NAME, interface::start_server());
         tester.begin(sim.title());
         tester
     }
@@ -118,7 +117,7 @@ impl Tester {
 
     /// Creates a client of Lab 2's server.
     pub(crate) fn create_client(&self) -> Client<Clerk> {
-        Client::new(self, |endpoints| Clerk::new(endpoints.endpoint_to(SERVER_NAME)))
+        Client::new(self, |endpoints| interface::new_clerk(endpoints.endpoint_to(SERVER_NAME)))
     }
 
     /// Returns a random number in `0..bound`.

@@ -10,8 +10,7 @@ use std::{
     time::Duration,
 };
 
-use cluster::ServerControls;
-use kvraft1_suite::{Group, Server};
+use kvraft1_suite::Group;
 use kvsrv1::KvClerk;
 use kvsrv1_suite::{
     Client, Endpoints, Operation, Outcome, PutCounts, Reliability, Tester, numbered_keys,
@@ -19,9 +18,8 @@ use kvsrv1_suite::{
 };
 use labrpc::{Latency, Message};
 use protocol::FailureKind;
-use raft::{Persister, RaftEnd, ServerId};
 use shardkv1::{
-    Clerk, MakeEnd, ShardCtrler, ShardServer,
+    Clerk, MakeEnd,
     shardcfg::{FIRST_GID, Gid, SHARDS, ShardConfig, key_to_shard},
 };
 use simulator::{Lock, Payload, Sim};
@@ -29,6 +27,8 @@ use tokio::{
     sync::mpsc,
     time::{sleep, timeout},
 };
+
+use crate::interface::{GroupServer, SolutionController, new_clerk};
 
 pub(crate) const SECOND: Duration = Duration::from_secs(1);
 
@@ -39,24 +39,6 @@ const SERVERS_PER_GROUP: usize = 3;
 
 /// The pause after a group has joined or left.
 const PAUSE_AFTER_CHANGE: Duration = Duration::from_millis(200);
-
-/// A marker type that tells the harness how to start a server of a replica group.
-#[derive(Clone)]
-pub(crate) struct GroupServer;
-
-impl Server for GroupServer {
-    fn boot(
-        gid: Gid,
-        peers: Vec<RaftEnd>,
-        me: ServerId,
-        persister: Persister,
-        maxraftstate: Option<usize>,
-    ) -> (Self, ServerControls) {
-        let server = ShardServer::start(gid, peers, me, persister, maxraftstate);
-        let killed = server.clone();
-        (GroupServer, ServerControls::new(server.raft(), server.services(), move || killed.kill()))
-    }
-}
 
 /// The settings of a test.
 #[derive(Clone, Copy)]
@@ -182,14 +164,14 @@ impl Harness {
         connect: impl FnOnce(&Endpoints) -> MakeEnd,
     ) -> Controller {
         let endpoints = self.tester.create_client_endpoints("controller");
-        let inner = ShardCtrler::new(connect(&endpoints));
+        let inner = SolutionController::new(connect(&endpoints));
         Controller { inner, endpoints, harness: self.clone() }
     }
 
     /// Creates a client with a controller of its own.
     pub(crate) fn make_client(&self) -> Client<Clerk> {
         Client::new(&self.tester, |endpoints| {
-            Clerk::new(make_end(endpoints), ShardCtrler::new(make_end(endpoints)))
+            new_clerk(make_end(endpoints), SolutionController::new(make_end(endpoints)))
         })
     }
 
@@ -301,7 +283,7 @@ impl WrittenKeys {
 
 /// A controller under test, with the steps that tests perform through it.
 pub(crate) struct Controller {
-    pub(crate) inner: ShardCtrler,
+    pub(crate) inner: SolutionController,
     pub(crate) endpoints: Endpoints,
     harness: Harness,
 }

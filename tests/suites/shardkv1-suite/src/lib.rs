@@ -7,6 +7,7 @@
 
 mod extra;
 mod harness;
+mod interface;
 mod part_5a;
 mod part_5b_5c;
 

@@ -6,7 +6,10 @@ use shardkv1::shardcfg::{SHARDS, ShardConfig, key_to_shard};
 use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{Instant, timeout};
 
-use crate::harness::{Harness, RELIABLE_SETTINGS, SECOND, TestSettings, UNRELIABLE_SETTINGS};
+use crate::{
+    harness::{Harness, RELIABLE_SETTINGS, SECOND, TestSettings, UNRELIABLE_SETTINGS},
+    interface::leader_known_to,
+};
 
 pub(crate) const CASES: &[Case] = cases! {
     "shardkv1" Official "TestInitQuery5A" init_query_5a "Test (5A): Init and Query ...";
@@ -50,7 +53,7 @@ async fn static_one_shard_group_5a(sim: Sim) {
     let mut data = harness.write_test_keys().await;
     data.check().await;
     let group = harness.group(1);
-    match data.client.clerk.leader(1) {
+    match leader_known_to(&data.client.clerk, 1) {
         Some(leader) if group.server_ids().contains(&leader) => group.shutdown_server(leader),
         Some(leader) => sim.fail(format!("shutdownLeader: group 1 has no server {leader}")),
         None => sim.fail(

@@ -29,12 +29,15 @@ const BROKEN_LINE: &str = "compile_error!(\"half written\");\n";
 /// The solution that is graded with the staff's own build profile, because it is the smallest.
 const SOLUTION_GRADED_WITH_OPTIMISATION: &str = "kvsrv1";
 
-/// Methods that the tests require not to be `async`, by the crate of their lab.
-const SYNCHRONOUS_METHODS: [(&str, &str); 4] = [
-    ("raft", "start"),
-    ("kvraft", "services"),
-    ("shardctrler", "services"),
-    ("shardkv", "services"),
+/// Methods that the tests require not to be `async`, each with its crate and file.
+const SYNCHRONOUS_METHODS: [(&str, &str, &str); 7] = [
+    ("raft", "lib.rs", "start"),
+    ("kvraft", "lib.rs", "services"),
+    ("shardctrler", "lib.rs", "services"),
+    ("shardkv", "lib.rs", "services"),
+    ("kvsrv1", "server.rs", "start"),
+    ("kvraft1", "clerk.rs", "leader"),
+    ("shardkv1", "server.rs", "start"),
 ];
 
 pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
@@ -57,9 +60,7 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
         if lab == raft && is_thorough {
             milestones::check_failed_attempt(workspace, lab);
         }
-        if is_thorough {
-            check_wrong_signature(workspace, lab);
-        }
+        check_wrong_signature(workspace, lab);
         paste_solution(workspace, lab);
         if lab == raft {
             update(workspace);
@@ -140,13 +141,16 @@ fn check_blank_lab(workspace: &Workspace, lab: Lab) {
 
 /// Checks that a method that is `async` by mistake gets one error, which names that method.
 fn check_wrong_signature(workspace: &Workspace, lab: Lab) {
-    for (_, method) in SYNCHRONOUS_METHODS.iter().filter(|it| it.0 == lab.solution_crate_name()) {
-        let (right, wrong) = (format!("pub fn {method}("), format!("pub async fn {method}("));
-        edit_library(workspace, lab, |text| text.replace(&right, &wrong));
+    let methods = SYNCHRONOUS_METHODS.iter().filter(|it| it.0 == lab.solution_crate_name());
+    for (_, file, method) in methods {
+        let path = workspace.folder.join(lab.folder()).join("src").join(file);
+        let right = read(&path);
+        let wrong = right.replace(&format!("pub fn {method}("), &format!("pub async fn {method}("));
+        fs::write(&path, wrong).expect("it can be written");
         let output = workspace.command("make").arg(format!("test-{}", lab.parts()[0])).output();
         let errors = output_to_string(&output.expect("make can be started").stderr);
-        assert_contains_all(&errors, &["due to 1 previous error", &format!("::{method}(")]);
-        edit_library(workspace, lab, |text| text.replace(&wrong, &right));
+        assert_contains_all(&errors, &["due to 1 previous error", &format!("{method}(")]);
+        fs::write(&path, right).expect("it can be written");
     }
 }
 

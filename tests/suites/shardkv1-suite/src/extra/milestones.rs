@@ -7,7 +7,10 @@ use super::{
     controllers::replace_controller_before, fixture::Fixture, groups::check_late_requests,
     interceptor::Step,
 };
-use crate::harness::{Harness, RELIABLE_SETTINGS};
+use crate::{
+    harness::{Harness, RELIABLE_SETTINGS},
+    interface::leader_known_to,
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "shardkv1" Extra "TestSharedConfiguration5A" shared_configuration_5a "Test (5A): another controller reads the first configuration";
@@ -57,7 +60,7 @@ async fn crashed_leader_5a(sim: Sim) {
 async fn reported_leader_5a(sim: Sim) {
     let (harness, _) = Harness::start(&sim, RELIABLE_SETTINGS).await;
     let mut client = harness.make_client();
-    harness.group(1).check_reported_leader(&mut client, |clerk| clerk.leader(1)).await;
+    harness.group(1).check_reported_leader(&mut client, |clerk| leader_known_to(clerk, 1)).await;
     harness.tester.end_section();
 }
 
