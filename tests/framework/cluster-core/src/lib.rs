@@ -312,7 +312,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             &controls,
         );
         // In real time, the server's tasks may already be running and briefly hold its lock.
-        let has_status = (0..STATUS_QUERY_ATTEMPTS_MAX).any(|_| {
+        let attempts = if self.sim.clock() == Clock::Real { STATUS_QUERY_ATTEMPTS_MAX } else { 1 };
+        let has_status = (0..attempts).any(|_| {
             let has_answered = (controls.status)().is_some();
             if !has_answered {
                 std::thread::yield_now();

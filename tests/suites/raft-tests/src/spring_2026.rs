@@ -1,7 +1,7 @@
 //! Lab 3 of Spring 2026, which is the same Raft. Tests with the same steps as in 2022 are imported
 //! under their new names. The four that differ are defined here.
 
-use protocol::course::{STEPS, edition_of};
+use protocol::course::{Step, edition_of, lab_of_part};
 use simulator::{Case, Sim, TestCase, TestKind, cases};
 
 use crate::{
@@ -70,6 +70,12 @@ pub(super) const CASES: &[Case] = cases! {
 /// Returns the extra tests and bounded scenarios of 2022 as tests of this lab, in which parts 2A to
 /// 2D are called 3A to 3D. It omits the tests that have become official.
 pub(super) fn renamed_extra_tests(all: &[Case]) -> Vec<Case> {
+    // Every run lists the tests, so each step is looked up only once.
+    let with_new_name = |step: &Step| {
+        let new = step.in_edition(edition_of(PART)).expect("both editions have every step of Raft");
+        (step.name, new.name)
+    };
+    let steps: Vec<_> = lab_of_part("2A").steps().map(with_new_name).collect();
     let extra = all.iter().filter(|case| {
         matches!(case.about.kind, TestKind::Extra | TestKind::Threaded | TestKind::World)
     });
@@ -77,11 +83,9 @@ pub(super) fn renamed_extra_tests(all: &[Case]) -> Vec<Case> {
         let TestCase { part, name, title, kind, .. } = case.about;
         // Only the course's own tests count towards the result in 2026.
         let kind = if kind == TestKind::Threaded { TestKind::Extra } else { kind };
-        let step = STEPS.iter().find(|step| step.contains_test(part, name));
-        let step = step.and_then(|step| step.in_edition(edition_of(PART)));
-        let step = step.expect("both editions have every step of Raft");
+        let (_, new) = steps.iter().find(|(old, _)| *old == part).expect("each part is a step");
         // A suite lists its tests once, and needs their names until it exits.
-        let rename = |text: &str| &*text.replace(part, step.name).leak();
+        let rename = |text: &str| &*text.replace(part, new).leak();
         let about =
             TestCase { part: PART, name: rename(name), title: rename(title), kind, ..case.about };
         Case { about, ..*case }
