@@ -6,7 +6,8 @@ use bytes::Bytes;
 use cluster::views;
 use cluster_core::ServerControls;
 use labrpc::{End, Server, Service};
-use raft::{ApplySender, Index, Persister, Raft, ServerId, Status, Term};
+use raft::{ApplySender, Index, Persister, Raft, ServerId, Term};
+use raft_storage::status::Status;
 use raft_tests::{RaftHandle, RaftServer, Solution};
 use tokio::sync::watch;
 
@@ -48,7 +49,7 @@ impl RaftServer for LinkedServer {
     }
 
     fn status(&self) -> Option<Status> {
-        views::status(&self.0)
+        views::status(&self.0).map(views::to_provided_status)
     }
 
     fn may_install_snapshot(&self, term: Term, index: Index, snapshot: &[u8]) -> bool {
