@@ -69,10 +69,10 @@ pub(crate) struct MutationTestArgs {
     /// The number of parallel runs [default: the number of cores]
     #[arg(long, value_name = "J")]
     pub(crate) jobs: Option<NonZeroUsize>,
-    /// Reuse the recorded result of each mutant that has not changed
+    /// Reuse the result in target/zoo of each mutant that has not changed, even if the tests have
     #[arg(long)]
     pub(crate) resume: bool,
-    /// Run nothing. Print the latest recorded results, and list the mutants that have none
+    /// Run nothing. Print the results in target/zoo, and list the mutants that have none
     #[arg(long, conflicts_with_all = ["resume", "search"])]
     pub(crate) known: bool,
     /// Run the mutants with the oldest results for about this long, and then act like --known
@@ -87,7 +87,7 @@ pub(crate) struct MutationTestArgs {
     /// Run nothing. Write each mutant as a submission into this new folder, for trying out a grader
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["resume", "known", "search", "markdown"])]
     pub(crate) submissions: Option<PathBuf>,
-    /// Write the table as a documentation page, and record the results for --resume
+    /// Also write the results as a Markdown table
     #[arg(long, value_name = "FILE")]
     pub(crate) markdown: Option<PathBuf>,
 }
@@ -132,8 +132,7 @@ mutants that are marked as harmless must pass.
   lab zoo                                run all mutants
   lab zoo raft lab-4/shards-never-deleted
                                          run a folder of mutants, or a single mutant
-  lab zoo --resume --markdown docs/src/mutation-tests.md
-                                         run those without a result, then write the page
+  lab zoo --resume --markdown zoo.md     run those without a result, then write a table
 
 Exit codes:
   0    every bug was detected, and every harmless mutant passed

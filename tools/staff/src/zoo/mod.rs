@@ -8,12 +8,12 @@
 //! | `trial`, `unit` | find the first failing lab test, or the failing unit test or script |
 //! | `results` | stores the results of this invocation and earlier ones |
 //! | `search` | measures what exploration finds without tests, and how far failures shrink |
-//! | `page` | formats the terminal output and the documentation page |
+//! | `report` | formats the terminal output and the Markdown table |
 //! | `error` | lists the errors that stop the command |
 
 mod error;
-mod page;
 mod patch;
+mod report;
 mod results;
 mod search;
 #[cfg(test)]
@@ -102,11 +102,7 @@ async fn test_mutants(options: &cli::MutationTestArgs) -> Result<u8, Error> {
     for patch in patches {
         let is_time_over = |minutes| started.elapsed().as_secs() / 60 >= minutes;
         let runs_nothing = options.known || options.refresh.is_some_and(is_time_over);
-        let recorded = if runs_nothing {
-            results.latest(patch)
-        } else {
-            results.get(patch).filter(|_| options.resume)
-        };
+        let recorded = results.get(patch).filter(|_| runs_nothing || options.resume);
         let outcome = match recorded {
             Some(recorded) => recorded,
             None if runs_nothing => {
@@ -123,14 +119,14 @@ async fn test_mutants(options: &cli::MutationTestArgs) -> Result<u8, Error> {
                 Err(error) => return Err(error),
             },
         };
-        print_line(&page::format_outcome_line(patch, &outcome))?;
+        print_line(&report::format_outcome_line(&outcome))?;
         rows.push((patch, outcome));
     }
     rows.sort_by_cached_key(|(patch, _)| all.iter().position(|other| other.name == patch.name));
     if !without_result.is_empty() {
         print_note(&format!("these mutants have no result: {}", without_result.join(", ")));
     }
-    let code = report_outcomes(options, (&root, &all), &rows)?;
+    let code = report_outcomes(options, &rows)?;
     if failed_builds.is_empty() {
         Ok(code)
     } else {
@@ -218,22 +214,16 @@ async fn test_mutant(
     Ok(outcome(verdicts, build_time))
 }
 
-/// Prints the summary, writes the documentation page if requested, and returns the exit code.
+/// Prints the summary, writes the Markdown table if requested, and returns the exit code.
 fn report_outcomes(
     options: &cli::MutationTestArgs,
-    (root, all): (&Path, &[MutantDefinition]),
     rows: &[(&MutantDefinition, MutantOutcome)],
 ) -> Result<u8, Error> {
     if let Some(file) = &options.markdown {
         let write_error = |source| Error::File { action: "write", path: file.clone(), source };
-        let mut current = rows.to_vec();
-        current.retain(|(patch, outcome)| outcome.is_current(patch));
-        fs::write(file, page::render_markdown_page(&current, all)).map_err(write_error)?;
-        if options.names.is_empty() {
-            results::publish(root, current.iter().map(|(_, outcome)| outcome))?;
-        }
+        fs::write(file, report::markdown_table(rows)).map_err(write_error)?;
     }
-    print_line(&page::summary(rows))?;
+    print_line(&report::summary(rows))?;
     let is_expected =
         |(patch, outcome): &(&MutantDefinition, MutantOutcome)| match &outcome.verdicts.all {
             Verdict::Detected(detection) => {
@@ -245,6 +235,5 @@ fn report_outcomes(
                 patch.group == MutantCategory::Harmless || patch.uncaught.is_some()
             }
         };
-    let mut current = rows.iter().filter(|(patch, outcome)| outcome.is_current(patch));
-    Ok(if current.all(is_expected) { PASSED } else { FAILED })
+    Ok(if rows.iter().all(is_expected) { PASSED } else { FAILED })
 }

@@ -81,22 +81,22 @@ pub(super) enum MutantCategory {
     Harmless,
 }
 
-/// Each folder with its group and its title, in the order of the page.
-pub(super) const MUTANT_FOLDERS: [(&str, MutantCategory, &str); 14] = [
-    ("raft", MutantCategory::Lab, "Raft: elections and the log"),
-    ("snapshots", MutantCategory::Lab, "Raft: snapshots and persistence"),
-    ("replies", MutantCategory::Lab, "Raft: late, duplicated and stale messages"),
-    ("timers", MutantCategory::Lab, "Raft: timers and liveness"),
-    ("mapreduce", MutantCategory::Lab, "Lab 1: MapReduce"),
-    ("lab-3", MutantCategory::Lab, "Lab 3"),
-    ("sessions", MutantCategory::Lab, "Services: duplicate detection and reads"),
-    ("lab-4", MutantCategory::Lab, "Lab 4"),
-    ("moves", MutantCategory::Lab, "Lab 4B: shard transfers"),
-    ("spring-2026", MutantCategory::Lab, "Spring 2026: Labs 2, 4 and 5"),
-    ("real-servers", MutantCategory::Provided, "Real servers: storage, reads, transport, clients"),
-    ("framework", MutantCategory::Provided, "Test framework: simulator, invariants, checker"),
-    ("second", MutantCategory::Alternative, "Alternative solutions (official tests only)"),
-    ("harmless", MutantCategory::Harmless, "Harmless changes"),
+/// Each folder with its group, in the order in which the mutants run.
+const MUTANT_FOLDERS: [(&str, MutantCategory); 14] = [
+    ("raft", MutantCategory::Lab),      // Raft: elections and the log
+    ("snapshots", MutantCategory::Lab), // Raft: snapshots and persistence
+    ("replies", MutantCategory::Lab),   // Raft: late, duplicated and stale messages
+    ("timers", MutantCategory::Lab),    // Raft: timers and liveness
+    ("mapreduce", MutantCategory::Lab),
+    ("lab-3", MutantCategory::Lab),
+    ("sessions", MutantCategory::Lab), // Services: duplicate detection and reads
+    ("lab-4", MutantCategory::Lab),
+    ("moves", MutantCategory::Lab), // Lab 4B: shard transfers
+    ("spring-2026", MutantCategory::Lab),
+    ("real-servers", MutantCategory::Provided), // Real servers: storage, reads, transport, clients
+    ("framework", MutantCategory::Provided),    // Test framework: simulator, invariants, checker
+    ("second", MutantCategory::Alternative),
+    ("harmless", MutantCategory::Harmless),
 ];
 
 /// The file of edits that remove the reference's internal checks. A student's code has no such
@@ -131,7 +131,7 @@ pub(super) fn read_all(folder: &Path) -> Result<Vec<MutantDefinition>, Error> {
     let mut patches = Vec::new();
     let unguarded: Rc<[Edit]> =
         read_toml_file::<CheckRemovalFile>(&folder.join(CHECK_REMOVAL_FILE))?.edits.into();
-    for (name, group, _) in MUTANT_FOLDERS {
+    for (name, group) in MUTANT_FOLDERS {
         let subfolder = folder.join(name);
         let entries = fs::read_dir(&subfolder).map_err(|source| Error::File {
             action: "list",

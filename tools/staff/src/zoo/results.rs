@@ -1,5 +1,5 @@
 //! Stores each mutant's result in a file, so that an interrupted invocation can be resumed.
-//! Published results are stored next to the mutants, for use on other machines.
+//! The file is not committed, because any change to the tests can make its results outdated.
 
 use std::{
     fs::{self, OpenOptions},
@@ -18,8 +18,6 @@ use super::{
 
 /// Where the copies, traces and results are kept.
 pub(super) const WORK_DIR: &str = "target/zoo";
-/// The published results of earlier invocations on any machine, one per line.
-const PUBLISHED_RESULTS_PATH: &str = "tests/mutants/results.jsonl";
 
 /// The result of testing one mutant.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -41,7 +39,7 @@ pub(super) struct MutantOutcome {
 
 impl MutantOutcome {
     /// Returns whether this is a result for the present version of `patch`.
-    pub(super) fn is_current(&self, patch: &MutantDefinition) -> bool {
+    fn is_current(&self, patch: &MutantDefinition) -> bool {
         self.mutant == patch.name && self.patch == patch.content_hash()
     }
 }
@@ -97,9 +95,9 @@ pub(super) struct MutantResultsFile {
 }
 
 impl MutantResultsFile {
-    /// Loads the published and local results of the workspace at `root`, and locks out other
-    /// invocations. Two concurrent invocations would put their mutants into the same workspace
-    /// copy, so a test could fail because of the wrong mutant.
+    /// Loads the results of the workspace at `root`, and locks out other invocations. Two
+    /// concurrent invocations would put their mutants into the same workspace copy, so a test could
+    /// fail because of the wrong mutant.
     pub(super) fn open(root: &Path) -> Result<Self, Error> {
         let folder = root.join(WORK_DIR);
         fs::create_dir_all(&folder)?;
@@ -108,20 +106,13 @@ impl MutantResultsFile {
         let Some(lock) = Lock::try_acquire(&path)? else {
             return Err(Error::Locked(folder));
         };
-        let mut all = [read_published(root), read(&path)].concat();
-        all.sort_by_key(|outcome| outcome.tested_at);
+        let all = read(&path);
         Ok(MutantResultsFile { path, all, _lock: lock })
     }
 
     /// Returns the result of this exact version of the patch, if there is one.
     pub(super) fn get(&self, patch: &MutantDefinition) -> Option<MutantOutcome> {
         self.all.iter().rfind(|outcome| outcome.is_current(patch)).cloned()
-    }
-
-    /// Returns the current result of the mutant, or else the last result of an earlier version.
-    pub(super) fn latest(&self, patch: &MutantDefinition) -> Option<MutantOutcome> {
-        let outdated = || self.all.iter().rfind(|outcome| outcome.mutant == patch.name).cloned();
-        self.get(patch).or_else(outdated)
     }
 
     /// Sorts mutants by how urgently they need a new result: first those without a current one,
@@ -141,11 +132,6 @@ impl MutantResultsFile {
     }
 }
 
-/// Returns the published results of the workspace at `root`.
-pub(super) fn read_published(root: &Path) -> Vec<MutantOutcome> {
-    read(&root.join(PUBLISHED_RESULTS_PATH))
-}
-
 /// Reads one result per line, skipping any line that an interruption cut short.
 pub(super) fn read<T: DeserializeOwned>(file: &Path) -> Vec<T> {
     let text = fs::read_to_string(file).unwrap_or_default();
@@ -159,17 +145,4 @@ pub(super) fn append(file: &Path, result: &impl Serialize) -> io::Result<()> {
     let line =
         format!("{}{}\n", if ends_mid_line { "\n" } else { "" }, serde_json::to_string(result)?);
     OpenOptions::new().create(true).append(true).open(file)?.write_all(line.as_bytes())
-}
-
-/// Publishes the results for later invocations.
-pub(super) fn publish<'a>(
-    root: &Path,
-    outcomes: impl Iterator<Item = &'a MutantOutcome>,
-) -> io::Result<()> {
-    let mut text = String::new();
-    for outcome in outcomes {
-        text += &serde_json::to_string(outcome)?;
-        text.push('\n');
-    }
-    fs::write(root.join(PUBLISHED_RESULTS_PATH), text)
 }

@@ -11,9 +11,9 @@ use runner::select::select;
 
 use super::{
     Error, MUTANTS_DIR,
-    page::{self, EXERCISE_MUTANTS},
     patch::{self, MutantCategory, MutantDefinition},
-    results::{self, Detection, MutantOutcome, MutantResultsFile, Verdict, Verdicts},
+    report,
+    results::{Detection, MutantOutcome, MutantResultsFile, Verdict, Verdicts},
 };
 
 fn workspace_root() -> PathBuf {
@@ -34,11 +34,19 @@ fn every_patch_applies_to_the_reference() {
 }
 
 #[test]
-fn every_exercise_is_a_mutant() {
-    let mutants = read_all_mutants();
-    let exists = |name: &&str| mutants.iter().any(|patch| patch.name == *name);
-    let missing: Vec<_> = EXERCISE_MUTANTS.iter().filter(|name| !exists(name)).collect();
-    assert!(missing.is_empty(), "{missing:?}");
+fn every_exercise_describes_a_mutant() {
+    let page = fs::read_to_string(workspace_root().join("docs/src/mutation-tests.md"))
+        .expect("the page exists");
+    let (_, section) = page.split_once("\n## Exercises\n").expect("the page has exercises");
+    let exercises: Vec<&str> = section.lines().filter(|row| row.starts_with("| `")).collect();
+    assert!(!exercises.is_empty(), "the table of exercises has no rows");
+    let format_row = |MutantDefinition { name, title, rule, section, .. }: &MutantDefinition| {
+        format!("| `{name}` | {title} | {rule} ({section}) |")
+    };
+    let rows: Vec<String> = read_all_mutants().iter().map(format_row).collect();
+    for exercise in exercises {
+        assert!(rows.iter().any(|row| row == exercise), "no mutant matches {exercise}");
+    }
 }
 
 #[test]
@@ -149,56 +157,25 @@ fn undetected_outcome(definition: &MutantDefinition) -> MutantOutcome {
     MutantOutcome { mutant, patch, verdicts, build_seconds: 0.0, seconds: 0.0, tested_at: None }
 }
 
-/// Renaming something in the reference changes many mutants, and running them again takes hours.
 #[test]
-fn an_outdated_result_is_shown_with_a_label_but_is_not_reused() {
-    let (root, mutant) =
-        (tempfile::tempdir().expect("a folder can be created"), &read_all_mutants()[0]);
-    let mut results = MutantResultsFile::open(root.path()).expect("the results are not locked");
-    let outdated = MutantOutcome { patch: "another digest".into(), ..undetected_outcome(mutant) };
-    let describe_latest = |results: &MutantResultsFile| {
-        let outcome = results.latest(mutant).expect("there is a result");
-        [page::format_outcome_line(mutant, &outcome), page::summary(&[(mutant, outcome)])]
-    };
-    let has_label = |text: &String| text.contains("for an earlier version");
-
-    results.add(outdated.clone()).expect("the result can be written");
-    assert!(results.get(mutant).is_none());
-    assert!(describe_latest(&results).iter().all(has_label));
-    assert!(describe_latest(&results)[1].starts_with("0 of 0 mutants"), "it is not counted");
-
-    results.add(undetected_outcome(mutant)).expect("the result can be written");
-    results.add(outdated).expect("the result can be written");
-    assert!(!describe_latest(&results).iter().any(has_label), "a current result is preferred");
+fn a_result_is_reused_only_if_the_mutant_is_unchanged() {
+    let (root, all) = (tempfile::tempdir().expect("a folder can be created"), read_all_mutants());
+    let open = || MutantResultsFile::open(root.path()).expect("the results are not locked");
+    let outdated = MutantOutcome { patch: "another digest".into(), ..undetected_outcome(&all[1]) };
+    for outcome in [undetected_outcome(&all[0]), outdated] {
+        open().add(outcome).expect("the result can be written");
+    }
+    let results = open();
+    assert!(results.get(&all[0]).is_some() && results.get(&all[1]).is_none());
 }
 
-/// Results are reused, and two invocations do not interfere. The test publishes a result and looks
-/// it up, then tries to open the results while they are locked.
 #[test]
-fn published_results_are_reused_and_a_second_invocation_is_locked_out() {
-    let (root, mutants) =
-        (tempfile::tempdir().expect("a folder can be created"), read_all_mutants());
-    fs::create_dir_all(root.path().join(MUTANTS_DIR)).expect("a folder can be created");
-    let outcome = undetected_outcome(&mutants[0]);
-    results::publish(root.path(), [&outcome].into_iter()).expect("the results can be written");
+fn a_second_invocation_is_locked_out() {
+    let root = tempfile::tempdir().expect("a folder can be created");
     let results = MutantResultsFile::open(root.path()).expect("the results are not locked");
-    assert!(results.get(&mutants[0]).is_some() && results.get(&mutants[1]).is_none());
     assert!(matches!(MutantResultsFile::open(root.path()), Err(Error::Locked(_))));
     drop(results);
     assert!(MutantResultsFile::open(root.path()).is_ok(), "the lock was released");
-}
-
-/// Published results stay readable even if types are renamed. The test reads each line, and checks
-/// that it is written back with the same keys.
-#[test]
-fn published_results_are_written_back_with_the_same_json_keys() {
-    let text = fs::read_to_string(workspace_root().join(MUTANTS_DIR).join("results.jsonl"))
-        .expect("the results file exists");
-    for line in text.lines() {
-        let outcome: MutantOutcome = serde_json::from_str(line).expect(line);
-        let published: serde_json::Value = serde_json::from_str(line).expect(line);
-        assert_eq!(serde_json::to_value(outcome).expect(line), published);
-    }
 }
 
 #[test]
@@ -216,29 +193,10 @@ fn missing_results_are_refreshed_first_and_then_the_oldest() {
 }
 
 #[test]
-fn the_page_counts_only_current_results_of_existing_tests() {
-    const PAGE: &str = "docs/src/mutation-tests.md";
-    let (all, cases) = (read_all_mutants(), test_support::all_test_cases());
-    let with_mutant = |outcome: MutantOutcome| {
-        Some((all.iter().find(|patch| outcome.is_current(patch))?, outcome))
-    };
-    let rows: Vec<_> =
-        results::read_published(&workspace_root()).into_iter().filter_map(with_mutant).collect();
-    let is_gone = |patch: &MutantDefinition, verdict: &Verdict| {
-        let Verdict::Detected(Detection { test, .. }) = verdict else { return false };
-        match patch.unit_test_crate() {
-            Some(krate) => patch.script.is_none() && !has_unit_test(krate, test),
-            None => cases.iter().all(|case| case.name != test),
-        }
-    };
-    let stale = rows.iter().filter(|(patch, MutantOutcome { verdicts, .. })| {
-        is_gone(patch, &verdicts.all) || is_gone(patch, &verdicts.plain)
-    });
-    let stale: Vec<_> = stale.map(|(patch, _)| &patch.name).collect();
-    assert!(stale.is_empty(), "results.jsonl names tests that do not exist for {stale:?}");
-    let published = fs::read_to_string(workspace_root().join(PAGE)).expect("the page exists");
-    assert!(
-        published == page::render_markdown_page(&rows, &all),
-        "the page is outdated; run: make zoo ARGS='--known --markdown {PAGE}'"
-    );
+fn the_table_shows_no_verdict_for_tests_that_did_not_run() {
+    let mutant = &read_all_mutants()[0];
+    let mut outcome = undetected_outcome(mutant);
+    outcome.verdicts.official = Verdict::Undetected { seeds: 0 };
+    let table = report::markdown_table(&[(mutant, outcome)]);
+    assert!(table.ends_with("| undetected after 7 seeds |  |\n"), "{table}");
 }
