@@ -4,16 +4,15 @@
 mod empty_values;
 mod faults;
 mod late_requests;
-mod milestones;
 mod preempted;
 mod random_faults;
-mod stage;
+mod rules;
 
 use simulator::Case;
 
 pub(super) fn cases() -> Vec<Case> {
     [
-        milestones::CASES,
+        rules::service::CASES,
         faults::CASES,
         late_requests::CASES,
         preempted::CASES,

@@ -4,10 +4,10 @@
 mod division;
 mod faults;
 mod history;
-mod milestones;
 mod preempted;
 mod random_faults;
 mod requests;
+mod rules;
 
 use std::cmp::Reverse;
 
@@ -23,7 +23,7 @@ use super::{checks::check_groups_and_balance, interface::NO_GROUP};
 
 pub(super) fn cases() -> Vec<Case> {
     [
-        milestones::CASES,
+        rules::configurations::CASES,
         division::CASES,
         requests::CASES,
         REFERENCE_ONLY_CASES,

@@ -6,10 +6,10 @@ mod faults;
 #[cfg(feature = "servers")]
 mod large_shard;
 mod late_messages;
-mod milestones;
 mod ownership;
 mod preempted;
 mod random_faults;
+mod rules;
 mod scripted;
 
 use simulator::Case;
@@ -21,9 +21,9 @@ const LARGE_SHARD_CASES: &[Case] = &[];
 
 pub(super) fn cases() -> Vec<Case> {
     [
-        milestones::serving::CASES,
-        milestones::transfers::CASES,
-        milestones::recovery::CASES,
+        rules::serving::CASES,
+        rules::transfers::CASES,
+        rules::recovery::CASES,
         ownership::CASES,
         faults::CASES,
         bounds::CASES,

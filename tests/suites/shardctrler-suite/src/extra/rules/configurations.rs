@@ -1,5 +1,4 @@
-//! The checks of the rules that `make next` shows. Each brings about one situation, and needs only
-//! the work of its own milestone and the earlier ones.
+//! Checks of how the controller creates and returns configurations.
 
 use std::time::Duration;
 
@@ -9,14 +8,14 @@ use simulator::{Case, Sim, cases};
 use tokio::time::{sleep, timeout};
 
 use self::Change::{Join, Leave, Move};
-use super::{fewest_moves, moved_shards};
 use crate::{
     client::{Client, Groups, group_with_gid_prefixed_servers},
     config::Config,
+    extra::{fewest_moves, moved_shards},
     interface::NEWEST,
 };
 
-pub(super) const CASES: &[Case] = cases! {
+pub(crate) const CASES: &[Case] = cases! {
     "4A" Extra "TestFirstJoin4A" first_join_4a "Test: the first Join creates configuration 1 (4A)";
     "4A" Extra "TestQueryNumbers4A" query_numbers_4a "Test: a Query returns the configuration that it asks for (4A)";
     "4A" Extra "TestQueryAtOldLeader4A" query_at_old_leader_4a "Test: a replaced leader answers no Query (4A)";

@@ -1,5 +1,4 @@
-//! The checks of the rules that `make next` shows. Each brings about one situation, and needs only
-//! the work of its own milestone and the earlier ones.
+//! Checks of the key/value service, without and with snapshots.
 
 use std::time::Duration;
 
@@ -10,7 +9,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::stage::{ALL, KEY, RAFT_STATE_BYTES_MAX, Stage, others};
 use crate::{config::Config, generic::RECOVERY_TIMEOUT};
 
-pub(super) const CASES: &[Case] = cases! {
+pub(crate) const CASES: &[Case] = cases! {
     "3A" Extra "TestPutReachesLog3A" put_reaches_log_3a "Test: a Put reaches Raft's log (3A)";
     "3A" Extra "TestReadAfterWrite3A" read_after_write_3a "Test: clients read what they have written (3A)";
     "3A" Extra "TestUncommittedPut3A" uncommitted_put_3a "Test: a Put that cannot be committed does not return (3A)";
