@@ -13,7 +13,6 @@ mod extra;
 mod group;
 mod interface;
 mod leader_checks;
-mod milestones;
 mod rsm_tests;
 mod service;
 mod service_tests;
@@ -23,6 +22,5 @@ pub use group::{Group, Server};
 
 /// Returns the tests of Lab 4, in the course's order.
 pub fn cases() -> Vec<simulator::Case> {
-    [rsm_tests::CASES, service_tests::CASES, directed::CASES, extra::CASES, milestones::CASES]
-        .concat()
+    [rsm_tests::CASES, service_tests::CASES, directed::CASES, &extra::cases()].concat()
 }

@@ -20,7 +20,6 @@ mod interface;
 mod lock_tests;
 mod lost_messages;
 mod memory;
-mod milestones;
 mod server_tests;
 mod tester;
 mod workload;
@@ -36,6 +35,5 @@ pub use workload::{PutCounts, numbered_keys, spawn_concurrent_writers};
 
 /// Returns the tests of Lab 2, in the course's order.
 pub fn cases() -> Vec<simulator::Case> {
-    [server_tests::CASES, lock_tests::CASES, lost_messages::CASES, extra::CASES, milestones::CASES]
-        .concat()
+    [server_tests::CASES, lock_tests::CASES, lost_messages::CASES, &extra::cases()].concat()
 }

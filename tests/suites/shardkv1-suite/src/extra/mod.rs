@@ -6,7 +6,7 @@ mod controllers;
 mod fixture;
 mod groups;
 mod interceptor;
-mod milestones;
+mod rules;
 
 use simulator::{AllowedFaults, Case, Sim, cases};
 
@@ -24,7 +24,8 @@ const CASES: &[Case] = cases! {
 };
 
 pub(crate) fn cases() -> Vec<Case> {
-    [clerks::CASES, groups::CASES, controllers::CASES, milestones::CASES, CASES].concat()
+    [clerks::CASES, groups::CASES, controllers::CASES, rules::sharded_service::CASES, CASES]
+        .concat()
 }
 
 /// The history must be linearizable while competing controllers move the shards that clients use.

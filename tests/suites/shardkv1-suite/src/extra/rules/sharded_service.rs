@@ -3,16 +3,16 @@
 use shardkv1::shardcfg::{SHARDS, ShardConfig};
 use simulator::{Case, Sim, cases};
 
-use super::{
-    controllers::replace_controller_before, fixture::Fixture, groups::check_late_requests,
-    interceptor::Step,
-};
 use crate::{
+    extra::{
+        controllers::replace_controller_before, fixture::Fixture, groups::check_late_requests,
+        interceptor::Step,
+    },
     harness::{Harness, RELIABLE_SETTINGS},
     interface::leader_known_to,
 };
 
-pub(super) const CASES: &[Case] = cases! {
+pub(crate) const CASES: &[Case] = cases! {
     "shardkv1" Extra "TestSharedConfiguration5A" shared_configuration_5a "Test (5A): another controller reads the first configuration";
     "shardkv1" Extra "TestPutRules5A" put_rules_5a "Test (5A): Puts with old, current and future versions";
     "shardkv1" Extra "TestCrashedLeader5A" crashed_leader_5a "Test (5A): a clerk finds a group's next leader";

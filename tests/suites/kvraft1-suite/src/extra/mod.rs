@@ -1,5 +1,7 @@
 //! Extra tests for bugs that the official ones miss.
 
+mod rules;
+
 use std::{sync::Arc, time::Duration};
 
 use kvsrv1::{Error, KvClerk};
@@ -12,11 +14,15 @@ use crate::{
     service::{ELECTION_TIMEOUT, KvCluster, TestParameters},
 };
 
-pub(crate) const CASES: &[Case] = cases! {
+const CASES: &[Case] = cases! {
     "rsm1" Extra "TestKilledLeaderSubmit4A" killed_leader_submit_4a "Test: a leader is killed during a submit (4A)";
     "rsm1" Extra "TestPreemptedSubmit4A" preempted_submit_4a "Test: submit is preempted after Start() (4A)";
     "kvraft1" Extra "TestDeposedLeaderPut4B" deposed_leader_put_4b "Test: a leader is deposed during a Put (4B)";
 };
+
+pub(crate) fn cases() -> Vec<Case> {
+    [CASES, rules::rsm_and_service::CASES].concat()
+}
 
 /// How long a call of `submit` may take to return once it has no reason to wait.
 const RETURN_TIME_LIMIT: Duration = Duration::from_secs(3);

@@ -1,6 +1,8 @@
 //! Extra tests for races between handlers. The virtual clock hides those between threads from the
 //! official tests.
 
+mod rules;
+
 use std::{
     sync::Arc,
     task::{Context, Waker},
@@ -14,10 +16,14 @@ use tokio::time::sleep;
 
 use crate::{Reliability::Reliable, SERVER_NAME, Tester, client::result_name, interface};
 
-pub(crate) const CASES: &[Case] = cases! {
+const CASES: &[Case] = cases! {
     "kvsrv1" Extra "TestRacingPuts" racing_handlers "Test: two Puts with one version arrive together";
     "kvsrv1" Extra "TestPreemptedPut" preempted_put "Test: a Put is preempted between two locks";
 };
+
+pub(crate) fn cases() -> Vec<Case> {
+    [CASES, rules::server_and_lock::CASES].concat()
+}
 
 /// Two Puts with the same version arrive at the same instant, and only one may succeed. Where the
 /// test can pause a thread, it then also makes the checks of `TestPreemptedPut`.
