@@ -14,6 +14,7 @@ mod compat;
 mod elsewhere;
 #[cfg(feature = "inside")]
 mod exit;
+mod extra;
 #[cfg(feature = "inside")]
 mod faults;
 mod finished_files;
@@ -21,7 +22,6 @@ mod harness;
 pub mod interface;
 #[cfg(feature = "inside")]
 mod limits;
-mod milestones;
 mod official;
 mod official_crash;
 #[cfg(feature = "inside")]
@@ -31,7 +31,6 @@ mod own_files;
 mod panic_verdict;
 mod panics;
 mod process;
-mod recovery;
 #[cfg(feature = "inside")]
 mod shapes;
 mod small_job;
@@ -70,10 +69,8 @@ pub fn cases() -> Vec<Case> {
     let official = [official::CASES, official_crash::CASES, spring_2026::CASES].concat();
     let real = official.into_iter().chain(REFERENCE_ONLY_CASES.concat()).map(Case::on_real_clock);
     // These apply to any design. Those that are not `slow` follow every run of the official tests.
-    let any_design = milestones::CASES
-        .iter()
-        .chain(elsewhere::CASES)
-        .chain(recovery::CASES)
-        .map(|case| Case { about: TestCase { real_clock: true, ..case.about }, ..*case });
+    let any_design = extra::cases()
+        .into_iter()
+        .map(|case| Case { about: TestCase { real_clock: true, ..case.about }, ..case });
     real.chain(any_design).collect()
 }

@@ -2,16 +2,16 @@
 
 use simulator::{Case, Sim, cases};
 
-use super::{
+use super::recovery::count_map_calls;
+use crate::{
     harness::JobHarness,
-    recovery::count_map_calls,
     small_job::{
         Function::{self, Map, Reduce},
         JOB_TIME_MAX, STEP_TIME_MAX, SmallJob, TASK_TIMEOUT, Timeout, WATCH_TIME, texts,
     },
 };
 
-pub(super) const CASES: &[Case] = cases! {
+pub(crate) const CASES: &[Case] = cases! {
     "1" Extra "first task" first_task "*** Starting first task test.";
     "1" Extra slow "coordinator stays" coordinator_stays "*** Starting coordinator stays test.";
     "1" Extra "every file" every_file "*** Starting every file test.";

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use simulator::{Case, Sim, cases};
 
-use super::{
+use crate::{
     finished_files::FinishedFiles,
     small_job::{
         Function::{Map, Reduce},
@@ -13,7 +13,7 @@ use super::{
     },
 };
 
-pub(super) const CASES: &[Case] = cases! {
+pub(crate) const CASES: &[Case] = cases! {
     "1" Extra "silent worker" silent_worker "*** Starting silent worker test.";
     "1" Extra "silent reducer" silent_reducer "*** Starting silent reducer test.";
     "1" Extra slow "slow tasks" slow_tasks "*** Starting slow tasks test.";
