@@ -65,8 +65,6 @@ const LIMIT_SIGNAL_EXPLANATIONS: [(&str, &str); 4] = [
 ];
 /// The environment variables passed on to a build.
 const INHERITED_ENV_VARS: [&str; 5] = ["LANG", "LC_ALL", "LD_LIBRARY_PATH", "MALLOC_CONF", "TZ"];
-/// The environment variable with which our own tests select [`Profile::Unoptimised`].
-const UNOPTIMISED_ENV_VAR: &str = "LAB_GRADE_UNOPTIMISED";
 /// The settings of the profile `dev` that are passed on. A student's compiled crates can be reused
 /// only with the same values, and none of them changes what a program does.
 const INHERITED_DEV_PROFILE_ENV_VARS: [&str; 5] = [
@@ -139,41 +137,13 @@ impl BuildResource {
     }
 }
 
-/// The Cargo profile of a build. All have the same run-time checks.
+/// The Cargo profile of a build. Both have the same run-time checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Profile {
     /// The profile that needs the least time and memory to build everything.
     Grade,
-    /// The profile of `make test-PART`, in which a student has already compiled most crates.
+    /// The profile of `make test-PART`, in which a workspace has already compiled most crates.
     Dev,
-    /// Like `Grade`, but the labs are compiled incrementally and without optimisation. That suits
-    /// only many submissions that are each run for a moment.
-    Unoptimised,
-}
-
-impl Profile {
-    /// Returns the profile for grading by staff.
-    pub(super) fn for_staff() -> Self {
-        if std::env::var_os(UNOPTIMISED_ENV_VAR).is_some() {
-            Self::Unoptimised
-        } else {
-            Self::Grade
-        }
-    }
-
-    fn cargo_arguments(self) -> &'static [&'static str] {
-        match self {
-            Self::Grade => &["--profile=grade"],
-            Self::Dev => &[],
-            Self::Unoptimised => &[
-                "--profile=grade",
-                "--config=profile.grade.incremental=true",
-                "--config=profile.grade.opt-level=0",
-                "--config=profile.grade.package.raft.opt-level=0",
-                "--config=profile.grade.package.kvraft.opt-level=0",
-            ],
-        }
-    }
 }
 
 /// Runs Cargo in a scratch workspace.
@@ -242,7 +212,7 @@ impl Builder<'_> {
         let mut command = self.command()?;
         command.args(build::cargo_build_arguments(programs)).args(&self.settings.arguments);
         command.arg("--manifest-path").arg(self.workspace.join("Cargo.toml"));
-        command.args(self.profile.cargo_arguments());
+        command.args((self.profile == Profile::Grade).then_some("--profile=grade"));
         command.args(["--offline", "--quiet"]);
         if !self.builds_tests_without_submission() {
             command.arg("--locked");

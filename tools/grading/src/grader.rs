@@ -62,8 +62,9 @@ pub(super) struct Grader {
     pub(super) settings_folder: PathBuf,
     /// Present if some runs give each of the submission's servers its own process.
     pub(super) isolation: Option<Isolation>,
-    /// The workspace of the student who runs `lab hand-in`, whose compiled crates are reused.
-    pub(super) student_workspace: Option<PathBuf>,
+    /// The workspace whose compiled crates the first build starts from, such as that of the student
+    /// who runs `lab hand-in`. If there is one, builds use its profile.
+    pub(super) reused_workspace: Option<PathBuf>,
     /// The labs to build and test.
     pub(super) labs: Vec<Lab>,
     pub(super) jobs: usize,
@@ -118,7 +119,7 @@ impl Grader {
             replaced_labs: Vec::new(),
             settings_folder: PathBuf::new(),
             isolation: None,
-            student_workspace: None,
+            reused_workspace: None,
             labs,
             jobs,
             build_limit: Duration::MAX,

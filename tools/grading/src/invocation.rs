@@ -45,6 +45,10 @@ use crate::{
 /// lost its terminal.
 const PARENT_GONE_EXIT_CODE: u8 = 129;
 
+/// The environment variable with which our own tests grade as `lab hand-in` does: in the profile of
+/// `make test-PART`, starting from the crates that the workspace has compiled.
+const REUSE_BUILD_ENV_VAR: &str = "LAB_GRADE_REUSE_BUILD";
+
 /// The warning about a penalty for late days, if nothing says who was late.
 pub(super) const LATE_PENALTY_UNUSED: &str = "the policy's penalty for late days is not applied, \
     because only `lab grade-all --class` knows the late days";
@@ -259,7 +263,10 @@ impl<'a> Invocation<'a> {
         grader.has_further_crates = !self.policy.crates.is_empty();
         grader.build_risks.clone_from(&submission.build_risks);
         grader.has_no_deadline = options.tied;
-        grader.student_workspace.clone_from(&options.student_workspace);
+        grader.reused_workspace = options
+            .student_workspace
+            .clone()
+            .or_else(|| std::env::var_os(REUSE_BUILD_ENV_VAR).map(|_| self.workspace.clone()));
         if options.isolate != IsolationSetting::Never && can_isolate {
             let isolation = grader.isolation.insert(Isolation::new(
                 &self.workspace,

@@ -45,8 +45,8 @@ impl Grader {
             return sheet.borrow_mut().abort_grading(&problem).map(|()| false);
         }
         let is_new = scratch.is_new();
-        if let Some(student) = self.student_workspace.as_ref().filter(|_| is_new) {
-            scratch.reuse_compiled_crates(student);
+        if let Some(origin) = self.reused_workspace.as_ref().filter(|_| is_new) {
+            scratch.reuse_compiled_crates(origin);
         }
         if is_new {
             print_note("building the tests, which takes a minute or more the first time");
@@ -137,8 +137,7 @@ impl Grader {
             cpu_time.min(self.total_limit)
         };
         let folder = self.folder.path().join("build");
-        let profile =
-            if self.student_workspace.is_some() { Profile::Dev } else { Profile::for_staff() };
+        let profile = if self.reused_workspace.is_some() { Profile::Dev } else { Profile::Grade };
         let capabilities = &self.capabilities;
         let affected_crates = if workspace == scratch.judge {
             HashSet::new()

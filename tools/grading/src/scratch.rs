@@ -12,7 +12,7 @@ use std::{
 use toml_edit::DocumentMut;
 use xtask::{
     cargo::Metadata,
-    files::{FolderSynchronizer, list_files_to_copy},
+    files::{FolderSynchronizer, create_target_folder, list_files_to_copy},
     object_files, reuse,
 };
 
@@ -54,8 +54,9 @@ impl ScratchWorkspace {
         }
         let lock = lock(&cache)?;
         let folders = ["workspace", "judge", "tests", TARGET_FOLDER].map(|name| cache.join(name));
-        folders.iter().try_for_each(fs::create_dir_all)?;
         let [workspace, judge, tests, target] = folders;
+        [&workspace, &judge].into_iter().try_for_each(fs::create_dir_all)?;
+        [&tests, &target].into_iter().try_for_each(|folder| create_target_folder(folder))?;
         object_files::remove_outdated(&target);
         let spare_cargo_home = cache.join("cargo-home");
         Ok(Self { workspace, judge, tests, target, spare_cargo_home, _lock: lock })

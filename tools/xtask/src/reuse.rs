@@ -182,7 +182,8 @@ fn list_artifacts(profile: &Path, names: &HashSet<String>) -> io::Result<Vec<Pat
 }
 
 /// Copies the artifacts of these packages. Cargo writes a fingerprint after its crate, so copying
-/// the fingerprints first never pairs a new one with an old crate.
+/// the fingerprints first never pairs a new one with an old crate. A file that disappears belongs
+/// to a build that is running in `from`, and is left out.
 fn copy_artifacts(
     from: &Path,
     to: &Path,
@@ -192,7 +193,10 @@ fn copy_artifacts(
     list_artifacts(from, names)?.into_iter().try_for_each(|name| {
         let destination = to.join(&name);
         destination.parent().map_or(Ok(()), fs::create_dir_all)?;
-        copy_recursively(&from.join(name), &destination, copy)
+        match copy_recursively(&from.join(name), &destination, copy) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            result => result,
+        }
     })
 }
 
