@@ -1,13 +1,14 @@
 #!/bin/sh
 # Compares the libraries' public interfaces with those of an earlier commit.
-# Usage, from the root of the workspace: interfaces.sh BUILD_DIRECTORY COMMIT
+# Usage, from the root of the workspace: interfaces.sh BUILD_DIRECTORY [COMMIT]
+# The default commit is the latest release.
 #
 # This script generates the rustdoc JSON that cargo-semver-checks compares. Left to itself, the tool
 # could not tell which of the crates named `raft` is meant, and would compile all third-party crates
 # again for each library.
 set -eu
 folder=$1
-commit=$2
+commit=${2:-$(tail -n 1 "$(dirname "$0")/releases.txt" | cut -d ' ' -f 1)}
 libraries='labgob labrpc raft kvraft shardctrler shardkv mapreduce linearizability'
 git rev-parse --quiet --verify "$commit^{commit}" >/dev/null || { echo "BASE=$commit: this repository has no such commit" >&2; exit 2; }
 # The first releases lack the labs of 2026.

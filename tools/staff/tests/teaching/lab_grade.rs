@@ -202,13 +202,13 @@ fn clicking_a_column_heading_sorts_the_table() {
 fn released_policies_keep_their_points() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let folder = tempfile::tempdir().expect("a folder");
-    for (commit, default_folder) in [
-        ("d9b76f1", "tests/policy"),
-        ("c895a2b", "tests/teaching/policy"),
-        ("1494174", "tests/teaching/policy"),
-        ("8f2d8de3", "tools/grading/policy"),
-        ("c17eba5b", "tools/grading/policy"),
-    ] {
+    for release in compatibility::releases() {
+        let commit = release.commit;
+        let default_folder = match commit {
+            "d9b76f1" => "tests/policy",
+            "c895a2b" | "1494174" => "tests/teaching/policy",
+            _ => "tools/grading/policy",
+        };
         let default = format!("{default_folder}/default.toml");
         for (file, points) in [(&*default, "73"), ("docs/examples/gradescope/policy.toml", "100")] {
             let mut git = Command::new("git");

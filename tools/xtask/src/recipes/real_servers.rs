@@ -15,8 +15,6 @@ pub(super) const REAL_SERVER_CARGO_FEATURES: &str =
 /// The cargo flag that enables the features with which the real servers are built for fault
 /// injection and benchmarks.
 const TORTURE_FEATURES_FLAG: &str = "--features=torture/real,kvraft/read-index";
-/// The default of `BASE` for `check-compat`; see docs/src/compatibility.md.
-const LATEST_RELEASE_COMMIT: &str = "c17eba5b";
 
 /// Implements `make cluster`: starts real servers on this machine.
 pub(crate) fn start_cluster(request: &MakeInvocation) -> Result {
@@ -131,7 +129,7 @@ pub(crate) fn check_disks(request: &MakeInvocation) -> Result {
 pub(crate) fn check_compat(request: &MakeInvocation) -> Result {
     let mut script = Command::new("tests/real-servers/compatibility/interfaces.sh");
     script.arg(BuildConfiguration::without_replacements(request)?.target_dir.join("compat"));
-    script.arg(request.get("BASE").unwrap_or(LATEST_RELEASE_COMMIT.as_ref())).replace_process()
+    script.args(request.get("BASE")).replace_process()
 }
 
 /// Implements `make bench-peers`: compares our puts per second with openraft's.

@@ -4,10 +4,11 @@
 use std::{
     collections::BTreeMap,
     fs::{self, File},
-    path::Path,
+    path::{Path, PathBuf},
     process::Stdio,
 };
 
+use compatibility::{Release, releases};
 use flate2::read::GzDecoder;
 use kvraft::{
     KvClerk,
@@ -21,8 +22,23 @@ use crate::harness::{
     wait_for_advice, wait_until, wait_until_healthy,
 };
 
-/// The prefixes of the archives' names, one per release.
-const RELEASE_ARCHIVE_PREFIXES: [&str; 4] = ["", "c895a2b-", "1494174-", "8f2d8de3-"];
+/// The first release, which did not support INCR.
+const FIRST_RELEASE: &str = "d9b76f1";
+
+fn archive_path(release: &str, name: &str) -> PathBuf {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../compatibility/data");
+    folder.join(format!("{release}-{name}.tar.gz"))
+}
+
+/// Returns the releases that have an archive of this name. Each released format must have one.
+fn releases_with_archive(name: &str) -> Vec<&'static str> {
+    let archived: Vec<_> = releases().filter(|it| archive_path(it.commit, name).exists()).collect();
+    for Release { commit, data_format } in releases() {
+        let is_covered = archived.iter().any(|it| it.data_format == data_format);
+        assert!(is_covered, "no archive of {name} has the data format of {commit}");
+    }
+    archived.iter().map(|it| it.commit).collect()
+}
 
 /// Unpacks a release's archive. Returns its folder, and a function that gives a group's data
 /// directories.
@@ -30,9 +46,7 @@ fn unpack_archive(
     release: &str,
     name: &str,
 ) -> (tempfile::TempDir, impl Fn(&str) -> [String; 3] + use<>) {
-    let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("../compatibility/data");
-    let archive =
-        File::open(released.join(format!("{release}{name}.tar.gz"))).expect("it is in the project");
+    let archive = File::open(archive_path(release, name)).expect("it is in the project");
     let folder = tempfile::tempdir().expect("a folder");
     tar::Archive::new(GzDecoder::new(archive)).unpack(folder.path()).expect("it can be unpacked");
     let servers = folder.path().join(name).to_string_lossy().into_owned();
@@ -51,8 +65,7 @@ fn expected_key_values(release: &str) -> BTreeMap<String, String> {
         (bytes("schlüssel".as_bytes()), bytes("Grüße, 世界".as_bytes())),
         ("key-500".into(), String::new()),
         ("gone".into(), String::new()),
-        // The first release did not support INCR.
-        ("counter".into(), if release.is_empty() { "" } else { "42" }.into()),
+        ("counter".into(), if release == FIRST_RELEASE { "" } else { "42" }.into()),
     ];
     numbers.chain(others).collect()
 }
@@ -73,7 +86,7 @@ fn assert_all_keys_readable(release: &str, make_clerk: impl FnOnce(&Party) -> An
 /// Reads every key from the data directories of servers that were shut down cleanly.
 #[test]
 fn data_of_lab_3_opens_without_loss() {
-    for release in RELEASE_ARCHIVE_PREFIXES {
+    for release in releases_with_archive("lab-3") {
         let (_folder, folders) = unpack_archive(release, "lab-3");
         let group =
             Group::start_on_folders("kvserver", &random_loopback_host(), 7000, &[], folders("kv"));
@@ -88,15 +101,16 @@ fn data_of_lab_3_opens_without_loss() {
 /// Reads every key and the configuration from the data directories of servers that were killed.
 #[test]
 fn data_of_lab_4_opens_without_loss() {
-    let config = check_lab_4_archive("");
-    assert!(config.starts_with("configuration 7\n"), "{config}");
-    assert!(
-        config.contains("group 1  shards 1 2 3 4  ")
-            && config.contains("group 2  shards 0 5 6 7 8 9  ")
-    );
-    check_lab_4_archive("c895a2b-");
-    check_lab_4_archive("8f2d8de3-");
-    assert!(check_lab_4_archive("1494174-").starts_with("configuration 7\n"));
+    for release in releases_with_archive("lab-4") {
+        let config = check_lab_4_archive(release);
+        if [FIRST_RELEASE, "1494174"].contains(&release) {
+            assert!(config.starts_with("configuration 7\n"), "{release}: {config}");
+        }
+        if release == FIRST_RELEASE {
+            let groups = ["group 1  shards 1 2 3 4  ", "group 2  shards 0 5 6 7 8 9  "];
+            test_support::assert_contains_all(&config, &groups);
+        }
+    }
 }
 
 /// Starts the controller and both groups of an archive. The groups' addresses are changed before
@@ -154,7 +168,7 @@ fn check_lab_4_archive(release: &str) -> String {
 /// it is put back on those, although the controller has recorded the ID that it drew in between.
 #[test]
 fn a_failed_upgrade_does_not_lock_a_group_out_of_its_data() {
-    let (_folder, folders) = unpack_archive("1494174-", "lab-4");
+    let (_folder, folders) = unpack_archive("1494174", "lab-4");
     let [controller, mut group, _second] =
         start_lab_4(|name| folders(if name == "group-1" { "empty" } else { name }));
     let target = ["--controller", &controller.addresses()];
@@ -170,17 +184,17 @@ fn a_failed_upgrade_does_not_lock_a_group_out_of_its_data() {
     };
     wait_for_advice(&target, "Start its servers on those directories");
     start_on_old_data(&[], true);
-    assert_lab_4_is_whole("1494174-", target[1]);
+    assert_lab_4_is_whole("1494174", target[1]);
     start_on_old_data(&[], false);
     wait_for_advice(&target, "once with --accept-loss");
     start_on_old_data(&["--accept-loss"], true);
-    assert_lab_4_is_whole("1494174-", target[1]);
+    assert_lab_4_is_whole("1494174", target[1]);
 }
 
 /// A server refuses data in a format that is newer than its own, and leaves that data unchanged.
 #[test]
 fn data_of_a_newer_version_is_refused() {
-    let (_folder, folders) = unpack_archive("", "lab-3");
+    let (_folder, folders) = unpack_archive(FIRST_RELEASE, "lab-3");
     let [folder, ..] = folders("kv");
     let log = Path::new(&folder).join("log-00000007");
     let mut bytes = fs::read(&log).expect("it exists");
