@@ -14,12 +14,12 @@ TARGETS := help $(sort $(foreach verb,test soak watch,$(addprefix $(verb)-,$(LAB
 	doctor figure2 wc cluster hand-in next progress reuse \
 	hint logs view why shrink debug debug-build play scenario \
 	handout update grade grade-all statistics zoo \
-	test test-all test-3-extra test-4-extra test-cluster test-disk test-fixtures \
+	test test-all test-3-extra test-4-extra test-cluster test-disk test-fixtures test-tools \
 	check-workspace check-grade check-zoo check-disks check-explore check-handout check-compat \
-	verify fix lint-others docs torture bench bench-build bench-cluster bench-peers bench-engines
+	check-rule verify fix lint-others docs torture bench bench-build bench-cluster bench-peers bench-engines
 
 VARIABLES := AT BASE CHECK CLASS CLOCK CORPUS DATA DISK FAULTS FILE FROM GUIDANCE INDEX ISOLATE JOBS \
-	LAB LEVEL MINUTES NOT OUT PART POLICY ROUNDS RUNS SCHEDULE SECONDS SEED \
+	LAB LEVEL MINUTES NOT OUT PART POLICY ROUNDS RULE RUNS SCHEDULE SECONDS SEED \
 	SERVER SHARD STYLE SUBMISSION SUBMISSIONS TEST TRACE
 # RAFT, KVRAFT, SHARDCTRLER, SHARDKV and others are named after the crates that they replace.
 VARIABLES += $(shell echo $(call column,solution) | tr a-z A-Z)

@@ -1,4 +1,4 @@
-//! Reports a check that this machine cannot run.
+//! Leaves out checks: those that this machine cannot run, and those that only repeat another.
 
 use std::{
     fmt::Display,
@@ -13,4 +13,10 @@ pub fn skip(reason: impl Display) {
     let line = format!("SKIPPED: {}: {reason}\n", test.name().unwrap_or("a test"));
     // The test runner would hide the output of `eprintln`. One write keeps the line whole.
     io::stderr().write_all(line.as_bytes()).expect("standard error is open");
+}
+
+/// Returns whether a test also runs its repetitions, such as further seeds or the second edition's
+/// copy of a check. `.ci/run` turns them off with `LAB_TEST_ONCE`, and `.ci/run slow` runs them.
+pub fn includes_repetitions() -> bool {
+    std::env::var_os("LAB_TEST_ONCE").is_none()
 }

@@ -178,10 +178,7 @@ impl GradingFixture {
 
     /// Returns the scratch workspace that all tests share, so that it is built only once.
     pub(crate) fn shared_build_cache() -> PathBuf {
-        let folder = test_support::build_programs_once()
-            .parent()
-            .expect("the program is in target/debug")
-            .join("grade");
+        let folder = test_support::grading_cache();
         // Some tests create symbolic links to it, so it must exist before the first build.
         fs::create_dir_all(&folder).expect("a folder can be made");
         folder

@@ -286,7 +286,7 @@ fn honest_servers_pass_and_hostile_ones_fail_only_their_run() {
         let lab = test_support::LabRunner::new();
         let mut run = lab.command(&["test", "--runs=1", "--seed=1", "--", "TestInitialElection2A"]);
         run.env("LAB_HOSTS", hosts.path())
-            .env("LAB_SUITES", GradingFixture::shared_build_cache().join("tests/grade"));
+            .env("LAB_SUITES", GradingFixture::shared_build_cache().join("tests/debug"));
         let output = run.output().expect("lab can be started");
         let said = crate::fixture::stdout_and_stderr(&output);
         assert_eq!(output.status.code(), Some(1), "the server {what}: {said}");

@@ -3,7 +3,7 @@
 //! Each patch in this folder changes crates in `tests/solutions`: it adds valid design choices, or
 //! bugs whose reports matter. Where a patch has several bugs, they share a build, and the variable
 //! `MISTAKE` selects one. The patches in `violations` break the rules of the milestones in that way.
-//! Most tests call `make` as a student would.
+//! Most tests call `make` as a student would. `tools/README.md` explains how to edit a patch.
 
 mod last_screen;
 mod mapreduce;
@@ -46,50 +46,42 @@ fn run_successfully(command: &mut Command) {
     assert!(output.status.success(), "{command:?}: {}", output_to_string(&output.stderr));
 }
 
-/// Replaces `copy` with a copy of this crate of `tests/solutions`.
-fn copy_solution(name: &str, copy: &Path) {
-    if copy.exists() {
-        fs::remove_dir_all(copy).expect("the previous copy can be removed");
-    }
-    let original = workspace().join("tests/solutions").join(name);
-    run_successfully(Command::new("cp").arg("-RL").arg(original).arg(copy));
-}
-
 fn patch_file(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/verdicts/{name}.patch"))
 }
 
-/// Applies the patch with this name to a folder in cargo's scratch directory.
-fn apply_patch(name: &str, folder: &Path) {
-    let mut git = Command::new("git");
-    // Inside a repository, git would resolve the paths against that repository's root.
-    git.env("GIT_CEILING_DIRECTORIES", env!("CARGO_TARGET_TMPDIR"));
-    run_successfully(git.arg("apply").arg(patch_file(name)).current_dir(folder));
-}
-
-/// Patches copies of several crates of one design, and returns the folder of each copy.
-fn patch_crates<const N: usize>(design: &str, crates: [&str; N], patch: &str) -> [String; N] {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(patch);
+/// Copies crates of `tests/solutions` into the scratch folder `scratch`, and applies the patches
+/// to the copies. Returns the folder of each copy, relative to the workspace if possible.
+fn patched_copies<const N: usize>(
+    scratch: &str,
+    solutions: [&str; N],
+    patches: &[&str],
+) -> [PathBuf; N] {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(scratch);
     fs::create_dir_all(&folder).expect("the folder can be made");
-    let copies = crates.map(|name| {
-        let copy = folder.join(name);
-        copy_solution(&format!("{design}-{name}"), &copy);
-        copy.strip_prefix(workspace()).unwrap_or(&copy).display().to_string()
+    let copies = solutions.map(|name| {
+        let (original, copy) = (workspace().join("tests/solutions").join(name), folder.join(name));
+        if copy.exists() {
+            fs::remove_dir_all(&copy).expect("the previous copy can be removed");
+        }
+        run_successfully(Command::new("cp").arg("-RL").arg(original).arg(&copy));
+        copy.strip_prefix(workspace()).unwrap_or(&copy).to_owned()
     });
-    apply_patch(patch, &folder);
+    for patch in patches {
+        let mut git = Command::new("git");
+        // Inside a repository, git would resolve the paths against that repository's root.
+        git.env("GIT_CEILING_DIRECTORIES", env!("CARGO_TARGET_TMPDIR"));
+        run_successfully(git.args(["apply", "-p3"]).arg(patch_file(patch)).current_dir(&folder));
+    }
     copies
 }
 
 /// Copies the classic solution of `lab`, and plants the violations of its rules.
 fn classic_crate_with_violations(lab: &Lab) -> Replacement {
-    let (name, folder) = (lab.solution, Path::new(env!("CARGO_TARGET_TMPDIR")).join("classic"));
-    let (copy, patch) = (folder.join(name), format!("violations/{name}"));
-    fs::create_dir_all(&folder).expect("the folder can be made");
-    copy_solution(&format!("classic-{name}"), &copy);
-    if patch_file(&patch).exists() {
-        apply_patch(&patch, &folder);
-    }
-    Replacement { name, folder: copy.strip_prefix(workspace()).unwrap_or(&copy).to_owned() }
+    let name = lab.solution;
+    let (solution, patch) = (format!("classic-{name}"), format!("violations/{name}"));
+    let [folder] = patched_copies("classic", [&solution], &[&patch]);
+    Replacement { name, folder }
 }
 
 /// Returns the classic solutions of all simulated labs. They contain planted bugs, but are correct
@@ -112,11 +104,11 @@ fn classic_stack() -> (Solution, String) {
 /// Returns the actor Raft, and the variables that select the actor services. They contain planted
 /// bugs, but are correct unless `MISTAKE` selects one. All tests share this one build.
 fn actor_stack() -> (Solution, String) {
-    static COPIES: OnceLock<[String; 4]> = OnceLock::new();
-    let crates = ["raft", "kvsrv1", "kvraft1", "shardkv1"];
-    let [raft, kvsrv1, kvraft1, shardkv1] =
-        COPIES.get_or_init(|| patch_crates("actor", crates, "actor-mistakes"));
-    (Solution::named(raft), format!("KVSRV1={kvsrv1} KVRAFT1={kvraft1} SHARDKV1={shardkv1}"))
+    static COPIES: OnceLock<[PathBuf; 4]> = OnceLock::new();
+    let crates = ["actor-raft", "actor-kvsrv1", "actor-kvraft1", "actor-shardkv1"];
+    let copies = COPIES.get_or_init(|| patched_copies("actor", crates, &["actor-mistakes"]));
+    let [raft, kvsrv1, kvraft1, shardkv1] = copies.each_ref().map(|copy| copy.to_string_lossy());
+    (Solution::named(&raft), format!("KVSRV1={kvsrv1} KVRAFT1={kvraft1} SHARDKV1={shardkv1}"))
 }
 
 impl Solution {
@@ -136,11 +128,9 @@ impl Solution {
 
     /// Returns a copy of the classic Raft with these patches applied.
     fn patched(patches: &[&str]) -> Self {
-        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("patched-raft");
-        let solution = Solution::named(&folder.to_string_lossy());
-        copy_solution("classic-raft", &folder);
-        patches.iter().for_each(|patch| apply_patch(patch, &folder));
-        solution
+        let turn = Solution::named("");
+        let [raft] = patched_copies("patched", ["classic-raft"], patches);
+        Solution { raft: raft.display().to_string(), ..turn }
     }
 
     /// Runs `make` with these arguments.

@@ -1,14 +1,12 @@
-//! Checks the rules of Lab 1 on the classic and the actor solution, and on the planted violations.
+//! Builds the classic and the actor solution of Lab 1, and checks the reports of its failures.
 //!
-//! The suite starts the programs that are next to it, so only those are built for each design. All
-//! checks run at the same time, because they mostly wait.
+//! The suite starts the programs that are next to it, so only those are built for each design.
 
 use std::{
     fs,
     path::{Path, PathBuf},
     process::Command,
     sync::OnceLock,
-    thread,
 };
 
 use milestones::milestones_of;
@@ -21,8 +19,8 @@ use xtask::{
 };
 
 use crate::{
-    Solution, apply_patch, copy_solution,
-    rules::{rules_of, screen_without_rule, violations_of},
+    Solution, patched_copies,
+    rules::{Trial, assert_no_faults},
     run_successfully, workspace,
 };
 
@@ -38,18 +36,19 @@ fn copy_into(folder: &Path, originals: impl IntoIterator<Item = PathBuf>) {
 }
 
 /// Builds the programs of one design, and returns a copy of `lab` that tests them.
-fn build(design: &str, patch: Option<&str>) -> PathBuf {
+fn build(design: &str, patches: &[&str]) -> PathBuf {
+    // An empty `RAFT=` replaces nothing, so this builds `lab` and the suite in the workspace.
+    let reference = Solution::named("");
+    reference.assert_make_passes(&format!("next LAB={} LAB_DRY_RUN=1", lab().name));
+
     let (root, name) = (workspace(), format!("{design}-{CRATE}"));
     let scratch = Path::new(env!("CARGO_TARGET_TMPDIR")).join(&name);
-    let (folder, programs) = (scratch.join(CRATE), scratch.join("programs"));
+    let programs = scratch.join("programs");
     fs::remove_dir_all(&programs).ok();
     fs::create_dir_all(&programs).expect("the folder can be made");
 
     // The design has only the files that a student writes in a blank handout.
-    copy_solution(&name, &folder);
-    if let Some(patch) = patch {
-        apply_patch(patch, &scratch);
-    }
+    let [folder] = patched_copies(&name, [&name], patches).map(|copy| root.join(copy));
     let blank = root.join("tools/handout/blank-solutions/mapreduce/src");
     let provided = [blank.join("bin"), blank.join("rpc.rs"), root.join("mapreduce/src/given")];
     copy_into(&folder.join("src"), provided);
@@ -71,66 +70,27 @@ fn build(design: &str, patch: Option<&str>) -> PathBuf {
     programs.join("lab")
 }
 
-/// Returns `lab` for the classic and the actor solution. The classic one has the violations, but is
-/// correct unless `MISTAKE` selects one.
-fn classic_and_actor() -> &'static [PathBuf; 2] {
-    static PROGRAMS: OnceLock<[PathBuf; 2]> = OnceLock::new();
-    PROGRAMS.get_or_init(|| {
-        // An empty `RAFT=` replaces nothing, so this builds `lab` and the suite in the workspace.
-        let reference = Solution::named("");
-        reference.assert_make_passes(&format!("next LAB={} LAB_DRY_RUN=1", lab().name));
-        [build("classic", Some("violations/mapreduce")), build("actor", None)]
-    })
+/// Returns `lab` for the classic solution. It has the violations, but is correct unless `MISTAKE`
+/// selects one.
+pub(crate) fn classic() -> &'static Path {
+    static PROGRAM: OnceLock<PathBuf> = OnceLock::new();
+    PROGRAM.get_or_init(|| build("classic", &["violations/mapreduce"]))
 }
 
-/// Checks all `cases` at the same time, and asserts that `find_fault` finds nothing.
-fn assert_no_faults<T: Send>(
-    cases: impl Iterator<Item = T>,
-    find_fault: impl Fn(T) -> Option<String> + Sync,
-) {
-    let faults: Vec<String> = thread::scope(|scope| {
-        let checks: Vec<_> = cases.map(|case| scope.spawn(|| find_fault(case))).collect();
-        assert!(!checks.is_empty());
-        checks.into_iter().filter_map(|check| check.join().expect("no check panics")).collect()
-    });
-    assert!(faults.is_empty(), "{}", faults.join("\n"));
-}
-
-/// `stacks` checks the reference solution.
+/// `rules` checks the classic solution in the first edition, so this takes the last.
 #[test]
-fn the_classic_and_the_actor_solution_keep_every_rule() {
-    // The editions have the same checks, so each design takes one of them.
-    let steps = LABS.iter().filter(|lab| lab.solution == CRATE).flat_map(Lab::steps);
-    let cases = classic_and_actor().iter().zip(steps).flat_map(|(program, step)| {
-        milestones_of(step).iter().map(move |milestone| (program, step, milestone))
-    });
-    assert_no_faults(cases, |(program, step, milestone)| {
-        let mut lab = Command::new(program);
-        lab.args(["next", step.name, "--milestone", milestone.section]).current_dir(workspace());
-        let output = lab.output().expect("lab can be started");
-        let screen = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
-        let has_passed = screen.contains(&format!("passed  {}  {}", step.name, milestone.title));
-        (!has_passed).then(|| format!("{}:\n{screen}", program.display()))
-    });
-}
-
-/// No check of this lab depends on its seed, so one is enough.
-#[test]
-fn each_violation_fails_its_own_rule() {
-    let [classic, _] = classic_and_actor();
-    let cases = rules_of(lab()).into_iter().flat_map(|place @ (_, _, rule)| {
-        violations_of(lab(), rule).into_iter().map(move |violation| (place, violation))
-    });
-    assert_no_faults(cases, |(place, violation)| {
-        let screen = screen_without_rule(Command::new(classic), place, &violation, 1)?;
-        Some(format!("MISTAKE={violation} does not fail its rule:\n{screen}"))
+fn the_actor_solution_keeps_every_rule() {
+    let program = build("actor", &[]);
+    let lab = LABS.iter().rfind(|lab| lab.solution == CRATE).expect("this lab exists");
+    let places = lab.steps().flat_map(|step| milestones_of(step).iter().map(move |it| (step, it)));
+    assert_no_faults(places, |(step, milestone)| {
+        Trial { step, milestone, violation: None, seed: 1 }.find_fault(&program)
     });
 }
 
 /// Runs one test of the classic solution with a violation, and returns its failure.
 fn failure_of(test: &str, violation: &str) -> Value {
-    let [classic, _] = classic_and_actor();
-    let mut lab = Command::new(classic);
+    let mut lab = Command::new(classic());
     lab.args(["test", "--extra", "--format=jsonl", test]).env("MISTAKE", violation);
     let output = lab.current_dir(workspace()).output().expect("lab can be started");
     let printed = output_to_string(&output.stdout);

@@ -1,41 +1,54 @@
-//! Checks that every rule of a milestone has a check that fails without it.
+//! Checks that every rule of a milestone holds in a correct solution, and fails without the rule.
 //!
 //! The patch `violations/CRATE.patch` plants the violations in the classic solution of a lab. Each
 //! is a switch `mistake("ID")` or `mistake("ID/variant")`, where `ID` is the rule that it breaks.
+//! `make check-rule RULE=ID` checks only that rule, and prints the screens.
 
-use std::{collections::BTreeSet, fs, path::PathBuf, process::Command};
+use std::{
+    collections::BTreeSet,
+    env, fs,
+    path::{Path, PathBuf},
+    process::Command,
+    thread,
+};
 
 use milestones::{Milestone, Rule, milestones_of};
 use protocol::course::{self, LABS, Lab, Step};
 use regex_lite::Regex;
 use runner::build::query_cargo_directories;
-use test_support::output_to_string;
+use test_support::{includes_repetitions, output_to_string};
 use xtask::copy::{COPIES_FOLDER, copy_name};
 
-use crate::{classic_crates, classic_stack, patch_file, workspace};
+use crate::{classic_crates, classic_stack, mapreduce, patch_file, workspace};
 
 /// The first seeds of the checks. They are so far apart that no two checks share a run.
 const STARTING_SEEDS: [u64; 3] = [1, 101, 201];
 
+/// Returns the ID of the rule that `make check-rule` has selected.
+fn selected_rule() -> Option<String> {
+    env::var("RULE").ok().filter(|id| !id.is_empty())
+}
+
 /// Returns the rules of a lab, each with its step and its milestone.
-pub(crate) fn rules_of(
-    lab: &'static Lab,
-) -> Vec<(&'static Step, &'static Milestone, &'static Rule)> {
+fn rules_of(lab: &'static Lab) -> Vec<(&'static Step, &'static Milestone, &'static Rule)> {
     let milestones =
         lab.steps().flat_map(|step| milestones_of(step).iter().map(move |it| (step, it)));
     milestones.flat_map(|(step, it)| it.rules.iter().map(move |rule| (step, it, rule))).collect()
 }
 
 /// Returns the names of the switches that violate a rule of `lab`.
-pub(crate) fn violations_of(lab: &Lab, rule: &Rule) -> BTreeSet<String> {
+fn violations_of(lab: &Lab, rule: &Rule) -> BTreeSet<String> {
     let patch = fs::read_to_string(patch_file(&format!("violations/{}", lab.solution)));
     let switch = Regex::new(&format!(r#"mistake\("({}(?:/[^"]+)?)"\)"#, rule.id));
     let (patch, switch) = (patch.unwrap_or_default(), switch.expect("an ID is a plain word"));
     switch.captures_iter(&patch).map(|found| found[1].to_owned()).collect()
 }
 
-/// Builds the tests of `lab` on the classic stack, and returns the path of the program `lab`.
-fn build_classic_stack(lab: &Lab) -> PathBuf {
+/// Builds the tests of `lab` on the classic solutions, and returns the path of the program `lab`.
+fn build_classic_solutions(lab: &Lab) -> PathBuf {
+    if !lab.simulated {
+        return mapreduce::classic().to_owned();
+    }
     let (raft, others) = classic_stack();
     raft.assert_make_passes(&format!("next LAB={} LAB_DRY_RUN=1 {others}", lab.name));
     let directories = query_cargo_directories(&workspace()).expect("cargo knows the workspace");
@@ -46,44 +59,72 @@ fn build_classic_stack(lab: &Lab) -> PathBuf {
         .join("target/debug/lab")
 }
 
-/// Checks one milestone with a violation. Returns the screen unless it reports `rule` as failed.
-pub(crate) fn screen_without_rule(
-    mut lab_command: Command,
-    (step, milestone, rule): (&Step, &Milestone, &Rule),
-    violation: &str,
-    seed: u64,
-) -> Option<String> {
-    let output = lab_command
-        .args(["next", &format!("{}-{}", step.lab().edition.year(), step.name)])
-        .args(["--milestone", milestone.section, "--seed", &seed.to_string()])
-        .env("MISTAKE", violation)
-        .current_dir(workspace())
-        .output()
-        .expect("lab can be started");
-    let screen = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
-    let unwrapped = screen.split_whitespace().collect::<Vec<_>>().join(" ");
-    let names_rule =
-        unwrapped.contains(&format!("The check of this rule fails: {}", rule.statement));
-    (output.status.code() != Some(1) || !names_rule).then_some(screen)
+/// One run of the checks of a milestone.
+pub(crate) struct Trial {
+    pub(crate) step: &'static Step,
+    pub(crate) milestone: &'static Milestone,
+    /// The switch to turn on, and the rule that it breaks. Without one, the solution is correct.
+    pub(crate) violation: Option<(String, &'static Rule)>,
+    pub(crate) seed: u64,
 }
 
-/// Asserts that with each violation, and from each of `seeds`, the first rule of its milestone that
-/// fails is its own. `lab_command` returns a `lab` whose suites have the patched solution.
-fn assert_violations_fail_their_rules(
-    lab: &'static Lab,
-    lab_command: impl Fn() -> Command,
-    seeds: &[u64],
-) {
-    let mut missed = Vec::new();
-    for place @ (step, _, rule) in rules_of(lab) {
-        for violation in violations_of(lab, rule) {
-            missed.extend(seeds.iter().find_map(|&seed| {
-                let screen = screen_without_rule(lab_command(), place, &violation, seed)?;
-                Some(format!("{}, MISTAKE={violation}, seed {seed}:\n{screen}", step.name))
-            }));
+impl Trial {
+    /// Runs the checks with this build of `lab`. Returns the screen if it is wrong: a correct
+    /// solution must pass, and with a violation, the first rule that fails must be its own.
+    pub(crate) fn find_fault(&self, program: &Path) -> Option<String> {
+        let Self { step, milestone, violation, seed } = self;
+        let (mistake, code, expected) = match violation {
+            Some((name, rule)) => {
+                (&name[..], 1, format!("The check of this rule fails: {}", rule.statement))
+            }
+            None => ("", 0, format!("passed {} {}", step.name, milestone.title)),
+        };
+        let output = Command::new(program)
+            .args(["next", &format!("{}-{}", step.lab().edition.year(), step.name)])
+            .args(["--milestone", milestone.section, "--seed", &seed.to_string()])
+            .env("MISTAKE", mistake)
+            .current_dir(workspace())
+            .output()
+            .expect("lab can be started");
+        let screen = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
+        let unwrapped = screen.split_whitespace().collect::<Vec<_>>().join(" ");
+        let is_right = output.status.code() == Some(code) && unwrapped.contains(&expected);
+        let solution =
+            violation.as_ref().map_or("correct code".into(), |_| format!("MISTAKE={mistake}"));
+        let report = format!("--- {}, {solution}, seed {seed}:\n{screen}", step.name);
+        if is_right && selected_rule().is_some() && *seed == STARTING_SEEDS[0] {
+            println!("\n{report}");
         }
+        (!is_right).then(|| format!("{report}expected: {expected}\n"))
     }
-    assert!(missed.is_empty(), "these violations do not fail their rules:\n{}", missed.join("\n"));
+}
+
+/// Returns the trials of a lab: each milestone on correct code, and each violation of its rules.
+fn trials_of(lab: &'static Lab, seed: u64) -> Vec<Trial> {
+    let mut trials: Vec<Trial> = Vec::new();
+    let is_selected = |rule: &Rule| selected_rule().is_none_or(|id| id == rule.id);
+    for (step, milestone, rule) in rules_of(lab).into_iter().filter(|it| is_selected(it.2)) {
+        if trials.last().is_none_or(|last| last.milestone != milestone) {
+            trials.push(Trial { step, milestone, violation: None, seed });
+        }
+        let violations = violations_of(lab, rule).into_iter().map(|name| Some((name, rule)));
+        trials.extend(violations.map(|violation| Trial { step, milestone, violation, seed }));
+    }
+    trials
+}
+
+/// Checks all `cases` at the same time, and asserts that `find_fault` finds nothing. This suits
+/// the checks of Lab 1, which mostly wait.
+pub(crate) fn assert_no_faults<T: Send>(
+    cases: impl Iterator<Item = T>,
+    find_fault: impl Fn(T) -> Option<String> + Sync,
+) {
+    let faults: Vec<String> = thread::scope(|scope| {
+        let checks: Vec<_> = cases.map(|case| scope.spawn(|| find_fault(case))).collect();
+        assert!(!checks.is_empty());
+        checks.into_iter().filter_map(|check| check.join().expect("no check panics")).collect()
+    });
+    assert!(faults.is_empty(), "{}", faults.join("\n"));
 }
 
 #[test]
@@ -108,13 +149,27 @@ fn every_rule_has_its_own_id_its_own_tests_and_a_violation() {
     assert!(faults.is_empty(), "{}", faults.join("\n"));
 }
 
-/// A lab that an earlier edition has too runs the same checks again, so one seed is enough there.
 #[test]
-fn each_violation_in_a_simulated_lab_fails_its_own_rule() {
-    for lab in LABS.iter().filter(|lab| lab.simulated) {
+fn correct_code_keeps_each_rule_and_its_violations_fail_it() {
+    let mut faults = Vec::new();
+    for lab in &LABS {
         let is_first = course::lab_of_crate(lab.solution) == Some(lab);
-        let seeds = if is_first { &STARTING_SEEDS[..] } else { &STARTING_SEEDS[..1] };
-        let program = build_classic_stack(lab);
-        assert_violations_fail_their_rules(lab, || Command::new(&program), seeds);
+        let seeds = match (is_first, lab.simulated && includes_repetitions()) {
+            (true, true) => &STARTING_SEEDS[..],
+            // No check of Lab 1 depends on its seed. A later edition only repeats a lab's checks.
+            (true, false) | (false, true) => &STARTING_SEEDS[..1],
+            (false, false) => &[],
+        };
+        let trials: Vec<_> = seeds.iter().flat_map(|&seed| trials_of(lab, seed)).collect();
+        if trials.is_empty() {
+            continue;
+        }
+        let program = build_classic_solutions(lab);
+        if lab.simulated {
+            faults.extend(trials.iter().filter_map(|trial| trial.find_fault(&program)));
+        } else {
+            assert_no_faults(trials.iter(), |trial| trial.find_fault(&program));
+        }
     }
+    assert!(faults.is_empty(), "{}", faults.join("\n"));
 }

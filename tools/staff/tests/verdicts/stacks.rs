@@ -1,10 +1,13 @@
-//! Checks that the tests and the milestones accept every correct design that we have.
+//! Checks that the tests and the milestones accept the actor stack.
+//!
+//! `rules` and `ordinary` check the classic stack, and `make test` runs the rules' tests on the
+//! reference.
 
 use milestones::milestones_of;
-use protocol::course::{LABS, Lab, lab_of_crate};
+use protocol::course::{Lab, lab_of_crate};
 use test_support::assert_contains_all;
 
-use crate::{Solution, actor_stack, classic_stack, ordinary::assert_no_remarks};
+use crate::{Solution, actor_stack, ordinary::assert_no_remarks};
 
 /// Returns the simulated labs of the edition for which the actor stack was written.
 fn labs_of_actor_stack() -> impl Iterator<Item = &'static Lab> {
@@ -17,7 +20,7 @@ fn labs_of_actor_stack() -> impl Iterator<Item = &'static Lab> {
 #[track_caller]
 fn assert_milestones_are_reached(raft: &Solution, services: &str, lab: &Lab) {
     let arguments = format!("next LAB={} ARGS=--all SEED=1 {services}", lab.name);
-    let output = raft.assert_make_passes(arguments.trim_end());
+    let output = raft.assert_make_passes(&arguments);
     for step in lab.steps() {
         for milestone in milestones_of(step).iter().filter(|it| !it.rules.is_empty()) {
             assert_contains_all(&output, &[&format!("passed  {}  {}", step.name, milestone.title)]);
@@ -40,19 +43,4 @@ fn the_actor_stack_passes_without_a_remark() {
 fn the_actor_stack_reaches_every_milestone() {
     let (raft, services) = actor_stack();
     labs_of_actor_stack().for_each(|lab| assert_milestones_are_reached(&raft, &services, lab));
-}
-
-#[test]
-fn the_classic_stack_reaches_every_milestone() {
-    let (raft, services) = classic_stack();
-    for lab in LABS.iter().filter(|lab| lab.simulated) {
-        assert_milestones_are_reached(&raft, &services, lab);
-    }
-}
-
-#[test]
-fn the_reference_reaches_every_milestone() {
-    // An empty `RAFT=` replaces nothing.
-    let reference = Solution::named("");
-    LABS.iter().for_each(|lab| assert_milestones_are_reached(&reference, "", lab));
 }

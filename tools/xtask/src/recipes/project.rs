@@ -94,19 +94,24 @@ fn run_unit_tests_of_labs(build: &BuildConfiguration) -> Result {
     require_success(output.status)
 }
 
-/// Implements `make check-workspace`: runs all cargo tests, and then all tests of all labs.
-pub(crate) fn check_workspace(request: &MakeInvocation) -> Result {
+/// Implements `make test-tools`: runs the cargo tests that `make test` leaves out. Those are the
+/// tests of the framework and the tools, and the examples in the labs' documentation.
+pub(crate) fn test_tools(request: &MakeInvocation) -> Result {
     let build = BuildConfiguration::without_replacements(request)?;
-    // Cargo chooses features for the selected packages together. The labs are selected as in
-    // `make test`, so that both targets use the same compiled tests.
-    test_command_for_labs(&build).arg("--no-run").run()?;
     let mut others = test_command_for_other_packages(&build);
     // These variables are meant for the labs' tests, but some cargo tests call `make` themselves.
     for name in ["MAKEFLAGS", "ARGS", "RUN", "RUNS", "SEED", "TEST"] {
         others.env_remove(name);
     }
     let of_others = others.args(SKIP_LAB_TESTS).run();
-    test_command_for_labs(&build).run().and(of_others)?;
+    test_command_for_labs(&build).arg("--doc").run().and(of_others)
+}
+
+/// Implements `make check-workspace`: runs all cargo tests, and then all tests of all labs.
+pub(crate) fn check_workspace(request: &MakeInvocation) -> Result {
+    request.run_targets(&["test-tools"])?;
+    let build = BuildConfiguration::without_replacements(request)?;
+    test_command_for_labs(&build).arg("--tests").run()?;
     let mut request = request.clone();
     if !request.has_arg("--extra") {
         request.args.push("--extra".into());
@@ -175,7 +180,6 @@ const ACTOR_STACK_SETTINGS: &[&str] =
 /// by `make check-handout`.
 pub(crate) fn test_alternative_solutions(request: &MakeInvocation) -> Result {
     let classic = request.with_settings(CLASSIC_STACK_SETTINGS);
-    request.run_targets(&["lint-others"])?;
     // `verdicts`, below, already runs Labs 2 to 4 once on the classic stack.
     if request.variable_text("RUNS") != "1" {
         classic.with_default("RUNS", "5").run_targets(&["test-2", "test-3", "test-4"])?;

@@ -211,8 +211,8 @@ pub(super) const SLOW_STAFF_TESTS: [&str; 4] = ["grade", "handout_builds", "verd
 pub(super) fn slow_test_command(build: &BuildConfiguration, name: &str) -> Command {
     let mut cargo = build.cargo_command("test");
     cargo.args(["--quiet", "--workspace", "--test", name, "--"]);
-    // These tests grade many submissions, and run each only briefly.
-    cargo.env("LAB_GRADE_UNOPTIMISED", "1");
+    // Otherwise grading would compile the framework and all third-party crates again.
+    cargo.env("LAB_GRADE_REUSE_BUILD", "1");
     cargo
 }
 
@@ -235,6 +235,22 @@ pub(crate) fn check_grade(request: &MakeInvocation) -> Result {
         .run()?;
     slow_test_command(&build, "grade")
         .args(MODULES_GRADING_OTHER_RAFTS.map(|name| format!("--skip={name}")))
+        .replace_process()
+}
+
+/// Implements `make check-rule`: tries one rule on a correct solution and on its violations.
+pub(crate) fn check_rule(request: &MakeInvocation) -> Result {
+    let id = request.require("RULE", "make check-rule RULE=one-vote-per-term")?;
+    let rules = course::STEPS.iter().flat_map(milestones::milestones_of).flat_map(|it| it.rules);
+    if rules.into_iter().all(|rule| id != rule.id) {
+        return Err(Failure::usage_error(format!(
+            "there is no rule `{}`; the IDs are in tools/milestones/src",
+            id.display()
+        )));
+    }
+    slow_test_command(&BuildConfiguration::without_replacements(request)?, "verdicts")
+        .args(["--nocapture", "--test-threads=1", "rules::"])
+        .env("RULE", id)
         .replace_process()
 }
 
