@@ -82,8 +82,7 @@ pub(super) fn check_commands_on_failed_test(
 }
 
 /// Checks that `make hand-in` grades a Raft that is not written yet. It must reuse the third-party
-/// crates, and its two builds, with and without the submission, must share the framework but not
-/// Raft.
+/// crates and the framework. Its two builds, with and without the submission, must not share Raft.
 pub(super) fn check_hand_in_of_unwritten_raft(workspace: &Workspace) {
     let started = SystemTime::now();
     assert_contains_all(&run_make(workspace, 2, &["hand-in"]), &["2A       0 of 3"]);
@@ -98,10 +97,7 @@ pub(super) fn check_hand_in_of_unwritten_raft(workspace: &Workspace) {
         };
         files.values().filter(is_new_library).count()
     };
-    assert_eq!(["tokio", "raft"].map(times_compiled), [0, 2]);
-    // A student's framework is reused. Ours is not, because this handout lies inside the build
-    // directory, and so cargo has recorded other paths for its files.
-    assert!(times_compiled("trace") <= 1);
+    assert_eq!(["tokio", "trace", "raft"].map(times_compiled), [0, 0, 2]);
 }
 
 /// Checks `make shrink` and `make explore-…`. Unwritten code fails without any injected fault.

@@ -3,15 +3,10 @@
 //! While a lab is tested and handed in, no later lab compiles. Each lab uses an item that only the
 //! learner's version of the labs before it has, so grading cannot pass on our solutions.
 
-use std::{
-    fs::{self, File},
-    path::Path,
-    process::Command,
-};
+use std::fs;
 
-use flate2::{Compression, write::GzEncoder};
-use protocol::{TestKind, course::Edition};
-use staff::handout::{Handout, HandoutScope, Lab, ORIGINAL_FILES_ARCHIVE};
+use protocol::{TestKind, course::Edition, shell::quote_word};
+use staff::handout::{HandoutScope, Lab};
 use test_support::{assert_contains_all, output_to_string};
 
 use crate::{
@@ -20,14 +15,14 @@ use crate::{
     milestones, page_commands,
     play::{copy_solution_into_handout, read},
     results,
-    workspace::Workspace,
+    workspace::{Workspace, make_in, run, setting},
 };
 
 /// The line that keeps a lab from compiling until its turn has come.
 const BROKEN_LINE: &str = "compile_error!(\"half written\");\n";
 
 /// The solution that is graded with the staff's own build profile, because it is the smallest.
-const SOLUTION_GRADED_WITH_OPTIMISATION: &str = "kvsrv1";
+const SOLUTION_GRADED_IN_STAFF_PROFILE: &str = "kvsrv1";
 
 /// Methods that the tests require not to be `async`, each with its crate and file.
 const SYNCHRONOUS_METHODS: [(&str, &str, &str); 7] = [
@@ -42,11 +37,9 @@ const SYNCHRONOUS_METHODS: [(&str, &str, &str); 7] = [
 
 pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
     let (start, scope) = (Stopwatch::start(), HandoutScope::course(edition));
-    let handout = Handout::new(&workspace.reference, &scope).expect("a handout");
-    workspace.synchronize_files(handout.files(), &scope);
+    let handout = workspace.write_handout(&scope);
     workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
     run_shell(workspace, "git init --quiet");
-    record_as_earlier_release(workspace, &handout);
     let raft = scope.students_labs().find(|lab| lab.folder() == Lab::RAFT.folder());
     let raft = raft.expect("every course has Raft");
     let blank_raft = read(&workspace.folder.join("raft/src/lib.rs"));
@@ -62,9 +55,6 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
         }
         check_wrong_signature(workspace, lab);
         paste_solution(workspace, lab);
-        if lab == raft {
-            update(workspace);
-        }
         run_shell(
             workspace,
             "git add --all && git -c user.name=Ada -c user.email=ada@example.org -c commit.gpgsign=false commit -qm Lab",
@@ -95,33 +85,6 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
         assert_eq!(progress.matches("passed, but not run").count(), steps, "{progress}");
         milestones::check_regression(workspace, raft, blank_raft);
     }
-}
-
-/// Makes the workspace look as if it came from a release that had another page on debugging.
-fn record_as_earlier_release(workspace: &Workspace, handout: &Handout) {
-    let (page, text) = (Path::new("docs/src/debugging.md"), b"outdated".as_slice());
-    fs::write(workspace.folder.join(page), text).expect("it can be written");
-    let file =
-        File::create(workspace.folder.join(ORIGINAL_FILES_ARCHIVE)).expect("it can be written");
-    let mut archive = tar::Builder::new(GzEncoder::new(file, Compression::none()));
-    for (path, bytes) in handout.files().filter(|(path, _)| *path != page).chain([(page, text)]) {
-        let mut header = tar::Header::new_gnu();
-        header.set_size(bytes.len() as u64);
-        header.set_mode(0o644);
-        archive.append_data(&mut header, path, bytes).expect("it can be written");
-    }
-    archive.into_inner().and_then(GzEncoder::finish).expect("it can be written");
-}
-
-fn update(workspace: &Workspace) {
-    // The placeholders of `Workspace` need packages that the handout's own lock file lacks.
-    let lock = workspace.folder.join("Cargo.lock");
-    let locked = read(&lock);
-    let printed =
-        run(make_in_reference(workspace).args(["update", &setting("OUT", &workspace.folder)]));
-    fs::write(lock, locked).expect("it can be written");
-    assert_contains_all(&printed, &["kept your work in raft"]);
-    assert!(read(&workspace.folder.join("docs/src/debugging.md")).starts_with("# "));
 }
 
 /// Checks that the lab's tests fail for the right reason, and that `make progress` notices.
@@ -182,6 +145,7 @@ fn pass_tests(workspace: &Workspace, lab: Lab) {
 fn run_further_tests_of_raft(workspace: &Workspace, raft: Lab) {
     let number = raft.course_table_entry().number;
     run_make(workspace, 0, &[&format!("soak-{number}A"), "SEED=1", "RUNS=2"]);
+    run_make(workspace, 0, &[&format!("test-{number}A"), "SEED=1", "ISOLATE=1"]);
     run_make(workspace, 0, &[&format!("explore-{number}A"), "SEED=1", "FAULTS=0"]);
     run_make(
         workspace,
@@ -194,16 +158,18 @@ fn grade_archive(workspace: &Workspace, lab: Lab) {
     let folder = workspace.folder.join("hand-in");
     let policy = folder.join("policy.toml");
     fs::write(&policy, short_policy(lab)).expect("it can be written");
-    let mut make = make_in_reference(workspace);
+    let mut make = make_in(&workspace.reference);
     make.args([
         "grade",
         &setting("SUBMISSION", &folder.join(format!("lab-{}.zip", lab.name()))),
         &setting("OUT", &folder.join(lab.name())),
         &setting("POLICY", &policy),
-        "ARGS=--fail-under=100",
     ]);
-    if lab.solution_crate_name() == SOLUTION_GRADED_WITH_OPTIMISATION {
-        make.env_remove("LAB_GRADE_UNOPTIMISED");
+    if lab.solution_crate_name() == SOLUTION_GRADED_IN_STAFF_PROFILE {
+        make.arg("ARGS=--fail-under=100").env_remove("LAB_GRADE_REUSE_BUILD");
+    } else {
+        let cache = quote_word(&test_support::grading_cache().to_string_lossy());
+        make.arg(format!("ARGS=--fail-under=100 --cache={cache}"));
     }
     run(&mut make);
 }
@@ -230,26 +196,17 @@ pub(super) fn edit_library(workspace: &Workspace, lab: Lab, edit: impl FnOnce(St
     fs::write(&path, edit(read(&path))).expect("it can be written");
 }
 
-fn setting(name: &str, path: &Path) -> String {
-    format!("{name}={}", path.display())
-}
-
-fn make_in_reference(workspace: &Workspace) -> Command {
-    let mut make = Command::new("make");
-    make.current_dir(&workspace.reference).env_remove("MAKEFLAGS");
-    make
-}
-
 #[track_caller]
 fn run_shell(workspace: &Workspace, line: &str) -> String {
     run(workspace.command("sh").args(["-c", line]))
 }
 
-/// Runs a command that must succeed, and returns its standard output.
-#[track_caller]
-fn run(command: &mut Command) -> String {
-    let output = command.output().expect("the program can be started");
-    let printed = output_to_string(&output.stdout);
-    assert!(output.status.success(), "{command:?}\n{printed}{}", output_to_string(&output.stderr));
-    printed
+/// Checks that a whole course without guidance compiles, and shows the first task of Raft.
+pub(super) fn start_course_without_guidance(workspace: &Workspace, edition: Edition) {
+    let scope = HandoutScope::course(edition).without_guidance();
+    workspace.write_handout(&scope);
+    workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
+    let raft = scope.students_labs().find(|lab| lab.folder() == Lab::RAFT.folder());
+    let raft = format!("LAB={}", raft.expect("every course has Raft").course_table_entry().label());
+    assert_contains_all(&run_make(workspace, 0, &["next", &raft]), &["Milestone 1 is next."]);
 }

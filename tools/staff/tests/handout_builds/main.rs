@@ -11,7 +11,6 @@
 //! | module | job |
 //! | --- | --- |
 //! | `workspace` | writes and builds a handout |
-//! | `omitted` | keeps cargo's choice of features the same in all handouts |
 //! | `results` | checks which tests fail, and with which messages |
 //! | `commands` | checks the other commands |
 //! | `journey` | does a whole course in one workspace, and hands in each lab |
@@ -20,16 +19,17 @@
 //! | `play` | checks that `make play-2A` follows the student's edits |
 //! | `planted_bugs` | checks that the report of a failed test leads to its cause |
 //! | `released` | builds solutions that were written in the handouts of earlier releases |
+//! | `updated` | builds a workspace of an earlier release after `make update` |
 
 mod commands;
 mod journey;
 mod milestones;
-mod omitted;
 mod page_commands;
 mod planted_bugs;
 mod play;
 mod released;
 mod results;
+mod updated;
 mod workspace;
 
 use std::{
@@ -43,7 +43,7 @@ use nix::sys::{
     time::TimeValLike,
 };
 use protocol::course::Edition;
-use staff::handout::{Handout, HandoutScope, Lab};
+use staff::handout::{HandoutScope, Lab};
 
 use workspace::Workspace;
 
@@ -68,46 +68,43 @@ const ONLY_TYPE_CHECKED: [&str; 9] = [
 #[test]
 fn handouts_build_and_their_unwritten_parts_fail() {
     let workspace = Workspace::new();
+    workspace.reuse_build_of_reference();
     // Continue after a failure, so that one slow run shows every handout that is broken.
     let mut failed = Vec::new();
-    for (name, scope) in
-        handouts_in_build_order().into_iter().filter(|(name, _)| is_check_selected(name))
-    {
-        let check = AssertUnwindSafe(|| check_handout(&workspace, &name, &scope));
-        if panic::catch_unwind(check).is_err() {
-            failed.push(name);
+    let mut check = |name: &str, work: &dyn Fn()| {
+        if is_check_selected(name) {
+            let start = Stopwatch::start();
+            if panic::catch_unwind(AssertUnwindSafe(work)).is_err() {
+                failed.push(name.to_owned());
+            }
+            println!("{name}: checked in {}", start.format_elapsed_times());
         }
+    };
+    // A crate that one workspace lacks or changes is compiled again for the next. So the workspaces
+    // with the whole framework come first, and those without guidance, which change it, come last.
+    for edition in Edition::ALL {
+        check(edition.year(), &|| journey::do_whole_course(&workspace, edition));
     }
-    for edition in Edition::ALL.into_iter().filter(|edition| is_check_selected(edition.year())) {
-        let check = AssertUnwindSafe(|| journey::do_whole_course(&workspace, edition));
-        if panic::catch_unwind(check).is_err() {
-            failed.push(edition.year().to_owned());
-        }
+    check("updated", &|| updated::check_updated_workspaces(&workspace));
+    check("released", &|| released::check_earlier_releases(&workspace));
+    for (name, scope) in handouts_in_build_order() {
+        check(&name, &|| check_handout(&workspace, &name, &scope));
     }
-    if is_check_selected("released") {
-        let start = Stopwatch::start();
-        released::check_earlier_releases(&workspace);
-        println!(
-            "released: solutions of earlier releases built after {}",
-            start.format_elapsed_times()
-        );
+    for edition in Edition::ALL {
+        check("no-guidance", &|| journey::start_course_without_guidance(&workspace, edition));
     }
     assert!(failed.is_empty(), "these handouts failed: {}", failed.join(" "));
 }
 
 /// Writes, builds and checks one handout.
 fn check_handout(workspace: &Workspace, name: &str, scope: &HandoutScope) {
-    let start = Stopwatch::start();
-    let handout = Handout::new(&workspace.reference, scope).expect("a handout");
-    workspace.synchronize_files(handout.files(), scope);
+    workspace.write_handout(scope);
     if ONLY_TYPE_CHECKED.contains(&name) {
         workspace.run_cargo(&["check", "--workspace", "--bin", scope.lab().suite_crate_name()]);
-        return println!("{name}: type-checked after {}", start.format_elapsed_times());
+        return;
     }
-    let third_party = workspace.compile(scope);
-    let built = start.format_elapsed_times();
+    workspace.compile(scope);
     let failed_run = results::run_tests_and_check_results(workspace, scope);
-    let tested = start.format_elapsed_times();
     if FULLY_CHECKED.contains(&name) {
         // This guided handout has the most labs. `journey` runs the same check on the blank labs.
         if name == "4A" {
@@ -115,23 +112,12 @@ fn check_handout(workspace: &Workspace, name: &str, scope: &HandoutScope) {
         }
         commands::check_commands_on_failed_test(workspace, scope, &failed_run);
     }
-    println!(
-        "{name}: built after {built} ({third_party} third-party crates), \
-         tested after {tested}, commands checked after {}",
-        start.format_elapsed_times()
-    );
     if name == "blank-2" {
         commands::check_hand_in_of_unwritten_raft(workspace);
-        println!("{name}: make hand-in checked after {}", start.format_elapsed_times());
         play::check_play_page(workspace);
-        println!("{name}: make play-2A checked after {}", start.format_elapsed_times());
     }
     if name == "blank-4B" {
         planted_bugs::check_planted_bugs(workspace);
-        println!(
-            "{name}: three bugs traced to their causes after {}",
-            start.format_elapsed_times()
-        );
     }
 }
 
@@ -184,7 +170,7 @@ fn handouts_in_build_order() -> Vec<(String, HandoutScope)> {
 }
 
 /// Returns whether the check `name` should run. All checks run unless the variable PARTS selects
-/// some, as in `PARTS='2A blank-3 2026 released'`.
+/// some, as in `PARTS='2A blank-3 2026 released updated no-guidance'`.
 fn is_check_selected(name: &str) -> bool {
     let parts = env::var("PARTS").unwrap_or_default();
     parts.trim().is_empty()

@@ -13,58 +13,14 @@ use std::{
     process::Command,
 };
 
+use compatibility::{Release, releases};
 use protocol::course::Edition;
 use staff::handout::{Files, HandoutScope, HandoutStyle, Lab, remove_real_servers};
+use tempfile::TempDir;
 use test_support::output_to_string;
 use xtask::copy::{Replacement, WorkspaceCopy};
 
 use crate::workspace::Workspace;
-
-/// An earlier release.
-struct Release {
-    commit: &'static str,
-    /// The folder with the release's empty implementations, from which blank handouts were made.
-    blank_solutions: &'static str,
-    /// Whether the submission omits the code of the real servers, as later handouts do.
-    omits_real_servers: bool,
-    /// The labs for which the white-box tests must run, if the handout was guided.
-    white_box: &'static [Lab],
-}
-
-const FIRST_RELEASE_WITH_2026: Release = Release {
-    commit: "8f2d8de3",
-    blank_solutions: "tools/handout/blank-solutions",
-    omits_real_servers: true,
-    white_box: &[Lab::MAPREDUCE, Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV],
-};
-
-const RELEASES_WITH_2026: [Release; 3] = [
-    FIRST_RELEASE_WITH_2026,
-    Release { commit: "c17eba5b", ..FIRST_RELEASE_WITH_2026 },
-    Release { commit: "696315ef", ..FIRST_RELEASE_WITH_2026 },
-];
-
-const RELEASES_WITHOUT_2026: [Release; 3] = [
-    Release {
-        commit: "d9b76f1",
-        blank_solutions: "tests/blank",
-        omits_real_servers: false,
-        white_box: &[],
-    },
-    Release {
-        commit: "c895a2b",
-        blank_solutions: "tests/teaching/handout/blank-solutions",
-        omits_real_servers: false,
-        white_box: &[Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV],
-    },
-    Release {
-        commit: "1494174",
-        blank_solutions: "tests/teaching/handout/blank-solutions",
-        // This is a solution from a clone, which grading reduces to one from a handout.
-        omits_real_servers: false,
-        white_box: &[Lab::MAPREDUCE, Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV],
-    },
-];
 
 const LABS: [Lab; 5] = [Lab::MAPREDUCE, Lab::RAFT, Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV];
 
@@ -86,13 +42,31 @@ const PROVIDED_PATHS: [&str; 14] = [
     "shardkv/src/place.rs",
 ];
 
-/// Type-checks the programs that grading would build for each release and style.
+/// The first release with the labs of Spring 2026, and with today's layout of `tools`.
+const FIRST_WITH_2026: &str = "8f2d8de3";
+
+/// Returns the folder with a release's empty implementations, from which blank handouts were made.
+fn blank_solutions_folder(release: Release) -> &'static str {
+    match release.commit {
+        "d9b76f1" => "tests/blank",
+        "c895a2b" | "1494174" => "tests/teaching/handout/blank-solutions",
+        _ => "tools/handout/blank-solutions",
+    }
+}
+
+/// Returns whether the white-box tests of `lab` must run on a guided solution of this release.
+fn has_white_box_tests(release: Release, lab: Lab) -> bool {
+    release.is_at_least(if lab == Lab::MAPREDUCE { "1494174" } else { "c895a2b" })
+}
+
+/// Type-checks the programs that grading would build for each release and style. Cargo checks
+/// nothing again if a release has the same sources as the one before it.
 pub(super) fn check_earlier_releases(workspace: &Workspace) {
-    let arguments = check_arguments(&LABS);
+    let (arguments, mut blank_submissions) = (check_arguments(&LABS), Vec::new());
     for style in [HandoutStyle::Guided, HandoutStyle::Blank] {
-        for release in RELEASES_WITHOUT_2026.iter().chain(&RELEASES_WITH_2026) {
+        for release in releases() {
             let name = format!("{} {style:?}", release.commit);
-            let submission = release.create_submission(&workspace.reference, &LABS, style);
+            let submission = create_submission(release, &workspace.reference, &LABS, style);
             let prepared = grading::prepare(submission.path(), &workspace.reference);
             let prepared = prepared.unwrap_or_else(|error| panic!("{name}: {error}"));
             // The submission is a whole clone, whose provided files differ from today's.
@@ -104,25 +78,30 @@ pub(super) fn check_earlier_releases(workspace: &Workspace) {
                 let manifest = Path::new(lab.course_table_entry().suite_folder).join("Cargo.toml");
                 let is_on = output_to_string(&prepared.files[&manifest])
                     .contains(r#"default = ["inside"]"#);
-                let expected = style == HandoutStyle::Guided && release.white_box.contains(&lab);
+                let expected = style == HandoutStyle::Guided && has_white_box_tests(release, lab);
                 assert_eq!(is_on, expected, "{name}: the white-box tests of {lab}");
             }
             let files = prepared.files.iter().map(|(path, bytes)| (&**path, &**bytes));
             workspace.synchronize_files(files, &HandoutScope::blank(Lab::SHARDKV));
             assert_compiles(workspace, &name, &arguments);
             if style == HandoutStyle::Blank {
-                check_as_replacement(workspace, &name, &submission.path().join("raft"));
+                blank_submissions.push((name, submission));
             }
         }
     }
-    RELEASES_WITH_2026.iter().for_each(|release| check_labs_of_2026(workspace, release));
+    for (name, submission) in blank_submissions {
+        check_as_replacement(workspace, &name, &submission.path().join("raft"));
+    }
+    for release in releases().filter(|release| release.is_at_least(FIRST_WITH_2026)) {
+        check_labs_of_2026(workspace, release);
+    }
 }
 
 /// Type-checks today's suites of Spring 2026 with the released blank solutions, which shows that
 /// the suites require nothing new. That edition has no guided handouts.
-fn check_labs_of_2026(workspace: &Workspace, release: &Release) {
+fn check_labs_of_2026(workspace: &Workspace, release: Release) {
     let labs: Vec<Lab> = Lab::of_edition(Edition::Spring2026).collect();
-    let submission = release.create_submission(&workspace.reference, &labs, HandoutStyle::Blank);
+    let submission = create_submission(release, &workspace.reference, &labs, HandoutStyle::Blank);
     let prepared = grading::prepare(submission.path(), &workspace.reference).expect("it is valid");
     for lab in &labs {
         let path = Path::new(lab.folder()).join("src/lib.rs");
@@ -173,59 +152,67 @@ fn assert_compiles(workspace: &Workspace, name: &str, arguments: &[&str]) {
     );
 }
 
-impl Release {
-    /// Returns a folder with the files that a student of this release would submit.
-    fn create_submission(
-        &self,
-        repository: &Path,
-        labs: &[Lab],
-        style: HandoutStyle,
-    ) -> tempfile::TempDir {
-        let mut git = Command::new("git");
-        let output = git.args(["archive", self.commit]).current_dir(repository).output();
-        let output = output.expect("git can be started");
-        assert!(
-            output.status.success(),
-            "this test needs the full git history: {}",
-            output_to_string(&output.stderr)
-        );
-        let folder = tempfile::tempdir().expect("a temporary folder can be made");
-        tar::Archive::new(&*output.stdout).unpack(folder.path()).expect("git wrote an archive");
-        // A student has only the labs of one edition.
-        for other in Lab::ALL.map(Lab::folder) {
-            let path = folder.path().join(other);
-            if labs.iter().all(|lab| lab.folder() != other) && path.exists() {
-                fs::remove_dir_all(path).expect("the folder can be removed");
-            }
+/// Returns a folder with the files of a release.
+pub(super) fn unpack(release: Release, repository: &Path) -> TempDir {
+    let mut git = Command::new("git");
+    let output = git.args(["archive", release.commit]).current_dir(repository).output();
+    let output = output.expect("git can be started");
+    assert!(
+        output.status.success(),
+        "this test needs the full git history: {}",
+        output_to_string(&output.stderr)
+    );
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    tar::Archive::new(&*output.stdout).unpack(folder.path()).expect("git wrote an archive");
+    folder
+}
+
+/// Returns a folder with the files that a student of this release would submit.
+fn create_submission(
+    release: Release,
+    repository: &Path,
+    labs: &[Lab],
+    style: HandoutStyle,
+) -> TempDir {
+    let folder = unpack(release, repository);
+    // A student has only the labs of one edition.
+    for other in Lab::ALL.map(Lab::folder) {
+        let path = folder.path().join(other);
+        if labs.iter().all(|lab| lab.folder() != other) && path.exists() {
+            fs::remove_dir_all(path).expect("the folder can be removed");
         }
-        for lab in labs {
-            let lab_folder = folder.path().join(lab.folder());
-            let mut files = read_files_recursively(&lab_folder);
-            if style == HandoutStyle::Blank {
-                let is_provided = |path: &PathBuf| {
-                    PROVIDED_PATHS
-                        .iter()
-                        .any(|name| Path::new(lab.folder()).join(path).starts_with(name))
-                };
-                files.retain(|path, _| is_provided(path));
-                files.extend(read_files_recursively(
-                    &folder.path().join(self.blank_solutions).join(lab.solution_crate_name()),
-                ));
-            } else if self.omits_real_servers {
-                remove_real_servers(&mut files, Path::new("src")).expect("valid Rust");
-            }
-            let mut mirror = xtask::files::FolderSynchronizer::new(&lab_folder);
-            for (path, bytes) in &files {
-                mirror.write(path, bytes).expect("a file can be written");
-            }
-            mirror.finish().expect("other files can be removed");
-        }
-        folder
     }
+    for lab in labs {
+        let lab_folder = folder.path().join(lab.folder());
+        let mut files = read_files_recursively(&lab_folder);
+        if style == HandoutStyle::Blank {
+            let is_provided = |path: &PathBuf| {
+                PROVIDED_PATHS
+                    .iter()
+                    .any(|name| Path::new(lab.folder()).join(path).starts_with(name))
+            };
+            files.retain(|path, _| is_provided(path));
+            files.extend(read_files_recursively(
+                &folder
+                    .path()
+                    .join(blank_solutions_folder(release))
+                    .join(lab.solution_crate_name()),
+            ));
+        } else if release.is_at_least(FIRST_WITH_2026) {
+            // The earlier releases stand for solutions from a clone, which keep that code.
+            remove_real_servers(&mut files, Path::new("src")).expect("valid Rust");
+        }
+        let mut mirror = xtask::files::FolderSynchronizer::new(&lab_folder);
+        for (path, bytes) in &files {
+            mirror.write(path, bytes).expect("a file can be written");
+        }
+        mirror.finish().expect("other files can be removed");
+    }
+    folder
 }
 
 /// Reads the files below a folder. Their paths are relative to it.
-fn read_files_recursively(folder: &Path) -> Files {
+pub(super) fn read_files_recursively(folder: &Path) -> Files {
     let paths = xtask::files::list_files_to_copy(folder, Path::new(""), &|_| false)
         .expect("it is readable");
     paths.into_iter().map(|(name, path)| (name, fs::read(path).expect("it is readable"))).collect()

@@ -6,21 +6,19 @@ use std::{
     process::{Command, Output, Stdio},
 };
 
+use protocol::course::Edition;
 use runner::build;
-use staff::handout::{HandoutScope, Lab, find_workspace_root};
+use staff::handout::{Handout, HandoutScope, Lab, find_workspace_root};
 use test_support::output_to_string;
-use toml_edit::{DocumentMut, value};
 use xtask::files::FolderSynchronizer;
 
-use crate::omitted;
+use crate::commands::run_make;
 
-/// The folder in which all handouts are built, one after the other. It shares the reference's build
-/// directory, which already has the third-party crates. The handout's crates get a version of their
-/// own, so that cargo does not confuse them with the reference's.
+/// The folder in which all handouts are built, one after the other. Its first build starts from the
+/// reference's compiled crates, as a student's does.
 pub(super) struct Workspace {
     pub(super) reference: PathBuf,
     pub(super) folder: PathBuf,
-    build: PathBuf,
     target: PathBuf,
     /// A lock file that makes concurrent checks of handouts wait for this one.
     _lock: File,
@@ -29,20 +27,17 @@ pub(super) struct Workspace {
 impl Workspace {
     pub(super) fn new() -> Self {
         let reference = find_workspace_root().expect("the tests run in the workspace");
-        let directories =
-            build::query_cargo_directories(&reference).expect("cargo knows the workspace");
         // Use spaces, a quote and a non-ASCII letter, as students' folder names may do.
-        let own = directories.target_dir.join("hand outs it's ü");
+        let own = test_support::build_programs_once().with_file_name("hand outs it's ü");
         fs::create_dir_all(&own).expect("the folder is writable");
         let lock = File::create(own.join("lock")).expect("the folder is writable");
         lock.lock().expect("files can be locked");
-        Workspace {
-            reference,
-            folder: own.join("workspace"),
-            build: directories.build_dir,
-            target: own.join("target"),
-            _lock: lock,
+        let (folder, target) = (own.join("workspace"), own.join("target"));
+        // A build of an earlier run would keep `make reuse` from copying the framework.
+        if target.exists() {
+            fs::remove_dir_all(&target).expect("the folder can be removed");
         }
+        Workspace { reference, folder, target, _lock: lock }
     }
 
     /// Makes the folder contain exactly these files. Unchanged files are not touched.
@@ -52,22 +47,24 @@ impl Workspace {
         scope: &HandoutScope,
     ) {
         let mut mirror = FolderSynchronizer::new(&self.folder);
-        let mut write =
-            |name: &Path, bytes: &[u8]| mirror.write(name, bytes).expect("a file can be written");
-        for (path, bytes) in files {
-            if path != Path::new("Cargo.toml") {
-                write(path, bytes);
-                continue;
-            }
-            let mut manifest: DocumentMut = output_to_string(bytes).parse().expect("a manifest");
-            manifest["workspace"]["package"]["version"] = value("0.1.1");
-            for (path, text) in omitted::add_placeholder_crates(&self.reference, &mut manifest) {
-                write(Path::new(&path), text.as_bytes());
-            }
-            write(path, manifest.to_string().as_bytes());
-        }
+        files.for_each(|(path, bytes)| mirror.write(path, bytes).expect("it can be written"));
         mirror.finish().expect("other files can be removed");
         self.remove_omitted_suites(scope);
+    }
+
+    /// Writes a handout, and returns it.
+    pub(super) fn write_handout(&self, scope: &HandoutScope) -> Handout {
+        let handout = Handout::new(&self.reference, scope).expect("a handout");
+        self.synchronize_files(handout.files(), scope);
+        handout
+    }
+
+    /// Copies the reference's compiled crates, and checks that the framework then needs no build.
+    pub(super) fn reuse_build_of_reference(&self) {
+        self.write_handout(&HandoutScope::course(Edition::default()));
+        run_make(self, 0, &["reuse", &setting("FROM", &self.reference)]);
+        let printed = self.run_cargo(&build::cargo_build_arguments(&["lab"]));
+        assert!(!printed.contains("Compiling"), "the reference's build is not reused:\n{printed}");
     }
 
     /// Removes the suites that earlier handouts built and this one omits, because `lab` would run
@@ -86,9 +83,8 @@ impl Workspace {
         self.target.join("debug")
     }
 
-    /// Builds the programs of `make test-…` and `make watch-…`. Returns how many third-party crates
-    /// had to be compiled again.
-    pub(super) fn compile(&self, scope: &HandoutScope) -> usize {
+    /// Builds the programs of `make test-…` and `make watch-…`.
+    pub(super) fn compile(&self, scope: &HandoutScope) {
         let lab = scope.lab();
         let suites = lab.prerequisites().chain([lab]).map(Lab::suite_crate_name);
         let programs = build::programs_needed_by_suites(suites.chain([
@@ -105,12 +101,7 @@ impl Workspace {
             lab.suite_crate_name(),
             "--check",
         ]);
-        let printed = self.run_cargo(&build::cargo_build_arguments(&programs));
-        // Cargo prints the path of a workspace's own crates in parentheses.
-        printed
-            .lines()
-            .filter(|line| line.trim_start().starts_with("Compiling ") && !line.ends_with(')'))
-            .count()
+        self.run_cargo(&build::cargo_build_arguments(&programs));
     }
 
     /// Runs cargo in the handout, as `run_cargo_in` does.
@@ -139,16 +130,12 @@ impl Workspace {
         printed
     }
 
-    /// Returns a command that runs in the handout and uses the shared build directory.
+    /// Returns a command that runs in the handout.
     pub(super) fn command(&self, program: &str) -> Command {
         let mut command = Command::new(program);
         command.current_dir(&self.folder).stdin(Stdio::null());
-        command.env("CARGO_BUILD_BUILD_DIR", &self.build).env("CARGO_TARGET_DIR", &self.target);
+        command.env("CARGO_BUILD_BUILD_DIR", &self.target).env("CARGO_TARGET_DIR", &self.target);
         command.env("CARGO_NET_OFFLINE", "true").env("CARGO_TERM_COLOR", "never");
-        // The programs run only briefly, so build them as quickly as possible.
-        command.env("CARGO_PROFILE_DEV_DEBUG", "none").env("CARGO_PROFILE_DEV_OPT_LEVEL", "0");
-        // Each handout differs little from the previous one, so incremental builds help even in CI.
-        command.env("CARGO_INCREMENTAL", "1");
         // Backtraces make reports long.
         for name in [
             "RUST_BACKTRACE",
@@ -170,4 +157,25 @@ impl Workspace {
         let mut command = self.command(program.to_str().expect("the path is UTF-8"));
         command.args(arguments).output().expect("lab can be started")
     }
+}
+
+/// Returns `make` in another workspace than the handout.
+pub(super) fn make_in(folder: &Path) -> Command {
+    let mut make = Command::new("make");
+    make.current_dir(folder).env_remove("MAKEFLAGS");
+    make
+}
+
+/// Returns the argument that sets a variable of `make` to a path.
+pub(super) fn setting(name: &str, path: &Path) -> String {
+    format!("{name}={}", path.display())
+}
+
+/// Runs a command that must succeed, and returns its standard output.
+#[track_caller]
+pub(super) fn run(command: &mut Command) -> String {
+    let output = command.output().expect("the program can be started");
+    let printed = output_to_string(&output.stdout);
+    assert!(output.status.success(), "{command:?}\n{printed}{}", output_to_string(&output.stderr));
+    printed
 }

@@ -1,0 +1,56 @@
+//! Checks that a workspace of an earlier release still builds and passes after `make update`.
+//!
+//! The release's own generator makes the workspace, and its classic solutions stand for the
+//! learner's work.
+
+use compatibility::{Release, releases};
+use protocol::course::Edition;
+use staff::handout::HandoutScope;
+use test_support::{assert_contains_all, includes_repetitions};
+use xtask::{cargo::Metadata, reuse::copy_compiled_crates};
+
+use crate::{
+    commands::run_make,
+    play::copy_solution_into_handout,
+    released::{read_files_recursively, unpack},
+    workspace::{Workspace, make_in, run, setting},
+};
+
+/// The first release with workspaces of a whole course, and so the one that an update changes most.
+const FIRST_WITH_COURSES: &str = "c17eba5b";
+
+pub(super) fn check_updated_workspaces(workspace: &Workspace) {
+    let count = if includes_repetitions() { usize::MAX } else { 1 };
+    for release in releases().filter(|it| it.is_at_least(FIRST_WITH_COURSES)).take(count) {
+        check_release(workspace, release);
+    }
+}
+
+fn check_release(workspace: &Workspace, release: Release) {
+    let clone = unpack(release, &workspace.reference);
+    let target = clone.path().join("target");
+    let reference = Metadata::query_in_folder(&workspace.reference).expect("cargo knows it");
+    copy_compiled_crates(&reference, &[clone.path()], &target).expect("they can be copied");
+    for edition in Edition::ALL {
+        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        let (scope, out) = (HandoutScope::course(edition), setting("OUT", folder.path()));
+        let mut make = make_in(clone.path());
+        make.env("CARGO_BUILD_BUILD_DIR", &target).env("CARGO_TARGET_DIR", &target);
+        run(make.args(["handout", &format!("LAB={}", edition.year()), &out]));
+        for lab in scope.students_labs() {
+            let solution = format!("tests/solutions/classic-{}/src", lab.solution_crate_name());
+            let sources = folder.path().join(lab.folder()).join("src");
+            copy_solution_into_handout(&clone.path().join(solution), &sources);
+        }
+        let printed = run(make_in(&workspace.reference).args(["update", &out]));
+        assert_contains_all(&printed, &["kept your work in"]);
+
+        // The framework is now today's, which the shared folder has already compiled.
+        let files = read_files_recursively(folder.path());
+        workspace.synchronize_files(files.iter().map(|(path, bytes)| (&**path, &**bytes)), &scope);
+        workspace.run_cargo(&["check", "--locked", "--workspace", "--all-targets"]);
+        // The last lab runs on the learner's Raft and services.
+        let last = scope.steps().pop().expect("a course has steps");
+        run_make(workspace, 0, &[&format!("test-{}", last.name), "SEED=1"]);
+    }
+}
