@@ -9,7 +9,7 @@ permissions:
 jobs:
   linux:
     name: ${{ matrix.name }}
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     strategy:
       fail-fast: false
@@ -17,11 +17,12 @@ jobs:
         include:
           - { name: new-user, checks: new-user }
           - { name: lint, checks: verify apple check-compat }
-          - { name: tests, checks: check-workspace test check-explore }
+          - { name: tests, checks: test-tools test check-explore }
           - { name: grading, checks: check-grade check-zoo }
           - { name: servers, checks: test-cluster check-disks }
           - { name: handouts, checks: check-handout }
           - { name: solutions, checks: test-fixtures }
+          - { name: slow, checks: slow }
     env:
       # Ubuntu does not let the runner's chromium start its sandbox.
       CHROMIUM: google-chrome
@@ -63,7 +64,7 @@ jobs:
   book:
     if: github.ref == 'refs/heads/main'
     needs: linux
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
       contents: read
