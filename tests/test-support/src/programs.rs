@@ -45,12 +45,6 @@ pub fn lab_program_path() -> PathBuf {
     build_programs_once().join("lab")
 }
 
-/// Returns the `--cache` of the tests that grade submissions. They start from this workspace's
-/// compiled crates, so they cannot share the default cache, which has another profile.
-pub fn grading_cache() -> PathBuf {
-    build_programs_once().with_file_name("grade-tests")
-}
-
 /// Returns the tests of all suites, in the course's order.
 pub fn all_test_cases() -> Vec<TestCase> {
     suites::tests_in_suites(&suites::load_from_folder(build_programs_once()))

@@ -178,7 +178,8 @@ impl GradingFixture {
 
     /// Returns the scratch workspace that all tests share, so that it is built only once.
     pub(crate) fn shared_build_cache() -> PathBuf {
-        let folder = test_support::grading_cache();
+        // The default cache, `grade`, is for builds in the staff's own profile.
+        let folder = test_support::build_programs_once().with_file_name("grade-tests");
         // Some tests create symbolic links to it, so it must exist before the first build.
         fs::create_dir_all(&folder).expect("a folder can be made");
         folder

@@ -168,7 +168,7 @@ fn grade_archive(workspace: &Workspace, lab: Lab) {
     if lab.solution_crate_name() == SOLUTION_GRADED_IN_STAFF_PROFILE {
         make.arg("ARGS=--fail-under=100").env_remove("LAB_GRADE_REUSE_BUILD");
     } else {
-        let cache = quote_word(&test_support::grading_cache().to_string_lossy());
+        let cache = quote_word(&workspace.grading_cache().to_string_lossy());
         make.arg(format!("ARGS=--fail-under=100 --cache={cache}"));
     }
     run(&mut make);

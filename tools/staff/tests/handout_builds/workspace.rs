@@ -83,6 +83,11 @@ impl Workspace {
         self.target.join("debug")
     }
 
+    /// Returns the `--cache` in which the reference grades the handout's archives.
+    pub(super) fn grading_cache(&self) -> PathBuf {
+        self.target.join("grade")
+    }
+
     /// Builds the programs of `make test-…` and `make watch-…`.
     pub(super) fn compile(&self, scope: &HandoutScope) {
         let lab = scope.lab();
