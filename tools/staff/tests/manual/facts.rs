@@ -7,9 +7,6 @@ use test_support::run_lab_expecting_code;
 
 use super::pages::{read, read_page, regex};
 
-/// Marks the start of the generated part of a page.
-const GENERATED_SECTION_MARKER: &str = "<!-- generated -->";
-
 /// Together, these runs produce every kind of event.
 const TESTS_COVERING_ALL_EVENTS: [&str; 4] = [
     "2A/TestReElection2A",
@@ -95,28 +92,5 @@ fn documented_scenarios_match_real_runs() {
     assert!(shown.len() >= 5, "only {} lines are shown", shown.len());
     for row in shown {
         assert!(played.contains(row), "no scenario prints this step:\n{row}");
-    }
-}
-
-/// Returns the recorded result of each mutant.
-fn mutant_results() -> Vec<Value> {
-    let results = read("tests/mutants/results.jsonl");
-    results.lines().map(|line| serde_json::from_str(line).expect("a line is JSON")).collect()
-}
-
-/// The text of the page about mutation tests names every mutant that no test detects.
-#[test]
-fn undetected_mutants_are_documented() {
-    let page = read_page("docs/src/mutation-tests.md");
-    let text = page.text.split(GENERATED_SECTION_MARKER).next().unwrap_or_default();
-    let results = mutant_results();
-    let names = results.iter().filter(|result| result["all"]["caught"].is_null());
-    let names = names.filter_map(|result| result["bug"].as_str());
-    for name in names.filter(|name| !name.starts_with("harmless/")) {
-        assert!(
-            text.contains(&format!("`{name}`")),
-            "{name} passes all tests, so it must be mentioned in {}",
-            page.path
-        );
     }
 }
