@@ -11,7 +11,7 @@ use crate::{HandoutScope, HandoutStyle, Lab, regex};
 static MARKER: LazyLock<Regex> = LazyLock::new(|| regex(r"<!--\s*(.*?)\s*-->"));
 
 /// The markers that stay in a page, because other steps replace the text after them.
-const KEPT_MARKERS: [&str; 3] = ["generated", "policy", "/policy"];
+const KEPT_MARKERS: [&str; 2] = ["policy", "/policy"];
 
 /// A page as one handout has it.
 #[derive(Debug, Default)]
