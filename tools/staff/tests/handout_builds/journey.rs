@@ -10,7 +10,6 @@ use staff::handout::{HandoutScope, Lab};
 use test_support::{assert_contains_all, output_to_string};
 
 use crate::{
-    Stopwatch,
     commands::{check_watch, run_make},
     milestones, page_commands,
     play::{copy_solution_into_handout, read},
@@ -36,7 +35,7 @@ const SYNCHRONOUS_METHODS: [(&str, &str, &str); 7] = [
 ];
 
 pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
-    let (start, scope) = (Stopwatch::start(), HandoutScope::course(edition));
+    let scope = HandoutScope::course(edition);
     let handout = workspace.write_handout(&scope);
     workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
     run_shell(workspace, "git init --quiet");
@@ -63,11 +62,10 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
         if lab == raft && is_thorough {
             run_further_tests_of_raft(workspace, lab);
         }
-        let tested = start.format_elapsed_times();
         run_make(workspace, 0, &["hand-in", "ARGS=--only-archive"]);
         grade_archive(workspace, lab);
         assert_eq!(run_shell(workspace, "git status --short"), "", "{lab}");
-        println!("{lab}: tested after {tested}, done after {}", start.format_elapsed_times());
+        println!("{lab}: solved and graded");
     }
     // A page tests this lab on a Raft from another folder, which lacks the learner's item.
     for lab in scope.students_labs().filter(|lab| *lab == Lab::KVRAFT) {
@@ -75,7 +73,6 @@ pub(super) fn do_whole_course(workspace: &Workspace, edition: Edition) {
     }
     // By now nearly all programs that the commands need have been built.
     page_commands::check_commands_on_pages(workspace, &handout, &scope);
-    println!("{}: commands tried after {}", edition.year(), start.format_elapsed_times());
     if is_thorough {
         edit_library(workspace, raft, |text| text + BROKEN_LINE);
         let progress = run_make(workspace, 0, &["progress"]);
@@ -201,12 +198,13 @@ fn run_shell(workspace: &Workspace, line: &str) -> String {
     run(workspace.command("sh").args(["-c", line]))
 }
 
-/// Checks that a whole course without guidance compiles, and shows the first task of Raft.
-pub(super) fn start_course_without_guidance(workspace: &Workspace, edition: Edition) {
-    let scope = HandoutScope::course(edition).without_guidance();
-    workspace.write_handout(&scope);
-    workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
-    let raft = scope.students_labs().find(|lab| lab.folder() == Lab::RAFT.folder());
-    let raft = format!("LAB={}", raft.expect("every course has Raft").course_table_entry().label());
-    assert_contains_all(&run_make(workspace, 0, &["next", &raft]), &["Milestone 1 is next."]);
+/// Checks that each course compiles without guidance, and shows the first task of Raft.
+pub(super) fn start_courses_without_guidance(workspace: &Workspace) {
+    for edition in Edition::ALL {
+        workspace.write_handout(&HandoutScope::course(edition).without_guidance());
+        workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
+        let raft = edition.lab_with_solution(Lab::RAFT.folder()).expect("every course has Raft");
+        let task = run_make(workspace, 0, &["next", &format!("LAB={}", raft.label())]);
+        assert_contains_all(&task, &["Milestone 1 is next."]);
+    }
 }

@@ -2,8 +2,8 @@
 //! takes minutes, so it is not part of `cargo test`.
 //!
 //! Each handout must compile without warnings. The tests of the parts to be written must fail for
-//! the right reason, all other tests must pass, and the documented commands must work. All handouts
-//! are written into the same folder, so that cargo rebuilds only what differs.
+//! the right reason, all other tests must pass, and the documented commands must work. Each test
+//! writes its handouts into one folder, so that cargo rebuilds only what differs.
 //!
 //! `teaching/handout.rs` shows that the earlier labs in a handout are the reference's. Their tests
 //! are therefore not repeated here.
@@ -35,13 +35,9 @@ mod workspace;
 use std::{
     env,
     panic::{self, AssertUnwindSafe},
-    time::{Duration, Instant},
+    time::Instant,
 };
 
-use nix::sys::{
-    resource::{UsageWho, getrusage},
-    time::TimeValLike,
-};
 use protocol::course::Edition;
 use staff::handout::{HandoutScope, Lab};
 
@@ -65,33 +61,54 @@ const ONLY_TYPE_CHECKED: [&str; 9] = [
     "blank-shardkv1",
 ];
 
+/// A check, with the name by which PARTS selects it.
+type Check = (String, Box<dyn Fn(&Workspace)>);
+
+fn check(name: &str, work: impl Fn(&Workspace) + 'static) -> Check {
+    (name.to_owned(), Box::new(work))
+}
+
+fn whole_course(edition: Edition) -> Check {
+    check(edition.year(), move |folder| journey::do_whole_course(folder, edition))
+}
+
 #[test]
-fn handouts_build_and_their_unwritten_parts_fail() {
-    let workspace = Workspace::new();
-    workspace.reuse_build_of_reference();
-    // Continue after a failure, so that one slow run shows every handout that is broken.
-    let mut failed = Vec::new();
-    let mut check = |name: &str, work: &dyn Fn()| {
-        if is_check_selected(name) {
-            let start = Stopwatch::start();
-            if panic::catch_unwind(AssertUnwindSafe(work)).is_err() {
-                failed.push(name.to_owned());
-            }
-            println!("{name}: checked in {}", start.format_elapsed_times());
-        }
-    };
-    // A crate that one workspace lacks or changes is compiled again for the next. So the workspaces
-    // with the whole framework come first, and those without guidance, which change it, come last.
-    for edition in Edition::ALL {
-        check(edition.year(), &|| journey::do_whole_course(&workspace, edition));
-    }
-    check("updated", &|| updated::check_updated_workspaces(&workspace));
-    check("released", &|| released::check_earlier_releases(&workspace));
+fn the_first_edition_can_be_solved_and_released_workspaces_can_be_updated() {
+    let updated = check("updated", updated::check_updated_workspaces);
+    run_selected_checks("first", vec![whole_course(Edition::ALL[0]), updated]);
+}
+
+#[test]
+fn later_editions_can_be_solved_and_workspaces_without_guidance_build() {
+    let mut checks: Vec<Check> = Edition::ALL.into_iter().skip(1).map(whole_course).collect();
+    // These workspaces change the framework, which is then compiled again. So they come last.
+    checks.push(check("no-guidance", journey::start_courses_without_guidance));
+    run_selected_checks("later", checks);
+}
+
+#[test]
+fn old_solutions_and_the_handouts_of_single_labs_build() {
+    let mut checks = vec![check("released", released::check_earlier_releases)];
     for (name, scope) in handouts_in_build_order() {
-        check(&name, &|| check_handout(&workspace, &name, &scope));
+        checks.push(check(&name.clone(), move |folder| check_handout(folder, &name, &scope)));
     }
-    for edition in Edition::ALL {
-        check("no-guidance", &|| journey::start_course_without_guidance(&workspace, edition));
+    run_selected_checks("labs", checks);
+}
+
+/// Runs the selected checks one after the other, in a folder of this name. It continues after a
+/// failure, so that one slow run shows every handout that is broken.
+fn run_selected_checks(folder: &str, mut checks: Vec<Check>) {
+    checks.retain(|(name, _)| is_check_selected(name));
+    if checks.is_empty() {
+        return;
+    }
+    let (workspace, mut failed) = (Workspace::new(folder), Vec::new());
+    for (name, work) in checks {
+        let start = Instant::now();
+        if panic::catch_unwind(AssertUnwindSafe(|| work(&workspace))).is_err() {
+            failed.push(name.clone());
+        }
+        println!("{name}: checked in {} s", start.elapsed().as_secs());
     }
     assert!(failed.is_empty(), "these handouts failed: {}", failed.join(" "));
 }
@@ -118,26 +135,6 @@ fn check_handout(workspace: &Workspace, name: &str, scope: &HandoutScope) {
     }
     if name == "blank-4B" {
         planted_bugs::check_planted_bugs(workspace);
-    }
-}
-
-/// Measures wall time, and the CPU time of child processes that have exited.
-struct Stopwatch(Instant, Duration);
-
-impl Stopwatch {
-    fn start() -> Self {
-        Stopwatch(Instant::now(), Stopwatch::child_processes_cpu_time())
-    }
-
-    fn child_processes_cpu_time() -> Duration {
-        let usage = getrusage(UsageWho::RUSAGE_CHILDREN).expect("getrusage works");
-        let times = [usage.user_time(), usage.system_time()];
-        times.iter().map(|time| Duration::from_micros(time.num_microseconds().unsigned_abs())).sum()
-    }
-
-    fn format_elapsed_times(&self) -> String {
-        let cpu = (Stopwatch::child_processes_cpu_time() - self.1).as_secs();
-        format!("{} s ({cpu} s of CPU time)", self.0.elapsed().as_secs())
     }
 }
 

@@ -14,7 +14,7 @@ use xtask::files::FolderSynchronizer;
 
 use crate::commands::run_make;
 
-/// The folder in which all handouts are built, one after the other. Its first build starts from the
+/// A folder in which handouts are built, one after the other. Its first build starts from the
 /// reference's compiled crates, as a student's does.
 pub(super) struct Workspace {
     pub(super) reference: PathBuf,
@@ -25,10 +25,10 @@ pub(super) struct Workspace {
 }
 
 impl Workspace {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(name: &str) -> Self {
         let reference = find_workspace_root().expect("the tests run in the workspace");
         // Use spaces, a quote and a non-ASCII letter, as students' folder names may do.
-        let own = test_support::build_programs_once().with_file_name("hand outs it's ü");
+        let own = test_support::build_programs_once().with_file_name("hand outs it's ü").join(name);
         fs::create_dir_all(&own).expect("the folder is writable");
         let lock = File::create(own.join("lock")).expect("the folder is writable");
         lock.lock().expect("files can be locked");
@@ -37,7 +37,9 @@ impl Workspace {
         if target.exists() {
             fs::remove_dir_all(&target).expect("the folder can be removed");
         }
-        Workspace { reference, folder, target, _lock: lock }
+        let workspace = Workspace { reference, folder, target, _lock: lock };
+        workspace.reuse_build_of_reference();
+        workspace
     }
 
     /// Makes the folder contain exactly these files. Unchanged files are not touched.
@@ -60,7 +62,7 @@ impl Workspace {
     }
 
     /// Copies the reference's compiled crates, and checks that the framework then needs no build.
-    pub(super) fn reuse_build_of_reference(&self) {
+    fn reuse_build_of_reference(&self) {
         self.write_handout(&HandoutScope::course(Edition::default()));
         run_make(self, 0, &["reuse", &setting("FROM", &self.reference)]);
         let printed = self.run_cargo(&build::cargo_build_arguments(&["lab"]));
