@@ -34,6 +34,14 @@ fn the_stack_passes_both_editions_with_random_habits() {
 }
 
 #[test]
+fn no_single_fault_breaks_the_stack() {
+    let (raft, services) = classic_stack();
+    for lab in ["2", "3", "4"] {
+        raft.assert_make_passes(&format!("explore-{lab} FAULTS=1 {services}"));
+    }
+}
+
+#[test]
 fn two_tasks_may_send_on_the_apply_channel() {
     assert_stack_is_accepted(
         "test-2D TEST=TestRoughLag2D SEED=1 RUNS=3 HABITS=snapshot-task,send-at-once",

@@ -179,12 +179,11 @@ const ACTOR_STACK_SETTINGS: &[&str] =
 /// running them on solutions that share nothing else with the reference. `RAFT=stand-in` is tested
 /// by `make check-handout`.
 pub(crate) fn test_alternative_solutions(request: &MakeInvocation) -> Result {
-    let classic = request.with_settings(CLASSIC_STACK_SETTINGS);
     // `verdicts`, below, already runs Labs 2 to 4 once on the classic stack.
     if request.variable_text("RUNS") != "1" {
-        classic.with_default("RUNS", "5").run_targets(&["test-2", "test-3", "test-4"])?;
+        let classic = request.with_settings(CLASSIC_STACK_SETTINGS).with_default("RUNS", "5");
+        classic.run_targets(&["test-2", "test-3", "test-4"])?;
     }
-    classic.with_settings(&["FAULTS=1"]).run_targets(&["explore-2", "explore-3", "explore-4"])?;
     // The tests in `verdicts` call make themselves and choose their own number of runs, so they
     // must not inherit `RUNS`.
     slow_test_command(&BuildConfiguration::without_replacements(request)?, "verdicts")
