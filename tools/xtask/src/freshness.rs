@@ -156,14 +156,10 @@ impl Record {
     }
 }
 
-/// Returns the path of the record. Cargo never confuses crates of different versions, so each
-/// version of the workspace has its own record.
+/// Returns the path of the record. Workspaces of earlier releases may share the build directory,
+/// so its name must stay as it is.
 fn record_path(workspace: &Metadata) -> PathBuf {
-    let manifest = fs::read_to_string(workspace.root.join("Cargo.toml")).unwrap_or_default();
-    let mut lines =
-        manifest.lines().map(str::trim).skip_while(|line| *line != "[workspace.package]");
-    let version = lines.find_map(|line| line.strip_prefix("version")?.split(['"', '\'']).nth(1));
-    workspace.build_dir.join(format!(".sources-{}", version.unwrap_or("0").replace('.', "-")))
+    workspace.build_dir.join(".sources-0-1-0")
 }
 
 /// Compares the files of all packages with the record.

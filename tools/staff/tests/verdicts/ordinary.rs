@@ -1,7 +1,7 @@
 //! Checks that ordinary code gets the course's verdict, and that reports describe it truthfully.
 
 use serde_json::Value;
-use test_support::assert_contains_all;
+use test_support::{assert_contains_all, includes_repetitions};
 
 use crate::{Solution, classic_stack};
 
@@ -28,7 +28,8 @@ pub(crate) fn assert_no_remarks(arguments: &str, output: &str) {
 /// Each run takes a new seed, so that CI keeps searching for false accusations.
 #[test]
 fn the_stack_passes_both_editions_with_random_habits() {
-    for part in ["2", "3", "4", "kvsrv1", "lock1", "raft1", "rsm1", "kvraft1", "shardkv1"] {
+    let parts = ["2", "3", "4", "kvsrv1", "lock1", "rsm1", "kvraft1", "shardkv1"];
+    for part in parts.into_iter().chain(includes_repetitions().then_some("raft1")) {
         assert_stack_is_accepted(&format!("test-{part} HABITS=random"));
     }
 }
