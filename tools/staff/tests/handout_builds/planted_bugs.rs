@@ -18,7 +18,7 @@ const VIOLATIONS: &str = "tools/staff/tests/verdicts/violations/shardkv.patch";
 /// descriptions of the cause. There are several, because shrinking depends on the machine's speed.
 const PLANTED_BUGS: [(&str, &str, &str, &[&str]); 3] = [
     (
-        "shard-served-after-arrival",
+        "shard-served-after-arrival/empty-shard",
         "TestConcurrent1",
         "An append accepted between the change of configuration and the copying of the shard is lost",
         &["must wait for the data", "until it has installed the data", "before it is served"],
@@ -68,7 +68,7 @@ pub(super) fn check_planted_bugs(workspace: &Workspace) {
         says(named("look"), cause);
         says(&format!("{} LEVEL=2", named("hint")), &[hint]);
         // The slow commands are tried on one bug.
-        if mistake == "shard-served-after-arrival" {
+        if mistake == "shard-served-after-arrival/empty-shard" {
             says(named("explore"), cause);
             says(&format!("{} SECONDS=5", named("shrink")), cause);
             let part = says("make test-4B SEED=1", &["cause: "]);
