@@ -20,8 +20,9 @@ use std::{
 };
 
 use protocol::course::{self, Lab};
+use runner::build::query_cargo_directories;
 use test_support::{PlayPage, assert_contains_all, output_to_string};
-use xtask::copy::Replacement;
+use xtask::copy::{COPIES_FOLDER, Replacement, copy_name};
 
 /// A lock on the folder that all tests patch. Sharing the folder means that only Raft and the
 /// crates that depend on it are rebuilt.
@@ -91,24 +92,44 @@ fn classic_crates() -> &'static [Replacement] {
     COPIES.get_or_init(|| course::replaceable_labs().map(classic_crate_with_violations).collect())
 }
 
-/// Returns the classic Raft, and the variables that select the classic services. All tests share
-/// this one build of [`classic_crates`].
-fn classic_stack() -> (Solution, String) {
-    let (raft, services): (Vec<_>, Vec<_>) =
-        classic_crates().iter().partition(|copy| copy.name == "raft");
+/// Returns the actor solutions. They contain planted bugs, but are correct unless `MISTAKE` selects
+/// one.
+fn actor_crates() -> &'static [Replacement] {
+    static COPIES: OnceLock<Vec<Replacement>> = OnceLock::new();
+    COPIES.get_or_init(|| {
+        let names = ["raft", "kvsrv1", "kvraft1", "shardkv1"];
+        let solutions = ["actor-raft", "actor-kvsrv1", "actor-kvraft1", "actor-shardkv1"];
+        let folders = patched_copies("actor", solutions, &["actor-mistakes"]);
+        names.into_iter().zip(folders).map(|(name, folder)| Replacement { name, folder }).collect()
+    })
+}
+
+/// Returns the Raft among `crates`, and the variables that select the others.
+fn stack_of(crates: &[Replacement]) -> (Solution, String) {
+    let (raft, services): (Vec<_>, Vec<_>) = crates.iter().partition(|copy| copy.name == "raft");
     let variable = |it: &Replacement| format!("{}={}", it.name.to_uppercase(), it.folder.display());
     let services: Vec<_> = services.into_iter().map(variable).collect();
     (Solution::named(&raft[0].folder.to_string_lossy()), services.join(" "))
 }
 
-/// Returns the actor Raft, and the variables that select the actor services. They contain planted
-/// bugs, but are correct unless `MISTAKE` selects one. All tests share this one build.
+/// Returns the stack of [`classic_crates`]. All tests share its one build.
+fn classic_stack() -> (Solution, String) {
+    stack_of(classic_crates())
+}
+
+/// Returns the stack of [`actor_crates`]. All tests share its one build.
 fn actor_stack() -> (Solution, String) {
-    static COPIES: OnceLock<[PathBuf; 4]> = OnceLock::new();
-    let crates = ["actor-raft", "actor-kvsrv1", "actor-kvraft1", "actor-shardkv1"];
-    let copies = COPIES.get_or_init(|| patched_copies("actor", crates, &["actor-mistakes"]));
-    let [raft, kvsrv1, kvraft1, shardkv1] = copies.each_ref().map(|copy| copy.to_string_lossy());
-    (Solution::named(&raft), format!("KVSRV1={kvsrv1} KVRAFT1={kvraft1} SHARDKV1={shardkv1}"))
+    stack_of(actor_crates())
+}
+
+/// Builds the tests of `lab` on these crates, and returns the path of the program `lab`. Calling it
+/// directly is much faster than calling `make` for each of many runs.
+fn build_lab_program(crates: &[Replacement], lab: &Lab) -> PathBuf {
+    let (raft, services) = stack_of(crates);
+    raft.assert_make_passes(&format!("next LAB={} LAB_DRY_RUN=1 {services}", lab.name));
+    let target =
+        query_cargo_directories(&workspace()).expect("cargo knows the workspace").target_dir;
+    target.join(COPIES_FOLDER).join(copy_name(crates)).join("target/debug/lab")
 }
 
 impl Solution {

@@ -4,22 +4,14 @@
 //! is a switch `mistake("ID")` or `mistake("ID/variant")`, where `ID` is the rule that it breaks.
 //! `make check-rule RULE=ID` checks only that rule, and prints the screens.
 
-use std::{
-    collections::BTreeSet,
-    env, fs,
-    path::{Path, PathBuf},
-    process::Command,
-    thread,
-};
+use std::{collections::BTreeSet, env, fs, path::Path, process::Command, thread};
 
 use milestones::{Milestone, Rule, milestones_of};
 use protocol::course::{self, LABS, Lab, Step};
 use regex_lite::Regex;
-use runner::build::query_cargo_directories;
 use test_support::{includes_repetitions, output_to_string};
-use xtask::copy::{COPIES_FOLDER, copy_name};
 
-use crate::{classic_crates, classic_stack, mapreduce, patch_file, workspace};
+use crate::{build_lab_program, classic_crates, mapreduce, patch_file, workspace};
 
 /// The first seeds of the checks. They are so far apart that no two checks share a run.
 const STARTING_SEEDS: [u64; 3] = [1, 101, 201];
@@ -42,21 +34,6 @@ fn violations_of(lab: &Lab, rule: &Rule) -> BTreeSet<String> {
     let switch = Regex::new(&format!(r#"mistake\("({}(?:/[^"]+)?)"\)"#, rule.id));
     let (patch, switch) = (patch.unwrap_or_default(), switch.expect("an ID is a plain word"));
     switch.captures_iter(&patch).map(|found| found[1].to_owned()).collect()
-}
-
-/// Builds the tests of `lab` on the classic solutions, and returns the path of the program `lab`.
-fn build_classic_solutions(lab: &Lab) -> PathBuf {
-    if !lab.simulated {
-        return mapreduce::classic().to_owned();
-    }
-    let (raft, others) = classic_stack();
-    raft.assert_make_passes(&format!("next LAB={} LAB_DRY_RUN=1 {others}", lab.name));
-    let directories = query_cargo_directories(&workspace()).expect("cargo knows the workspace");
-    directories
-        .target_dir
-        .join(COPIES_FOLDER)
-        .join(copy_name(classic_crates()))
-        .join("target/debug/lab")
 }
 
 /// One run of the checks of a milestone.
@@ -164,11 +141,12 @@ fn correct_code_keeps_each_rule_and_its_violations_fail_it() {
         if trials.is_empty() {
             continue;
         }
-        let program = build_classic_solutions(lab);
         if lab.simulated {
+            let program = build_lab_program(classic_crates(), lab);
             faults.extend(trials.iter().filter_map(|trial| trial.find_fault(&program)));
         } else {
-            assert_no_faults(trials.iter(), |trial| trial.find_fault(&program));
+            let program = mapreduce::classic();
+            assert_no_faults(trials.iter(), |trial| trial.find_fault(program));
         }
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));

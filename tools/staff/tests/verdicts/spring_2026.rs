@@ -3,37 +3,41 @@
 //! Each line of the two tables has a mistake, the part and the test that notice it, and the ID of
 //! its cause. `none` means that the report must give only facts.
 
-use std::path::Path;
+use std::{collections::BTreeMap, path::Path, process::Command};
 
+use protocol::course::lab_of_part;
 use serde_json::Value;
 use test_support::assert_contains_all;
+use xtask::copy::Replacement;
 
-use crate::{Solution, actor_stack, classic_stack, ordinary::assert_no_remarks};
+use crate::{
+    actor_crates, build_lab_program, classic_crates, classic_stack, ordinary::assert_no_remarks,
+    workspace,
+};
 
 /// Runs one test with a mistake, and returns the JSON line of that run.
-fn run_with_mistake(
-    (raft, services): &(Solution, String),
-    [mistake, part, test]: [&str; 3],
-) -> Value {
+fn run_with_mistake(program: &Path, [mistake, part, test]: [&str; 3]) -> Value {
     // A run that is traced from the start need not be repeated.
-    let trace = Path::new(env!("CARGO_TARGET_TMPDIR")).join("mistake.jsonl");
-    let output = raft.make(&format!(
-        "test-{part} TEST={test} SEED=1 MISTAKE={mistake} TRACE={} ARGS=--format=jsonl {services}",
-        trace.display()
-    ));
+    let trace = tempfile::NamedTempFile::new().expect("a temporary file can be made");
+    let mut lab = Command::new(program);
+    lab.args(["test", "--seed=1", "--format=jsonl", "--trace"]).arg(trace.path());
+    lab.arg(format!("{part}/{test}")).env("MISTAKE", mistake).current_dir(workspace());
+    let output = lab.output().expect("lab can be started");
     let printed = String::from_utf8_lossy(&output.stdout);
     let run = printed.lines().find_map(|line| serde_json::from_str(line).ok());
     run.unwrap_or_else(|| panic!("{mistake}: {}", String::from_utf8_lossy(&output.stderr)))
 }
 
 /// Runs all mistakes of a table, and lists each that gets another cause than its own.
-fn assert_causes(stack: &(Solution, String), table: &str) {
-    let mut mismatches = Vec::new();
+fn assert_causes(crates: &[Replacement], table: &str) {
+    let (mut programs, mut mismatches) = (BTreeMap::new(), Vec::new());
     for line in table.lines() {
         let [mistake, part, test, expected] = line.split(' ').collect::<Vec<_>>()[..] else {
             panic!("`{line}` does not have four columns");
         };
-        let run = run_with_mistake(stack, [mistake, part, test]);
+        let build = || build_lab_program(crates, lab_of_part(part));
+        let run =
+            run_with_mistake(programs.entry(part).or_insert_with(build), [mistake, part, test]);
         let found = match run["cause"]["id"].as_str() {
             Some(id) => id,
             None if run["symptom"].is_string() => "none",
@@ -48,24 +52,24 @@ fn assert_causes(stack: &(Solution, String), table: &str) {
 
 #[test]
 fn mistakes_in_the_classic_stack_get_their_causes() {
-    assert_causes(&classic_stack(), include_str!("mistakes-of-2026.txt"));
+    assert_causes(classic_crates(), include_str!("mistakes-of-2026.txt"));
 }
 
 /// The actor stack has one RPC per service, and does not use the names of Figure 2.
 #[test]
 fn mistakes_in_the_actor_stack_get_their_causes() {
-    assert_causes(&actor_stack(), include_str!("actor-mistakes.txt"));
+    assert_causes(actor_crates(), include_str!("actor-mistakes.txt"));
 }
 
 /// The referee finds both bugs in messages that do not use the names of Figure 2.
 #[test]
 fn mistakes_in_the_actor_raft_are_traced_to_their_rules() {
-    let stack = actor_stack();
+    let program = build_lab_program(actor_crates(), lab_of_part("raft1"));
     for (mistake, test, rule) in [
         ("truncate-always", "TestLatePrefix3B", "Figure 2, AppendEntries 3 and 4"),
         ("apply-not-cancel-safe", "TestRPCBytes3B", "Figure 2, All Servers 1"),
     ] {
-        let run = run_with_mistake(&stack, [mistake, "raft1", test]);
+        let run = run_with_mistake(&program, [mistake, "raft1", test]);
         assert_contains_all(run["failure"]["message"].as_str().expect("the run fails"), &[rule]);
     }
 }
