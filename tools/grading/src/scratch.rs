@@ -200,6 +200,14 @@ mod tests {
         assert_eq!(now, kept, "an unchanged file must keep its modification time");
     }
 
+    /// From version 1.97 on, `cargo clean` refuses a folder without this mark.
+    #[test]
+    fn the_target_folder_has_the_mark_of_cargo() {
+        let dir = tempfile::tempdir().expect("a temporary folder can be made");
+        let scratch = ScratchWorkspace::open(dir.path()).expect("it is free");
+        assert!(scratch.target.join("CACHEDIR.TAG").is_file());
+    }
+
     #[test]
     fn a_folder_with_other_files_is_refused_as_a_cache() {
         let dir = tempfile::tempdir().expect("a temporary folder can be made");

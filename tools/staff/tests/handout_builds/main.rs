@@ -111,6 +111,7 @@ fn run_selected_checks(folder: &str, mut checks: Vec<Check>) {
         println!("{name}: checked in {} s", start.elapsed().as_secs());
     }
     assert!(failed.is_empty(), "these handouts failed: {}", failed.join(" "));
+    workspace.remove_build();
 }
 
 /// Writes, builds and checks one handout.

@@ -33,13 +33,18 @@ impl Workspace {
         let lock = File::create(own.join("lock")).expect("the folder is writable");
         lock.lock().expect("files can be locked");
         let (folder, target) = (own.join("workspace"), own.join("target"));
-        // A build of an earlier run would keep `make reuse` from copying the framework.
-        if target.exists() {
-            fs::remove_dir_all(&target).expect("the folder can be removed");
-        }
         let workspace = Workspace { reference, folder, target, _lock: lock };
+        // The build of a failed run would keep `make reuse` from copying the framework.
+        workspace.remove_build();
         workspace.reuse_build_of_reference();
         workspace
+    }
+
+    /// Removes all that was compiled here, which takes several gigabytes.
+    pub(super) fn remove_build(&self) {
+        if self.target.exists() {
+            fs::remove_dir_all(&self.target).expect("the folder can be removed");
+        }
     }
 
     /// Makes the folder contain exactly these files. Unchanged files are not touched.
