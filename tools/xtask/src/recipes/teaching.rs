@@ -265,5 +265,7 @@ pub(crate) fn check_zoo(request: &MakeInvocation) -> Result {
 pub(crate) fn check_handout(request: &MakeInvocation) -> Result {
     let mut cargo =
         slow_test_command(&BuildConfiguration::without_replacements(request)?, "handout_builds");
-    cargo.arg("--nocapture").env("PARTS", request.variable_text("PARTS")).replace_process()
+    // Each of the three tests mostly uses one core, and waits for the real clock in Lab 1.
+    cargo.args(["--nocapture", "--test-threads=3"]);
+    cargo.env("PARTS", request.variable_text("PARTS")).replace_process()
 }
