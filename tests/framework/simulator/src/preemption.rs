@@ -37,16 +37,14 @@ use crate::{
     lock::Lock,
     processes,
     system::{
-        entropy,
+        affinity, entropy,
         futex::{self, CONTENDED, ForeignMutex, FutexCall},
     },
 };
 
-/// The maximum number of rounds of calls in `find_mutex`. If its two threads never wait for each
-/// other in that time, they are assumed to share no mutex. A few rounds are usually enough.
+/// The maximum number of rounds in `find_mutex`. If its two threads never wait for each
+/// other in that time, they are assumed to share no mutex. A few dozen are usually enough.
 const MUTEX_SEARCH_ROUNDS_MAX: usize = 1000;
-/// The number of calls in one round of `find_mutex`.
-const CALLS_PER_SEARCH_ROUND: usize = 50;
 
 /// Preempts calls at one mutex of the code under test.
 pub struct Preempter {
@@ -91,7 +89,7 @@ impl Sim {
             return Err("this test preempts a thread, which needs 64-bit Linux with glibc");
         }
         let _own_work = self.begin_framework_work();
-        let mutex = find_mutex(&locks).ok_or(
+        let mutex = affinity::on_one_cpu(|| find_mutex(&locks)).ok_or(
             "this test pauses a thread when the thread unlocks a std::sync::Mutex, but found no such mutex in the code under test",
         )?;
         Ok(Preempter { mutex, owner: Arc::new(locks), rng: Lock::new(self.rng("preemption")) })
@@ -100,6 +98,10 @@ impl Sim {
 
 /// Calls `locks` on two threads until the current thread has to wait for the other, and returns the
 /// mutex that it waited for.
+///
+/// Call this on one CPU. Each round then interrupts the other thread at a random place, and finds
+/// the mutex if that thread holds it. If the threads run in parallel, a short critical section ends
+/// while the waiting thread still spins, so that no wait is observed.
 fn find_mutex(locks: &(impl Fn() + Sync)) -> Option<ForeignMutex> {
     let (is_over, calls, found) =
         (AtomicBool::new(false), AtomicU64::new(0), Rc::new(Cell::new(None)));
@@ -115,8 +117,7 @@ fn find_mutex(locks: &(impl Fn() + Sync)) -> Option<ForeignMutex> {
         let mut rounds = 0;
         while found.get().is_none() && rounds < MUTEX_SEARCH_ROUNDS_MAX && !rival.is_finished() {
             let before = calls.load(Ordering::Relaxed);
-            // On a single core, the other thread can only be interrupted while it holds the mutex
-            // if this thread sleeps and then wakes up.
+            // The other thread runs while this one sleeps, and is interrupted when it wakes up.
             thread::sleep(Duration::from_micros(20));
             let found = found.clone();
             let _observing = futex::install_observer(move |call| {
@@ -124,7 +125,7 @@ fn find_mutex(locks: &(impl Fn() + Sync)) -> Option<ForeignMutex> {
                     found.set(Some(ForeignMutex::from_address(address)));
                 }
             });
-            (0..CALLS_PER_SEARCH_ROUND).for_each(|_| locks());
+            locks();
             // Count this attempt only if the other thread made progress. On a busy machine it may
             // not have run at all.
             rounds += usize::from(calls.load(Ordering::Relaxed) > before);

@@ -6,12 +6,14 @@
 //! | `entropy` | defines `getrandom`: the run's thread gets bytes from the seed | its unit tests; `lab test --check-determinism` |
 //! | `clock` | defines `clock_gettime`: the run's threads read virtual time | `TestCarelessCode`; the unit tests of `run` |
 //! | `futex` | defines `syscall`: a thread observes where it waits for a mutex and unlocks it, and virtual deadlines become timeouts | the unit tests of `preemption` and `run` |
+//! | `affinity` | keeps the threads that search for a mutex on one CPU | its unit test |
 //! | `cpu` | reads CPU-time clocks | its unit test |
 //! | `asleep` | distinguishes a thread that sleeps from one that waits for a CPU | its unit test |
 //! | `stuck` | takes the stack of the test's thread in a signal handler | `cargo test -p lab -- limits hangs` |
 //! | `fork`, `board` | fork a run, and share counters between the forks | `cargo test -p search` |
 //! | `sealed` | closes the run's memory to other processes | `make check-grade`, `cheats::child_processes_cannot_inspect_their_run` |
 
+pub(crate) mod affinity;
 pub(crate) mod asleep;
 pub(crate) mod board;
 pub mod clock;
