@@ -240,6 +240,7 @@ fn empty_record(spec: &RunSpec, wall: Duration) -> RunRecord {
         warning: None,
         unchecked: None,
         broken_rule: None,
+        judgement: protocol::Judgement::OtherFailure,
         tasks: Vec::new(),
     }
 }

@@ -40,6 +40,13 @@ impl Story {
         }
     }
 
+    /// Like [`Story::check`], for the one condition that decides the test's rule.
+    #[track_caller]
+    pub fn check_rule(&self, holds: bool, outcome: impl Display) {
+        let _judging = self.sim.judge_rule();
+        self.check(holds, outcome);
+    }
+
     /// Fails unless a Get of `key` has returned the value `wanted`.
     #[track_caller]
     pub fn check_value(&self, key: &str, got: &str, wanted: &str) {

@@ -371,6 +371,9 @@ pub struct RunRecord {
     /// only preceded its failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub broken_rule: Option<String>,
+    /// What the run proves about the rules of the milestones.
+    #[serde(default)]
+    pub judgement: crate::Judgement,
     /// The tasks of a run that has reached its time limit, with the most suspicious first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tasks: Vec<crate::TaskLocation>,

@@ -47,6 +47,17 @@ pub(crate) struct BrokenRule {
     pub(crate) message: String,
 }
 
+/// What has failed a run, as far as that can show that the rule of a milestone is broken.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Proof {
+    /// One of the test's own checks.
+    Check,
+    /// A proven violation of an invariant, or an apply error.
+    SafetyViolation,
+    /// A warning with this name, which fails a strict run.
+    Warning(&'static str),
+}
+
 impl From<Violation> for BrokenRule {
     fn from(violation: Violation) -> Self {
         BrokenRule { rule: violation.rule, message: violation.message() }
@@ -68,7 +79,7 @@ struct ChecksState {
     /// If true, a warning fails the run.
     strict: bool,
     invariants: Mutex<Invariants>,
-    broken: Mutex<Option<BrokenRule>>,
+    broken: Mutex<Option<(BrokenRule, Proof)>>,
     first_warning: OnceLock<BrokenRule>,
     explainers: Mutex<Vec<PossibleCauseFn>>,
     advisers: Mutex<Vec<SkippedChecksFn>>,
@@ -96,7 +107,11 @@ impl Checks {
         let Some(found) = lock_ignoring_poison(&self.shared.invariants).observe(event) else {
             return;
         };
-        if is_proof { self.fail(found.into()) } else { self.warn(found.into()) }
+        if is_proof {
+            self.fail(found.into(), Proof::SafetyViolation)
+        } else {
+            self.warn(found.into())
+        }
     }
 
     /// Checks what `get_state` has returned on `server`.
@@ -105,7 +120,7 @@ impl Checks {
             lock_ignoring_poison(&self.shared.invariants).check_confirmed_leader(server, term)
         });
         if let Some(found) = second_leader.flatten() {
-            self.fail(found.into());
+            self.fail(found.into(), Proof::SafetyViolation);
         }
         self.check_watch_state_update(server, term, is_leader);
     }
@@ -228,12 +243,17 @@ impl Checks {
 
     /// Takes the first violation that was recorded.
     pub(crate) fn take_violation(&self) -> Option<BrokenRule> {
-        lock_ignoring_poison(&self.shared.broken).take()
+        lock_ignoring_poison(&self.shared.broken).take().map(|(found, _)| found)
+    }
+
+    /// Returns the kind of the violation that is waiting to be reported, if there is one.
+    pub(crate) fn pending_proof(&self) -> Option<Proof> {
+        lock_ignoring_poison(&self.shared.broken).as_ref().map(|(_, proof)| *proof)
     }
 
     /// Stores the violation unless an earlier one is stored, and wakes the run so that it fails.
-    fn fail(&self, found: BrokenRule) {
-        lock_ignoring_poison(&self.shared.broken).get_or_insert(found);
+    fn fail(&self, found: BrokenRule, proof: Proof) {
+        lock_ignoring_poison(&self.shared.broken).get_or_insert((found, proof));
         self.shared.violated.notify_one();
     }
 
@@ -241,7 +261,8 @@ impl Checks {
     fn warn(&self, found: BrokenRule) {
         self.shared.first_warning.get_or_init(|| found.clone());
         if self.shared.strict {
-            self.fail(found);
+            let proof = Proof::Warning(found.rule);
+            self.fail(found, proof);
         }
     }
 }

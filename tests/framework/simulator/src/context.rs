@@ -6,7 +6,7 @@ use std::{
     panic::Location,
     sync::{
         Arc, Once,
-        atomic::{AtomicBool, AtomicUsize, Ordering},
+        atomic::{AtomicUsize, Ordering},
     },
     time::Duration,
 };
@@ -17,8 +17,9 @@ use protocol::{
 use rand::{SeedableRng, rngs::SmallRng};
 use tokio::{sync::Notify, time::Instant};
 
+pub use self::judging::RuleGuard;
 use crate::{
-    checks::{BrokenRule, Checks, MessageStorm},
+    checks::{BrokenRule, Checks, MessageStorm, Proof},
     habits,
     lock::Lock,
     payloads::PreviousPayloads,
@@ -53,7 +54,6 @@ pub(crate) struct RunState {
     /// Where the tasks were when the run was ended for making no progress.
     pub(crate) stalled_tasks: Lock<Vec<TaskLocation>>,
     pub(crate) failed: Notify,
-    skipped: AtomicBool,
     /// Whether the record of this run has been sent, or is about to be.
     pub(crate) reported: Once,
     /// The number of live `FrameworkWorkGuard` guards. While it is above zero, the test framework
@@ -72,6 +72,7 @@ struct RunNotes {
     reporter: Option<ServerStatesFn>,
     counter: Option<WorkDoneFn>,
     symptom: Option<symptom::DeclaredSymptom>,
+    judging: judging::Judging,
 }
 
 /// A function that describes how much work the test has done, e.g. `300 operations`.
@@ -138,7 +139,6 @@ impl Sim {
             payloads: Lock::default(),
             stalled_tasks: Lock::default(),
             failed: Notify::new(),
-            skipped: AtomicBool::new(false),
             reported: Once::new(),
             own_works: AtomicUsize::new(0),
         };
@@ -206,27 +206,32 @@ impl Sim {
 
     /// Like `fail`, with the given kind of failure and source location.
     pub fn fail_at(&self, kind: FailureKind, message: impl Display, at: &Location<'_>) -> ! {
+        match kind {
+            FailureKind::Check => self.attribute_failure(Proof::Check),
+            FailureKind::Apply => self.attribute_failure(Proof::SafetyViolation),
+            _ => {}
+        }
         self.note_failure(kind, message.to_string(), at.file(), at.line());
         // Avoid `panic!`, because the panic hook would record the failure a second time.
         std::panic::resume_unwind(Box::new("the run has failed"))
     }
 
-    /// Ends the run as skipped, because the solution lacks an optional feature. The output says so,
-    /// and the exit status is the same as for a pass.
+    /// Ends the run as skipped, because the solution lacks an optional feature or the test's
+    /// situation has not come about. The output says so, and the exit status is that of a pass.
     pub fn skip(&self, reason: impl Display) -> ! {
         self.report_section_passed(Section::skipped(
             self.shared.spec.test.clone(),
-            reason,
+            &reason,
             self.now().as_secs_f64(),
         ));
-        self.shared.skipped.store(true, Ordering::Release);
+        self.shared.notes.lock().judging.skip_reason = Some(reason.to_string());
         self.shared.failed.notify_one();
         std::panic::resume_unwind(Box::new("the run was skipped"))
     }
 
     /// Returns whether [`Sim::skip`] has ended the run.
     pub(crate) fn is_skipped(&self) -> bool {
-        self.shared.skipped.load(Ordering::Acquire)
+        self.shared.notes.lock().judging.skip_reason.is_some()
     }
 
     /// Fails the run unless the condition holds.
@@ -326,6 +331,7 @@ impl Sim {
     /// Records a violated invariant or a message storm as the run's failure, if the checks found
     /// one.
     pub(crate) fn note_violation(&self) {
+        self.attribute_pending_violation();
         if let Some(broken) = self.shared.checks.take_violation() {
             // A warning about the same rule would only repeat the violation.
             let is_other_rule = self.shared.checks.rule_of_first_warning() != Some(broken.rule);
@@ -367,6 +373,7 @@ impl Sim {
         let file = &*places::normalize_path(file);
         places.extend(habits::notes_on_failure(kind, &message));
         places.extend(self.shared.checks.skipped_checks_note());
+        self.attribute_pending_violation();
         let broken = self.shared.checks.take_violation();
         if let Some(BrokenRule { message: reason, .. }) = broken {
             let place = if file.is_empty() { String::new() } else { format!(", at {file}:{line}") };
@@ -473,6 +480,7 @@ impl Sim {
     }
 }
 
+mod judging;
 mod symptom;
 #[cfg(test)]
 mod tests;

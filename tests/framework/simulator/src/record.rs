@@ -33,6 +33,7 @@ fn send_run_record(sim: &Sim, recorder: Option<&Recorder>) {
             .rule_of_first_warning()
             .filter(|_| failure.is_some())
             .map(str::to_owned),
+        judgement: sim.judgement(failure.is_some()),
         tasks: sim.shared.stalled_tasks.lock().clone(),
         failure,
         sections: sim.sections(),
@@ -81,6 +82,7 @@ pub(crate) fn report_start_failure(wire: &RunOutput, spec: &RunSpec, why: &str) 
         warning: None,
         unchecked: None,
         broken_rule: None,
+        judgement: protocol::Judgement::OtherFailure,
         tasks: Vec::new(),
     })));
 }

@@ -157,6 +157,7 @@ mod tests {
             warning: None,
             unchecked: None,
             broken_rule: None,
+            judgement: protocol::Judgement::OtherFailure,
             tasks: Vec::new(),
         }
     }
