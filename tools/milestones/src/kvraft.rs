@@ -1,6 +1,6 @@
 //! The milestones of the lab whose solution is the crate `kvraft`.
 
-use crate::{Milestone, Rule};
+use crate::{Milestone, Purpose, Rule};
 
 pub(crate) const SERVICE: &[Milestone] = &[
     Milestone {
@@ -10,6 +10,7 @@ pub(crate) const SERVICE: &[Milestone] = &[
         section: "a-put-reaches-the-log",
         rules: &[Rule {
             id: "kv-put-reaches-the-log",
+            purpose: Purpose::Safety,
             statement: "A Put returns only after the leader has passed it to Raft.",
             tests: &["TestPutReachesLog3A"],
         }],
@@ -22,11 +23,13 @@ pub(crate) const SERVICE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kv-read-after-write",
+                purpose: Purpose::Safety,
                 statement: "Every call returns, and a Get sees all earlier Puts and Appends.",
                 tests: &["TestReadAfterWrite3A"],
             },
             Rule {
                 id: "kv-reply-after-apply",
+                purpose: Purpose::Safety,
                 statement: "A handler replies only when its command has been applied.",
                 tests: &["TestUncommittedPut3A"],
             },
@@ -41,21 +44,25 @@ pub(crate) const SERVICE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kv-followers-apply",
+                purpose: Purpose::Safety,
                 statement: "Followers apply every committed command too.",
                 tests: &["TestNewLeader3A"],
             },
             Rule {
                 id: "kv-leave-silent-server",
+                purpose: Purpose::Safety,
                 statement: "A clerk that gets no answer from one server tries the next.",
                 tests: &["TestCutOffLeader3A"],
             },
             Rule {
                 id: "kv-get-through-log",
+                purpose: Purpose::Safety,
                 statement: "A leader that is cut off from the majority answers no Get.",
                 tests: &["TestGetAtOldLeader3A"],
             },
             Rule {
                 id: "kv-own-command-applied",
+                purpose: Purpose::Safety,
                 statement: "A handler reports success only if the applied command is its own.",
                 tests: &["TestReplacedEntry3A"],
             },
@@ -69,17 +76,20 @@ pub(crate) const SERVICE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kv-retry-executed-once",
+                purpose: Purpose::Safety,
                 statement: "A write that is resent after a lost reply is executed only once.",
                 tests: &["TestLostReply3A"],
             },
             Rule {
                 id: "kv-sessions-at-apply",
+                purpose: Purpose::Safety,
                 statement: "Every server checks and updates the session table when it applies a \
                             command.",
                 tests: &["TestTwoCopiesInLog3A", "TestRetryAtNewLeader3A"],
             },
             Rule {
                 id: "kv-late-copy-ignored",
+                purpose: Purpose::Safety,
                 statement: "A copy of an older request has no effect, however late it arrives.",
                 tests: &["TestLateRequestsStrict3A"],
             },
@@ -92,6 +102,7 @@ pub(crate) const SERVICE: &[Milestone] = &[
         section: "the-service-is-fast-and-survives-restarts",
         rules: &[Rule {
             id: "kv-fast-operations",
+            purpose: Purpose::Safety,
             statement: "An operation takes at most 33 ms on average.",
             tests: &["TestQuickOperations3A"],
         }],
@@ -107,12 +118,14 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kv-log-stays-short",
+                purpose: Purpose::Safety,
                 statement: "Every server takes a snapshot when its Raft state reaches \
                             `maxraftstate`.",
                 tests: &["TestShortLog3B"],
             },
             Rule {
                 id: "kv-snapshot-stays-small",
+                purpose: Purpose::Safety,
                 statement: "A snapshot does not grow with the number of requests.",
                 tests: &["TestSnapshotSize3B"],
             },
@@ -126,11 +139,13 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kv-restart-from-snapshot",
+                purpose: Purpose::Safety,
                 statement: "A server that restarts begins with the state in its snapshot.",
                 tests: &["TestRestartFromSnapshot3B"],
             },
             Rule {
                 id: "kv-install-snapshot",
+                purpose: Purpose::Safety,
                 statement: "A snapshot on the apply channel replaces the server's state.",
                 tests: &["TestLeaderFromSnapshot3B"],
             },
@@ -144,11 +159,13 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kv-sessions-in-snapshot",
+                purpose: Purpose::Safety,
                 statement: "A snapshot contains the session table, and a restart restores it.",
                 tests: &["TestLostReplyAndRestart3B"],
             },
             Rule {
                 id: "kv-install-sessions",
+                purpose: Purpose::Safety,
                 statement: "A snapshot from the leader replaces the session table too.",
                 tests: &["TestLostReplyAndInstall3B"],
             },
@@ -161,6 +178,7 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         section: "snapshots-survive-every-fault",
         rules: &[Rule {
             id: "kv-snapshot-matches-index",
+            purpose: Purpose::Safety,
             statement: "A snapshot contains the effect of every command up to its index.",
             tests: &["TestLastCommandInSnapshot3B"],
         }],

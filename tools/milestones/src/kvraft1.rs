@@ -1,6 +1,6 @@
 //! The milestones of the lab whose solution is the crate `kvraft1`.
 
-use crate::{Milestone, Rule};
+use crate::{Milestone, Purpose, Rule};
 
 pub(crate) const STATE_MACHINE: &[Milestone] = &[
     Milestone {
@@ -11,6 +11,7 @@ pub(crate) const STATE_MACHINE: &[Milestone] = &[
         section: "every-server-applies-a-command",
         rules: &[Rule {
             id: "rsm-applies-everywhere",
+            purpose: Purpose::Safety,
             statement: "Every server applies each committed command exactly once.",
             tests: &["TestFirstCommand4A"],
         }],
@@ -23,11 +24,13 @@ pub(crate) const STATE_MACHINE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "rsm-follower-refuses",
+                purpose: Purpose::Safety,
                 statement: "If Raft refuses the command, `submit` returns `NotLeader`.",
                 tests: &["TestFollowerSubmit4A"],
             },
             Rule {
                 id: "rsm-returns-own-output",
+                purpose: Purpose::Safety,
                 statement: "On the leader, each `submit` returns its own command's output, however \
                             many are waiting.",
                 tests: &["TestOutputs4A"],
@@ -42,12 +45,14 @@ pub(crate) const STATE_MACHINE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "rsm-notices-lost-entry",
+                purpose: Purpose::Safety,
                 statement: "If another leader's entry replaces its own, `submit` returns \
                             `NotLeader`.",
                 tests: &["TestReplacedEntry4A"],
             },
             Rule {
                 id: "rsm-ignores-replayed-entries",
+                purpose: Purpose::Safety,
                 statement: "`submit` never mistakes an entry from before a restart for its own.",
                 tests: &["TestReplayedEntries4A"],
             },
@@ -62,18 +67,21 @@ pub(crate) const STATE_MACHINE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "rsm-keeps-callers-waiting",
+                purpose: Purpose::Safety,
                 statement: "A leader that is cut off still keeps its callers waiting a second \
                             after it has been replaced.",
                 tests: &["TestIsolatedLeader4A"],
             },
             Rule {
                 id: "rsm-term-releases-callers",
+                purpose: Purpose::Safety,
                 statement: "Waiting calls return within a second after their server learns of a \
                             newer term.",
                 tests: &["TestFormerLeader4A"],
             },
             Rule {
                 id: "rsm-kill-releases-callers",
+                purpose: Purpose::Safety,
                 statement: "After `kill`, waiting calls return `NotLeader`.",
                 tests: &["TestKilledLeaderSubmit4A"],
             },
@@ -86,6 +94,7 @@ pub(crate) const STATE_MACHINE: &[Milestone] = &[
         section: "the-state-machine-passes-the-official-tests",
         rules: &[Rule {
             id: "rsm-rebuilds-from-log",
+            purpose: Purpose::Safety,
             statement: "A restarted server rebuilds its state from the log.",
             tests: &["TestRestartReplay4A"],
         }],
@@ -102,16 +111,19 @@ pub(crate) const SERVICE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kvraft1-leader-found",
+                purpose: Purpose::Safety,
                 statement: "The clerk tries the servers in turn until one answers as the leader.",
                 tests: &["TestLeaderSearch4B"],
             },
             Rule {
                 id: "kvraft1-put-rules",
+                purpose: Purpose::Safety,
                 statement: "The service answers Gets and Puts as the server of Lab 2 does.",
                 tests: &["TestPutRules4B"],
             },
             Rule {
                 id: "kvraft1-put-is-atomic",
+                purpose: Purpose::Safety,
                 statement: "Of two concurrent Puts with the same version, only one succeeds.",
                 tests: &["TestRacingPuts4B"],
             },
@@ -125,16 +137,19 @@ pub(crate) const SERVICE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kvraft1-next-leader-found",
+                purpose: Purpose::Safety,
                 statement: "The clerk tries another server when an RPC fails.",
                 tests: &["TestCrashedLeader4B"],
             },
             Rule {
                 id: "kvraft1-leader-reported",
+                purpose: Purpose::Safety,
                 statement: "`Clerk::leader` returns the server that answered last.",
                 tests: &["TestReportedLeader4B"],
             },
             Rule {
                 id: "kvraft1-no-stale-answer",
+                purpose: Purpose::Safety,
                 statement: "A leader that has been replaced never answers from its outdated state.",
                 tests: &["TestOldLeader4B"],
             },
@@ -148,12 +163,14 @@ pub(crate) const SERVICE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kvraft1-maybe-after-failed-rpc",
+                purpose: Purpose::Safety,
                 statement: "After an attempt without a reply, the clerk turns `Error::Version` \
                             into `Error::Maybe`.",
                 tests: &["TestLostReplies4B"],
             },
             Rule {
                 id: "kvraft1-maybe-after-refusal",
+                purpose: Purpose::Safety,
                 statement: "After `NotLeader` from any server, the clerk turns `Error::Version` \
                             into `Error::Maybe`.",
                 tests: &["TestDeposedLeaderPut4B"],
@@ -168,11 +185,13 @@ pub(crate) const SERVICE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kvraft1-put-is-fast",
+                purpose: Purpose::Safety,
                 statement: "A Put does not wait for a heartbeat or a slow poll.",
                 tests: &["TestSpeed4B"],
             },
             Rule {
                 id: "kvraft1-linearizable",
+                purpose: Purpose::Safety,
                 statement: "No combination of faults makes a call return a wrong result.",
                 tests: &["TestPersistPartitionUnreliable4B"],
             },
@@ -190,26 +209,31 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "rsm-trims-log",
+                purpose: Purpose::Safety,
                 statement: "Every server keeps Raft's state within twice `maxraftstate`.",
                 tests: &["TestTrimmedLogs4C"],
             },
             Rule {
                 id: "rsm-no-snapshot-without-limit",
+                purpose: Purpose::Safety,
                 statement: "If `maxraftstate` is `None`, no server takes a snapshot.",
                 tests: &["TestNoSnapshots4C"],
             },
             Rule {
                 id: "rsm-restores-delivered-snapshot",
+                purpose: Purpose::Safety,
                 statement: "A server restores each snapshot that arrives on the apply channel.",
                 tests: &["TestInstalledSnapshot4C"],
             },
             Rule {
                 id: "rsm-restores-stored-snapshot",
+                purpose: Purpose::Safety,
                 statement: "A restarted server restores its stored snapshot.",
                 tests: &["TestStoredSnapshot4C"],
             },
             Rule {
                 id: "rsm-snapshot-index",
+                purpose: Purpose::Safety,
                 statement: "A snapshot's index is that of the last command in its state.",
                 tests: &["TestRestoredCounter4C"],
             },
@@ -222,6 +246,7 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         section: "the-keys-survive-in-a-snapshot",
         rules: &[Rule {
             id: "kvraft1-keys-in-snapshot",
+            purpose: Purpose::Safety,
             statement: "A snapshot preserves every key's value and version.",
             tests: &["TestRestoredKeys4C"],
         }],
@@ -233,6 +258,7 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         section: "snapshots-pass-the-official-tests",
         rules: &[Rule {
             id: "kvraft1-snapshot-is-small",
+            purpose: Purpose::Safety,
             statement: "A snapshot does not grow with the number of requests.",
             tests: &["TestSnapshotSize4C"],
         }],

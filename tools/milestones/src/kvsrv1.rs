@@ -1,6 +1,6 @@
 //! The milestones of the lab whose solution is the crate `kvsrv1`.
 
-use crate::{Milestone, Rule};
+use crate::{Milestone, Purpose, Rule};
 
 pub(crate) const PUTS: &[Milestone] = &[
     Milestone {
@@ -10,6 +10,7 @@ pub(crate) const PUTS: &[Milestone] = &[
         section: "a-key-is-created-and-read",
         rules: &[Rule {
             id: "kvsrv1-key-created",
+            purpose: Purpose::Safety,
             statement: "A Put with version 0 creates a key, and a Get then returns its value with \
                         version 1.",
             tests: &["TestFirstPut"],
@@ -24,11 +25,13 @@ pub(crate) const PUTS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kvsrv1-put-rules",
+                purpose: Purpose::Safety,
                 statement: "The server answers every request as the table of rules says.",
                 tests: &["TestPutRules"],
             },
             Rule {
                 id: "kvsrv1-put-is-atomic",
+                purpose: Purpose::Safety,
                 statement: "A Put compares the version and writes the value in one step.",
                 tests: &["TestRacingPuts"],
             },
@@ -42,12 +45,14 @@ pub(crate) const PUTS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kvsrv1-clerk-resends",
+                purpose: Purpose::Safety,
                 statement: "After a failed RPC, the clerk sends its request again until it gets an \
                             answer.",
                 tests: &["TestResentRequests"],
             },
             Rule {
                 id: "kvsrv1-put-at-most-once",
+                purpose: Purpose::Safety,
                 statement: "A resent Put keeps its version, so it takes effect at most once.",
                 tests: &["TestResentPut"],
             },
@@ -61,12 +66,14 @@ pub(crate) const PUTS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kvsrv1-maybe-after-retry",
+                purpose: Purpose::Safety,
                 statement: "If a resent Put is answered with `Error::Version`, the clerk returns \
                             `Error::Maybe`.",
                 tests: &["TestUncertainPut"],
             },
             Rule {
                 id: "kvsrv1-other-answers-certain",
+                purpose: Purpose::Safety,
                 statement: "The clerk returns every other answer unchanged.",
                 tests: &["TestLostMessages"],
             },
@@ -79,6 +86,7 @@ pub(crate) const PUTS: &[Milestone] = &[
         section: "the-server-passes-the-official-tests",
         rules: &[Rule {
             id: "kvsrv1-no-state-per-client",
+            purpose: Purpose::Safety,
             statement: "The server keeps nothing per client or request.",
             tests: &["TestMemPutManyClientsReliable"],
         }],
@@ -94,11 +102,13 @@ pub(crate) const LOCK: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "lock-taken-when-free",
+                purpose: Purpose::Safety,
                 statement: "`acquire` takes a lock that is new or has been released.",
                 tests: &["TestLockReused"],
             },
             Rule {
                 id: "lock-names-independent",
+                purpose: Purpose::Safety,
                 statement: "Locks with different names are independent.",
                 tests: &["TestLockNames"],
             },
@@ -112,11 +122,13 @@ pub(crate) const LOCK: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "lock-waits-for-holder",
+                purpose: Purpose::Safety,
                 statement: "`acquire` waits until the holder releases the lock.",
                 tests: &["TestLockWaits"],
             },
             Rule {
                 id: "lock-has-one-winner",
+                purpose: Purpose::Safety,
                 statement: "If two clients see that the lock is free, only one takes it.",
                 tests: &["TestLockLateAcquire"],
             },
@@ -130,18 +142,21 @@ pub(crate) const LOCK: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "lock-survives-maybe",
+                purpose: Purpose::Safety,
                 statement: "`acquire` and `release` complete although a message of their Put is \
                             lost.",
                 tests: &["TestLockLostReply"],
             },
             Rule {
                 id: "lock-distrusts-maybe",
+                purpose: Purpose::Safety,
                 statement: "After `Error::Maybe`, `acquire` keeps waiting if another client holds \
                             the lock.",
                 tests: &["TestLockLostRace"],
             },
             Rule {
                 id: "lock-released-once",
+                purpose: Purpose::Safety,
                 statement: "`release` never frees a lock that another client has taken since.",
                 tests: &["TestLockLateRelease"],
             },
@@ -153,6 +168,7 @@ pub(crate) const LOCK: &[Milestone] = &[
         section: "the-lock-passes-the-official-tests",
         rules: &[Rule {
             id: "lock-excludes-under-loss",
+            purpose: Purpose::Safety,
             statement: "Clients hold the lock one at a time, whichever messages are lost.",
             tests: &["TestManyClientsUnreliable"],
         }],

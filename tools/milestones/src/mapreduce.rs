@@ -1,6 +1,6 @@
 //! The milestones of the lab whose solution is the crate `mapreduce`.
 
-use crate::{Milestone, Rule};
+use crate::{Milestone, Purpose, Rule};
 
 pub(crate) const JOBS: &[Milestone] = &[
     Milestone {
@@ -12,11 +12,13 @@ pub(crate) const JOBS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "mr-call-map",
+                purpose: Purpose::Safety,
                 statement: "A worker gets an input file from the coordinator, and calls `map`.",
                 tests: &["TestFirstTask"],
             },
             Rule {
                 id: "mr-coordinator-stays",
+                purpose: Purpose::Safety,
                 statement: "The coordinator keeps running while a task is unfinished.",
                 tests: &["TestCoordinatorStays"],
             },
@@ -30,11 +32,13 @@ pub(crate) const JOBS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "mr-next-task",
+                purpose: Purpose::Safety,
                 statement: "A worker that has finished a task gets the next one.",
                 tests: &["TestEveryFile"],
             },
             Rule {
                 id: "mr-map-once",
+                purpose: Purpose::Safety,
                 statement: "A finished task is not handed out again.",
                 tests: &["TestMapOnce"],
             },
@@ -50,32 +54,38 @@ pub(crate) const JOBS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "mr-output",
+                purpose: Purpose::Safety,
                 statement: "The output has one line `key result` for every key.",
                 tests: &["TestWholeJob"],
             },
             Rule {
                 id: "mr-exit",
+                purpose: Purpose::Safety,
                 statement: "The coordinator and the workers exit when the job is done.",
                 tests: &["TestJobEnds"],
             },
             Rule {
                 id: "mr-exit-after-report",
+                purpose: Purpose::Safety,
                 statement: "The job is done when the last task is reported, not when it is handed \
                             out.",
                 tests: &["TestLastReduce"],
             },
             Rule {
                 id: "mr-no-coordinator",
+                purpose: Purpose::Safety,
                 statement: "A worker that finds no coordinator exits.",
                 tests: &["TestNoCoordinator"],
             },
             Rule {
                 id: "mr-empty-partitions",
+                purpose: Purpose::Safety,
                 statement: "A task completes even if it has no pairs.",
                 tests: &["TestTinyInputs"],
             },
             Rule {
                 id: "mr-same-partition",
+                purpose: Purpose::Safety,
                 statement: "Every map task sends a key to the same reduce task.",
                 tests: &["TestFewWords"],
             },
@@ -91,22 +101,26 @@ pub(crate) const JOBS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "mr-parallel",
+                purpose: Purpose::Safety,
                 statement: "Workers run tasks at the same time, in both phases.",
                 tests: &["TestTwoMaps", "TestTwoReduces"],
             },
             Rule {
                 id: "mr-one-worker-per-task",
+                purpose: Purpose::Safety,
                 statement: "A task that has just begun is not given to a second worker.",
                 tests: &["TestRunningTask"],
             },
             Rule {
                 id: "mr-idle-waits",
+                purpose: Purpose::Safety,
                 statement: "A worker without a task waits until the phase ends, and neither exits \
                             nor reduces early.",
                 tests: &["TestIdleWorker", "TestIdleReducer"],
             },
             Rule {
                 id: "mr-same-hash",
+                purpose: Purpose::Safety,
                 statement: "All workers agree on the reduce task of a key.",
                 tests: &["TestSharedJob"],
             },
@@ -122,27 +136,32 @@ pub(crate) const JOBS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "mr-reassign",
+                purpose: Purpose::Safety,
                 statement: "A map or reduce task that is not reported within ten seconds goes to \
                             another worker.",
                 tests: &["TestSilentWorker", "TestSilentReducer"],
             },
             Rule {
                 id: "mr-not-too-early",
+                purpose: Purpose::Safety,
                 statement: "A task that takes five seconds is not reassigned.",
                 tests: &["TestSlowTasks"],
             },
             Rule {
                 id: "mr-late-report",
+                purpose: Purpose::Safety,
                 statement: "The late report of a map task does not count for a reduce task.",
                 tests: &["TestLateMapReport"],
             },
             Rule {
                 id: "mr-second-report",
+                purpose: Purpose::Safety,
                 statement: "A second report of a task changes nothing.",
                 tests: &["TestSecondReport"],
             },
             Rule {
                 id: "mr-no-rewrite",
+                purpose: Purpose::Safety,
                 statement: "A finished file is never rewritten in place.",
                 tests: &["TestRepeatedMap", "TestRepeatedReduce"],
             },
@@ -155,6 +174,7 @@ pub(crate) const JOBS: &[Milestone] = &[
         section: "the-official-tests",
         rules: &[Rule {
             id: "mr-repeated-crashes",
+            purpose: Purpose::Safety,
             statement: "A task is reassigned as often as its workers crash.",
             tests: &["TestTwoCrashes"],
         }],

@@ -1,6 +1,6 @@
 //! The milestones of the lab whose solution is the crate `raft`.
 
-use crate::{Milestone, Rule};
+use crate::{Milestone, Purpose, Rule};
 
 pub(crate) const ELECTION: &[Milestone] = &[
     Milestone {
@@ -12,18 +12,21 @@ pub(crate) const ELECTION: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "starts-election",
+                purpose: Purpose::Safety,
                 statement: "A server that hears from no leader begins the next term and asks all \
                             others for their votes.",
                 tests: &["TestAsksForVotes"],
             },
             Rule {
                 id: "asks-all-at-once",
+                purpose: Purpose::Safety,
                 statement: "A candidate does not wait for one reply before it asks the next \
                             server.",
                 tests: &["TestAsksAllAtOnce"],
             },
             Rule {
                 id: "random-timeouts",
+                purpose: Purpose::Safety,
                 statement: "Election timeouts are random.",
                 tests: &["TestRandomTimeouts"],
             },
@@ -37,17 +40,20 @@ pub(crate) const ELECTION: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "needs-majority-of-votes",
+                purpose: Purpose::Safety,
                 statement: "A candidate needs the votes of a majority of all servers.",
                 tests: &["TestMinorityLoses"],
             },
             Rule {
                 id: "majority-elects",
+                purpose: Purpose::Safety,
                 statement: "A server that sees a newer term adopts it and may vote again, so any \
                             connected majority elects a leader.",
                 tests: &["TestMajorityElects"],
             },
             Rule {
                 id: "one-vote-per-term",
+                purpose: Purpose::Safety,
                 statement: "A server votes for at most one candidate per term.",
                 tests: &["TestOneVotePerTerm"],
             },
@@ -62,28 +68,33 @@ pub(crate) const ELECTION: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "heartbeats-prevent-elections",
+                purpose: Purpose::Safety,
                 statement: "While nothing fails, heartbeats keep every server from starting an \
                             election.",
                 tests: &["TestQuietLeader"],
             },
             Rule {
                 id: "heartbeats-do-not-wait",
+                purpose: Purpose::Safety,
                 statement: "The leader sends the next heartbeat even if the previous one has no \
                             reply yet.",
                 tests: &["TestUnansweredHeartbeat"],
             },
             Rule {
                 id: "ten-heartbeats-per-second",
+                purpose: Purpose::Safety,
                 statement: "The leader sends each server at most ten heartbeats per second.",
                 tests: &["TestHeartbeatRate"],
             },
             Rule {
                 id: "candidate-follows-leader",
+                purpose: Purpose::Safety,
                 statement: "A candidate that hears from the leader of its term becomes a follower.",
                 tests: &["TestCandidateFollows"],
             },
             Rule {
                 id: "follower-keeps-vote",
+                purpose: Purpose::Safety,
                 statement: "A server keeps its vote until its term changes.",
                 tests: &["TestFollowerKeepsVote"],
             },
@@ -98,17 +109,20 @@ pub(crate) const ELECTION: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "successor-does-not-wait",
+                purpose: Purpose::Safety,
                 statement: "The others elect a successor without waiting for calls to the lost \
                             leader.",
                 tests: &["TestSuccessor"],
             },
             Rule {
                 id: "newer-term-in-request",
+                purpose: Purpose::Safety,
                 statement: "A leader steps down when a request has a newer term.",
                 tests: &["TestNewerTermInRequest"],
             },
             Rule {
                 id: "newer-term-in-reply",
+                purpose: Purpose::Safety,
                 statement: "A leader steps down when a reply has a newer term.",
                 tests: &["TestNewerTermInAppendReply"],
             },
@@ -122,21 +136,25 @@ pub(crate) const ELECTION: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "votes-count-in-their-term",
+                purpose: Purpose::Safety,
                 statement: "A vote counts only in the term in which it was requested.",
                 tests: &["TestVoteOfOldTerm"],
             },
             Rule {
                 id: "granted-vote-resets-timer",
+                purpose: Purpose::Safety,
                 statement: "Granting a vote resets the election timer.",
                 tests: &["TestVotePutsElectionOff"],
             },
             Rule {
                 id: "refused-vote-keeps-timer",
+                purpose: Purpose::Safety,
                 statement: "Refusing a vote does not reset the election timer.",
                 tests: &["TestRefusedVotes"],
             },
             Rule {
                 id: "old-heartbeat-keeps-timer",
+                purpose: Purpose::Safety,
                 statement: "A heartbeat from an older term does not reset the election timer.",
                 tests: &["TestOldLeaderIgnored"],
             },
@@ -149,6 +167,7 @@ pub(crate) const ELECTION: &[Milestone] = &[
         section: "the-official-tests",
         rules: &[Rule {
             id: "elections-end-in-time",
+            purpose: Purpose::Safety,
             statement: "Each election ends within five seconds, even if the votes are split at \
                         first.",
             tests: &["TestManyElections"],
@@ -166,12 +185,14 @@ pub(crate) const LOG: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "start-returns-next-index",
+                purpose: Purpose::Safety,
                 statement: "On the leader, `start` appends an entry and returns its index, \
                             beginning with 1.",
                 tests: &["TestLeaderAccepts"],
             },
             Rule {
                 id: "only-leader-accepts",
+                purpose: Purpose::Safety,
                 statement: "On any other server, `start` refuses the command.",
                 tests: &["TestOthersRefuse"],
             },
@@ -187,34 +208,40 @@ pub(crate) const LOG: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "commit-with-majority",
+                purpose: Purpose::Safety,
                 statement: "The leader delivers an entry once a majority has stored it, and no \
                             sooner.",
                 tests: &["TestLeaderCommits"],
             },
             Rule {
                 id: "entries-stored-at-their-indices",
+                purpose: Purpose::Safety,
                 statement: "A follower stores entries at their indices, so a request that arrives \
                             twice does no harm.",
                 tests: &["TestRepeatedRequest"],
             },
             Rule {
                 id: "match-index-from-request",
+                purpose: Purpose::Safety,
                 statement: "A success acknowledges only the entries of its own request.",
                 tests: &["TestLogGrowsMeanwhile"],
             },
             Rule {
                 id: "next-index-advances",
+                purpose: Purpose::Safety,
                 statement: "After a success, the leader sends only later entries.",
                 tests: &["TestSentOnce"],
             },
             Rule {
                 id: "commit-own-term-only",
+                purpose: Purpose::Safety,
                 statement: "An entry of an older term is committed only together with a later \
                             entry of the leader's own term.",
                 tests: &["TestOldEntryWaits"],
             },
             Rule {
                 id: "delivery-survives-busy-service",
+                purpose: Purpose::Safety,
                 statement: "Every committed entry is delivered once and in order, even if the \
                             service is busy for a while.",
                 tests: &["TestBusyService"],
@@ -229,12 +256,14 @@ pub(crate) const LOG: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "followers-deliver",
+                purpose: Purpose::Safety,
                 statement: "Followers deliver committed entries without waiting for a further \
                             command.",
                 tests: &["TestFollowersDeliver"],
             },
             Rule {
                 id: "followers-wait-for-commit",
+                purpose: Purpose::Safety,
                 statement: "A follower delivers only entries that the leader has committed.",
                 tests: &["TestFollowersWait"],
             },
@@ -249,29 +278,34 @@ pub(crate) const LOG: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "no-vote-for-shorter-log",
+                purpose: Purpose::Safety,
                 statement: "A server refuses its vote to a candidate whose log has the same last \
                             term but is shorter.",
                 tests: &["TestShorterLogLoses"],
             },
             Rule {
                 id: "no-vote-for-older-log",
+                purpose: Purpose::Safety,
                 statement: "A server refuses its vote to a candidate whose last term is older, \
                             however long its log is.",
                 tests: &["TestOlderLogLoses"],
             },
             Rule {
                 id: "newer-log-gets-vote",
+                purpose: Purpose::Safety,
                 statement: "A newer last term counts as more up to date, even in a shorter log.",
                 tests: &["TestNewerLogWins"],
             },
             Rule {
                 id: "rejection-backs-up",
+                purpose: Purpose::Safety,
                 statement: "A follower rejects any request whose previous entry it lacks, even a \
                             heartbeat, and the leader tries again from an earlier index.",
                 tests: &["TestMissedEntries"],
             },
             Rule {
                 id: "rejected-entries-reset-timer",
+                purpose: Purpose::Safety,
                 statement: "A request from the current leader resets the election timer even if it \
                             is rejected.",
                 tests: &["TestRefusedEntries"],
@@ -287,22 +321,26 @@ pub(crate) const LOG: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "conflicts-are-replaced",
+                purpose: Purpose::Safety,
                 statement: "A follower deletes an entry whose term differs from the leader's at \
                             that index, and all that follow.",
                 tests: &["TestConflictReplaced"],
             },
             Rule {
                 id: "late-request-deletes-nothing",
+                purpose: Purpose::Safety,
                 statement: "A follower deletes no entries unless they conflict.",
                 tests: &["TestLatePrefix"],
             },
             Rule {
                 id: "commit-stops-at-request",
+                purpose: Purpose::Safety,
                 statement: "A follower commits no further than the last entry of the request.",
                 tests: &["TestCommitLimit"],
             },
             Rule {
                 id: "old-acknowledgements-ignored",
+                purpose: Purpose::Safety,
                 statement: "A leader counts no acknowledgement from an earlier term.",
                 tests: &["TestOldAcks"],
             },
@@ -316,12 +354,14 @@ pub(crate) const LOG: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "few-rpcs-and-bytes",
+                purpose: Purpose::Safety,
                 statement: "Twelve commands take at most 42 RPCs, and ten commands of 5000 bytes \
                             at most 200,000 bytes.",
                 tests: &["TestCount", "TestRPCBytes"],
             },
             Rule {
                 id: "repair-in-time",
+                purpose: Purpose::Safety,
                 statement: "Fifty conflicting entries are repaired within ten seconds.",
                 tests: &["TestBackup"],
             },
@@ -338,11 +378,13 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "term-is-saved",
+                purpose: Purpose::Safety,
                 statement: "A restarted server continues in the term that it was in.",
                 tests: &["TestTermSurvives"],
             },
             Rule {
                 id: "vote-is-saved",
+                purpose: Purpose::Safety,
                 statement: "A server saves its vote before it replies.",
                 tests: &["TestVoterRestarts"],
             },
@@ -356,16 +398,19 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "restart-delivers-again",
+                purpose: Purpose::Safety,
                 statement: "A restarted server delivers its commands again from index 1.",
                 tests: &["TestDeliversAgain"],
             },
             Rule {
                 id: "follower-saves-entries",
+                purpose: Purpose::Safety,
                 statement: "A follower saves new entries before it replies.",
                 tests: &["TestFollowerSaves"],
             },
             Rule {
                 id: "leader-saves-entries",
+                purpose: Purpose::Safety,
                 statement: "The leader saves an entry before it counts its own copy.",
                 tests: &["TestLeaderSaves"],
             },
@@ -380,22 +425,26 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "replaced-entry-is-saved",
+                purpose: Purpose::Safety,
                 statement: "An entry that replaces another is saved, although the log is no longer \
                             than before.",
                 tests: &["TestReplacedEntrySaved"],
             },
             Rule {
                 id: "term-of-rejection-is-saved",
+                purpose: Purpose::Safety,
                 statement: "A term that comes with a rejected request is saved.",
                 tests: &["TestRefusalSavesTerm"],
             },
             Rule {
                 id: "term-of-reply-is-saved",
+                purpose: Purpose::Safety,
                 statement: "A term that comes with a reply is saved.",
                 tests: &["TestReplySavesTerm"],
             },
             Rule {
                 id: "vote-in-known-term-is-saved",
+                purpose: Purpose::Safety,
                 statement: "A vote is saved even if its term was saved before.",
                 tests: &["TestVoteAloneSaved"],
             },
@@ -408,6 +457,7 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
         section: "back-up-quickly",
         rules: &[Rule {
             id: "back-up-quickly",
+            purpose: Purpose::Safety,
             statement: "One rejection lets the leader skip many conflicting entries.",
             tests: &["TestLongConflict"],
         }],
@@ -419,6 +469,7 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
         section: "the-official-tests",
         rules: &[Rule {
             id: "agrees-despite-lost-messages",
+            purpose: Purpose::Safety,
             statement: "The servers keep agreeing while the network loses and delays messages.",
             tests: &["TestUnreliableAgree"],
         }],
@@ -436,34 +487,40 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "snapshot-trims-log",
+                purpose: Purpose::Safety,
                 statement: "`snapshot` stores the snapshot, and discards the entries that it \
                             covers.",
                 tests: &["TestLogTrimmed"],
             },
             Rule {
                 id: "snapshot-and-log-saved-together",
+                purpose: Purpose::Safety,
                 statement: "The trimmed log and the snapshot are saved in one step.",
                 tests: &["TestSavedTogether"],
             },
             Rule {
                 id: "older-snapshot-call-ignored",
+                purpose: Purpose::Safety,
                 statement: "`snapshot` ignores an index that is not beyond the current snapshot.",
                 tests: &["TestOlderSnapshotCall"],
             },
             Rule {
                 id: "snapshot-keeps-last-term",
+                purpose: Purpose::Safety,
                 statement: "The index and term of the snapshot's last entry take the place of that \
                             entry.",
                 tests: &["TestVoterWithEmptyLog", "TestTrimmedInLaterTerm"],
             },
             Rule {
                 id: "request-inside-snapshot",
+                purpose: Purpose::Safety,
                 statement: "A follower makes progress even if a request begins inside its \
                             snapshot.",
                 tests: &["TestRequestInSnapshot"],
             },
             Rule {
                 id: "back-up-stops-at-snapshot",
+                purpose: Purpose::Safety,
                 statement: "A leader that backs up reads no entry that it has discarded.",
                 tests: &["TestBackUpAfterTrim"],
             },
@@ -477,11 +534,13 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "saves-keep-snapshot",
+                purpose: Purpose::Safety,
                 statement: "Later saves keep the stored snapshot.",
                 tests: &["TestSnapshotKept"],
             },
             Rule {
                 id: "restart-resumes-after-snapshot",
+                purpose: Purpose::Safety,
                 statement: "A restarted server continues with the entry after its snapshot.",
                 tests: &["TestResumesAfterTrim"],
             },
@@ -497,32 +556,38 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "snapshot-is-sent",
+                purpose: Purpose::Safety,
                 statement: "A follower that needs a discarded entry gets the leader's snapshot, \
                             and delivers it.",
                 tests: &["TestSnapshotSent"],
             },
             Rule {
                 id: "installed-snapshot-is-saved",
+                purpose: Purpose::Safety,
                 statement: "The follower saves the snapshot before it replies.",
                 tests: &["TestInstalledIsSaved"],
             },
             Rule {
                 id: "entries-follow-snapshot",
+                purpose: Purpose::Safety,
                 statement: "Both sides then continue with the entry after the snapshot.",
                 tests: &["TestGoesOnAfterInstall"],
             },
             Rule {
                 id: "snapshot-delivered-in-order",
+                purpose: Purpose::Safety,
                 statement: "A snapshot is delivered before the entries that follow it.",
                 tests: &["TestSnapshotInOrder"],
             },
             Rule {
                 id: "lost-snapshot-is-resent",
+                purpose: Purpose::Safety,
                 statement: "The leader sends the snapshot again if no reply arrives.",
                 tests: &["TestLostSnapshot"],
             },
             Rule {
                 id: "snapshot-is-heartbeat",
+                purpose: Purpose::Safety,
                 statement: "A snapshot from the leader resets the election timer.",
                 tests: &["TestSnapshotResetsTimer"],
             },
@@ -537,24 +602,28 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "old-snapshot-ignored",
+                purpose: Purpose::Safety,
                 statement: "A follower does not go back to a snapshot that ends before an entry \
                             which it has delivered.",
                 tests: &["TestSnapshotTwice"],
             },
             Rule {
                 id: "snapshot-keeps-matching-entries",
+                purpose: Purpose::Safety,
                 statement: "If the log has the snapshot's last entry, with the same index and \
                             term, the entries after it stay.",
                 tests: &["TestSnapshotOfPrefix"],
             },
             Rule {
                 id: "snapshot-replaces-conflicting-log",
+                purpose: Purpose::Safety,
                 statement: "If the log does not have the snapshot's last entry, the whole log is \
                             discarded.",
                 tests: &["TestConflictDropped"],
             },
             Rule {
                 id: "reply-means-snapshot-sent",
+                purpose: Purpose::Safety,
                 statement: "A reply acknowledges only the snapshot that was sent.",
                 tests: &["TestNewerSnapshotMeanwhile"],
             },
@@ -567,6 +636,7 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         section: "the-official-tests",
         rules: &[Rule {
             id: "raft-state-stays-small",
+            purpose: Purpose::Safety,
             statement: "Every server's Raft state stays below 2000 bytes.",
             tests: &["TestSnapshotBasic"],
         }],

@@ -1,6 +1,6 @@
 //! The milestones of the lab whose solution is the crate `shardctrler`.
 
-use crate::{Milestone, Rule};
+use crate::{Milestone, Purpose, Rule};
 
 pub(crate) const CONFIGURATIONS: &[Milestone] = &[
     Milestone {
@@ -12,18 +12,21 @@ pub(crate) const CONFIGURATIONS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "ctrler-first-join",
+                purpose: Purpose::Safety,
                 statement: "The first Join creates configuration 1, in which its group owns all \
                             shards.",
                 tests: &["TestFirstJoin4A"],
             },
             Rule {
                 id: "ctrler-query-by-number",
+                purpose: Purpose::Safety,
                 statement: "A Query returns the configuration with its number, or the newest if \
                             there is none.",
                 tests: &["TestQueryNumbers4A"],
             },
             Rule {
                 id: "ctrler-query-through-log",
+                purpose: Purpose::Safety,
                 statement: "A leader that is cut off from the majority answers no Query.",
                 tests: &["TestQueryAtOldLeader4A"],
             },
@@ -38,18 +41,21 @@ pub(crate) const CONFIGURATIONS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "ctrler-balanced",
+                purpose: Purpose::Safety,
                 statement: "After a Join or Leave, the groups share all shards, and their shares \
                             differ by at most one.",
                 tests: &["TestBalance4A"],
             },
             Rule {
                 id: "ctrler-no-groups",
+                purpose: Purpose::Safety,
                 statement: "When the last group leaves, all shards go to gid 0 until any group \
                             joins.",
                 tests: &["TestLastGroupLeavesStrict4A", "TestReusedGidStrict4A"],
             },
             Rule {
                 id: "ctrler-same-assignment",
+                purpose: Purpose::Safety,
                 statement: "Every server computes the same assignment.",
                 tests: &["TestSameAssignment4A"],
             },
@@ -62,6 +68,7 @@ pub(crate) const CONFIGURATIONS: &[Milestone] = &[
         section: "as-few-shards-as-possible-move",
         rules: &[Rule {
             id: "ctrler-fewest-moves",
+            purpose: Purpose::Safety,
             statement: "A Join or Leave moves as few shards as possible.",
             tests: &["TestLargerShares4A", "TestMinimalTransfersStrict4A"],
         }],
@@ -75,22 +82,26 @@ pub(crate) const CONFIGURATIONS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "ctrler-move-one-shard",
+                purpose: Purpose::Safety,
                 statement: "A Move changes the owner of its shard, and of no other.",
                 tests: &["TestMoveOneShard4A"],
             },
             Rule {
                 id: "ctrler-rebalance-after-move",
+                purpose: Purpose::Safety,
                 statement: "The next Join or Leave balances the shards again.",
                 tests: &["TestUnevenStart4A"],
             },
             Rule {
                 id: "ctrler-one-configuration",
+                purpose: Purpose::Safety,
                 statement: "Every change creates one configuration, even a Move to the current \
                             owner.",
                 tests: &["TestNumbersStrict4A"],
             },
             Rule {
                 id: "ctrler-change-executed-once",
+                purpose: Purpose::Safety,
                 statement: "A change that is resent after a lost reply succeeds, and is made only \
                             once.",
                 tests: &["TestLostReply4A"],
@@ -105,6 +116,7 @@ pub(crate) const CONFIGURATIONS: &[Milestone] = &[
         section: "every-server-gives-the-same-answers",
         rules: &[Rule {
             id: "ctrler-several-groups",
+            purpose: Purpose::Safety,
             statement: "A Join or Leave of several groups creates only one configuration.",
             tests: &["TestSeveralGroups4A"],
         }],

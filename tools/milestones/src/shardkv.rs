@@ -1,6 +1,6 @@
 //! The milestones of the lab whose solution is the crate `shardkv`.
 
-use crate::{Milestone, Rule};
+use crate::{Milestone, Purpose, Rule};
 
 pub(crate) const MOVING_SHARDS: &[Milestone] = &[
     Milestone {
@@ -12,12 +12,14 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shard-clerk-finds-owner",
+                purpose: Purpose::Safety,
                 statement: "A clerk asks the controller until its key has an owner, and that group \
                             executes the request.",
                 tests: &["TestOneGroup4B"],
             },
             Rule {
                 id: "shard-retry-executed-once",
+                purpose: Purpose::Safety,
                 statement: "A group executes a resent write only once.",
                 tests: &["TestRetryInGroup4B"],
             },
@@ -32,22 +34,26 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shard-wrong-group-rejects",
+                purpose: Purpose::Safety,
                 statement: "A group rejects requests for shards that it does not own.",
                 tests: &["TestWrongGroup4B"],
             },
             Rule {
                 id: "shard-lost-shard-stops",
+                purpose: Purpose::Safety,
                 statement: "A group learns of each configuration by itself, and stops serving the \
                             shards that it loses.",
                 tests: &["TestLostShard4B"],
             },
             Rule {
                 id: "shard-switch-through-log",
+                purpose: Purpose::Safety,
                 statement: "A configuration reaches a group's servers through their log.",
                 tests: &["TestSwitchInLog4B"],
             },
             Rule {
                 id: "shard-rejected-clerk-asks",
+                purpose: Purpose::Safety,
                 statement: "A clerk that is rejected asks the controller again.",
                 tests: &["TestRejectedClerk4B"],
             },
@@ -63,27 +69,32 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shard-data-moves",
+                purpose: Purpose::Safety,
                 statement: "The new owner of a shard gets its data, even from a group that has \
                             left.",
                 tests: &["TestShardsMove4B"],
             },
             Rule {
                 id: "shard-served-after-arrival",
+                purpose: Purpose::Safety,
                 statement: "A group serves a gained shard only once its data has arrived.",
                 tests: &["TestShardInTransit4B"],
             },
             Rule {
                 id: "shard-install-through-log",
+                purpose: Purpose::Safety,
                 statement: "The data goes through the destination's log.",
                 tests: &["TestInstallInLog4B"],
             },
             Rule {
                 id: "shard-transfer-retried",
+                purpose: Purpose::Safety,
                 statement: "A transfer is retried until it is done.",
                 tests: &["TestTransferRetry4B"],
             },
             Rule {
                 id: "shard-early-push-refused",
+                purpose: Purpose::Safety,
                 statement: "A transfer succeeds even if the destination learns of it after the \
                             source.",
                 tests: &["TestLaggingDestination4B"],
@@ -100,33 +111,39 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shard-frozen-before-transfer",
+                purpose: Purpose::Safety,
                 statement: "The source hands a shard over only after it has applied the \
                             configuration that freezes it.",
                 tests: &["TestLaggingGroup4B", "TestPutBeforeFreeze4B"],
             },
             Rule {
                 id: "shard-owner-checked-at-apply",
+                purpose: Purpose::Safety,
                 statement: "A group checks that it serves a shard when it applies a request.",
                 tests: &["TestPutAfterFreeze4B"],
             },
             Rule {
                 id: "shard-rejection-not-recorded",
+                purpose: Purpose::Safety,
                 statement: "A rejected request is not recorded in the session table.",
                 tests: &["TestRejectedPut4B"],
             },
             Rule {
                 id: "shard-offered-until-committed",
+                purpose: Purpose::Safety,
                 statement: "The source keeps offering a shard until the destination has committed \
                             it.",
                 tests: &["TestUncommittedInstall4B"],
             },
             Rule {
                 id: "shard-sessions-move",
+                purpose: Purpose::Safety,
                 statement: "The session table moves with the shard.",
                 tests: &["TestLostReply4B"],
             },
             Rule {
                 id: "shard-sessions-merge",
+                purpose: Purpose::Safety,
                 statement: "An arriving table never lowers a serial number that the group has \
                             recorded.",
                 tests: &["TestArrivingSessions4B"],
@@ -142,22 +159,26 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shard-passed-on-after-arrival",
+                purpose: Purpose::Safety,
                 statement: "A group passes a shard on only after its data has arrived.",
                 tests: &["TestReassignedInTransit4B"],
             },
             Rule {
                 id: "shard-configurations-in-order",
+                purpose: Purpose::Safety,
                 statement: "A group takes every configuration, in order.",
                 tests: &["TestMissedConfigurations4B"],
             },
             Rule {
                 id: "shard-answers-earlier-transfer",
+                purpose: Purpose::Safety,
                 statement: "A group answers requests of earlier transfers, even while it is ahead \
                             or waiting.",
                 tests: &["TestGroupIsAhead4B"],
             },
             Rule {
                 id: "shard-transfers-kept-apart",
+                purpose: Purpose::Safety,
                 statement: "A transfer never uses the data or a late request of an earlier one.",
                 tests: &["TestSecondTransfer4B"],
             },
@@ -172,32 +193,38 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shard-log-stays-short",
+                purpose: Purpose::Safety,
                 statement: "Every server takes a snapshot when its Raft state reaches the limit.",
                 tests: &["TestShortLog4B"],
             },
             Rule {
                 id: "shard-restart-continues",
+                purpose: Purpose::Safety,
                 statement: "A group that restarts continues its transfers from its snapshot.",
                 tests: &["TestRestartInTransfer4B"],
             },
             Rule {
                 id: "shard-install-snapshot",
+                purpose: Purpose::Safety,
                 statement: "A snapshot from the leader replaces all of that state.",
                 tests: &["TestLeaderFromSnapshot4B"],
             },
             Rule {
                 id: "shard-install-once",
+                purpose: Purpose::Safety,
                 statement: "An install takes effect only if the group is still waiting for that \
                             transfer when it applies the entry.",
                 tests: &["TestRepeatedInstall4B"],
             },
             Rule {
                 id: "shard-no-op",
+                purpose: Purpose::Safety,
                 statement: "A restarted group moves on without any request from a client.",
                 tests: &["TestIdleGroup4B"],
             },
             Rule {
                 id: "shard-clerk-leaves-silent-group",
+                purpose: Purpose::Safety,
                 statement: "A clerk also asks the controller again when a whole group is silent.",
                 tests: &["TestOldOwnerDown4B"],
             },
@@ -212,17 +239,20 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shard-old-copy-deleted",
+                purpose: Purpose::Safety,
                 statement: "Every server of the old owner deletes a shard that has moved.",
                 tests: &["TestDeletion4B"],
             },
             Rule {
                 id: "shard-deletion-retried",
+                purpose: Purpose::Safety,
                 statement: "A deletion is retried until the source has committed it, even after a \
                             restart.",
                 tests: &["TestDeletionAfterRestart4B"],
             },
             Rule {
                 id: "shard-late-deletion-ignored",
+                purpose: Purpose::Safety,
                 statement: "A late request deletes only the data of its own transfer.",
                 tests: &["TestLateDeletion4B"],
             },
@@ -237,11 +267,13 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shard-unaffected-served",
+                purpose: Purpose::Safety,
                 statement: "A group keeps serving the shards that a change does not affect.",
                 tests: &["TestOtherShards4B"],
             },
             Rule {
                 id: "shard-served-on-arrival",
+                purpose: Purpose::Safety,
                 statement: "A group serves each new shard as soon as that shard has arrived.",
                 tests: &["TestOneSourceDown4B"],
             },

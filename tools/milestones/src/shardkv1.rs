@@ -1,6 +1,6 @@
 //! The milestones of the lab whose solution is the crate `shardkv1`.
 
-use crate::{Milestone, Rule};
+use crate::{Milestone, Purpose, Rule};
 
 pub(crate) const MOVING_SHARDS: &[Milestone] = &[
     Milestone {
@@ -10,6 +10,7 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         section: "the-configuration-is-stored",
         rules: &[Rule {
             id: "shardkv1-configuration-shared",
+            purpose: Purpose::Safety,
             statement: "On every controller, `query` returns the configuration that `init_config` \
                         has stored.",
             tests: &["TestSharedConfiguration5A"],
@@ -24,21 +25,25 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shardkv1-put-rules",
+                purpose: Purpose::Safety,
                 statement: "A group answers Gets and Puts as the server of Lab 2 does.",
                 tests: &["TestPutRules5A"],
             },
             Rule {
                 id: "shardkv1-next-leader-found",
+                purpose: Purpose::Safety,
                 statement: "The clerk finds a group's next leader after a crash.",
                 tests: &["TestCrashedLeader5A"],
             },
             Rule {
                 id: "shardkv1-leader-reported",
+                purpose: Purpose::Safety,
                 statement: "`Clerk::leader` returns the group's server that answered last.",
                 tests: &["TestReportedLeader5A"],
             },
             Rule {
                 id: "shardkv1-maybe-in-one-group",
+                purpose: Purpose::Safety,
                 statement: "The clerk resends lost calls, and then turns `Error::Version` into \
                             `Error::Maybe`.",
                 tests: &["TestLostReplies5A"],
@@ -53,18 +58,21 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shardkv1-change-published",
+                purpose: Purpose::Safety,
                 statement: "When `change_config_to` returns, `query` returns the new configuration \
                             on every controller.",
                 tests: &["TestPublishedChange5A"],
             },
             Rule {
                 id: "shardkv1-keys-move",
+                purpose: Purpose::Safety,
                 statement: "The new group serves a moved shard's values and versions without the \
                             old group.",
                 tests: &["TestFirstMove5A"],
             },
             Rule {
                 id: "shardkv1-shards-return",
+                purpose: Purpose::Safety,
                 statement: "A shard can move back to a group that had it before.",
                 tests: &["TestReturningShards5A"],
             },
@@ -79,27 +87,32 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shardkv1-absent-shard-refused",
+                purpose: Purpose::Safety,
                 statement: "A group refuses requests for a shard that has left, and the clerk then \
                             finds its new group.",
                 tests: &["TestLateClerk5A"],
             },
             Rule {
                 id: "shardkv1-frozen-shard-refuses",
+                purpose: Purpose::Safety,
                 statement: "A frozen shard accepts no Put.",
                 tests: &["TestPutAfterFreeze5A"],
             },
             Rule {
                 id: "shardkv1-put-decided-in-apply",
+                purpose: Purpose::Safety,
                 statement: "A group decides whether it serves a Put when it applies that Put.",
                 tests: &["TestPutDuringFreeze5A"],
             },
             Rule {
                 id: "shardkv1-step-decided-in-apply",
+                purpose: Purpose::Safety,
                 statement: "A move also works right after its groups have restarted.",
                 tests: &["TestMoveAfterRestart5A"],
             },
             Rule {
                 id: "shardkv1-freeze-in-snapshot",
+                purpose: Purpose::Safety,
                 statement: "A snapshot records which shards are served, frozen or absent.",
                 tests: &["TestFrozenShard5A"],
             },
@@ -113,12 +126,14 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shardkv1-silent-group-left",
+                purpose: Purpose::Safety,
                 statement: "When no server of a group answers, the clerk queries the configuration \
                             and tries again.",
                 tests: &["TestDepartedGroup5A"],
             },
             Rule {
                 id: "shardkv1-maybe-across-groups",
+                purpose: Purpose::Safety,
                 statement: "After an unanswered attempt at any group, the clerk turns \
                             `Error::Version` into `Error::Maybe`.",
                 tests: &["TestOvertakenClerk5A"],
@@ -133,21 +148,25 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shardkv1-repeated-step-ignored",
+                purpose: Purpose::Safety,
                 statement: "A repeated step changes nothing.",
                 tests: &["TestRepeatedSteps5A"],
             },
             Rule {
                 id: "shardkv1-old-step-ignored",
+                purpose: Purpose::Safety,
                 statement: "A step of an earlier change has no effect.",
                 tests: &["TestLateSteps5A"],
             },
             Rule {
                 id: "shardkv1-numbers-in-snapshot",
+                purpose: Purpose::Safety,
                 statement: "A group still recognises old steps after a restart from its snapshot.",
                 tests: &["TestLateStepsAfterRestart5A"],
             },
             Rule {
                 id: "shardkv1-lost-reply-survived",
+                purpose: Purpose::Safety,
                 statement: "The controller completes its change although any one reply is lost.",
                 tests: &["TestLostControllerReplies5A"],
             },
@@ -161,11 +180,13 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shardkv1-other-shards-served",
+                purpose: Purpose::Safety,
                 statement: "A group serves its other shards during a move.",
                 tests: &["TestUnmovedShards5A"],
             },
             Rule {
                 id: "shardkv1-moved-shard-deleted",
+                purpose: Purpose::Safety,
                 statement: "A moved shard leaves the old group's snapshots.",
                 tests: &["TestDeleteBasic5A"],
             },
@@ -181,6 +202,7 @@ pub(crate) const FAILING_CONTROLLERS: &[Milestone] = &[
         section: "a-successor-finds-an-unfinished-change",
         rules: &[Rule {
             id: "shardkv1-change-found",
+            purpose: Purpose::Safety,
             statement: "A change is stored before any shard moves, and `init_controller` completes \
                         a stored change.",
             tests: &["TestStoredChange5B"],
@@ -193,6 +215,7 @@ pub(crate) const FAILING_CONTROLLERS: &[Milestone] = &[
         section: "a-successor-continues-from-any-step",
         rules: &[Rule {
             id: "shardkv1-change-continued",
+            purpose: Purpose::Safety,
             statement: "`init_controller` loses no key, at whichever step the change has stopped.",
             tests: &["TestInterruptedChange5B"],
         }],
@@ -204,6 +227,7 @@ pub(crate) const FAILING_CONTROLLERS: &[Milestone] = &[
         section: "recovery-passes-the-official-tests",
         rules: &[Rule {
             id: "shardkv1-change-waits-for-group",
+            purpose: Purpose::Safety,
             statement: "A change waits for a group that is down, and completes within two seconds \
                         after its restart.",
             tests: &["TestJoinLeave5B"],
@@ -221,22 +245,26 @@ pub(crate) const COMPETING_CONTROLLERS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shardkv1-used-number-ignored",
+                purpose: Purpose::Safety,
                 statement: "A proposal whose number is already used has no effect.",
                 tests: &["TestOutdatedProposal5C"],
             },
             Rule {
                 id: "shardkv1-unfinished-change-kept",
+                purpose: Purpose::Safety,
                 statement: "A proposal never replaces an unfinished change.",
                 tests: &["TestSecondProposal5C"],
             },
             Rule {
                 id: "shardkv1-rejected-proposal-dropped",
+                purpose: Purpose::Safety,
                 statement: "Of two simultaneous proposals with one number, only one is carried \
                             out.",
                 tests: &["TestOvertakenProposal5C"],
             },
             Rule {
                 id: "shardkv1-uncertain-proposal-checked",
+                purpose: Purpose::Safety,
                 statement: "After `Error::Maybe`, a controller moves shards only for the stored \
                             proposal.",
                 tests: &["TestCompetingProposals5C"],
@@ -252,11 +280,13 @@ pub(crate) const COMPETING_CONTROLLERS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shardkv1-old-change-not-published",
+                purpose: Purpose::Safety,
                 statement: "A replaced controller never publishes its old configuration.",
                 tests: &["TestLatePublication5C"],
             },
             Rule {
                 id: "shardkv1-replaced-controller-returns",
+                purpose: Purpose::Safety,
                 statement: "A replaced controller returns without harm, even if a group that it \
                             needs is gone.",
                 tests: &["TestSupersededController5C"],
@@ -270,6 +300,7 @@ pub(crate) const COMPETING_CONTROLLERS: &[Milestone] = &[
         section: "competing-controllers-pass-the-official-tests",
         rules: &[Rule {
             id: "shardkv1-controllers-make-progress",
+            purpose: Purpose::Safety,
             statement: "Every change that has begun is completed, however often controllers are \
                         replaced.",
             tests: &["TestPartitionRecoveryReliableNoClerk5C"],

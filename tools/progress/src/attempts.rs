@@ -8,7 +8,7 @@ use std::{
 use course::Step;
 use milestones::Milestone;
 
-use crate::{CodeVersion, folder};
+use crate::{CodeVersion, first_format, folder};
 
 /// What a milestone's check showed, given its earlier attempts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,8 +50,10 @@ pub struct Attempt {
 impl Attempt {
     /// Returns the saved attempt, if there is one.
     pub fn read(root: &Path, step: &Step, milestone: &Milestone) -> Option<Self> {
-        let text = fs::read_to_string(Self::path(root, step, milestone)).ok()?;
-        let (keyword, code) = text.split_once(' ')?;
+        let text = fs::read_to_string(Self::path(root, step, milestone)).ok();
+        let text = text.or_else(|| first_format::read_attempt(root, step, milestone))?;
+        let mut fields = text.split(' ');
+        let (keyword, code) = (fields.next()?, fields.next()?);
         Some(Self {
             outcome: Outcome::ALL.into_iter().find(|outcome| outcome.keyword() == keyword)?,
             code: CodeVersion(code.parse().ok()?),
@@ -76,6 +78,11 @@ impl Attempt {
 /// Returns the ID with which a step's official tests can be skipped like a rule.
 pub fn official_tests_id(step: &Step) -> String {
     format!("tests-{}", step.name)
+}
+
+/// Returns the ID with which those of a step's extra tests that no rule names can be skipped.
+pub fn extra_tests_id(step: &Step) -> String {
+    format!("extra-tests-{}", step.name)
 }
 
 /// Returns the IDs of the rules of `step` that the learner has chosen to go on without.

@@ -119,8 +119,11 @@ impl BuildStart {
     fn record_program(&self, folder: &Path, name: &str) -> Result<(), PathBuf> {
         let program = Stamp::of_program(&folder.join(name));
         let Some(listed) = sources_of_program(&folder.join(name)) else { return Ok(()) };
-        let relative = |file: &PathBuf| file.strip_prefix(&self.root).unwrap_or(file).to_owned();
-        let mut files: Vec<PathBuf> = listed.iter().map(relative).collect();
+        // With cargo's setting `build.dep-info-basedir`, the paths are relative to another folder.
+        let has_sources = |base: &&Path| listed.iter().all(|file| base.join(file).exists());
+        let Some(base) = self.root.ancestors().find(has_sources) else { return Ok(()) };
+        let relative = |file: PathBuf| file.strip_prefix(&self.root).unwrap_or(&file).to_owned();
+        let mut files: Vec<PathBuf> = listed.iter().map(|file| relative(base.join(file))).collect();
         let parents: BTreeSet<&Path> = files.iter().filter_map(|file| file.parent()).collect();
         let folders: BTreeSet<PathBuf> =
             parents.into_iter().flat_map(Path::ancestors).map(Path::to_owned).collect();

@@ -10,6 +10,8 @@ use course::Step;
 use crate::{CodeVersion, folder};
 
 const EXTENSION: &str = "test";
+/// The suffix of the code in a record that is unproven.
+const UNPROVEN: &str = " unproven";
 /// The number of failing seeds that are kept of one test. A soak run may find thousands.
 const FAILING_RUNS_MAX: usize = 8;
 
@@ -20,8 +22,8 @@ pub struct FailingRun {
     pub code: CodeVersion,
     /// The run's seed.
     pub seed: u64,
-    /// Whether warnings fail the run.
-    pub strict: bool,
+    /// Whether its latest repetition was skipped. It is then still tried, but holds nobody back.
+    pub was_skipped: bool,
     /// The command that repeats the run.
     pub replay: String,
 }
@@ -35,8 +37,10 @@ pub struct TestRecord {
     pub name: String,
     /// If the test is one of those that decide whether the step passes, their number.
     pub official_count: Option<usize>,
-    /// The code with which the test last passed all the runs that a milestone requires of it.
+    /// The code with which the test last completed the runs that a milestone requires of it.
     pub passed_with: Option<CodeVersion>,
+    /// Whether those runs, although they hold nobody back, did not show that the rule is kept.
+    pub is_unproven: bool,
     /// The runs that are tried again until they pass.
     pub failing: Vec<FailingRun>,
 }
@@ -64,29 +68,40 @@ impl TestRecord {
     pub fn save(&self, root: &Path, step: &Step) -> io::Result<()> {
         let passed_with = self.passed_with.map(|code| code.0.to_string()).unwrap_or_default();
         let count = self.official_count.map(|count| count.to_string()).unwrap_or_default();
-        let mut text = format!("{}\n{}\n{count}\n{passed_with}\n", self.part, self.name);
-        for FailingRun { code, seed, strict, replay } in &self.failing {
-            text += &format!("{} {seed} {strict} {replay}\n", code.0);
+        let mark = if self.is_unproven { UNPROVEN } else { "" };
+        let mut text = format!("{}\n{}\n{count}\n{passed_with}{mark}\n", self.part, self.name);
+        for FailingRun { code, seed, was_skipped, replay } in &self.failing {
+            let state = if *was_skipped { "skipped" } else { "failed" };
+            text += &format!("{} {seed} {state} {replay}\n", code.0);
         }
         folder::write(&self.path(root, step), &text)
+    }
+
+    /// Removes the record of a test that no longer exists.
+    ///
+    /// # Errors
+    /// Fails if the workspace cannot be written.
+    pub fn remove(&self, root: &Path, step: &Step) -> io::Result<()> {
+        fs::remove_file(self.path(root, step))
     }
 
     /// Adds a failed run. If the list is full, the run replaces the latest one.
     pub fn add_failure(&mut self, run: FailingRun) {
         self.passed_with = None;
-        match self.failing.iter_mut().find(|old| old.seed == run.seed) {
-            // A strict run of a seed fails whenever the ordinary one does, so it covers both.
-            Some(old) => *old = FailingRun { strict: old.strict || run.strict, ..run },
-            None => {
-                self.failing.truncate(FAILING_RUNS_MAX - 1);
-                self.failing.push(run);
-            }
-        }
+        self.failing.retain(|old| old.seed != run.seed);
+        self.failing.truncate(FAILING_RUNS_MAX - 1);
+        self.failing.push(run);
     }
 
-    /// Forgets the failure that a run with this seed has refuted. Other seeds stay.
-    pub fn remove_failure(&mut self, seed: u64, strict: bool) {
-        self.failing.retain(|old| old.seed != seed || (old.strict && !strict));
+    /// Records a run that has not failed. Unless it was skipped, it refutes its seed's failure.
+    pub fn add_run_without_failure(&mut self, seed: u64, was_skipped: bool) {
+        self.failing.retain(|old| old.seed != seed || was_skipped);
+        self.failing.iter_mut().for_each(|old| old.was_skipped |= old.seed == seed);
+    }
+
+    /// Returns whether a seed failed when it last ran, with whichever code.
+    pub fn has_failing_seed(&self) -> bool {
+        self.failing.iter().any(|run| !run.was_skipped)
     }
 
     /// Returns a run that has failed with `code`, if there is one.
@@ -104,17 +119,21 @@ impl TestRecord {
             Some(FailingRun {
                 code: CodeVersion(fields.next()?.parse().ok()?),
                 seed: fields.next()?.parse().ok()?,
-                strict: fields.next()?.parse().ok()?,
+                // Format 2 has `true` or `false` here, and only failed runs.
+                was_skipped: fields.next()? == "skipped",
                 replay: fields.next()?.to_owned(),
             })
         };
         let text = fs::read_to_string(file).ok()?;
         let mut lines = text.lines();
+        let [part, name, count, pass] =
+            [lines.next()?, lines.next()?, lines.next()?, lines.next()?];
         Some(Self {
-            part: lines.next()?.to_owned(),
-            name: lines.next()?.to_owned(),
-            official_count: lines.next()?.parse().ok(),
-            passed_with: lines.next()?.parse().ok().map(CodeVersion),
+            part: part.to_owned(),
+            name: name.to_owned(),
+            official_count: count.parse().ok(),
+            passed_with: pass.trim_end_matches(UNPROVEN).parse().ok().map(CodeVersion),
+            is_unproven: pass.ends_with(UNPROVEN),
             failing: lines.map(failing_run).collect::<Option<_>>()?,
         })
     }

@@ -3,9 +3,12 @@
 use std::{cmp::Ordering, path::Path};
 
 use course::Step;
-use milestones::{Milestone, find_test, milestones_of};
+use milestones::{Milestone, Purpose, Rule, find_test, milestones_of};
 
-use crate::{CodeVersion, TestRecord, attempts::read_skipped, official_tests_id};
+use crate::{
+    CodeVersion, TestRecord, attempts::read_skipped, extra_tests_id, first_format::FirstFormat,
+    official_tests_id,
+};
 
 /// What is known about a test or a milestone, from worst to best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,6 +19,33 @@ pub enum Standing {
     PassedEarlier,
     /// It passes with the present code.
     Passes,
+}
+
+/// How a milestone is shown that does not hold the learner back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mark {
+    /// All of its checks have passed.
+    Reached,
+    /// The situation of one of its checks does not come about with this design.
+    Unchecked,
+    /// The learner has chosen to go on without one of its checks.
+    Skipped,
+}
+
+impl Mark {
+    /// Returns the mark of a milestone, given the IDs of the requirements that are skipped.
+    pub fn of(step: &Step, milestone: &Milestone, skipped: &[String], is_unchecked: bool) -> Self {
+        let of_last = [official_tests_id(step), extra_tests_id(step)];
+        let is_required = |id: &String| {
+            milestone.rules.iter().any(|rule| rule.id == id)
+                || (milestone.is_last_of(step) && of_last.contains(id))
+        };
+        match (skipped.iter().any(is_required), is_unchecked) {
+            (true, _) => Self::Skipped,
+            (false, true) => Self::Unchecked,
+            (false, false) => Self::Reached,
+        }
+    }
 }
 
 /// What the saved results say about a step's official tests.
@@ -55,13 +85,14 @@ pub struct StepProgress {
     pub skipped: Vec<String>,
     code: Option<CodeVersion>,
     tests: Vec<TestRecord>,
+    first_format: FirstFormat,
 }
 
 impl StepProgress {
     /// Reads the results. If `code` is `None`, none of them is current.
     pub fn read(root: &Path, step: &'static Step, code: Option<CodeVersion>) -> Self {
         let (skipped, tests) = (read_skipped(root, step), TestRecord::read_all(root, step));
-        Self { step, skipped, code, tests }
+        Self { step, skipped, code, tests, first_format: FirstFormat::read(root, step) }
     }
 
     /// Returns the record of a test, if there is one.
@@ -72,9 +103,10 @@ impl StepProgress {
     /// Returns the standing of a test.
     pub fn standing_of(&self, test: &TestRecord) -> Standing {
         match test.passed_with {
-            Some(code) if test.failing.is_empty() && Some(code) == self.code => Standing::Passes,
-            Some(_) if test.failing.is_empty() => Standing::PassedEarlier,
-            _ => Standing::Open,
+            _ if test.has_failing_seed() => Standing::Open,
+            Some(code) if Some(code) == self.code => Standing::Passes,
+            Some(_) => Standing::PassedEarlier,
+            None => Standing::Open,
         }
     }
 
@@ -83,31 +115,62 @@ impl StepProgress {
         test.failure_with(self.code).is_some()
     }
 
-    /// Returns the worst standing among the official tests.
-    pub fn standing_of_official_tests(&self) -> Standing {
-        let worst = self.official_tests().map(|test| self.standing_of(test)).min();
-        worst.filter(|_| self.has_all_official_tests()).unwrap_or(Standing::Open)
+    /// Returns the worst standing among the official tests. The step's extra tests without a rule
+    /// count too, but only if they fail.
+    pub fn standing_of_final_tests(&self) -> Standing {
+        self.standing_of_official_tests(&[]).min(self.standing_of_other_extra_tests())
     }
 
     /// Returns the worst standing among the tests of a milestone, apart from the skipped ones.
     pub fn standing_of_milestone(&self, milestone: &Milestone) -> Standing {
         let (skipped, required): (Vec<_>, Vec<_>) =
             milestone.rules.iter().partition(|rule| self.is_skipped(rule.id));
-        let find = |name: &&str| find_test(self.step, name, self.tests.iter(), |test| &test.name);
-        let mut tests: Vec<_> = required.iter().flat_map(|rule| rule.tests).map(find).collect();
-        if milestone.is_last_of(self.step) && !self.is_skipped(&official_tests_id(self.step)) {
-            let waived: Vec<_> = skipped.iter().flat_map(|rule| rule.tests).map(find).collect();
-            tests.extend(self.official_tests().map(Some).filter(|test| !waived.contains(test)));
-            tests.extend((!self.has_all_official_tests()).then_some(None));
+        let without_record = earlier_if(self.first_format.reached.contains(&milestone));
+        let standing = |test: Option<_>| test.map_or(without_record, |test| self.standing_of(test));
+        let mut all: Vec<_> = self.records_of(required).into_iter().map(standing).collect();
+        if milestone.is_last_of(self.step) {
+            all.push(self.standing_of_other_extra_tests());
+            if !self.is_skipped(&official_tests_id(self.step)) {
+                all.push(self.standing_of_official_tests(&self.records_of(skipped)));
+            }
         }
-        let standing = |test: Option<_>| test.map_or(Standing::Open, |test| self.standing_of(test));
-        tests.into_iter().map(standing).min().unwrap_or(Standing::Passes)
+        all.into_iter().min().unwrap_or(Standing::Passes)
     }
 
-    /// Returns whether the learner has skipped something that the milestone requires.
-    pub fn has_skipped_rule(&self, milestone: &Milestone) -> bool {
-        milestone.rules.iter().any(|rule| self.is_skipped(rule.id))
-            || (milestone.is_last_of(self.step) && self.is_skipped(&official_tests_id(self.step)))
+    /// Returns how a milestone is shown once it does not hold the learner back.
+    pub fn mark_of(&self, milestone: &Milestone) -> Mark {
+        let rules = milestone.rules.iter().filter(|rule| rule.purpose != Purpose::Advice);
+        let official = self.official_tests().filter(|_| milestone.is_last_of(self.step));
+        let mut tests = self.records_of(rules).into_iter().flatten().chain(official);
+        Mark::of(self.step, milestone, &self.skipped, tests.any(|test| test.is_unproven))
+    }
+
+    /// Returns the record of each test of these rules, if it has one.
+    fn records_of(
+        &self,
+        rules: impl IntoIterator<Item = &'static Rule>,
+    ) -> Vec<Option<&TestRecord>> {
+        let find = |name: &&str| find_test(self.step, name, self.tests.iter(), |test| &test.name);
+        rules.into_iter().flat_map(|rule| rule.tests).map(find).collect()
+    }
+
+    fn standing_of_official_tests(&self, waived: &[Option<&TestRecord>]) -> Standing {
+        let required = self.official_tests().filter(|test| !waived.contains(&Some(test)));
+        let without_record =
+            (!self.has_all_official_tests()).then(|| earlier_if(self.first_format.had_passed));
+        let all = required.map(|test| self.standing_of(test)).chain(without_record);
+        all.min().unwrap_or(Standing::Passes)
+    }
+
+    fn standing_of_other_extra_tests(&self) -> Standing {
+        let of_rules = self.records_of(milestones_of(self.step).iter().flat_map(|it| it.rules));
+        let fails = self.tests.iter().any(|test| {
+            test.official_count.is_none()
+                && !of_rules.contains(&Some(test))
+                && test.has_failing_seed()
+        });
+        let is_open = fails && !self.is_skipped(&extra_tests_id(self.step));
+        if is_open { Standing::Open } else { Standing::Passes }
     }
 
     /// Returns whether every official test had passed when it last ran, with whichever code.
@@ -115,7 +178,8 @@ impl StepProgress {
         let had_passed = |test: &TestRecord| {
             test.passed_with.is_some() && test.failure_with(test.passed_with).is_none()
         };
-        self.has_all_official_tests() && self.official_tests().all(had_passed)
+        (self.has_all_official_tests() || self.first_format.had_passed)
+            && self.official_tests().all(had_passed)
     }
 
     /// Summarises the official tests.
@@ -131,7 +195,9 @@ impl StepProgress {
         }
         match total {
             Some(total) => Status::Current { passed, failures, total },
-            None if self.official_tests().next().is_none() => Status::NotRun,
+            None if self.official_tests().next().is_none() && !self.first_format.has_run => {
+                Status::NotRun
+            }
             None => Status::Outdated { had_passed: self.had_passed() },
         }
     }
@@ -150,17 +216,20 @@ impl StepProgress {
     }
 }
 
-/// Lists the step's milestones. Those before the index `current` are ticked, unless
-/// `has_skipped_rule` returns true for them.
-pub fn checklist(
-    step: &Step,
-    current: usize,
-    has_skipped_rule: impl Fn(&Milestone) -> bool,
-) -> String {
+/// Returns the standing of a test without a record, given whether it had passed in format 1.
+fn earlier_if(had_passed: bool) -> Standing {
+    if had_passed { Standing::PassedEarlier } else { Standing::Open }
+}
+
+/// Lists the step's milestones. Those before the index `current` are shown with their marks.
+pub fn checklist(step: &Step, current: usize, mark_of: impl Fn(&Milestone) -> Mark) -> String {
     let line = |(index, milestone): (usize, &Milestone)| {
         let (mark, remark) = match index.cmp(&current) {
-            Ordering::Less if has_skipped_rule(milestone) => (' ', " (open: you skipped a check)"),
-            Ordering::Less => ('x', ""),
+            Ordering::Less => match mark_of(milestone) {
+                Mark::Reached => ('x', ""),
+                Mark::Unchecked => ('?', " (not fully checked for this design)"),
+                Mark::Skipped => (' ', " (open: you skipped a check)"),
+            },
             Ordering::Equal => ('>', ""),
             Ordering::Greater => (' ', ""),
         };

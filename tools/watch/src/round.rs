@@ -21,7 +21,8 @@ pub(super) fn saved_failing_runs(root: &Path) -> Vec<Run> {
     let mut runs = Vec::new();
     for record in steps.flat_map(|step| TestRecord::read_all(root, step)) {
         let test = format!("{}/{}", record.part, record.name);
-        let failing = record.failing.iter().filter(|run| !run.strict);
+        let failing =
+            record.failing.iter().filter(|run| record.official_count.is_some() && !run.was_skipped);
         runs.extend(failing.map(|run| Run { test: test.clone(), seed: run.seed }));
     }
     runs

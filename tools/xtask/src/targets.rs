@@ -342,7 +342,7 @@ const MAINTAINER_TARGETS: &[Target] = &[
         ]),
     Target::new("check-rule", "Try one rule of a milestone on a correct solution and on its violations")
         .with_required_path(STAFF_TOOLS_FOLDER)
-        .with_variables(&[("RULE=one-vote-per-term", "the rule's ID (required)")]),
+        .with_variables(&[("RULE=one-vote-per-term", "the rule's ID, or a lab's crate for all its rules (required)")]),
     Target::new("test-tools", "Run the cargo tests that `make test` leaves out: those of the framework and the tools"),
     Target::new("check-workspace", "Run every test that `cargo test` finds, then the official and extra tests of all labs")
         .with_variables(TEST_TARGET_VARIABLES),

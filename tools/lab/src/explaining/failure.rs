@@ -35,7 +35,7 @@ const TOTALS_LINE_COUNT: usize = 2;
 const MESSAGE_LINES_MAX: usize = 7;
 /// The maximum number of characters in one line of a failure message. It is high because one line
 /// may hold a whole explanation.
-const MESSAGE_LINE_CHARS_MAX: usize = 400;
+const MESSAGE_LINE_CHARS_MAX: usize = 600;
 /// The column at which sentences are wrapped.
 const WRAP_COLUMN: usize = 116;
 /// How many characters of two long values are shown before and after their first difference.
@@ -404,11 +404,16 @@ fn shortened_message(message: &str) -> String {
         lines.push(format!("({hidden} more lines are in the full report)"));
         lines.extend(verdict);
     }
-    lines
-        .iter()
-        .map(|line| truncate_with_ellipsis(line, MESSAGE_LINE_CHARS_MAX))
-        .collect::<Vec<_>>()
-        .join("\n")
+    lines.iter().map(|line| shortened_line(line)).collect::<Vec<_>>().join("\n")
+}
+
+/// Leaves out the middle of a line that is too long, because a story ends with its result.
+pub(crate) fn shortened_line(line: &str) -> String {
+    let Some(excess) = line.chars().count().checked_sub(MESSAGE_LINE_CHARS_MAX + 1) else {
+        return line.to_owned();
+    };
+    let half = MESSAGE_LINE_CHARS_MAX / 2;
+    line.chars().take(half).chain(['…']).chain(line.chars().skip(half + excess + 2)).collect()
 }
 
 /// Returns a one-line report, for use when there are too many failures.
@@ -430,6 +435,13 @@ pub(crate) fn replay_command_for_outcome(job: &Job, outcome: &JobOutcome) -> Str
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_long_story_keeps_its_result() {
+        let short = shortened_message(&("Ä step. ".repeat(200) + "Get(2) returned 1."));
+        assert!(short.starts_with("Ä step.") && short.ends_with("Get(2) returned 1."), "{short}");
+        assert_eq!(short.chars().count(), MESSAGE_LINE_CHARS_MAX);
+    }
 
     #[test]
     fn long_values_are_shortened_around_their_difference() {

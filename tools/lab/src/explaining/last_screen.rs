@@ -10,12 +10,14 @@ use runner::{failure::is_todo_panic, signals::TerminationSignals};
 
 use crate::{
     explaining::failure::{Findings, Report, replay_command_for_outcome},
-    next,
+    next::{
+        self,
+        requirements::{ignores_advice, is_official, position_of_rule},
+    },
     running::{
         plan::{Job, Plan},
         replay,
         report::JobOutcome,
-        saved_results::is_official,
         session::JobContext,
         smallest,
     },
@@ -118,7 +120,7 @@ impl FailedRuns {
             other.map(|(_, line)| format!("to explain another failure, run it alone: {line}\n"));
         let is_requested = session.plan.is_requested(&job);
         let test = if is_requested { "" } else { "the extra test " };
-        let rule = next::rule_checked_by(&job.case).map(|(_, lines)| lines).unwrap_or_default();
+        let rule = next::describe_broken_rule(&job.case, &outcome);
         let title = format!("look at this failure first: {test}{}\n{rule}", job.case.name);
         Ok(LastScreen {
             text: other.unwrap_or_default() + &report.last_screen(&title, &faults),
@@ -141,7 +143,7 @@ impl FailedRuns {
         }
         // Further runs in real time would take minutes, so choose among those that have failed.
         let extra = self.0.iter().filter(|(job, _)| !is_official(&job.case));
-        let of_rules = extra.filter_map(|run| Some((next::rule_checked_by(&run.0.case)?.0, run)));
+        let of_rules = extra.filter_map(|run| Some((position_of_rule(&run.0.case)?, run)));
         let (_, (job, run)) = of_rules.min_by_key(|(position, _)| *position)?;
         Some((*job, run.without_output()))
     }
@@ -150,6 +152,10 @@ impl FailedRuns {
     /// diagnosis, returns a failure whose diagnosis names a cause instead, or else the first that
     /// has a diagnosis.
     async fn choose(mut self, session: &JobContext) -> Option<(Job, JobOutcome, Findings)> {
+        // Advice that is not followed explains no other failure.
+        if !self.0.iter().all(|(job, run)| ignores_advice(&job.case, run)) {
+            self.0.retain(|(job, run)| !ignores_advice(&job.case, run));
+        }
         if let Some(run) = self.failed_rule(&session.plan).await {
             self.0 = vec![run];
         }

@@ -4,18 +4,19 @@
 //! | --- | --- |
 //! | `walk` | chooses the milestones to check, and tells a new task from a failed attempt |
 //! | `check` | decides whether the rules of one milestone hold |
+//! | `requirements` | finds the tests of a milestone, and the rule that a run has broken |
 //! | `runs` | runs their tests on a fixed number of seeds |
 //! | `screen` | has the texts |
 
 mod check;
+pub(crate) mod requirements;
 mod runs;
 mod screen;
 mod walk;
 
 use std::io;
 
-use milestones::Rule;
-use progress::Outcome;
+use progress::{Mark, Outcome};
 use protocol::{
     TestCase,
     course::{Step, lab_of_part},
@@ -29,9 +30,10 @@ use runner::{
     workspace::{self, WorkspaceKind},
 };
 
+pub(crate) use self::screen::describe_broken_rule;
 use self::{
-    check::{Checker, Place, Scope, Unmet},
-    runs::Evidence,
+    check::{Checker, Scope, Unmet},
+    requirements::Place,
 };
 use crate::{
     cli::NextArgs,
@@ -39,7 +41,7 @@ use crate::{
         plan::{Job, Plan, RequestError},
         replay,
         report::JobOutcome,
-        saved_results::{SavedResults, tests_of_rule},
+        saved_results::SavedResults,
         session::JobContext,
         workers,
     },
@@ -108,6 +110,7 @@ impl Request {
             }
         }
         let (mut runs, mut skipped) = (Vec::new(), Vec::new());
+        let mut unknown = args.skip.clone();
         for place in &places {
             let requirements = place.requirements().ok_or_else(|| {
                 format!(
@@ -116,14 +119,20 @@ impl Request {
                 )
             })?;
             for requirement in requirements {
-                runs.extend(requirement.tests.iter().map(|case| (*case, 0, false)));
-                if args.skip.contains(&requirement.id) {
+                runs.extend(requirement.tests.iter().map(|case| (*case, 0)));
+                let is_named = |name: &String| {
+                    let mut of_rule =
+                        requirement.tests.iter().filter(|_| requirement.subject.is_rule());
+                    *name == requirement.id
+                        || of_rule.any(|case| case.name.replace(' ', "-") == *name)
+                };
+                if args.skip.iter().any(is_named) {
+                    unknown.retain(|name| !is_named(name));
                     skipped.push((place.step, requirement.id));
                 }
             }
         }
-        if let Some(id) = args.skip.iter().find(|id| skipped.iter().all(|(_, known)| known != *id))
-        {
+        if let Some(id) = unknown.first() {
             return Err(format!("Lab {} has no rule `{id}` among these milestones", lab.label()));
         }
         workers::warn_about_machine_and_build(&Plan::of_runs(&runs, args.jobs));
@@ -159,11 +168,12 @@ async fn list_results(checker: &mut Checker, places: &[Place], explains: bool) -
         let unmet = checker.check(place, Scope::Rules).await?;
         let word = match unmet {
             Some(_) => "FAILED",
-            None if checker.has_skipped_rule(place.step, place.milestone) => "open  ",
+            None if checker.mark_of(place.step, place.milestone) != Mark::Reached => "open  ",
             None => "passed",
         };
         let limit = if unmet.is_none() && place.is_last() { " (only its rules)" } else { "" };
         print_line(&format!("{word}  {}  {}{limit}", place.step.name, place.milestone.title))?;
+        screen::remarks(checker, |other| other == place).lines().for_each(print_note);
         let Some(mut unmet) = unmet else { continue };
         code = FAILED;
         if explains {
@@ -179,9 +189,8 @@ async fn list_results(checker: &mut Checker, places: &[Place], explains: bool) -
 /// Repeats the failed run to collect the evidence for its report.
 async fn trace_failure(unmet: &mut Unmet) -> io::Result<()> {
     // A hang would take as long again, and its first run has already shown where it is.
-    if let Evidence::Failure(job, run) = &mut unmet.evidence
-        && !run.record.failure.as_ref().is_some_and(replay::is_hang)
-    {
+    let Unmet { job, run, .. } = unmet;
+    if !run.record.failure.as_ref().is_some_and(replay::is_hang) {
         let session = JobContext::new(Plan::of_runs(&[], None))?;
         replay::rerun_failure_with_tracing(&session, job, run).await;
         replay::locate_tasks_before_failure(&session, job, run).await;
@@ -198,24 +207,9 @@ pub(super) async fn first_failed_rule(plan: &Plan, failed: &TestCase) -> Option<
     let mut checker = Checker::new(SavedResults::open(lab), &steps, plan.seed, Some(plan.jobs));
     for place in Place::all(&steps) {
         // If a rule cannot be checked, the official test's own failure is explained instead.
-        if let Some(Unmet { evidence: Evidence::Failure(job, run), .. }) =
-            checker.check(place, Scope::ExtraTests).await.ok()?
-        {
-            return Some((job, *run));
+        if let Some(Unmet { job, run, .. }) = checker.check(place, Scope::ExtraTests).await.ok()? {
+            return Some((job, run));
         }
     }
     None
-}
-
-/// Returns the position of the first rule that `case` checks among the rules of its lab, and the
-/// lines that name this rule in the output of `lab test`.
-pub(super) fn rule_checked_by(case: &TestCase) -> Option<(usize, String)> {
-    let steps: Vec<_> = lab_of_part(case.part).steps().collect();
-    let with_place = |place: Place| place.milestone.rules.iter().map(move |rule| (place, rule));
-    let checks = |place: &Place, rule: &Rule| {
-        tests_of_rule(place.step, rule).is_some_and(|tests| tests.contains(case))
-    };
-    let mut rules = Place::all(&steps).into_iter().flat_map(with_place).enumerate();
-    let (position, (place, rule)) = rules.find(|(_, (place, rule))| checks(place, rule))?;
-    Some((position, screen::rule_and_section(place, rule)))
 }

@@ -1,25 +1,25 @@
 //! The texts of `lab next`.
 
-use milestones::{Rule, milestones_of};
-use progress::{Outcome, checklist};
-use protocol::{Clock, course::Step, shell::variables_for_make_command};
+use milestones::{Purpose, Rule, milestones_of};
+use progress::{Mark, Outcome, checklist};
+use protocol::{FailureKind, TestCase, course::Step, shell::variables_for_make_command};
 use runner::{failure::is_todo_panic, output::wrap, workspace::WorkspaceKind};
 
 use super::{
-    check::{Checker, Place, Unmet},
-    runs::Evidence,
+    check::{Checker, Unmet},
+    requirements::{Place, Subject, broken_rule},
     walk::Stop,
 };
 use crate::{
-    explaining::failure::{build_and_save_report, replay_command_for_outcome},
-    running::replay::replay_command,
+    explaining::failure::{build_and_save_report, replay_command_for_outcome, shortened_line},
+    running::report::JobOutcome,
 };
 
 /// The width of wrapped sentences.
 const WIDTH_MAX: usize = 96;
 /// The number of lines about a failed attempt. The full report is in a file.
 const EXPLANATION_LINES_MAX: usize = 12;
-/// The number of lines of a test's message that are shown for a task that is not begun.
+/// The number of lines of a test's message in a brief description.
 const MESSAGE_LINES_MAX: usize = 6;
 
 /// Describes the first milestone in `steps` that is not reached.
@@ -30,8 +30,14 @@ pub(super) fn open_milestone(checker: &Checker, steps: &[&Step], stop: &Stop) ->
         text += &earlier_step(checker, earlier, stop.deferred.contains(earlier));
     }
     text += &format!("Part {}, {}:\n", step.name, step.title);
-    text += &checklist(step, index, |milestone| checker.has_skipped_rule(step, milestone));
-    text += &notes(checker, step);
+    text += &checklist(step, index, |milestone| checker.mark_of(step, milestone));
+    text += &reuse_note(checker);
+    // In the open milestone, a situation may fail to come about only because code is missing.
+    text += &remarks(checker, |place| place.step == step && place.index < index);
+    // Until all rules of a part hold, its messages may still lack fields.
+    if stop.outcome != Outcome::NotBegun && !stop.unmet.requirement.subject.is_rule() {
+        text += &referee_note(checker, step);
+    }
     let state = match stop.outcome {
         Outcome::Broken => "has passed before, but fails now",
         Outcome::Failed => "is not reached yet",
@@ -39,13 +45,15 @@ pub(super) fn open_milestone(checker: &Checker, steps: &[&Step], stop: &Stop) ->
     };
     text +=
         &format!("\nMilestone {} {state}. Your task:\n{}\n", index + 1, wrapped(milestone.task));
-    if stop.may_be_unwritten {
+    if stop.outcome == Outcome::NotBegun {
+        text += &new_task(&stop.unmet);
+    } else if stop.may_be_unwritten {
         text += "This milestone is new, so the failure may only show that its code is missing.\n";
+        text += &failed_check(checker, &stop.unmet);
+        text += &format!("task:   {}\n", section(stop.unmet.place));
+    } else {
+        text += &failed_check(checker, &stop.unmet);
     }
-    text += &match stop.outcome {
-        Outcome::NotBegun => with_advice(checker, &stop.unmet, brief_story(&stop.unmet)),
-        _ => failed_check(checker, &stop.unmet),
-    };
     text + "then:   " + &make_next(checker, step)
 }
 
@@ -54,28 +62,27 @@ pub(super) fn all_reached(checker: &Checker, steps: &[&Step], kind: WorkspaceKin
     let lab = steps[0].lab();
     let mut text = lab_heading(steps[0]);
     text.extend(steps.iter().map(|step| earlier_step(checker, step, false)));
-    text += &notes(checker, steps[0]);
+    text += &[reuse_note(checker), remarks(checker, |_| true), referee_note(checker, steps[0])]
+        .concat();
     let own = kind.learners_labs();
     if steps.len() == lab.steps().count() && own.contains(&lab) {
         let last = steps[steps.len() - 1].name;
         let open: Vec<_> = Place::all(&lab.steps().collect::<Vec<_>>())
             .into_iter()
-            .filter(|place| checker.has_skipped_rule(place.step, place.milestone))
+            .filter(|place| checker.mark_of(place.step, place.milestone) == Mark::Skipped)
             .collect();
         if open.is_empty() {
             text += &format!("\nLab {} passes its official tests.\n", lab.label());
         } else {
             text += &format!("\nApart from what you skipped, Lab {} passes.\n", lab.label());
         }
-        text += &format!("  make test-{last:<11} also runs that part's extra tests\n");
+        text += &format!("  make soak-{last:<11} looks for rare failures\n");
         text += &format!("  make {:<16} packs the lab, and shows its points\n", "hand-in");
         if own.len() > 1 {
             text += &format!("  make {:<16} goes on to the next lab, if one is left\n", "next");
         }
         if let Some(place) = open.iter().find(|place| !place.milestone.rules.is_empty()) {
-            let (lab, anchor) = (lab.label(), place.milestone.section);
-            text += &format!("To see a skipped rule again: make next LAB={lab} ");
-            text += &format!("ARGS=--milestone={anchor}\n");
+            text += &format!("To see a skipped rule again: {}\n", check_command(*place));
         }
     }
     text.trim_end().to_owned()
@@ -87,96 +94,102 @@ pub(super) fn one_line(Place { step, index, milestone }: Place) -> String {
     format!("milestone {number} of {count} in {}: {title} (`make next` explains it)", step.name)
 }
 
-/// Names the rule that a failed test checks, for `lab test`.
-pub(super) fn rule_and_section(place: Place, rule: &Rule) -> String {
-    let statement = wrap(rule.statement, "    it checks the rule: ", "        ", WIDTH_MAX);
-    format!("{statement}    read: {}\n", section(place))
+/// Names the rule that a run has proved broken, if there is one, for `lab test`.
+pub(crate) fn describe_broken_rule(case: &TestCase, run: &JobOutcome) -> String {
+    let Some((place, rule)) = broken_rule(case, run) else { return String::new() };
+    let label = match rule.purpose {
+        Purpose::Advice => "    advice that is not followed: ",
+        _ => "    broken rule: ",
+    };
+    wrap(rule.statement, label, "        ", WIDTH_MAX) + &format!("    read: {}\n", section(place))
+}
+
+/// Says where a task begins and what to read. Nothing has gone wrong, so it reports no failure.
+fn new_task(unmet: &Unmet) -> String {
+    let start = match unmet.run.record.failure.as_ref().filter(|failure| is_todo_panic(failure)) {
+        Some(todo) => format!("Begin at the `todo!` in {}:{}.", todo.file, todo.line),
+        None => format!(
+            "If you have already written it, this shows what is missing:\n    {}",
+            check_command(unmet.place)
+        ),
+    };
+    format!("{start}\n\nread:   {}\n", section(unmet.place))
 }
 
 /// Describes a failed check with the report of its run, and says what to do about it.
 pub(super) fn failed_check(checker: &Checker, unmet: &Unmet) -> String {
-    let Evidence::Failure(job, run) = &unmet.evidence else {
-        return with_advice(checker, unmet, brief_story(unmet));
+    let Unmet { place, requirement, job, run } = unmet;
+    let (report, broken) = (build_and_save_report(job, run), unmet.broken_rule());
+    let (skipped, name) = match requirement.subject {
+        Subject::Rule(rule) if broken == Some((*place, rule)) => ("this rule", rule.id),
+        Subject::Rule(_) => ("this test", job.case.name),
+        Subject::Official => ("the official tests", &*requirement.id),
+        Subject::Extra => ("the extra tests", &*requirement.id),
     };
-    let report = build_and_save_report(job, run);
-    let explanation = report.explanation(EXPLANATION_LINES_MAX);
-    let story = Story {
-        text: format!("The test `{}` shows:\n{explanation}", job.case.name),
-        report: report.file.map(|file| format!("report: {}\n", file.display())),
-    };
-    with_advice(checker, unmet, story)
+    // Without saved results, the earlier choices have to be repeated.
+    let earlier = checker.skipped.iter().filter(|_| checker.saved.is_none());
+    let names: Vec<String> = earlier.cloned().chain([name.replace(' ', "-")]).collect();
+    let mut text = heading(unmet) + &report.explanation(EXPLANATION_LINES_MAX);
+    text += &format!("\nTo go on without {skipped}, which leaves the milestone open:\n");
+    text += &format!("    {} ARGS=--skip={}\n\n", make_next(checker, place.step), names.join(","));
+    text.extend(report.file.map(|file| format!("report: {}\n", file.display())));
+    text += &format!("replay: {}\n", replay_command_for_outcome(job, run));
+    text.extend(broken.map(|(place, _)| format!("read:   {}\n", section(place))));
+    text
 }
 
 /// Describes a failed check with only the test's message.
 pub(super) fn failed_check_in_brief(unmet: &Unmet) -> String {
-    format!("{}{}replay: {}\n", rule_lines(unmet), brief_story(unmet).text, replay(unmet))
+    let lines = unmet.run.record.failure.iter().flat_map(|failure| failure.message.lines());
+    let mut text = heading(unmet);
+    text.extend(lines.take(MESSAGE_LINES_MAX).map(|line| wrapped(&shortened_line(line))));
+    text + &format!("replay: {}\n", replay_command_for_outcome(&unmet.job, &unmet.run))
 }
 
-/// What a test has seen.
-struct Story {
-    text: String,
-    /// The line that names the file with the full report, if there is one.
-    report: Option<String>,
-}
-
-/// Returns the story that needs no trace.
-fn brief_story(unmet: &Unmet) -> Story {
-    let text = match &unmet.evidence {
-        Evidence::OnlySkips { job, runs, reason } => format!(
-            "The test `{}` proves nothing, because all of its {runs} runs were skipped:\n{}",
-            job.case.name,
-            wrapped(reason)
-        ),
-        Evidence::Failure(job, run) => match &run.record.failure {
-            Some(failure) if is_todo_panic(failure) => format!(
-                "The test `{}` stops at the `todo!` in {}:{}.\n",
-                job.case.name, failure.file, failure.line
-            ),
-            failure => {
-                let lines = failure.iter().flat_map(|failure| failure.message.lines());
-                let line = |line| wrapped(&trace::truncate_with_ellipsis(line, 4 * WIDTH_MAX));
-                let message: String = lines.take(MESSAGE_LINES_MAX).map(line).collect();
-                format!("The test `{}` shows:\n{message}", job.case.name)
+/// Names the rule that a run has proved broken. Without such a rule, says what has happened.
+fn heading(unmet: &Unmet) -> String {
+    let test = unmet.job.case.name;
+    let Some((_, Rule { id, purpose, statement, .. })) = unmet.broken_rule() else {
+        return match unmet.run.record.failure.as_ref().map(|failure| failure.kind) {
+            Some(FailureKind::Panic) => format!("The code panics in the test `{test}`:\n"),
+            Some(FailureKind::Hang | FailureKind::Deadlock) => {
+                format!("The code hangs in the test `{test}`:\n")
             }
-        },
+            _ => format!("The test `{test}` fails:\n"),
+        };
     };
-    Story { text, report: None }
-}
-
-/// Puts the rule before a story, and the commands after it.
-fn with_advice(checker: &Checker, unmet: &Unmet, story: Story) -> String {
-    // Without saved results, the earlier choices have to be repeated.
-    let earlier = checker.skipped.iter().filter(|_| checker.saved.is_none());
-    let ids: Vec<&str> = earlier.chain([&unmet.id]).map(String::as_str).collect();
-    let skipped = if unmet.rule.is_some() { "this rule" } else { "the official tests" };
-    format!(
-        "{}{}\nTo go on without {skipped}, which leaves the milestone open:\n    {} ARGS=--skip={}\n\n\
-         {}replay: {}\nread:   {}\n",
-        rule_lines(unmet),
-        story.text,
-        make_next(checker, unmet.place.step),
-        ids.join(","),
-        story.report.unwrap_or_default(),
-        replay(unmet),
-        section(unmet.place),
-    )
-}
-
-/// Names the rule. A check can fail before it has arranged its race, so the lines do not claim that
-/// the rule is broken.
-fn rule_lines(unmet: &Unmet) -> String {
-    let heading = match unmet.evidence {
-        Evidence::Failure(..) => "The check of this rule fails",
-        Evidence::OnlySkips { .. } => "The situation that this rule is about never came about",
+    let verdict = match purpose {
+        Purpose::Safety => format!("The rule `{id}` is broken. Safety depends on it"),
+        Purpose::Progress => format!("The rule `{id}` is broken. Progress depends on it"),
+        Purpose::CourseTests => format!("The rule `{id}` is broken. The course demands it"),
+        Purpose::Advice => format!("The advice `{id}` is not followed. You may go on without it"),
     };
-    unmet.rule.map(|rule| format!("{heading}:\n{}", wrapped(rule.statement))).unwrap_or_default()
+    format!("{verdict}:\n{}The test `{test}` shows:\n", wrapped(statement))
 }
 
-fn replay(unmet: &Unmet) -> String {
-    match &unmet.evidence {
-        Evidence::Failure(job, run) => replay_command_for_outcome(job, run),
-        Evidence::OnlySkips { job, .. } => replay_command(job, Clock::Virtual, false),
+/// Lists the rules of some milestones that were not checked, and the advice that is not followed.
+pub(super) fn remarks(checker: &Checker, is_shown: impl Fn(Place) -> bool) -> String {
+    let mut text = String::new();
+    for unchecked in checker.unchecked.iter().filter(|it| is_shown(it.place)) {
+        text += "\nNot checked for this design:\n";
+        if let Subject::Rule(rule) = unchecked.subject {
+            text += &wrapped(rule.statement);
+        }
+        text += &wrapped(&unchecked.reason);
     }
+    for advice in checker.ignored_advice.iter().filter(|it| is_shown(it.place)) {
+        text += &format!("\n{}", failed_check_in_brief(advice));
+    }
+    text
+}
+
+/// Returns the command that checks only this milestone, and reports any failure in full.
+fn check_command(Place { step, milestone, .. }: Place) -> String {
+    let variables = variables_for_make_command();
+    if milestone.rules.is_empty() {
+        return format!("make test-{}{variables}", step.name);
+    }
+    format!("make next LAB={} ARGS=--milestone={}{variables}", step.lab().name, milestone.section)
 }
 
 fn section(place: Place) -> String {
@@ -191,19 +204,21 @@ fn make_next(checker: &Checker, step: &Step) -> String {
     }
 }
 
-/// Says which results are saved ones, and in Raft's own lab, whether the referee is off.
-fn notes(checker: &Checker, step: &Step) -> String {
-    let mut text = match checker.reused_count {
+/// Says how many results are saved ones.
+fn reuse_note(checker: &Checker) -> String {
+    match checker.reused_count {
         0 => String::new(),
         1 => "(1 test was not run again, because it has passed with this very code.)\n".to_owned(),
         count => format!(
             "({count} tests were not run again, because they have passed with this very code.)\n"
         ),
-    };
-    if let Some(note) = checker.unchecked_note.as_ref().filter(|_| step.lab().solution == "raft") {
-        text += &format!("\nnote: {}\n", note.trim_end());
     }
-    text
+}
+
+/// Says whether the referee is off, in Raft's own lab.
+fn referee_note(checker: &Checker, step: &Step) -> String {
+    let note = checker.unchecked_note.as_ref().filter(|_| step.lab().solution == "raft");
+    note.map(|note| format!("\nnote: {}\n", note.trim_end())).unwrap_or_default()
 }
 
 fn lab_heading(step: &Step) -> String {
@@ -215,16 +230,23 @@ fn lab_heading(step: &Step) -> String {
 /// tests have not run with the present code.
 fn earlier_step(checker: &Checker, step: &Step, is_deferred: bool) -> String {
     let all = milestones_of(step);
-    let open = all.iter().zip(1..).filter(|(it, _)| checker.has_skipped_rule(step, it));
-    let open: Vec<String> = open.map(|(_, number): (_, usize)| number.to_string()).collect();
-    let mut facts = match (&open[..], all.len()) {
-        ([], 1) if is_deferred => Vec::new(),
-        ([], 1) => vec!["the official tests pass".to_owned()],
-        ([], _) if is_deferred => vec!["its quick checks pass".to_owned()],
-        ([], count) => vec![format!("all {count} milestones reached")],
-        ([number], _) => vec![format!("milestone {number} is open, because you skipped a check")],
-        _ => vec![format!("milestones {} are open, because you skipped checks", open.join(", "))],
-    };
+    let mut facts = Vec::new();
+    for (milestone, number) in all.iter().zip(1_usize..) {
+        let state = match checker.mark_of(step, milestone) {
+            Mark::Reached => continue,
+            Mark::Unchecked => "not fully checked for this design",
+            Mark::Skipped => "open, because you skipped a check",
+        };
+        facts.push(format!("milestone {number} is {state}"));
+    }
+    if facts.is_empty() {
+        facts.extend(match (all.len(), is_deferred) {
+            (1, true) => None,
+            (1, false) => Some("the official tests pass".to_owned()),
+            (_, true) => Some("its quick checks pass".to_owned()),
+            (count, false) => Some(format!("all {count} milestones reached")),
+        });
+    }
     facts.extend(is_deferred.then(|| "the official tests passed with earlier code".to_owned()));
     format!("Part {}, {}: {}\n", step.name, step.title, facts.join("; "))
 }

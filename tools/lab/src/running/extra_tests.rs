@@ -137,11 +137,7 @@ impl ExtraTestResults {
             let rest = self.skipped_tests_text() + &slow.unwrap_or_default();
             return format!("beyond the course: {played} {tests} {pass} too\n{rest}");
         }
-        let points = if is_green {
-            " (the official result is not affected, but your solution breaks a rule)"
-        } else {
-            ""
-        };
+        let points = if is_green { " (the official result is not affected)" } else { "" };
         let count = self.failed.len();
         let fail = if count == 1 { "fails" } else { "fail" };
         let names = self.failed.iter().copied().collect::<Vec<_>>().join(", ");

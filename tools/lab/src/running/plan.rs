@@ -77,8 +77,8 @@ pub(crate) struct Plan {
     pub(crate) runs: NonZeroU64,
     /// Seed of the first run of every test.
     pub(crate) seed: u64,
-    /// If this is not empty, it has the seed of each of `cases`, and whether that run is strict.
-    listed_runs: Vec<(u64, bool)>,
+    /// If this is not empty, it has the seed of each of `cases`.
+    listed_seeds: Vec<u64>,
     pub(crate) clock: Clock,
     /// The number of parallel runs.
     pub(crate) jobs: NonZeroUsize,
@@ -142,7 +142,7 @@ impl Plan {
             cases: group_by_package(cases),
             runs: args.runs,
             seed: args.seed.unwrap_or_else(seed::random),
-            listed_runs: Vec::new(),
+            listed_seeds: Vec::new(),
             clock: args.clock,
             jobs: args.jobs.unwrap_or_else(cpu_core_count),
             timeout: args.timeout,
@@ -162,14 +162,14 @@ impl Plan {
         Ok(plan)
     }
 
-    /// Plans these runs on the virtual clock. Each has a test, a seed, and whether it is strict.
-    pub(crate) fn of_runs(runs: &[(TestCase, u64, bool)], jobs: Option<NonZeroUsize>) -> Self {
+    /// Plans these runs on the virtual clock. Each has a test and a seed.
+    pub(crate) fn of_runs(runs: &[(TestCase, u64)], jobs: Option<NonZeroUsize>) -> Self {
         Self {
             cases: runs.iter().map(|(case, ..)| *case).collect(),
             whole: Vec::new(),
             runs: NonZeroU64::MIN,
             seed: 0,
-            listed_runs: runs.iter().map(|(_, seed, strict)| (*seed, *strict)).collect(),
+            listed_seeds: runs.iter().map(|(_, seed)| *seed).collect(),
             clock: Clock::Virtual,
             jobs: jobs.unwrap_or_else(cpu_core_count),
             timeout: None,
@@ -209,9 +209,9 @@ impl Plan {
         }
         let place = usize::try_from(place).ok()?;
         let case = *cases.get(place)?;
-        let listed = self.listed_runs.get(place).copied();
-        let (seed, strict) = listed.unwrap_or((self.seed.wrapping_add(round), self.strict));
-        let strict = strict || case.kind.is_strict();
+        let listed = self.listed_seeds.get(place).copied();
+        let seed = listed.unwrap_or(self.seed.wrapping_add(round));
+        let strict = self.strict || case.kind.is_strict();
         Some(Job { index, case, seed, schedule: self.schedule, strict })
     }
 
@@ -227,7 +227,7 @@ impl Plan {
         // The official tests of real processes sleep for up to a minute, and their timing checks
         // have whole seconds to spare. The checks of rules, whose runs are listed, wait for events.
         // Some other extra tests have less time, so those stay in a queue.
-        let has_time = job.case.kind == TestKind::Official || !self.listed_runs.is_empty();
+        let has_time = job.case.kind == TestKind::Official || !self.listed_seeds.is_empty();
         let only_sleeps = has_time && !lab_of_part(job.case.part).programs.is_empty();
         if may_overlap && (job.case.kind == TestKind::Threaded || only_sleeps) {
             // These tests mostly wait, and should not delay other runs.

@@ -2,10 +2,10 @@
 
 use std::path::PathBuf;
 
-use milestones::{Milestone, Rule, milestones_of};
+use milestones::Milestone;
 use progress::{Attempt, Build, CodeVersion, FailingRun, Outcome, StepProgress, TestRecord};
 use protocol::{
-    Clock, TestCase, TestKind,
+    Clock, TestCase,
     course::{Lab, Step},
     shell::variables_for_make_command,
 };
@@ -14,31 +14,14 @@ use runner::{
     workspace::{self, WorkspaceKind},
 };
 
-use crate::running::{
-    plan::{Job, Plan},
-    replay::{is_hang, replay_command},
-    report::JobOutcome,
+use crate::{
+    next::requirements::{ignores_advice, is_official, official_tests, required_tests},
+    running::{
+        plan::{Job, Plan},
+        replay::{is_hang, replay_command},
+        report::JobOutcome,
+    },
 };
-
-/// Returns whether the test is one of those that decide whether its step passes.
-pub(crate) fn is_official(case: &TestCase) -> bool {
-    matches!(case.kind, TestKind::Official | TestKind::Threaded)
-}
-
-/// Returns the tests that decide whether a step passes.
-pub(crate) fn tests_of_step(step: &Step) -> Vec<TestCase> {
-    let mut tests = suites::cases();
-    tests.retain(|case| is_official(case) && step.contains_test(case.part, case.name));
-    tests
-}
-
-/// Returns the tests of one of a step's rules, or `None` if one of them has not been built.
-pub(crate) fn tests_of_rule(step: &Step, rule: &Rule) -> Option<Vec<TestCase>> {
-    let all = suites::all().iter().flat_map(|suite| &suite.listing.tests);
-    let of_step = all.filter(|case| step.parts.contains(&case.part));
-    let find = |name: &&str| milestones::find_test(step, name, of_step.clone(), |case| case.name);
-    rule.tests.iter().map(|name| find(name).copied()).collect()
-}
 
 /// The saved results of one of the learner's labs. A result that cannot be written is only shown as
 /// not run, so writing never fails.
@@ -70,24 +53,43 @@ impl SavedResults {
         StepProgress::read(&self.root, step, self.code())
     }
 
-    /// Remembers the seed of a run that has failed, or forgets the seed of one that has not.
+    /// Removes the records of tests that the step has stopped requiring since an update.
+    pub(crate) fn remove_obsolete_records(&self, step: &'static Step) {
+        let Some(tests) = self.code().and_then(|_| required_tests(step)) else { return };
+        for record in TestRecord::read_all(&self.root, step) {
+            if !tests.iter().any(|case| case.part == record.part && case.name == record.name) {
+                record.remove(&self.root, step).ok();
+            }
+        }
+    }
+
+    /// Remembers the seed of a run that has failed, or forgets the seed of one that has passed.
     pub(crate) fn save_run(&self, step: &Step, job: &Job, outcome: &JobOutcome) {
+        // With `--strict`, a warning ends an official test, which might have passed without it.
+        let is_warning =
+            job.strict && is_official(&job.case) && outcome.record.broken_rule.is_some();
+        if is_warning || outcome.is_framework_or_machine_fault() {
+            return;
+        }
         self.update(step, &job.case, |record, code| {
-            if outcome.passed() {
-                return record.remove_failure(job.seed, job.strict);
+            if outcome.passed() || ignores_advice(&job.case, outcome) {
+                return record.add_run_without_failure(job.seed, outcome.skip_reason().is_some());
             }
             // On the real clock a seed does not determine the run, so one is as good as several.
             if job.case.real_clock {
                 record.failing.clear();
             }
             let replay = replay_command(job, Clock::Virtual, false);
-            record.add_failure(FailingRun { code, seed: job.seed, strict: job.strict, replay });
+            record.add_failure(FailingRun { code, seed: job.seed, was_skipped: false, replay });
         });
     }
 
-    /// Saves that a test has passed all the runs that a milestone requires of it.
-    pub(crate) fn save_pass(&self, step: &Step, case: &TestCase) {
-        self.update(step, case, |record, code| record.passed_with = Some(code));
+    /// Saves that a test has completed the runs that a milestone requires of it. `is_proven` says
+    /// whether they have shown that its rule is kept.
+    pub(crate) fn save_pass(&self, step: &Step, case: &TestCase, is_proven: bool) {
+        self.update(step, case, |record, code| {
+            (record.passed_with, record.is_unproven) = (Some(code), !is_proven);
+        });
     }
 
     fn update(
@@ -102,7 +104,7 @@ impl SavedResults {
         edit(&mut record, code);
         if record != old {
             let decides_step = is_official(case) && step.contains_test(case.part, case.name);
-            record.official_count = decides_step.then(|| tests_of_step(step).len());
+            record.official_count = decides_step.then(|| official_tests(step).len());
             record.save(&self.root, step).ok();
         }
     }
@@ -134,7 +136,7 @@ pub(crate) struct ResultSaver(Vec<TestedStep>);
 struct TestedStep {
     step: &'static Step,
     results: SavedResults,
-    /// The step's official tests, and the tests of its rules.
+    /// The tests that the step's milestones require.
     tests: Vec<TestCase>,
 }
 
@@ -148,10 +150,9 @@ impl ResultSaver {
             let Some(results) = is_tested.then(|| SavedResults::open(step.lab())).flatten() else {
                 continue;
             };
-            let rules = milestones_of(step).iter().flat_map(|milestone| milestone.rules);
-            let mut tests = tests_of_step(step);
-            tests.extend(rules.filter_map(|rule| tests_of_rule(step, rule)).flatten());
+            let tests = required_tests(step).unwrap_or_else(|| official_tests(step));
             if plan.cases.iter().any(|case| tests.contains(case)) {
+                results.remove_obsolete_records(step);
                 results.mark_as_tested_last(step);
                 steps.push(TestedStep { step, results, tests });
             }
@@ -159,10 +160,10 @@ impl ResultSaver {
         Self(steps)
     }
 
-    /// Saves one run, unless its failure may be due to the machine, the framework or `--timeout`.
+    /// Saves one run, unless its failure may be due to `--timeout`.
     pub(crate) fn save(&self, plan: &Plan, job: &Job, outcome: &JobOutcome) {
         let is_cut_short = outcome.record.failure.as_ref().is_some_and(is_hang);
-        if outcome.is_framework_or_machine_fault() || (is_cut_short && plan.timeout.is_some()) {
+        if is_cut_short && plan.timeout.is_some() {
             return;
         }
         for TestedStep { step, results, .. } in
@@ -171,7 +172,7 @@ impl ResultSaver {
             results.save_run(step, job, outcome);
             // The extra tests of a rule need several runs, which only `lab next` counts.
             if is_official(&job.case) && outcome.passed() && outcome.skip_reason().is_none() {
-                results.save_pass(step, &job.case);
+                results.save_pass(step, &job.case, true);
             }
         }
     }

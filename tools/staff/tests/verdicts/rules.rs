@@ -2,11 +2,12 @@
 //!
 //! The patch `violations/CRATE.patch` plants the violations in the classic solution of a lab. Each
 //! is a switch `mistake("ID")` or `mistake("ID/variant")`, where `ID` is the rule that it breaks.
-//! `make check-rule RULE=ID` checks only that rule, and prints the screens.
+//! A switch `design("NAME")` selects another correct design, which must finish its lab.
+//! `make check-rule RULE=ID` checks only that rule, and prints the screens. `RULE=CRATE` checks a lab.
 
 use std::{collections::BTreeSet, env, fs, path::Path, process::Command, thread};
 
-use milestones::{Milestone, Rule, milestones_of};
+use milestones::{Milestone, Purpose, Rule, milestones_of};
 use protocol::course::{self, LABS, Lab, Step};
 use regex_lite::Regex;
 use test_support::{includes_repetitions, output_to_string};
@@ -16,7 +17,7 @@ use crate::{build_lab_program, classic_crates, mapreduce, patch_file, workspace}
 /// The first seeds of the checks. They are so far apart that no two checks share a run.
 const STARTING_SEEDS: [u64; 3] = [1, 101, 201];
 
-/// Returns the ID of the rule that `make check-rule` has selected.
+/// Returns the rule or the crate that `make check-rule` has selected.
 fn selected_rule() -> Option<String> {
     env::var("RULE").ok().filter(|id| !id.is_empty())
 }
@@ -28,12 +29,25 @@ fn rules_of(lab: &'static Lab) -> Vec<(&'static Step, &'static Milestone, &'stat
     milestones.flat_map(|(step, it)| it.rules.iter().map(move |rule| (step, it, rule))).collect()
 }
 
+/// Returns the names that match the regular expression `name`, among the switches of one `kind`.
+fn switches(lab: &Lab, kind: &str, name: &str) -> BTreeSet<String> {
+    let patch = fs::read_to_string(patch_file(&format!("violations/{}", lab.solution)));
+    let switch = Regex::new(&format!(r#"{kind}\("({name})"\)"#));
+    let (patch, switch) = (patch.unwrap_or_default(), switch.expect("the expression is valid"));
+    switch.captures_iter(&patch).map(|found| found[1].to_owned()).collect()
+}
+
 /// Returns the names of the switches that violate a rule of `lab`.
 fn violations_of(lab: &Lab, rule: &Rule) -> BTreeSet<String> {
-    let patch = fs::read_to_string(patch_file(&format!("violations/{}", lab.solution)));
-    let switch = Regex::new(&format!(r#"mistake\("({}(?:/[^"]+)?)"\)"#, rule.id));
-    let (patch, switch) = (patch.unwrap_or_default(), switch.expect("an ID is a plain word"));
-    switch.captures_iter(&patch).map(|found| found[1].to_owned()).collect()
+    switches(lab, "mistake", &format!(r#"{}(?:/[^"]+)?"#, rule.id))
+}
+
+/// Runs `lab next` with this build and this switch, and returns its exit status and its screen.
+fn next(program: &Path, arguments: &str, switch: (&str, &str)) -> (Option<i32>, String) {
+    let mut command = Command::new(program);
+    command.arg("next").args(arguments.split(' ')).envs([switch]).current_dir(workspace());
+    let output = command.output().expect("lab can be started");
+    (output.status.code(), output_to_string(&[output.stdout, output.stderr].concat()))
 }
 
 /// One run of the checks of a milestone.
@@ -47,25 +61,21 @@ pub(crate) struct Trial {
 
 impl Trial {
     /// Runs the checks with this build of `lab`. Returns the screen if it is wrong: a correct
-    /// solution must pass, and with a violation, the first rule that fails must be its own.
+    /// solution must keep every rule, and with a violation, the run must prove its own rule broken.
     pub(crate) fn find_fault(&self, program: &Path) -> Option<String> {
         let Self { step, milestone, violation, seed } = self;
         let (mistake, code, expected) = match violation {
-            Some((name, rule)) => {
-                (&name[..], 1, format!("The check of this rule fails: {}", rule.statement))
+            Some((name, rule)) if rule.purpose == Purpose::Advice => {
+                (&name[..], 0, format!("The advice `{}` is not followed", rule.id))
             }
-            None => ("", 0, format!("passed {} {}", step.name, milestone.title)),
+            Some((name, rule)) => (&name[..], 1, format!("The rule `{}` is broken", rule.id)),
+            None => ("", 0, format!("passed  {}  {}", step.name, milestone.title)),
         };
-        let output = Command::new(program)
-            .args(["next", &format!("{}-{}", step.lab().edition.year(), step.name)])
-            .args(["--milestone", milestone.section, "--seed", &seed.to_string()])
-            .env("MISTAKE", mistake)
-            .current_dir(workspace())
-            .output()
-            .expect("lab can be started");
-        let screen = output_to_string(&output.stdout) + &output_to_string(&output.stderr);
-        let unwrapped = screen.split_whitespace().collect::<Vec<_>>().join(" ");
-        let is_right = output.status.code() == Some(code) && unwrapped.contains(&expected);
+        let (year, anchor) = (step.lab().edition.year(), milestone.section);
+        let arguments = format!("{year}-{} --milestone {anchor} --seed {seed}", step.name);
+        let (status, screen) = next(program, &arguments, ("MISTAKE", mistake));
+        let has_false_advice = violation.is_none() && screen.contains("The advice `");
+        let is_right = status == Some(code) && screen.contains(&expected) && !has_false_advice;
         let solution =
             violation.as_ref().map_or("correct code".into(), |_| format!("MISTAKE={mistake}"));
         let report = format!("--- {}, {solution}, seed {seed}:\n{screen}", step.name);
@@ -79,7 +89,8 @@ impl Trial {
 /// Returns the trials of a lab: each milestone on correct code, and each violation of its rules.
 fn trials_of(lab: &'static Lab, seed: u64) -> Vec<Trial> {
     let mut trials: Vec<Trial> = Vec::new();
-    let is_selected = |rule: &Rule| selected_rule().is_none_or(|id| id == rule.id);
+    let is_selected =
+        |rule: &Rule| selected_rule().is_none_or(|id| id == rule.id || id == lab.solution);
     for (step, milestone, rule) in rules_of(lab).into_iter().filter(|it| is_selected(it.2)) {
         if trials.last().is_none_or(|last| last.milestone != milestone) {
             trials.push(Trial { step, milestone, violation: None, seed });
@@ -150,4 +161,28 @@ fn correct_code_keeps_each_rule_and_its_violations_fail_it() {
         }
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
+}
+
+#[test]
+fn every_other_design_finishes_its_lab() {
+    let is_selected = |lab: &&Lab| selected_rule().is_none_or(|name| name == lab.solution);
+    let labs = LABS.iter().filter(|lab| course::lab_of_crate(lab.solution) == Some(lab));
+    for lab in labs.filter(is_selected) {
+        let designs = switches(lab, "design", r#"[^"]+"#);
+        let program = match (designs.is_empty(), lab.simulated) {
+            (true, _) => continue,
+            (false, true) => build_lab_program(classic_crates(), lab),
+            (false, false) => mapreduce::classic().to_owned(),
+        };
+        assert_no_faults(designs.iter(), |name| {
+            let (status, screen) =
+                next(&program, &format!("{} --seed 1", lab.name), ("DESIGN", name));
+            let report = format!("--- DESIGN={name}:\n{screen}");
+            if selected_rule().is_some() {
+                println!("\n{report}");
+            }
+            // A new task is no failure, so only the checklist shows that a milestone is open.
+            (status != Some(0) || screen.contains("[>]")).then_some(report)
+        });
+    }
 }

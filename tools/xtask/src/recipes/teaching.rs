@@ -240,7 +240,9 @@ pub(crate) fn check_grade(request: &MakeInvocation) -> Result {
 pub(crate) fn check_rule(request: &MakeInvocation) -> Result {
     let id = request.require("RULE", "make check-rule RULE=one-vote-per-term")?;
     let rules = course::STEPS.iter().flat_map(milestones::milestones_of).flat_map(|it| it.rules);
-    if rules.into_iter().all(|rule| id != rule.id) {
+    if rules.into_iter().all(|rule| id != rule.id)
+        && course::LABS.iter().all(|lab| id != lab.solution)
+    {
         return Err(Failure::usage_error(format!(
             "there is no rule `{}`; the IDs are in tools/milestones/src",
             id.display()
