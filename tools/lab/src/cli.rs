@@ -145,7 +145,7 @@ pub(super) struct NextArgs {
     /// Maximum number of parallel runs [default: the number of cores]
     #[arg(long, value_name = "J")]
     pub(super) jobs: Option<NonZeroUsize>,
-    /// Go on without these rules, until they hold; their milestones stay open
+    /// Go on without these rules, or the rules of these tests, until they hold; their milestones stay open
     #[arg(long, value_name = "RULE", value_delimiter = ',')]
     pub(super) skip: Vec<String>,
     /// Try the rules of every milestone, even after a failure, list the results, and save nothing

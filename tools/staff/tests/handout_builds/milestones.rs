@@ -25,7 +25,7 @@ pub(super) fn check_blank_lab(workspace: &Workspace, lab: Lab) {
     let (task, section) = (make_next(workspace, lab, 0, &[]), format!("#{}", first.section));
     assert_contains_all(&task, &[first.title, "Milestone 1 is next.", step.page, &section]);
     let again = make_next(workspace, lab, 0, &[]);
-    assert_contains_all(&again, &["Milestone 1 is next.", "--skip=", "replay: make "]);
+    assert!(again.contains("Milestone 1 is next.") && !again.contains("--skip="), "{again}");
     if lab.name() == "mr" {
         assert_readme_shows(workspace, &task);
     }

@@ -3,7 +3,7 @@
 mod saved_results;
 mod stand_in;
 
-use progress::{Standing, checklist};
+use progress::{Mark, Standing, checklist};
 use test_support::assert_contains_all;
 
 use self::stand_in::{RAFT, Workspace, rule_of_milestone, source};
@@ -28,7 +28,8 @@ fn a_rule_must_hold_on_four_seeds_and_its_screen_tells_the_story() {
         &unwrapped(&screen),
         &[
             "Milestone 2 has passed before, but fails now.",
-            &format!("The check of this rule fails: {}", rule.statement),
+            &format!("The rule `{}` is broken.", rule.id),
+            rule.statement,
             "The request was late. An entry was lost.",
             &format!("replay: make test-2A TEST={test} SEED=13 read: "),
             &format!(".md#{} then: make next", milestone.section),
@@ -47,12 +48,62 @@ fn a_skipped_run_is_replaced_and_never_passes() {
     workspace.edit(RAFT, &(source(&format!("{test}:*"), "skip") + &source("*:6", "fail")));
     assert_contains_all(&workspace.expect(1, &check), &["SEED=6\n"]);
 
-    workspace.edit(RAFT, &source(&format!("{test}:*"), "skip"));
-    let expected = ["never came about", "all of its 16 runs were skipped", "no tie"];
-    assert_contains_all(&workspace.expect(1, &check), &expected);
     assert!(!workspace.root().join(".progress/2022-2A").exists(), "`--milestone` saves nothing");
-    assert_contains_all(&workspace.expect(0, "next 2A"), &["[>] 1. ", "never came about"]);
-    assert_contains_all(&workspace.expect(1, "next 2A --all"), &["FAILED  2A", "passed  2A"]);
+}
+
+#[test]
+fn a_rule_whose_situation_is_rare_is_neither_a_tick_nor_a_task() {
+    let (workspace, (milestone, rule, test)) = (Workspace::new(false), rule_of_milestone(0));
+    let later = source(&format!("{}:*", rule_of_milestone(1).2), "todo");
+    for (result, passes, count) in [("skip", "0", 0), ("skip", "9", 1), ("judge_nothing", "0", 0)] {
+        let design = source(&format!("{test}:*"), result) + &source(&format!("*:{passes}"), "pass");
+        workspace.edit(RAFT, &(design + &later));
+        let screen = unwrapped(&workspace.expect(0, "next 2A --seed=1"));
+        let reason = format!("in {count} of 16 runs: no tie");
+        assert_contains_all(&screen, &["[?] 1. ", "[>] 2. ", rule.statement, &reason]);
+        assert_eq!(workspace.progress().mark_of(milestone), Mark::Unchecked);
+        assert_eq!(workspace.progress().standing_of_milestone(milestone), Standing::Passes);
+    }
+    assert_contains_all(&workspace.expect(0, "next 2A"), &["[?] 1. ", "no tie"]);
+    assert_contains_all(&workspace.expect(1, "next 2A --all"), &["open    2A", "no tie"]);
+    workspace.edit(RAFT, &later);
+    assert_contains_all(&workspace.expect(0, "next 2A"), &["[x] 1. "]);
+    assert_eq!(workspace.progress().mark_of(milestone), Mark::Reached);
+}
+
+#[test]
+fn a_screen_names_only_the_rule_that_the_run_has_broken() {
+    let (workspace, (milestone, rule, test)) = (Workspace::new(true), rule_of_milestone(1));
+    let (first_milestone, first_rule, _) = rule_of_milestone(0);
+    workspace.expect(0, "next 2A");
+    for (result, expected) in [
+        ("fail_in_set_up", ["fails:", "An entry was lost."]),
+        ("panic", ["The code panics", "index out of bounds"]),
+        ("hang", ["The code hangs", "no progress"]),
+        ("break_first_rule", [first_rule.statement, first_milestone.section]),
+    ] {
+        workspace.edit(RAFT, &source(&format!("{test}:*|TestFirst2A:*"), result));
+        let screens =
+            ["next 2A", "test 2A"].map(|command| unwrapped(&workspace.expect(1, command)));
+        assert_contains_all(&screens[0], &[expected[0], expected[1], &format!("--skip={test}")]);
+        for kept in [rule.id, rule.statement, milestone.section] {
+            assert!(!screens.concat().contains(kept), "`{kept}` in {screens:#?}");
+        }
+    }
+    workspace.expect(1, &format!("next 2A --skip={test}"));
+    assert_eq!(workspace.progress().skipped, [rule.id]);
+}
+
+#[test]
+fn a_part_is_not_finished_while_a_quick_extra_test_fails() {
+    let (workspace, rule) = (Workspace::new(true), rule_of_milestone(0).1);
+    workspace.edit(RAFT, &source("TestOther2A:*", "break_first_rule"));
+    assert_contains_all(&workspace.expect(1, "next 2A"), &[rule.id, "--skip=extra-tests-2A"]);
+    assert!(workspace.progress().status().passes());
+    assert_eq!(workspace.progress().standing_of_final_tests(), Standing::Open);
+    workspace.expect(0, "next 2A --skip=extra-tests-2A");
+    workspace.edit(RAFT, &source("TestOther2A:*", "skip"));
+    assert_contains_all(&workspace.expect(0, "next 2A"), &["milestones reached"]);
 }
 
 #[test]
@@ -61,13 +112,15 @@ fn a_skipped_rule_leaves_its_milestone_open_until_it_holds() {
     let broken = source(&format!("{test}:*|{}:*", rule_of_milestone(2).2), "fail");
     workspace.edit(RAFT, &broken);
     let option = format!("--skip={}", rule.id);
-    assert_contains_all(&workspace.expect(0, "next 2A"), &[&format!("make next ARGS={option}\n")]);
+    workspace.expect(0, "next 2A");
+    workspace.edit(RAFT, &(broken + "# an attempt\n"));
+    assert_contains_all(&workspace.expect(1, "next 2A"), &[&format!("make next ARGS={option}\n")]);
     let open = format!("  [ ] 1. {} (open: you skipped a check)\n  [x] 2. ", milestone.title);
     for command in [&format!("next 2A {option}"), "next 2A"] {
         assert_contains_all(&workspace.expect(0, command), &[&open, "[>] 3. "]);
     }
     let progress = workspace.progress();
-    assert_contains_all(&checklist(progress.step, 2, |it| progress.has_skipped_rule(it)), &[&open]);
+    assert_contains_all(&checklist(progress.step, 2, |it| progress.mark_of(it)), &[&open]);
 
     workspace.edit(RAFT, &source(&format!("{test}:*"), "fail"));
     assert_contains_all(&workspace.expect(0, "next 2A"), &["election: milestone 1 is open"]);
@@ -84,13 +137,16 @@ fn a_panic_or_a_hang_is_a_failure_even_in_a_new_milestone() {
         ("panic", 1, ["not reached yet", "index out of bounds", "its code is missing"]),
         ("hang", 1, ["not reached yet", "no progress", "report: "]),
         ("todo", 0, ["is next", "the `todo!` in raft/src/lib.rs:7", "[>] 2. "]),
-        ("fail", 0, ["is next", "An entry was lost.", "[>] 2. "]),
+        ("fail", 0, ["is next", "ARGS=--milestone=", "[>] 2. "]),
     ] {
         let workspace = Workspace::new(true);
         workspace.edit(RAFT, &source(&format!("{test}:*"), result));
         for _ in 0..2 {
             let screen = workspace.expect(code, "next 2A");
-            assert_contains_all(&screen, &[&expected[..], &["replay: make test-2A"]].concat());
+            assert_contains_all(&screen, &[&expected[..], &[".md#"]].concat());
+            for of_failure in ["replay: ", "--skip", "test `"] {
+                assert_eq!(screen.contains(of_failure), code == 1, "{screen}");
+            }
         }
         if result == "fail" {
             workspace.edit(RAFT, &(source(&format!("{test}:*"), result) + "# an attempt\n"));
@@ -100,11 +156,13 @@ fn a_panic_or_a_hang_is_a_failure_even_in_a_new_milestone() {
 }
 
 #[test]
-fn the_screen_says_when_the_referee_is_off() {
+fn the_screen_says_that_the_referee_is_off_only_once_the_rules_hold() {
     let (workspace, [first, second]) = (Workspace::new(true), [0, 1].map(rule_of_milestone));
     let unknown_message = source(&format!("{}:*", first.2), "unchecked");
-    workspace.edit(RAFT, &(unknown_message + &source(&format!("{}:*", second.2), "fail")));
-    assert_contains_all(&workspace.expect(0, "next 2A"), &["[>] 2. ", "note: the rules of Figure"]);
+    workspace.edit(RAFT, &(unknown_message.clone() + &source(&format!("{}:*", second.2), "fail")));
+    assert!(!workspace.expect(0, "next 2A").contains("note:"));
+    workspace.edit(RAFT, &unknown_message);
+    assert_contains_all(&workspace.expect(0, "next 2A"), &["note: the rules of Figure"]);
 }
 
 #[test]
@@ -121,7 +179,7 @@ fn official_tests_of_a_finished_part_wait_until_the_present_part_passes() {
     assert!(
         workspace.seeds_of("TestSecond2A").is_empty() && !screen.contains("milestones reached")
     );
-    assert_eq!(workspace.progress().standing_of_official_tests(), Standing::PassedEarlier);
+    assert_eq!(workspace.progress().standing_of_final_tests(), Standing::PassedEarlier);
 
     workspace.edit(RAFT, &regression);
     assert_contains_all(&workspace.expect(1, "next 2"), &["passed before", "TEST=TestSecond2A"]);
@@ -131,12 +189,12 @@ fn official_tests_of_a_finished_part_wait_until_the_present_part_passes() {
 #[test]
 fn when_an_official_test_fails_a_failed_rule_comes_first() {
     let (workspace, (milestone, rule, test)) = (Workspace::new(false), rule_of_milestone(0));
-    workspace.edit(RAFT, &source(&format!("TestFirst2B:*|{test}:3"), "panic"));
+    workspace.edit(RAFT, &source(&format!("TestFirst2B:*|{test}:3"), "fail"));
     assert_contains_all(
         &unwrapped(&workspace.expect(1, "test 2B --seed=1")),
         &[
             "--- FAIL: TestFirst2B",
-            &format!("first: the extra test {test} it checks the rule: {}", rule.statement),
+            &format!("first: the extra test {test} broken rule: {}", rule.statement),
             milestone.section,
             "runs: 1 passed, 1 failed",
         ],

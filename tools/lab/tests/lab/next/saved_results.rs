@@ -83,11 +83,88 @@ fn nothing_is_saved_if_a_file_or_its_folder_is_replaced_during_the_build() {
 }
 
 #[test]
-fn files_of_an_earlier_release_and_damaged_files_are_ignored() {
-    let (workspace, (milestone, _, test)) = (Workspace::new(true), rule_of_milestone(0));
+fn a_warning_in_a_strict_run_is_not_saved_as_an_official_failure() {
+    let workspace = Workspace::new(false);
+    workspace.edit(RAFT, &source("TestFirst2A:7", "warn"));
+    workspace.expect(0, "test TestFirst2A TestSecond2A --seed=1");
+    workspace.expect(1, "test TestFirst2A --seed=7 --strict");
+    assert!(workspace.progress().status().passes());
+}
+
+#[test]
+fn a_failing_seed_that_is_skipped_is_kept_but_holds_nobody_back() {
+    let (workspace, (milestone, _, test)) = (Workspace::new(false), rule_of_milestone(0));
+    let edit = |result| workspace.edit(RAFT, &source(&format!("{test}:3"), result));
+    edit("panic");
+    workspace.expect(1, "next 2A --seed=1");
+    edit("skip");
+    workspace.expect(0, "next 2A --seed=100");
+    assert_eq!(workspace.progress().standing_of_milestone(milestone), Standing::Passes);
+    edit("panic");
+    assert_contains_all(&workspace.expect(1, "next 2A --seed=100"), &["SEED=3\n"]);
+}
+
+#[test]
+fn results_follow_the_sources_if_cargo_lists_them_relative_to_another_folder() {
+    let workspace = Workspace::new(true);
+    let folder = workspace.root().file_name().expect("the workspace has a name").display();
+    for (base, is_saved) in [("unknown".to_owned(), false), (folder.to_string(), true)] {
+        workspace.write("programs/raft-suite.d", &format!("raft-suite: {base}/{RAFT}"));
+        workspace.edit(RAFT, "");
+        workspace.expect(0, "test 2A");
+        assert_eq!(workspace.progress().status().passes(), is_saved, "{base}");
+        workspace.write(RAFT, "# changed");
+        assert!(!workspace.progress().status().passes(), "{base}");
+    }
+}
+
+#[test]
+fn passes_of_format_1_count_as_passes_with_earlier_code() {
+    let (workspace, [first, second]) = (Workspace::new(true), [0, 1].map(rule_of_milestone));
+    let write = |name: &str, text| workspace.write(&format!(".progress/2022-2A/{name}"), text);
+    write(&format!("milestone-{}", first.0.section), "reached 123 1 ");
+    write(&format!("milestone-{}", second.0.section), "failed 123 1 a report\nof two lines");
+    let standings = [first.0, second.0].map(|it| workspace.progress().standing_of_milestone(it));
+    assert_eq!(standings, [Standing::PassedEarlier, Standing::Open]);
+    for (name, text, had_passed) in [
+        ("0", "123 0 2 true make test-2A TEST=TestFirst2A SEED=1", false),
+        ("1", "123 1 2 false make test-2A TEST=TestSecond2A SEED=1", false),
+        ("1", "123 1 2 true make test-2A TEST=TestSecond2A SEED=1", true),
+    ] {
+        write(name, text);
+        assert_eq!(workspace.progress().status(), Status::Outdated { had_passed }, "{text}");
+    }
+    workspace.edit(RAFT, &source("*", "fail"));
+    assert_contains_all(&workspace.expect(1, "next 2A"), &["Milestone 1 has passed before"]);
+    workspace.expect(1, "test TestFirst2A");
+    assert!(!workspace.progress().had_passed());
+}
+
+#[test]
+fn records_of_format_2_are_read_and_those_of_removed_tests_are_dropped() {
+    let workspace = Workspace::new(false);
+    let records = [
+        ("TestFirst2A", "123\n"),
+        ("TestSecond2A", "\n123 77 true make\n"),
+        ("TestGone2A", "123\n"),
+    ];
+    for (test, results) in records {
+        let file = format!(".progress/2022-2A/2A-{test}.test");
+        workspace.write(&file, &format!("2A\n{test}\n3\n{results}"));
+    }
+    let progress = workspace.progress();
+    let standing = progress.record("2A", "TestFirst2A").map(|it| progress.standing_of(it));
+    assert_eq!(standing, Some(Standing::PassedEarlier));
+    workspace.expect(0, "next 2A");
+    assert_eq!(workspace.seeds_of("TestSecond2A"), [77]);
+    assert_eq!(workspace.progress().standing_of_final_tests(), Standing::Passes);
+}
+
+#[test]
+fn damaged_files_are_ignored() {
+    let (workspace, test) = (Workspace::new(true), rule_of_milestone(0).2);
     let folder = ".progress/2022-2A";
-    workspace.write(&format!("{folder}/0"), "123 0 1 true make test-2A TEST=TestFirst2A SEED=1");
-    workspace.write(&format!("{folder}/milestone-{}", milestone.section), "reached 123 1 ");
+    workspace.write(&format!("{folder}/0"), "123 rubbish");
     workspace.write(&format!("{folder}/2A-{test}.test"), "2A\nrubbish");
     workspace.write(".progress/builds/raft-suite", "rubbish");
     assert_eq!(workspace.progress().status(), Status::NotRun);

@@ -12,10 +12,11 @@ use std::{
     time::Duration,
 };
 
-use milestones::{Milestone, Rule, milestones_of};
+use milestones::{Milestone, Purpose, Rule, milestones_of};
 use progress::{BuildStart, CodeVersion, StepProgress};
 use protocol::{
-    Failure, FailureKind, LIST_ARGUMENT, Section, TestCase, TestKind, TestListing,
+    Failure, FailureKind, JudgedRule, Judgement, LIST_ARGUMENT, Section, TestCase, TestKind,
+    TestListing,
     course::{Step, steps_selected_by},
 };
 use serde_json::json;
@@ -30,10 +31,11 @@ pub(super) fn step(name: &str) -> &'static Step {
     steps_selected_by(&format!("2022-{name}")).next().expect("the step exists")
 }
 
-/// Returns a milestone of 2A, its last rule, and the first test of that rule.
+/// Returns a milestone of 2A, its last rule that is not advice, and the first test of that rule.
 pub(super) fn rule_of_milestone(index: usize) -> (&'static Milestone, &'static Rule, String) {
     let milestone = &milestones_of(step("2A"))[index];
-    let rule = milestone.rules.last().expect("the milestone has a rule");
+    let rule = milestone.rules.iter().rfind(|rule| rule.purpose != Purpose::Advice);
+    let rule = rule.expect("the milestone has a rule");
     (milestone, rule, format!("{}2A", rule.tests[0]))
 }
 
@@ -133,14 +135,14 @@ impl Workspace {
     }
 }
 
-/// Returns the tests of all rules of Lab 2, and two official tests for each part.
+/// Returns the tests of all rules of Lab 2, and for each part two official tests and an extra one.
 fn listing(real_clock: bool) -> TestListing {
     let mut tests = Vec::new();
     for step in step("2A").lab().steps() {
         let rules = milestones_of(step).iter().flat_map(|milestone| milestone.rules);
         let extra = rules.flat_map(|rule| rule.tests).map(|name| (*name, TestKind::Extra));
         let official = ["TestFirst", "TestSecond"].map(|name| (name, TestKind::Official));
-        for (name, kind) in extra.chain(official) {
+        for (name, kind) in extra.chain(official).chain([("TestOther", TestKind::Extra)]) {
             let (name, early) = (&*format!("{name}{}", step.name).leak(), kind == TestKind::Extra);
             let part = step.name;
             tests.push(TestCase { part, name, function: name, title: "", kind, real_clock, early });
@@ -166,25 +168,38 @@ result=pass
 fn tail_of_suite() -> String {
     let failure = |kind, message: &str, file: &str| {
         let failure = Failure::new(kind, message.to_owned(), 1.0);
-        ("failure", json!(Failure { file: file.to_owned(), line: 7, ..failure }))
+        Failure { file: file.to_owned(), line: 7, ..failure }
     };
+    let check = failure(FailureKind::Check, "The request was late.\nAn entry was lost.", "a.rs");
+    let first_rule = JudgedRule::Other(rule_of_milestone(0).1.id.to_owned());
+    let (kept, no_tie) = (Judgement::Kept, Judgement::NotArranged("no tie".into()));
+    let skipped = [Section::skipped("a test".into(), "no tie", 1.0)];
     let results = [
-        ("pass", ("warning", json!(null))),
-        ("fail", failure(FailureKind::Check, "The request was late.\nAn entry was lost.", "a.rs")),
-        ("panic", failure(FailureKind::Panic, "index out of bounds", RAFT)),
-        ("todo", failure(FailureKind::Panic, "not yet implemented", RAFT)),
-        ("hang", failure(FailureKind::Hang, "no progress", "")),
-        ("skip", ("sections", json!([Section::skipped("a test".into(), "no tie", 1.0)]))),
-        ("unchecked", ("unchecked", json!("the rules of Figure 2 were not checked"))),
+        ("pass", json!({"judgement": kept})),
+        ("fail", json!({"failure": check, "judgement": Judgement::Broken(JudgedRule::Own)})),
+        ("break_first_rule", json!({"failure": check, "judgement": Judgement::Broken(first_rule)})),
+        ("fail_in_set_up", json!({"failure": check})),
+        ("warn", json!({"failure": check, "broken_rule": "RequestVote 2"})),
+        ("panic", json!({"failure": failure(FailureKind::Panic, "index out of bounds", RAFT)})),
+        ("todo", json!({"failure": failure(FailureKind::Panic, "not yet implemented", RAFT)})),
+        ("hang", json!({"failure": failure(FailureKind::Hang, "no progress", "")})),
+        ("skip", json!({"sections": skipped, "judgement": no_tie})),
+        ("judge_nothing", json!({"judgement": no_tie})),
+        (
+            "unchecked",
+            json!({"unchecked": "the rules of Figure 2 were not checked", "judgement": kept}),
+        ),
     ];
     let mut text = "case $result in\n".to_owned();
-    for (result, (key, value)) in results {
+    for (result, fields) in results {
         let mut record = json!({
             "nonce": "'$nonce'", "part": "'$part'", "test": "'$test'", "seed": "SEED",
             "clock": "virtual", "sections": [], "seconds": 1.0, "wall_seconds": 0.0,
             "trace_events": 0,
         });
-        record[key] = value;
+        for (key, value) in fields.as_object().expect("the fields are an object") {
+            record[key] = value.clone();
+        }
         let line = json!({ "done": record }).to_string().replace("\"SEED\"", "'$seed'");
         text += &format!("{result}) printf '%s\\n' '{line}' >&0;;\n");
     }
