@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use protocol::course::Edition;
+use course::Edition;
 
 use crate::{Files, HandoutScope, Lab, markers::rename_steps, references::is_page};
 

@@ -9,11 +9,8 @@ use clap::{
     Args, ValueEnum,
     builder::{PossibleValue, PossibleValuesParser},
 };
-use protocol::course::Edition;
-use runner::{
-    exit::{PASSED, USAGE_ERROR},
-    output::print_note,
-};
+use course::Edition;
+use xtask::exit::{PASSED, USAGE_ERROR};
 
 use crate::{Error, HandoutScope, HandoutStyle, KvraftKind, Lab, PublicGradingRules, update};
 
@@ -103,15 +100,12 @@ impl Options {
 /// Writes the requested handout, with a course's rules if given, and returns the exit code.
 ///
 /// # Errors
-/// Fails if standard output cannot be written.
+/// Fails if the output cannot be written.
 pub fn hand_out(options: &Options, rules: Option<&PublicGradingRules>) -> io::Result<u8> {
     let write = if options.update { update::update } else { crate::hand_out };
     match options.scope().and_then(|scope| write(&scope, rules, &options.dir)) {
         Ok(message) => io::stdout().write_all(message.as_bytes()).map(|()| PASSED),
-        Err(error) => {
-            print_note(&format!("error: {error}"));
-            Ok(USAGE_ERROR)
-        }
+        Err(error) => writeln!(io::stderr(), "error: {error}").map(|()| USAGE_ERROR),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use protocol::course::{self, Edition};
+use course::Edition;
 use toml_edit::{Array, InlineTable, table, value};
 
 use crate::{Error, Files, HandoutScope, Lab, manifest, markers::rename_steps};

@@ -3,7 +3,7 @@
 use std::{fmt, sync::LazyLock};
 
 use clap::{ValueEnum, builder::PossibleValue};
-use protocol::course::{self, Edition, LABS};
+use course::{Edition, LABS};
 
 /// A lab that can be handed out and graded. Labs are ordered as in [`LABS`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

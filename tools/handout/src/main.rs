@@ -1,10 +1,10 @@
 //! `lab handout` as a program of its own.
 
-use std::process::ExitCode;
+use std::{io::ErrorKind, process::ExitCode};
 
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{Parser, Subcommand};
 use handout::command::{HELP, Options, hand_out};
-use runner::{output::report_io_error, usage};
+use xtask::exit::{BROKEN_PIPE, HARNESS_FAULT};
 
 #[derive(Parser)]
 #[command(name = "lab", version, about = "Creates handouts of the labs")]
@@ -21,6 +21,13 @@ enum Command {
 }
 
 fn main() -> ExitCode {
-    let Command::Handout(options) = usage::parse::<Cli>(Cli::command()).command;
-    hand_out(&options, None).unwrap_or_else(|error| report_io_error(&error)).into()
+    let Command::Handout(options) = Cli::parse().command;
+    ExitCode::from(match hand_out(&options, None) {
+        Ok(code) => code,
+        Err(error) if error.kind() == ErrorKind::BrokenPipe => BROKEN_PIPE,
+        Err(error) => {
+            eprintln!("error: {error}");
+            HARNESS_FAULT
+        }
+    })
 }

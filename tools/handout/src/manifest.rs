@@ -3,7 +3,7 @@
 use std::{path::Path, process::Stdio};
 
 use clap::ValueEnum;
-use protocol::course::Edition;
+use course::Edition;
 use toml_edit::{
     Array, Decor, DocumentMut, InlineTable, Item, Key, Table, TableLike, TomlError, Value, value,
 };

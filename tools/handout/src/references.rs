@@ -6,7 +6,6 @@ use std::{
     sync::LazyLock,
 };
 
-use protocol::course;
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
 use regex_lite::Regex;
 

@@ -2,7 +2,7 @@
 //! determines which function bodies are removed and which crates are omitted.
 
 use clap::ValueEnum;
-use protocol::course::{Edition, Step};
+use course::{Edition, Step};
 
 use crate::{Error, Lab};
 

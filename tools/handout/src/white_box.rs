@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use protocol::course::lab_of_crate;
+use course::lab_of_crate;
 use xtask::copy::without_white_box_tests;
 
 use crate::{Error, Files, Lab, features, real_servers};

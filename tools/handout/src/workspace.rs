@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use runner::workspace::list_source_entries;
+use xtask::files::list_source_entries;
 
 use crate::{HandoutScope, Lab, chapters, modules::Module};
 

@@ -221,6 +221,12 @@ fn earlier_if(had_passed: bool) -> Standing {
     if had_passed { Standing::PassedEarlier } else { Standing::Open }
 }
 
+/// Returns the line that names the lab of `step`, and says where its code is.
+pub fn lab_heading(step: &Step) -> String {
+    let lab = step.lab();
+    format!("Lab {}: {} (your code is in {}/src)\n", lab.label(), lab.title, lab.solution_folder)
+}
+
 /// Lists the step's milestones. Those before the index `current` are shown with their marks.
 pub fn checklist(step: &Step, current: usize, mark_of: impl Fn(&Milestone) -> Mark) -> String {
     let line = |(index, milestone): (usize, &Milestone)| {

@@ -5,6 +5,8 @@ use std::{
     io::{self, Write as _},
 };
 
+pub use xtask::text::wrap;
+
 use crate::{
     exit::{BROKEN_PIPE, HARNESS_FAULT},
     machine::describe_resource_shortage,
@@ -28,22 +30,6 @@ pub fn indented(text: &str, width: usize) -> String {
         writeln!(out, "{:width$}{line}", "").expect("writing to a String cannot fail");
         out
     })
-}
-
-/// Wraps a paragraph into lines of at most `width` characters, unless one word is longer. The first
-/// line begins with `first_prefix`, and the others with `prefix`.
-pub fn wrap(paragraph: &str, first_prefix: &str, prefix: &str, width: usize) -> String {
-    let mut words = paragraph.split_whitespace();
-    let mut line = first_prefix.to_owned() + words.next().unwrap_or_default();
-    let mut text = String::new();
-    for word in words {
-        if line.chars().count() + 1 + word.chars().count() > width {
-            text += &(std::mem::replace(&mut line, prefix.to_owned() + word) + "\n");
-        } else {
-            line = line + " " + word;
-        }
-    }
-    text + &line + "\n"
 }
 
 /// Formats a number with thousands separators, as in 41,233.

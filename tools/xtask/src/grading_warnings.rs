@@ -57,6 +57,12 @@ pub fn last_changed_lab<'a>(root: &Path, labs: &[&'a Lab], cache: &Path) -> Opti
     labs.iter().copied().rfind(|lab| !changed(lab).is_empty())
 }
 
+/// Returns whether the sources of `lab` are known to be the handout's original ones. The other
+/// arguments are those of [`find`].
+pub fn is_untouched(root: &Path, lab: &Lab, cache: &Path) -> bool {
+    unpack_original(root, cache).is_some() && last_changed_lab(root, &[lab], cache).is_none()
+}
+
 /// Returns the folder with the original files, which is unpacked once for each archive.
 fn unpack_original(root: &Path, cache: &Path) -> Option<PathBuf> {
     let archive = std::path::absolute(root.join(ORIGINAL_FILES_ARCHIVE)).ok()?;

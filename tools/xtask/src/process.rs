@@ -8,13 +8,7 @@ use std::{
     process::{Command, ExitCode, ExitStatus, Stdio},
 };
 
-/// The exit code for wrong usage. This code and the following ones are the same as those of `lab`.
-const USAGE_EXIT_CODE: u8 = 2;
-pub(crate) const BUILD_FAILED_EXIT_CODE: u8 = 3;
-/// The exit code if no test matches the user's pattern.
-pub(crate) const NO_MATCH_EXIT_CODE: u8 = 4;
-/// The exit code for a problem with the machine or the test framework.
-pub(crate) const MACHINE_FAULT_EXIT_CODE: u8 = 5;
+use xtask::exit;
 
 pub(crate) type Result<T = ()> = std::result::Result<T, Failure>;
 
@@ -32,7 +26,7 @@ impl Failure {
 
     /// Returns a failure for a wrong command line.
     pub(crate) fn usage_error(message: impl Display) -> Self {
-        Self::new(USAGE_EXIT_CODE, message)
+        Self::new(exit::USAGE_ERROR, message)
     }
 
     /// Prints the message, and returns the exit code.
@@ -69,7 +63,7 @@ pub(crate) fn require_success(status: ExitStatus) -> Result {
 /// Returns the failure for a program that cannot be started.
 pub(crate) fn start_failure(command: &Command, error: &io::Error) -> Failure {
     Failure::new(
-        MACHINE_FAULT_EXIT_CODE,
+        exit::HARNESS_FAULT,
         format!("{} cannot be started: {error}", command.get_program().display()),
     )
 }
@@ -116,7 +110,7 @@ impl CommandRunExt for Command {
         let output =
             self.stderr(Stdio::inherit()).output().map_err(|error| start_failure(self, &error))?;
         require_success(output.status)
-            .map_err(|failure| Failure { code: BUILD_FAILED_EXIT_CODE, ..failure })?;
+            .map_err(|failure| Failure { code: exit::BUILD_FAILED, ..failure })?;
         Ok(output.stdout)
     }
 }

@@ -9,7 +9,9 @@ use std::{
     process::Command,
 };
 
-use crate::process::{CommandRunExt, Failure, MACHINE_FAULT_EXIT_CODE, Result};
+use xtask::exit;
+
+use crate::process::{CommandRunExt, Failure, Result};
 
 /// One invocation of `make`: its target, its variables and its `ARGS`.
 #[derive(Clone)]
@@ -129,7 +131,7 @@ impl MakeInvocation {
     /// Runs other targets with the variables of this request, and stops at the first failure.
     pub(crate) fn run_targets(&self, targets: &[&str]) -> Result {
         let driver =
-            env::current_exe().map_err(|error| Failure::new(MACHINE_FAULT_EXIT_CODE, error))?;
+            env::current_exe().map_err(|error| Failure::new(exit::HARNESS_FAULT, error))?;
         let setting = |(name, value): (&String, &OsString)| {
             OsString::from_iter([name.as_ref(), "=".as_ref(), &**value])
         };

@@ -15,6 +15,22 @@ pub enum WorkspaceKind {
     Course(Edition),
 }
 
+/// Returns the keys and values in a manifest, from whichever table.
+fn settings(manifest: &str) -> impl Iterator<Item = (&str, &str)> {
+    let lines = manifest.lines().filter_map(|line| line.split('#').next());
+    let pairs =
+        lines.flat_map(|line| line.split(['{', ',', '}', '.'])).filter_map(|it| it.split_once('='));
+    pairs.map(|(key, value)| (key.trim(), value.trim().trim_matches(['"', '\''])))
+}
+
+/// Returns the first step of `lab` that the learner writes in the handout at `root`. A guided
+/// handout may have the solution of earlier ones.
+pub fn first_step_to_write(root: &Path, lab: &Lab) -> Option<&'static Step> {
+    let manifest = fs::read_to_string(root.join("Cargo.toml")).ok()?;
+    let is_recorded = |step: &&Step| settings(&manifest).any(|it| it == ("part", step.name));
+    lab.steps().find(is_recorded).or_else(|| lab.steps().next())
+}
+
 impl WorkspaceKind {
     /// Returns the kind of the workspace in the current folder.
     pub fn current() -> Self {
@@ -30,16 +46,10 @@ impl WorkspaceKind {
     /// Reads the key `course` or `lab` of `workspace.metadata`. The driver has no TOML parser, but no
     /// other key of those names has a year or a lab as its value.
     fn from_manifest(manifest: &str) -> Self {
-        let lines = manifest.lines().filter_map(|line| line.split('#').next());
-        let mut settings = lines.flat_map(|line| line.split(['{', ',', '}', '.']));
-        let kind = settings.find_map(|setting| {
-            let (key, value) = setting.split_once('=')?;
-            let value = value.trim().trim_matches(['"', '\'']);
-            match key.trim() {
-                "course" => Edition::of_year(value).map(Self::Course),
-                "lab" => course::lab_named(value).map(Self::OneLab),
-                _ => None,
-            }
+        let kind = settings(manifest).find_map(|(key, value)| match key {
+            "course" => Edition::of_year(value).map(Self::Course),
+            "lab" => course::lab_named(value).map(Self::OneLab),
+            _ => None,
         });
         kind.unwrap_or(Self::Reference)
     }

@@ -18,7 +18,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use protocol::{course, shell};
+use course::shell;
 use xtask::cargo::Metadata;
 
 use crate::{

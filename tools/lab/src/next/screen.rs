@@ -1,7 +1,7 @@
 //! The texts of `lab next`.
 
 use milestones::{Purpose, Rule, milestones_of};
-use progress::{Mark, Outcome, checklist};
+use progress::{Mark, Outcome, checklist, lab_heading};
 use protocol::{FailureKind, TestCase, course::Step, shell::variables_for_make_command};
 use runner::{failure::is_todo_panic, output::wrap, workspace::WorkspaceKind};
 
@@ -219,11 +219,6 @@ fn reuse_note(checker: &Checker) -> String {
 fn referee_note(checker: &Checker, step: &Step) -> String {
     let note = checker.unchecked_note.as_ref().filter(|_| step.lab().solution == "raft");
     note.map(|note| format!("\nnote: {}\n", note.trim_end())).unwrap_or_default()
-}
-
-fn lab_heading(step: &Step) -> String {
-    let lab = step.lab();
-    format!("Lab {}: {} (your code is in {}/src)\n", lab.label(), lab.title, lab.solution_folder)
 }
 
 /// Summarises a step that does not hold the learner back. If `is_deferred` is true, its official

@@ -72,6 +72,8 @@ fn tools_and_the_tests_of_raft_do_not_depend_on_labs() {
         labs.retain(|name| course::lab_of_crate(name).is_some());
         assert!(labs.is_empty(), "{tool} depends on {labs:?}");
     }
+    let of_generator = reachable_from("handout");
+    assert!(!of_generator.contains("protocol"), "the first task waits for {of_generator:?}");
     assert!(
         reachable_from("linearizability").is_empty(),
         "the checker must not depend on other workspace crates"

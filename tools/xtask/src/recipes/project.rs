@@ -9,6 +9,7 @@ use std::{
 use course::{Edition, MY_TESTS_SUITE};
 use xtask::{
     cargo::Metadata,
+    exit,
     targets::{self, REAL_SERVER_TESTS_FOLDER, STAFF_TOOLS_FOLDER},
     workspace::WorkspaceKind,
 };
@@ -23,8 +24,8 @@ use super::{
 use crate::{
     build::{BuildConfiguration, DISK_FEATURES, refuse_replacements, requested_crate_replacements},
     process::{
-        CommandRunExt, Failure, MACHINE_FAULT_EXIT_CODE, Result, is_installed, print,
-        print_to_stderr, require_success, start_failure,
+        CommandRunExt, Failure, Result, is_installed, print, print_to_stderr, require_success,
+        start_failure,
     },
     request::{MakeInvocation, format_option},
 };
@@ -282,7 +283,7 @@ pub(crate) fn build_documentation(request: &MakeInvocation) -> Result {
     const START_PAGE: &str = "docs/book/index.html";
     if !is_installed("python3") {
         return Err(Failure::new(
-            MACHINE_FAULT_EXIT_CODE,
+            exit::HARNESS_FAULT,
             "`make docs` needs python3; fix: sudo apt install python3",
         ));
     }
@@ -291,7 +292,7 @@ pub(crate) fn build_documentation(request: &MakeInvocation) -> Result {
         build.build_programs(&playable_suite_and_extra_programs(&["lab", "lab-play"]))?;
     Command::new(find_or_install_mdbook(&build)?).args(["build", "docs"]).run()?;
     fs::create_dir_all("docs/book/play").map_err(|error| {
-        Failure::new(MACHINE_FAULT_EXIT_CODE, format!("cannot create docs/book/play: {error}"))
+        Failure::new(exit::HARNESS_FAULT, format!("cannot create docs/book/play: {error}"))
     })?;
     for part in Edition::default().labs().filter(|lab| lab.is_playable()).flat_map(|lab| lab.parts)
     {

@@ -2,9 +2,11 @@
 
 use std::process::Command;
 
+use xtask::exit;
+
 use crate::{
     build::{BuildConfiguration, refuse_replacements},
-    process::{CommandRunExt, Failure, NO_MATCH_EXIT_CODE, Result, is_installed},
+    process::{CommandRunExt, Failure, Result, is_installed},
     request::{MakeInvocation, format_option},
 };
 
@@ -101,7 +103,7 @@ pub(crate) fn test_cluster(request: &MakeInvocation) -> Result {
         && !String::from_utf8_lossy(&tests().arg("--list").build_output()?).contains(": test")
     {
         return Err(Failure::new(
-            NO_MATCH_EXIT_CODE,
+            exit::NOTHING_MATCHED,
             format!("no test has {} in its name", test.display()),
         ));
     }

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use xtask::{cargo::Metadata, freshness, reuse};
+use xtask::{cargo::Metadata, exit, freshness, reuse};
 
 use crate::{
     build::refuse_replacements,
-    process::{BUILD_FAILED_EXIT_CODE, Failure, MACHINE_FAULT_EXIT_CODE, Result, print},
+    process::{Failure, Result, print},
     request::MakeInvocation,
 };
 
@@ -21,7 +21,7 @@ pub(crate) fn run(request: &MakeInvocation) -> Result {
     let theirs = Metadata::query_other_workspace(Path::new(other)).map_err(|_| invalid())?;
     refuse_replacements(request)?;
     let ours = Metadata::query_in_folder(Path::new("."))
-        .map_err(|error| Failure::new(BUILD_FAILED_EXIT_CODE, error))?;
+        .map_err(|error| Failure::new(exit::BUILD_FAILED, error))?;
     let (from, to) = (&theirs.build_dir, &ours.build_dir);
     if theirs.root == ours.root || !reuse::has_compiled_crates(from) {
         return Err(invalid());
@@ -32,7 +32,7 @@ pub(crate) fn run(request: &MakeInvocation) -> Result {
     }
     reuse::copy_compiled_crates(&theirs, &[&ours.root], to).map_err(|error| {
         Failure::new(
-            MACHINE_FAULT_EXIT_CODE,
+            exit::HARNESS_FAULT,
             format!("cannot copy {} to {}: {error}", from.display(), to.display()),
         )
     })?;

@@ -37,7 +37,7 @@ fn format_make_variables(given: impl Fn(&str) -> Option<String>) -> String {
     let variable = |name: String| {
         Some(format!(" {name}={}", quote_word(&given(&name).filter(|value| !value.is_empty())?)))
     };
-    let crates = course::replaceable_labs().map(|lab| lab.solution.to_uppercase());
+    let crates = crate::replaceable_labs().map(|lab| lab.solution.to_uppercase());
     crates.chain(["ISOLATE", "DISK"].map(String::from)).filter_map(variable).collect()
 }
 
