@@ -33,7 +33,7 @@ pub struct Options {
     #[arg(long, value_enum, ignore_case = true, value_name = "KIND", default_value = "layers")]
     kvraft: KvraftKind,
     /// Which labs come with the milestones, hints and pages that answer their design questions: full,
-    /// none, or a list such as 1,2. With --update, these labs are added [default: full, or as before]
+    /// none, or a list such as 1,2A. With --update, these are added [default: full, or as before]
     #[arg(long, value_name = "LABS")]
     guidance: Option<String>,
     /// The folder of the handout. Without --update, it must be empty or not exist yet
@@ -118,7 +118,8 @@ on. In a guided handout, each function that you write has a todo! that says what
 must do. A blank handout has only the lab's interface. HANDOUT.md explains how to start.
 
 --guidance=none omits the answers to the design questions. After the deadline of Lab 2, for example,
---update --guidance=2 adds those of that lab and of the labs that it builds on.
+--update --guidance=2 adds those of that lab and of the labs that it builds on. A part of Raft
+can be released without the later ones.
 
 The files are taken from the workspace that lab was built from.
 

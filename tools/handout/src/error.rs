@@ -42,8 +42,8 @@ pub enum Error {
     /// A guided handout was requested without guidance.
     #[error("a guided handout shows our design, so only the blank style can omit the guidance")]
     GuidedWithoutGuidance,
-    /// `--guidance` names something other than the handout's labs, which are listed.
-    #[error("the guidance must be full, none, or some of the labs {labs}, but not `{0}`", labs = .1.join(","))]
+    /// `--guidance` names something other than the handout's labs and parts, which are listed.
+    #[error("the guidance must be full, none, or some of {labs}, but not `{0}`", labs = .1.join(","))]
     NoSuchGuidance(String, Vec<String>),
     /// No function has a `// lab:` comment for these parts, so there is nothing for the student to
     /// write.

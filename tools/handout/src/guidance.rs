@@ -6,10 +6,11 @@
 
 use std::{path::Path, sync::LazyLock};
 
+use course::{STEPS, Step};
 use proc_macro2::{Literal, TokenStream, TokenTree};
 use regex_lite::{Captures, Regex};
 
-use crate::{Error, Files, HandoutScope, Lab, edits::Edits, regex};
+use crate::{Error, Files, HandoutScope, Lab, edits::Edits, markers::has_named_guidance, regex};
 
 const MILESTONES_FOLDER: &str = "tools/milestones/src";
 const HINTS_FOLDER: &str = "hints/labs";
@@ -17,6 +18,15 @@ const SCENARIOS_FILE: &str = "scenario/questions.rs";
 const DIAGNOSIS_FOLDER: &str = "tests/framework/diagnosis";
 /// The table of causes, in which each row ends with its remedy and a semicolon.
 const CAUSES_FILE: &str = "src/causes.rs";
+
+const PATTERNS_FOLDER: &str = "labrpc/examples/patterns";
+/// The Rust patterns that answer a design question, each with the guidance that includes it.
+const PATTERNS_WITH_ANSWERS: [(&str, &[&str]); 4] = [
+    ("majority", &["2A"]),
+    ("feeding", &["2A"]),
+    ("delivery", &["2B"]),
+    ("waiting", &["3", "kvraft1"]),
+];
 
 /// The sentence that takes the place of an explanation.
 const OMISSION_NOTE: &str = "The explanation is guidance, which this workspace does not include.";
@@ -26,8 +36,14 @@ pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Erro
     let is_withheld = |lab: &Lab| !scope.has_guidance(*lab);
     let solutions = Lab::ALL.into_iter().filter(|lab| lab.first_lab_with_same_solution() == *lab);
     for lab in solutions.filter(is_withheld) {
+        let steps = lab.course_table_entry().steps();
+        let released = steps.take_while(|step| scope.has_guidance_for_step(step)).count();
         let table = Path::new(MILESTONES_FOLDER).join(format!("{}.rs", lab.solution_crate_name()));
-        edit_texts(files, |path| path == table, |_, text| Ok(last_milestones_only(text)))?;
+        edit_texts(
+            files,
+            |path| path == table,
+            |_, text| Ok(last_milestones_only(text, released)),
+        )?;
         let suite = Path::new(lab.course_table_entry().tests_folder());
         edit_crate(files, suite, |path, text| {
             // The modules in subfolders are extra tests and their helpers.
@@ -40,7 +56,8 @@ pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Erro
         })?;
     }
     let is_hints = |path: &Path| path.parent().is_some_and(|it| it.ends_with(HINTS_FOLDER));
-    edit_texts(files, is_hints, |_, text| Ok(first_hint_levels_only(text, is_withheld)))?;
+    edit_texts(files, is_hints, |_, text| Ok(first_hint_levels_only(text, scope)))?;
+    remove_patterns(files, scope)?;
     remove_answers_of_scenarios(files, scope)?;
     // A cause can occur in several labs, so no single lab's release brings its remedy back.
     edit_crate(files, Path::new(DIAGNOSIS_FOLDER), |path, text| {
@@ -51,6 +68,19 @@ pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Erro
             without_explanations(text)
         }
     })
+}
+
+/// Removes the example files of the patterns that their page omits.
+fn remove_patterns(files: &mut Files, scope: &HandoutScope) -> Result<(), Error> {
+    let list = Path::new(PATTERNS_FOLDER).join("lib.rs");
+    for (name, guidance) in PATTERNS_WITH_ANSWERS {
+        if has_named_guidance(guidance, scope) != Some(true) {
+            files.remove(&list.with_file_name(format!("{name}.rs")));
+            let line = format!("pub mod {name};\n");
+            edit_texts(files, |path| path == list, |_, text| Ok(text.replace(&line, "")))?;
+        }
+    }
+    Ok(())
 }
 
 /// Removes the answer to each question of `lab scenario`, unless a lab with guidance has its test.
@@ -101,13 +131,15 @@ fn edit_crate(
     edit_texts(files, is_source, |path, text| edit(path.strip_prefix(folder).unwrap_or(path), text))
 }
 
-/// Returns a table of milestones in which each step has only its official tests.
-fn last_milestones_only(table: &str) -> String {
-    let mut text = "//! A lab without guidance has one milestone for each step.\n\n\
-                    use crate::Milestone;\n"
-        .to_owned();
+/// Returns a table of milestones in which each step after the first `released` has only its
+/// official tests.
+fn last_milestones_only(table: &str, released: usize) -> String {
+    let imports = if released == 0 { "Milestone" } else { "{Milestone, Purpose, Rule}" };
+    let mut text =
+        format!("//! A step without guidance has one milestone.\n\nuse crate::{imports};\n");
     let list = regex(r"(?ms)^(pub\S* const \w+: &\[Milestone\]) = (.*?\];)$");
-    for found in list.captures_iter(table) {
+    text.extend(list.find_iter(table).take(released).flat_map(|it| ["\n", it.as_str(), "\n"]));
+    for found in list.captures_iter(table).skip(released) {
         let section = found[2].rsplit("section: \"").next().unwrap_or_default();
         text += &format!(
             "\n{} = &[Milestone {{\n    \
@@ -123,21 +155,21 @@ fn last_milestones_only(table: &str) -> String {
     text
 }
 
-/// Returns a file of hints in which the hints of some labs only say what their test checks.
-fn first_hint_levels_only(hints: &str, is_withheld: impl Fn(&Lab) -> bool) -> String {
-    // A first level may end by saying which bugs the test has detected.
-    let trials = regex(r"\sIn\sour\strials[\s\S]*");
-    let shorten = |entry: &str| {
-        let part = entry.trim_start_matches("# ").split(' ').next().unwrap_or_default();
-        match entry.trim_end().split("\n\n").collect::<Vec<_>>()[..] {
-            [heading, check, ..] if Lab::of_part(part).as_ref().is_some_and(&is_withheld) => {
-                let check = trials.replace(check, "");
-                format!(
-                    "{heading}\n\n{check}\n\n{OMISSION_NOTE}\n\nThe paper, and the lab's page.\n"
-                )
-            }
-            _ => entry.to_owned(),
+/// Returns a file of hints in which those of withheld steps only say what their test checks.
+fn first_hint_levels_only(hints: &str, scope: &HandoutScope) -> String {
+    let is_withheld = |heading: &str| {
+        let mut words = heading.trim_start_matches("# ").split(' ');
+        let (part, test) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
+        let is_released =
+            |step: &Step| step.contains_test(part, test) && scope.has_guidance_for_step(step);
+        Lab::of_part(part).is_some_and(|lab| !scope.has_guidance(lab))
+            && !STEPS.iter().any(is_released)
+    };
+    let shorten = |entry: &str| match entry.trim_end().split("\n\n").collect::<Vec<_>>()[..] {
+        [heading, check, ..] if is_withheld(heading) => {
+            format!("{heading}\n\n{check}\n\n{OMISSION_NOTE}\n\nThe paper, and the lab's page.\n")
         }
+        _ => entry.to_owned(),
     };
     hints.split("\n# ").map(shorten).collect::<Vec<_>>().join("\n# ")
 }

@@ -71,9 +71,7 @@ pub(crate) fn adapt_workspace(
     // Limit `cargo test` to the student's labs, because all the rest takes minutes.
     workspace["default-members"] = value(scope.students_labs().map(Lab::folder).collect::<Array>());
     workspace["metadata"] = value(record_of(scope));
-    if let Some(labs) = scope.released_labs() {
-        let names: Vec<&str> = labs.into_iter().map(Lab::name).collect();
-        let setting = if names.is_empty() { "none".to_owned() } else { names.join(",") };
+    if let Some(setting) = scope.guidance_setting() {
         workspace["metadata"]["guidance"] = value(setting);
     }
     // Only `cargo package` needs the version of a crate that has a path.

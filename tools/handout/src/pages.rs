@@ -127,16 +127,17 @@ fn demo_paragraph(scope: &HandoutScope) -> String {
     format!(" During the first build, open [{file}]({file}) in a browser, and crash a Raft leader.")
 }
 
-/// Returns a paragraph that names the student's labs without guidance, if there are any.
+/// Returns a paragraph that names the student's parts without guidance, if there are any.
 fn withheld_guidance_paragraph(scope: &HandoutScope) -> String {
-    let withheld = scope.students_labs().filter(|lab| !scope.has_guidance(*lab));
-    let labels: Vec<_> = withheld.map(|lab| lab.course_table_entry().label()).collect();
+    let withheld = scope.steps().into_iter().filter(|step| !scope.has_guidance_for_step(step));
+    let labels: Vec<_> = withheld.map(|step| step.name).collect();
     if labels.is_empty() {
         return String::new();
     }
     format!(
-        "\nYour course has left out the guidance for Lab{} {}. No page answers the design questions \
-         there, and the only milestone of each part is its official tests.\n",
+        "\nYour course has left out the guidance for part{} {}. There, the pages describe the task \
+         but no design, and the only milestone is to pass the official tests. The general advice on \
+         Rust remains, and failed tests still report what happened.\n",
         if labels.len() > 1 { "s" } else { "" },
         labels.join(", ")
     )
@@ -186,6 +187,6 @@ Keep your solution private, because courses ask their students not to publish so
 
 ## For later
 
-You need none of these pages to begin.
+Each lab's page says what to read first. Look up the rest when you need it.
 
 ";

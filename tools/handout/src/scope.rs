@@ -2,7 +2,7 @@
 //! determines which function bodies are removed and which crates are omitted.
 
 use clap::ValueEnum;
-use course::{Edition, Step};
+use course::{Edition, STEPS, Step};
 
 use crate::{Error, Lab};
 
@@ -25,13 +25,13 @@ pub enum KvraftKind {
     Course,
 }
 
-/// Which labs come with their guidance: the milestones, hints and passages that answer their design
+/// Which steps come with their guidance: the milestones, hints and passages that answer their design
 /// questions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Guidance {
     Full,
-    /// Whether each lab of [`Lab::ALL`] has been released.
-    Released([bool; Lab::ALL.len()]),
+    /// Whether each of [`STEPS`] has been released.
+    Released([bool; STEPS.len()]),
 }
 
 /// The folders of the crates that belong to no lab, each with the labs that need it. If no lab is
@@ -147,10 +147,10 @@ impl HandoutScope {
 
     /// Returns this scope without any guidance.
     pub fn without_guidance(self) -> HandoutScope {
-        HandoutScope { guidance: Guidance::Released([false; Lab::ALL.len()]), ..self }
+        HandoutScope { guidance: Guidance::Released([false; STEPS.len()]), ..self }
     }
 
-    /// Applies a setting of `--guidance`: `full`, `none`, or a list of labs whose guidance is added.
+    /// Applies a setting of `--guidance`: `full`, `none`, or the labs and parts whose guidance is added.
     ///
     /// # Errors
     /// Fails if the handout has no such lab, or if a guided handout would lack guidance.
@@ -164,29 +164,47 @@ impl HandoutScope {
         is_possible.then_some(self).ok_or(Error::GuidedWithoutGuidance)
     }
 
-    /// Adds the guidance of the labs with this name or number in the handout's edition.
+    /// Adds the guidance of the labs or the part with this name or number in the handout's edition.
+    /// A part can be released without the rest of its lab only if it has a page of its own.
     fn release_guidance(&mut self, name: &str) -> Result<(), Error> {
-        let is_named = |lab: &Lab| {
-            lab.name().eq_ignore_ascii_case(name)
-                || lab.course_table_entry().number.to_string() == name
-        };
-        let named: Vec<Lab> = self.labs().filter(is_named).collect();
+        let (mut named, mut labels) = (Vec::new(), Vec::new());
+        for lab in self.labs().map(Lab::course_table_entry) {
+            let is_named = lab.name.eq_ignore_ascii_case(name) || lab.number.to_string() == name;
+            labels.push(lab.label());
+            for step in lab.steps() {
+                let has_own_page = step.page != lab.task_page;
+                labels.extend(has_own_page.then(|| step.name.to_owned()));
+                if is_named || has_own_page && step.name.eq_ignore_ascii_case(name) {
+                    named.push(step);
+                }
+            }
+        }
         if named.is_empty() {
-            let labels = self.labs().map(|lab| lab.course_table_entry().label());
-            return Err(Error::NoSuchGuidance(name.to_owned(), labels.collect()));
+            return Err(Error::NoSuchGuidance(name.to_owned(), labels));
         }
         if let Guidance::Released(released) = &mut self.guidance {
-            for (lab, is_released) in Lab::ALL.iter().zip(released) {
-                *is_released |= named.contains(lab);
+            for (step, is_released) in STEPS.iter().zip(released) {
+                *is_released |= named.contains(&step);
             }
         }
         Ok(())
     }
 
-    /// Returns the labs whose guidance has been released, or `None` if nothing is withheld.
-    pub(crate) fn released_labs(&self) -> Option<Vec<Lab>> {
+    /// Returns the steps whose guidance has been released, or `None` if nothing is withheld.
+    fn released_steps(&self) -> Option<impl Iterator<Item = &'static Step>> {
         let Guidance::Released(released) = self.guidance else { return None };
-        Some(Lab::ALL.into_iter().zip(released).filter_map(|(lab, is)| is.then_some(lab)).collect())
+        Some(STEPS.iter().zip(released).filter_map(|(step, is)| is.then_some(step)))
+    }
+
+    /// Returns the setting of `--guidance` that gives this scope, or `None` if nothing is withheld.
+    pub(crate) fn guidance_setting(&self) -> Option<String> {
+        let name = |step: &Step| {
+            let is_whole = step.lab().steps().all(|step| self.has_guidance_for_step(step));
+            if is_whole { step.lab().name } else { step.name }
+        };
+        let mut names: Vec<&str> = self.released_steps()?.map(name).collect();
+        names.dedup();
+        Some(if names.is_empty() { "none".to_owned() } else { names.join(",") })
     }
 
     /// Returns whether no guidance is withheld.
@@ -194,12 +212,21 @@ impl HandoutScope {
         self.guidance == Guidance::Full
     }
 
-    /// Returns whether the handout has the guidance of `lab`. A lab's guidance refers to that of the
-    /// labs that it builds on, so it brings theirs along. A solved lab always has its guidance.
+    /// Returns whether the handout has the guidance of all of `lab`.
     pub fn has_guidance(&self, lab: Lab) -> bool {
-        let Some(released) = self.released_labs() else { return true };
-        let mut labs = released.iter().flat_map(|one| one.prerequisites().chain([*one]));
-        labs.any(|one| one.folder() == lab.folder()) || !self.is_course && self.builds_on(lab)
+        lab.course_table_entry().steps().all(|step| self.has_guidance_for_step(step))
+    }
+
+    /// Returns whether the handout has the guidance of `step`. A step's guidance refers to that of
+    /// the steps and labs that it builds on, so it brings theirs along. A solved lab always has its
+    /// guidance.
+    pub(crate) fn has_guidance_for_step(&self, step: &Step) -> bool {
+        let Some(mut released) = self.released_steps() else { return true };
+        let Some(step) = step.in_edition(self.lab.edition()) else { return false };
+        let builds_on_it = |lab: &course::Lab| lab.prerequisites().any(|it| it == step.lab());
+        let from_step = || step.lab().steps().skip_while(|it| *it != step);
+        released.any(|one| builds_on_it(one.lab()) || from_step().any(|it| it == one))
+            || !self.is_course && builds_on_it(self.lab.course_table_entry())
     }
 
     /// Returns the scope of each kind of handout that covers the whole of `lab`.

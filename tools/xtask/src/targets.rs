@@ -278,7 +278,7 @@ const TEACHING_TARGETS: &[Target] = &[
         .with_required_path(STAFF_TOOLS_FOLDER)
         .with_variables(&[
             ("OUT=folder", "the handout (required)"),
-            ("GUIDANCE=2", "add the guidance of this lab and of those that it builds on; or full"),
+            ("GUIDANCE=2", "add the guidance of this lab or part of Raft, and of what it builds on; or full"),
             ("POLICY=file.toml", "new points and rules (default: keep the handout's)"),
         ]),
     Target::new("grade", "Grade a submission, or this workspace")

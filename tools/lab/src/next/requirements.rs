@@ -114,11 +114,12 @@ fn tests_of_rule(step: &Step, rule: &Rule) -> Option<Vec<TestCase>> {
 }
 
 /// Returns the extra tests that `lab test` runs after the step's official tests, except those of
-/// rules. A lab without guidance has no rules, and requires only its official tests.
+/// rules. A step without guidance has no rules, and requires only its official tests.
 fn other_quick_tests(step: &Step) -> Vec<TestCase> {
     let of_rules = rules_of(step.lab()).filter_map(|(place, rule)| tests_of_rule(place.step, rule));
     let of_rules: Vec<_> = of_rules.flatten().collect();
-    let mut tests = if of_rules.is_empty() { Vec::new() } else { suites::cases() };
+    let has_rules = milestones_of(step).iter().any(|milestone| !milestone.rules.is_empty());
+    let mut tests = if has_rules { suites::cases() } else { Vec::new() };
     tests.retain(|case| case.early && !is_official(case) && !of_rules.contains(case));
     tests.retain(|case| step.contains_test(case.part, case.name));
     tests

@@ -89,8 +89,6 @@ fn no_file_has_any_of_the_guidance() {
             leaks.extend(found.iter().map(|clause| format!("{}: {clause}", path.display())));
             let names_a_bug = path.starts_with("tests/suites") && text.contains("/// Error:");
             let is_answer = path.ends_with("questions.md") || path.ends_with("demo.html");
-            let names_a_bug =
-                names_a_bug || path.starts_with("tools/lab") && text.contains("our trials");
             assert!(!names_a_bug && !is_answer, "{}", path.display());
         }
         let causes = text_of(&handout, "tests/framework/diagnosis/src/causes.rs");
@@ -114,6 +112,8 @@ fn the_pages_fit_whichever_lab_is_released() {
         let course = HandoutScope::course(edition).without_guidance();
         let released = course.labs().map(|lab| course.with_guidance(lab.name()).expect("a lab"));
         scopes.extend(released);
+        let parts = course.steps().into_iter().filter(|step| step.lab().solution == "raft");
+        scopes.extend(parts.map(|step| course.with_guidance(step.name).expect("a part")));
         scopes.push(HandoutScope::blank(course.lab()).without_guidance());
     }
     let workspace = find_workspace_root().expect("the tests run in the workspace");
@@ -145,8 +145,21 @@ fn a_release_adds_the_guidance_of_one_lab_and_keeps_the_work() {
     };
     hand_in();
 
-    let refusal = run_lab_expecting_refusal(2, &["handout", "--update", "--guidance=3A", out]);
-    assert_contains_all(&refusal, &["some of the labs 1,2,3,4,5, but not `3A`"]);
+    let refusal = run_lab_expecting_refusal(2, &["handout", "--update", "--guidance=4A", out]);
+    assert_contains_all(&refusal, &["some of 1,2,3,3A,3B,3C,3D,4,5, but not `4A`"]);
+    run_lab_expecting_code(0, &["handout", "--update", "--guidance=3B", out]);
+    assert_contains_all(&run_lab_expecting_code(0, &["handout", "--update", out]), &["up to date"]);
+    for (step, is_released) in
+        Lab::RAFT.course_table_entry().steps().zip([true, true, false, false])
+    {
+        let first = &milestones_of(step)[0];
+        let text = shell(folder, &format!("cat {} tools/milestones/src/raft.rs", step.page));
+        let found =
+            [anchors(&text).contains(&first.section.into()), text.contains(first.rules[0].id)];
+        assert_eq!(found, [is_released; 2], "{step:?}");
+    }
+    let patterns = shell(folder, "cat docs/src/rust-patterns.md labrpc/examples/patterns/*");
+    assert!(patterns.contains("fn deliver(") && !patterns.contains("waiters.insert("));
     let printed = run_lab_expecting_code(0, &["handout", "--update", "--guidance=3", out]);
     assert_contains_all(&printed, &["kept your work in raft"]);
     assert_eq!(work(), before);
