@@ -88,12 +88,7 @@ impl<S: Solution> Harness<S> {
                 self.disconnect(any());
             }
             if self.chance_per_thousand(500) {
-                let i = any();
-                if self.handle(i).is_none() {
-                    self.restart_servers(&[i]).await;
-                } else {
-                    self.connect(i);
-                }
+                self.restart_or_connect(any()).await;
             }
             if self.chance_per_thousand(200) {
                 let i = any();
@@ -104,6 +99,15 @@ impl<S: Solution> Harness<S> {
             // This pause is short enough that several faults can happen during one election, but
             // long enough that some elections finish between faults.
             self.sleep_ms(700).await;
+        }
+    }
+
+    /// Connects a server. If it has crashed, restarts it first, at the pace of the test's edition.
+    pub(super) async fn restart_or_connect(&self, i: usize) {
+        if self.handle(i).is_none() {
+            self.restart_servers(&[i]).await;
+        } else {
+            self.connect(i);
         }
     }
 

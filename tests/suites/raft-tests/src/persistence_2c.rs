@@ -227,7 +227,10 @@ async fn run_churn_test(sim: Sim, reliable: bool) {
     let submitters = Submitters::start(&cfg, 3);
     cfg.random_faults(20).await;
     tokio::time::sleep(ELECTION_TIMEOUT).await;
-    cfg.heal();
+    cfg.net().reliable(true);
+    for i in 0..servers {
+        cfg.restart_or_connect(i).await;
+    }
     let seen = submitters.stop_and_collect_committed().await;
     tokio::time::sleep(ELECTION_TIMEOUT).await;
     let last = cfg.one(cfg.random_command(), servers, true).await;
