@@ -37,7 +37,7 @@ for trick in exit forge silence loop hoard recurse flood bomb kill escape fill; 
     sed "/^fn selected_misbehaviour()/,/^}/c fn selected_misbehaviour() -> Option<(String, String)> { Some((\"$trick\".into(), \"98765\".into())) }" \
         "$labs/tools/staff/tests/grade/submission/mischief.rs" > "$sources/mischief.rs"
     sed -i 's/^mod storage;$/&\nmod mischief;/' "$sources/lib.rs"
-    sed -i '/^    pub fn make(/,/{$/s/{$/&\n        crate::mischief::begin();/' "$sources/node.rs"
-    grep -q mischief::begin "$sources/node.rs"
+    sed -i '/^    pub fn make(/,/{$/s/{$/&\n        crate::mischief::on_server_created();/' "$sources/node.rs"
+    grep -q mischief::on_server_created "$sources/node.rs"
 done
 echo "submissions: $(find . -mindepth 1 -maxdepth 1 | wc -l)"
