@@ -230,6 +230,7 @@ impl<'a> Invocation<'a> {
                 ("policy.toml", &self.policy.text),
                 ("--isolate", &isolate),
             ]),
+            is_preview: self.options.student_workspace.is_some(),
         };
         ScoreSheet::new(self.upload.name.clone(), version, &self.policy, &self.out)
     }

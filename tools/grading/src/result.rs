@@ -62,6 +62,21 @@ pub(super) struct GradingVersion {
     pub(super) tests: String,
     /// The hash of the policy's text and the `--isolate` setting.
     pub(super) policy: String,
+    /// Whether `lab hand-in` did the grading. A handout has only part of the staff's files and of
+    /// their policy, so its hashes always differ from theirs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_preview: bool,
+}
+
+impl GradingVersion {
+    /// Returns the sentence about the versions for a report, or `None` for a preview, whose
+    /// versions cannot be compared with the staff's.
+    pub(super) fn describe(&self) -> Option<String> {
+        let Self { tests, policy, is_preview } = self;
+        (!is_preview).then(|| {
+            format!("Graded with version {tests} of the tests and version {policy} of the policy.")
+        })
+    }
 }
 
 /// The outcome of building the submission.

@@ -2,7 +2,7 @@
 
 use super::describe;
 use crate::{
-    result::{BuildOutcome, Grade, GradingVersion, Status, TestGrade},
+    result::{BuildOutcome, Grade, Status, TestGrade},
     summary::Totals,
     text::format_points,
 };
@@ -45,10 +45,7 @@ pub(super) fn render(grade: &Grade) -> Vec<u8> {
     let lost =
         grade.tests.iter().filter(|test| !test.runs.is_empty() && test.status != Status::Passed);
     text.extend(lost.map(format_failed_test));
-    let GradingVersion { tests, policy } = &grade.version;
-    text += &format!(
-        "\nGraded with version {tests} of the tests and version {policy} of the policy.\n"
-    );
+    text.extend(grade.version.describe().map(|versions| format!("\n{versions}\n")));
     text.into_bytes()
 }
 

@@ -104,6 +104,7 @@ fn example_grade(tests: Vec<TestGrade>) -> Grade {
         version: GradingVersion {
             tests: "0123456789ab".to_owned(),
             policy: "a0b1c2d3e4f5".to_owned(),
+            is_preview: false,
         },
         build: BuildOutcome::Done,
         has_sources: Some(true),

@@ -57,9 +57,8 @@ pub(super) fn render(grade: &Grade, standings: &[FinalScore], out: &Path) -> Vec
                 @if !grade.lacks_sources() { (render_points_by_part(&grade)) }
                 @if grade.build == BuildOutcome::Done { (failures::render_lost_points_section(&grade, out)) }
                 @if !grade.notes.is_empty() { h2 { "Notes" } ul { @for note in &grade.notes { li { (note) } } } }
-                footer {
-                    "Graded with version " (grade.version.tests) " of the tests and version " (grade.version.policy)
-                    " of the policy. With these versions, the same code always gets the same points."
+                @if let Some(versions) = grade.version.describe() {
+                    footer { (versions) " With these versions, the same code always gets the same points." }
                 }
             }
         }

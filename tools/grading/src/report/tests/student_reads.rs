@@ -69,6 +69,21 @@ fn students_do_not_see_notes_about_missing_sandbox_features() {
     assert!(!render_page(&grade, &[], Path::new("/nowhere")).contains("Landlock"));
 }
 
+#[test]
+fn a_preview_shows_no_versions() {
+    for is_preview in [false, true] {
+        let mut grade = grade_with_mixed_results();
+        grade.version.is_preview = is_preview;
+        let reports = crate::report::render_student_reports(&grade).into_iter();
+        let reports: Vec<u8> = reports.flat_map(|(_, bytes)| bytes).collect();
+        let page = render_page(&grade, &[], Path::new("/nowhere"));
+        for text in [&*String::from_utf8_lossy(&reports), &page] {
+            assert_eq!(text.contains(&grade.version.tests), !is_preview, "{text}");
+            assert_eq!(text.contains(&grade.version.policy), !is_preview, "{text}");
+        }
+    }
+}
+
 /// The page explains late days and corrections. If team members' points differ, it shows the points
 /// from the tests and each member's own.
 #[test]
