@@ -18,6 +18,7 @@ use crate::{
     invocation::LATE_PENALTY_UNUSED,
     print_warnings,
     report::{STUDENT_PAGE_PATH, write_page},
+    sandbox::ISOLATION_NOTE_PREFIX,
 };
 
 /// Describes how many submissions are graded so far.
@@ -33,10 +34,12 @@ pub(super) fn describe_progress(rows: &[SubmissionRow]) -> String {
     )
 }
 
-/// Returns the warnings about settings that have no effect, and about scores that were withheld.
+/// Returns the warnings about settings without effect, gaps in the sandbox, and withheld scores.
 fn warnings_for_staff(batch: &Batch, rows: &[SubmissionRow]) -> Vec<String> {
     let mut warnings =
         rows.iter().flat_map(|row| &row.grade.policy_warnings).unique().cloned().collect_vec();
+    let notes = rows.iter().flat_map(|row| &row.grade.notes);
+    warnings.extend(notes.filter(|note| note.starts_with(ISOLATION_NOTE_PREFIX)).unique().cloned());
     if batch.class.is_none() && batch.late_percent > 0.0 {
         let late = rows.iter().map(|row| &row.name).filter(|name| is_marked_late(name)).join(", ");
         let late = if late.is_empty() { late } else { format!("; marked as late: {late}") };

@@ -123,6 +123,19 @@ fn a_results_table_is_refused_as_a_class_list() {
     );
 }
 
+#[test]
+fn a_gap_in_the_sandbox_is_shown_once_for_the_class() {
+    let stage = Fixture::new(&["ada", "bob", "cy"]);
+    let (file, gap) = (stage.path("whole.json"), "isolation: no namespaces here");
+    let mut grade: serde_json::Value =
+        serde_json::from_slice(&fs::read(&file).expect("a grade")).expect("JSON");
+    grade["notes"] = [gap].into();
+    fs::write(file, grade.to_string()).expect("written");
+    run_grade_all(&stage, &stage.options("1/1"));
+    let page = fs::read_to_string(stage.path("out/index.html")).expect("a page");
+    assert!(page.contains(&format!("<h2>Warnings</h2><ul><li>{gap}</li></ul>")), "{page}");
+}
+
 /// An upload without code has no score, and does not compete with the same student's code.
 #[test]
 fn uploads_without_code_are_listed_for_staff() {
