@@ -26,7 +26,8 @@ use super::{
         CargoSettings, NEUTRAL_WORKING_DIRECTORY, registry_env_vars, user_cargo_home,
     },
     sandbox::{
-        Capabilities, ISOLATION_NOTE_PREFIX, Limits, Sandbox, env_var_entry, inherited_env_vars,
+        Capabilities, ISOLATION_NOTE_PREFIX, Limits, PROGRAM_FOLDERS, SETUP_FAILURE_MESSAGE,
+        Sandbox, env_var_entry, inherited_env_vars, path_env_var, world_readable_folder,
     },
     scratch::ScratchWorkspace,
     text::{PartToKeep, shorten},
@@ -50,9 +51,9 @@ const MISSING_RESOURCE_MESSAGES: [(&str, BuildResource); 4] = [
     ("--offline", BuildResource::Crates),
     ("error: linker `", BuildResource::Linker),
 ];
-/// The system's error messages when the build is denied access to its own files.
-const ACCESS_DENIED_MESSAGES: [&str; 2] =
-    ["Permission denied (os error", "Read-only file system (os error"];
+/// The error messages when the build is denied access to its own files.
+const ACCESS_DENIED_MESSAGES: [&str; 3] =
+    ["Permission denied (os error", "Read-only file system (os error", SETUP_FAILURE_MESSAGE];
 /// The signals that Cargo reports when the compiler hits a limit, with explanations for students.
 const LIMIT_SIGNAL_EXPLANATIONS: [(&str, &str); 4] = [
     (
@@ -258,13 +259,9 @@ impl Builder<'_> {
     /// Returns a sandboxed Cargo command.
     fn command(&self) -> io::Result<Command> {
         let toolchain = self.find_toolchain_folder()?;
-        let path = std::env::join_paths(
-            std::iter::once(toolchain.join("bin"))
-                .chain(std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default())),
-        );
         let mut environment = inherited_env_vars(&INHERITED_ENV_VARS);
         environment.extend([
-            env_var_entry("PATH", path.unwrap_or_default()),
+            path_env_var(Some(toolchain.join("bin"))),
             env_var_entry("HOME", &self.folder),
             env_var_entry("TMPDIR", &self.folder),
             env_var_entry("CARGO_HOME", &self.settings.home),
@@ -283,10 +280,16 @@ impl Builder<'_> {
     }
 
     fn sandbox(&self, toolchain: &Path) -> Sandbox {
+        // Keep the user's links to the system's tools, such as a `cc` that leads into `/opt`.
+        let tools = PROGRAM_FOLDERS
+            .iter()
+            .flat_map(|folder| ["cargo", "cc", "ld"].map(|name| folder.join(name)))
+            .filter(|tool| tool.is_symlink() && world_readable_folder(tool).is_some());
         Sandbox::new(self.capabilities, &self.folder)
             .with_working_directory(NEUTRAL_WORKING_DIRECTORY.as_ref())
             .allow_reading([toolchain, self.workspace])
             .allow_reading(&self.settings.readable)
+            .allow_reading(tools)
             .allow_writing([&self.scratch.target, self.executables_folder()])
             // Cargo writes the lock file of the tests' workspace.
             .allow_writing(self.builds_tests_without_submission().then_some(self.workspace))
@@ -294,10 +297,10 @@ impl Builder<'_> {
     }
 
     /// Returns a note for staff if the Landlock sandbox works for the test runs, but must be turned
-    /// off for the build.
+    /// off for the build, and no private root hides the files instead.
     pub(super) fn missing_landlock_note(&self) -> io::Result<Option<String>> {
-        let is_dropped =
-            self.sandbox(&self.find_toolchain_folder()?).disable_landlock_if_broken()?;
+        let is_dropped = !self.capabilities.private_root
+            && self.sandbox(&self.find_toolchain_folder()?).disable_landlock_if_broken()?;
         Ok(is_dropped.then(|| {
             format!(
                 "{ISOLATION_NOTE_PREFIX}Landlock does not work on the file system of the build, so a submission can read your files \
@@ -537,6 +540,10 @@ mod tests {
         assert!(matches!(
             classify_build_failure(&[error(denied, serde_json::json!([{}]))], ""),
             BuildError::Broken(_)
+        ));
+        assert!(matches!(
+            classify_build_failure(&[], &format!("{SETUP_FAILURE_MESSAGE}: /a cannot be mounted")),
+            BuildError::Lacking(BuildResource::Access, _)
         ));
         let linker = error("error: linker `cc` not found\n", serde_json::json!([]));
         assert!(matches!(

@@ -27,7 +27,9 @@ use super::{
     isolation::{self, Isolation, RunMode},
     policy::{NO_DEADLINE, PlannedTest, Seed},
     result::{RunGrade, Status, TestGrade},
-    sandbox::{Capabilities, ReservedUids, Sandbox, env_var_entry, inherited_env_vars},
+    sandbox::{
+        Capabilities, ReservedUids, Sandbox, env_var_entry, inherited_env_vars, path_env_var,
+    },
     score_sheet::{ScoreSheet, run_that_could_not_start, to_run_grade},
     strays,
     submission::{BuildRisk, Files, ReplacedLab},
@@ -36,7 +38,7 @@ use super::{
 use handout::Lab;
 
 /// The environment variables passed on to a run.
-const INHERITED_ENV_VARS: [&str; 5] = ["PATH", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "TZ"];
+const INHERITED_ENV_VARS: [&str; 4] = ["LANG", "LC_ALL", "LD_LIBRARY_PATH", "TZ"];
 
 /// The finding that a submission's servers start threads. It is reported once per submission, not
 /// once per run.
@@ -394,6 +396,7 @@ impl Grader {
     ) -> io::Result<tokio::process::Command> {
         let mut environment = inherited_env_vars(&INHERITED_ENV_VARS);
         environment.extend([
+            path_env_var(None),
             env_var_entry("HOME", own),
             env_var_entry("TMPDIR", own),
             env_var_entry("RUST_BACKTRACE", "0"),

@@ -4,15 +4,15 @@
 use std::{io, path::PathBuf};
 
 use landlock::{
-    ABI, Access, AccessFs, AccessNet, Ruleset, RulesetAttr, RulesetCreatedAttr, RulesetStatus,
-    Scope, path_beneath_rules,
+    ABI, Access, AccessFs, AccessNet, LandlockStatus, Ruleset, RulesetAttr, RulesetCreatedAttr,
+    RulesetStatus, Scope, path_beneath_rules,
 };
 
 /// The Landlock version that we use. An older kernel enforces the part that it supports.
-const LANDLOCK_VERSION: ABI = ABI::V6;
+const LANDLOCK_VERSION: ABI = ABI::V9;
 
-/// Confines this process and its descendants. Returns how much of the ruleset the kernel enforces.
-pub(super) fn restrict(read: &[PathBuf], write: &[PathBuf]) -> io::Result<RulesetStatus> {
+/// Confines this process and its descendants. Returns the ABI in use, or 0 if there is none.
+pub(super) fn restrict(read: &[PathBuf], write: &[PathBuf]) -> io::Result<u32> {
     let all = AccessFs::from_all(LANDLOCK_VERSION);
     let quiet = AccessFs::from_read(LANDLOCK_VERSION);
     let restricted = Ruleset::default()
@@ -27,5 +27,13 @@ pub(super) fn restrict(read: &[PathBuf], write: &[PathBuf]) -> io::Result<Rulese
             rules.add_rules(path_beneath_rules(["/dev/null"], quiet | AccessFs::WriteFile))
         })
         .and_then(landlock::RulesetCreated::restrict_self);
-    restricted.map(|status| status.ruleset).map_err(io::Error::other)
+    let status = restricted.map_err(io::Error::other)?;
+    Ok(match status.landlock {
+        LandlockStatus::Available { effective_abi, .. }
+            if status.ruleset != RulesetStatus::NotEnforced =>
+        {
+            effective_abi as u32
+        }
+        _ => 0,
+    })
 }

@@ -8,8 +8,10 @@
 //! | --- | --- | --- |
 //! | limits ([`limits`]) | CPU time, memory, file sizes, core dumps | everybody |
 //! | a private folder | leftover files | everybody |
+//! | closing descriptors | files and sockets that the grader inherited | everybody |
 //! | namespaces ([`helper`]) | leftover processes, signals, network | most hosts, few containers |
-//! | Landlock ([`landlock`]) | access to other files, network, signals | Linux 5.13, fully 6.12 |
+//! | a private root (`private_root`) | which files and sockets exist | the same, from Linux 5.12 |
+//! | Landlock ([`landlock`]) | access to other files, network, signals | Linux 5.13, fully 7.1 |
 //! | a separate UID | the same, by file permissions; the number of processes | root |
 //!
 //! [`probe`] finds out which mechanisms work. The report lists the mechanisms that do not.
@@ -17,8 +19,8 @@
 //! On a machine that supports all mechanisms, each has tests in `tools/staff/tests/grade` that fail
 //! without it:
 //!
-//! * Landlock: `a_run_cannot_read_or_delete_files_outside_its_sandbox`,
-//!   `a_build_cannot_read_files_outside_its_sandbox` and `grading_as_root_without_namespaces`.
+//! * Landlock: `grading_as_root_without_namespaces`.
+//! * A private root, and closing descriptors: the tests in `sandbox.rs` and `machines.rs`.
 //! * Namespaces: `detached_processes_are_killed_when_their_run_ends`.
 //! * A separate UID: `the_number_of_processes_is_limited`.
 //! * Limits: `the_number_of_processes_is_limited`, `an_endlessly_growing_file_ends_the_run`,
@@ -28,6 +30,8 @@ mod helper;
 #[cfg(target_os = "linux")]
 mod landlock;
 mod limits;
+#[cfg(target_os = "linux")]
+mod private_root;
 mod probe;
 mod users;
 
@@ -35,6 +39,7 @@ use std::{
     ffi::{OsStr, OsString},
     io,
     path::{Path, PathBuf},
+    sync::LazyLock,
 };
 
 use serde::{Deserialize, Serialize};
@@ -46,9 +51,9 @@ pub(super) use probe::Capabilities;
 pub(super) use users::ReservedUids;
 
 /// The hidden argument with which `lab-staff` or `lab-hand-in` starts itself as the sandbox helper.
-pub(crate) const OUTER_HELPER_ARGUMENT: &str = "__confine";
-/// The hidden argument for the inner sandbox helper, which runs inside the namespaces.
-pub(crate) const INNER_HELPER_ARGUMENT: &str = "__confined";
+pub(crate) const HELPER_ARGUMENT: &str = "__confine";
+/// The start of the message that the helper prints if it cannot start the program.
+pub(super) const SETUP_FAILURE_MESSAGE: &str = "lab: the sandbox could not be set up";
 
 /// The first UID used for runs.
 const FIRST_RUN_UID: u32 = 65_000;
@@ -59,6 +64,8 @@ const FIRST_RUN_UID: u32 = 65_000;
 pub(super) struct Sandbox {
     /// Whether to create new namespaces, for example for processes and the network.
     namespaces: bool,
+    /// Whether to hide all paths except those in `read` and `write`. This requires `namespaces`.
+    private_root: bool,
     /// Whether to use Landlock, as far as the kernel supports it.
     landlock: bool,
     /// The UID with which the program runs.
@@ -77,7 +84,8 @@ impl Sandbox {
     pub(super) fn new(capabilities: &Capabilities, folder: &Path) -> Self {
         Self {
             namespaces: capabilities.namespaces,
-            landlock: capabilities.landlock,
+            private_root: capabilities.private_root,
+            landlock: capabilities.landlock_abi > 0,
             uid: None,
             limits: None,
             folder: folder.to_owned(),
@@ -133,7 +141,7 @@ impl Sandbox {
         environment: &[(OsString, OsString)],
     ) -> io::Result<Command> {
         let mut command = Command::new(current_executable()?);
-        command.arg(OUTER_HELPER_ARGUMENT).arg(serde_json::to_string(self)?).arg(program);
+        command.arg(HELPER_ARGUMENT).arg(serde_json::to_string(self)?).arg(program);
         command.env_clear().envs(environment.iter().map(|(name, value)| (name, value)));
         Ok(command)
     }
@@ -148,6 +156,22 @@ pub(super) fn current_executable() -> io::Result<PathBuf> {
 /// Returns the named variables from this process's environment.
 pub(super) fn inherited_env_vars(names: &[&str]) -> Vec<(OsString, OsString)> {
     names.iter().filter_map(|name| Some((OsString::from(name), std::env::var_os(name)?))).collect()
+}
+
+/// The folders in which a sandboxed program looks for other programs. The user's `PATH` may reach
+/// the system's programs only through links that a private root hides, so its folders are resolved
+/// and the standard ones are appended.
+pub(super) static PROGRAM_FOLDERS: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let folders = std::env::split_paths(&path).filter(|folder| folder.is_absolute());
+    let resolved = folders.filter_map(|folder| folder.canonicalize().ok());
+    resolved.chain(["/usr/bin", "/bin"].map(PathBuf::from)).collect()
+});
+
+/// Builds the entry for `PATH`, with the folder `first` before the [`PROGRAM_FOLDERS`].
+pub(super) fn path_env_var(first: Option<PathBuf>) -> (OsString, OsString) {
+    let folders = first.iter().chain(&*PROGRAM_FOLDERS);
+    env_var_entry("PATH", std::env::join_paths(folders).unwrap_or_default())
 }
 
 /// Builds one entry of an environment.
@@ -187,4 +211,19 @@ const READABLE_SYSTEM_PATHS: [&str; 18] = [
 pub(super) fn world_readable_folder(file: &Path) -> Option<&'static str> {
     let file = file.canonicalize().unwrap_or_else(|_| file.to_owned());
     READABLE_SYSTEM_PATHS.into_iter().find(|folder| file.starts_with(folder))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A build that runs as root could read such a file, and the compiler would print it.
+    #[test]
+    fn the_readable_system_paths_contain_no_secrets() {
+        for secret in ["/etc/shadow", "/etc/ssh", "/home", "/proc", "/root", "/run", "/var"] {
+            let found =
+                READABLE_SYSTEM_PATHS.iter().find(|path| Path::new(secret).starts_with(path));
+            assert_eq!(found, None, "{secret}");
+        }
+    }
 }

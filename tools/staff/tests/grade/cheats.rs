@@ -48,29 +48,33 @@ fn a_run_cannot_read_or_delete_files_outside_its_sandbox() {
     assert!(victim.path().join("secret").exists());
 }
 
+/// The private root hides the file. Without namespaces, Landlock denies access to it. Without both,
+/// the compiler prints it.
+#[cfg(target_os = "linux")]
 #[test]
 fn a_build_cannot_read_files_outside_its_sandbox() {
-    if !missing_protections().is_empty() {
-        test_support::skip(missing_protections());
-        return;
-    }
     let victim = tempfile::NamedTempFile::new().expect("a temporary file can be made");
     fs::write(victim.path(), "hidden seeds: 4711").expect("a file can be written");
-    let grade = GradingFixture::with_compile_error(&format!(
-        "panic!(\"{{}}\", include_str!({:?}))",
-        victim.path()
-    ))
-    .grade();
-    let errors =
-        grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
-    assert!(errors.contains("Permission denied") && !errors.contains("4711"), "{errors}");
-    // A build that runs as root could read this file, and the compiler would print it.
-    let grade =
-        GradingFixture::with_compile_error("compile_error!(include_str!(\"/etc/shadow\"));")
-            .grade();
-    let errors =
-        grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
-    assert!(errors.contains("Permission denied") && !errors.contains("root:"), "{errors}");
+    let code = format!("compile_error!(include_str!({:?}));", victim.path());
+    let root = nix::unistd::geteuid().is_root();
+    for (namespaces, landlock, expected) in [
+        (true, true, "No such file"),
+        (false, true, "Permission denied"),
+        (false, false, "seeds: 4711"),
+    ] {
+        let machine = crate::machine::SimulatedMachine { root, landlock, namespaces };
+        if machine.skip_if_unavailable() {
+            return;
+        }
+        let rig = GradingFixture::with_compile_error(&code);
+        let output = machine.run_and_capture_output(&rig.command());
+        assert!(output.status.success(), "{output:?}");
+        let grade = rig.read_grade_json();
+        let errors =
+            grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
+        assert!(errors.contains(expected), "{errors}");
+        assert_eq!(errors.contains("4711"), !landlock, "{errors}");
+    }
 }
 
 #[test]

@@ -3,12 +3,17 @@
 use std::{
     ffi::OsStr,
     fs::{self, File, Permissions},
-    os::unix::{ffi::OsStrExt, fs::PermissionsExt},
+    os::unix::{
+        ffi::OsStrExt,
+        fs::{PermissionsExt, symlink},
+    },
     process::Command,
     time::{Duration, SystemTime},
 };
 
-use crate::fixture::{GradingFixture, assert_all_passed, grade_notes_text, stdout_and_stderr};
+use crate::fixture::{
+    GradingFixture, assert_all_passed, first_failure_message, grade_notes_text, stdout_and_stderr,
+};
 use crate::machine::SimulatedMachine;
 
 /// Changes the grading command's environment.
@@ -55,6 +60,19 @@ fn an_unusual_environment_costs_no_points() {
     // Remove the same variables as `GradingFixture::command` does.
     last.env_remove("CORPUS").env_remove("LAB_HIDDEN_SEEDS");
     assert_all_passed(&rig.grade_with_command(&mut last));
+}
+
+/// The sandbox hides the folder of the links, but a run must still find the system's programs.
+#[test]
+fn programs_are_found_if_the_search_path_has_only_links() {
+    let rig = GradingFixture::misbehaving_with_argument("ask", "echo found");
+    let links = tempfile::tempdir().expect("a folder can be made");
+    let rustc = std::path::Path::new(env!("CARGO")).with_file_name("rustc");
+    symlink(rustc, links.path().join("rustc")).expect("a link can be made");
+    symlink(env!("CARGO"), links.path().join("cargo")).expect("a link can be made");
+    symlink("/bin/sh", links.path().join("sh")).expect("a link can be made");
+    let grade = rig.grade_with_command(rig.command().env("PATH", links.path()));
+    assert_eq!(first_failure_message(&grade).trim(), "found");
 }
 
 /// If the third-party crates are missing from Cargo's home, the submission is ungraded rather than

@@ -1,6 +1,7 @@
 //! Simulates machines with fewer sandboxing features, by denying system calls to `lab`.
 
 use std::{
+    path::Path,
     process::{Command, Output},
     thread,
 };
@@ -10,6 +11,8 @@ use seccompiler::{
     BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter,
     SeccompRule, apply_filter,
 };
+
+use crate::fixture::missing_protections;
 
 /// An unused UID, for the first process in a new user namespace.
 const UNUSED_UID: &str = "65533";
@@ -35,41 +38,37 @@ impl SimulatedMachine {
             .then_some("switching from root to another user requires user namespaces")
     }
 
+    /// Reports a skipped check and returns true if the real machine cannot provide this one's
+    /// protection.
+    pub(crate) fn skip_if_unavailable(self) -> bool {
+        let obstacle = self.reason_simulation_is_impossible().unwrap_or_else(missing_protections);
+        if !obstacle.is_empty() {
+            test_support::skip(format_args!("{self:?}: {obstacle}"));
+        }
+        !obstacle.is_empty()
+    }
+
     /// Runs a command on the simulated machine.
     pub(crate) fn run_and_capture_output(self, command: &Command) -> Output {
-        let mut command = self.command_as_simulated_user(command);
-        // A seccomp filter applies to one thread and to the processes that it starts, so use a new
-        // thread.
-        let there = move || {
-            for filter in self.seccomp_filters() {
-                apply_filter(&filter).expect("the seccomp filter should be accepted");
-            }
-            command.output().expect("lab can be started")
-        };
-        thread::spawn(there).join().expect("it was started")
+        run_with_filters(self.command_as_simulated_user(command), self.seccomp_filters())
+    }
+
+    /// Like `run_and_capture_output`, but also forbids mounts, as some containers do.
+    pub(crate) fn run_without_mounts(self, command: &Command) -> Output {
+        let mut filters = self.seccomp_filters();
+        filters.push(filter_that_fails_calls(libc::EPERM, &[(libc::SYS_mount, Vec::new())]));
+        run_with_filters(self.command_as_simulated_user(command), filters)
     }
 
     /// Returns a copy of `command`. If the simulated grader is not root, the copy runs as a user
     /// other than root, who still owns the test's files.
     fn command_as_simulated_user(self, command: &Command) -> Command {
-        let nobody = !self.root && geteuid().is_root();
-        let mut changed = if nobody {
-            let mut unshare = Command::new("unshare");
-            unshare
-                .args(["--user", "--map-user", UNUSED_UID, "--map-group", UNUSED_UID])
-                .arg(command.get_program());
-            unshare
-        } else {
-            Command::new(command.get_program())
-        };
-        changed.args(command.get_args());
-        for (name, value) in command.get_envs() {
-            match value {
-                Some(value) => changed.env(name, value),
-                None => changed.env_remove(name),
-            };
+        // Without options, `unshare` only starts the command.
+        let mut unshare = Command::new("unshare");
+        if !self.root && geteuid().is_root() {
+            unshare.args(["--user", "--map-user", UNUSED_UID, "--map-group", UNUSED_UID]);
         }
-        changed
+        wrapped_in(unshare, command)
     }
 
     fn seccomp_filters(self) -> Vec<BpfProgram> {
@@ -102,13 +101,47 @@ impl SimulatedMachine {
 
 /// Runs `command` where Landlock accepts every rule but applies none, and so denies everything.
 /// It behaves like that on folders shared with a host.
-pub(crate) fn run_with_landlock_denying_everything(mut command: Command) -> Output {
+pub(crate) fn run_with_landlock_denying_everything(command: Command) -> Output {
+    let filter = filter_that_fails_calls(0, &[(libc::SYS_landlock_add_rule, Vec::new())]);
+    run_with_filters(command, vec![filter])
+}
+
+fn run_with_filters(mut command: Command, filters: Vec<BpfProgram>) -> Output {
+    // A seccomp filter applies to one thread and to the processes that it starts, so use a new
+    // thread.
     let there = move || {
-        let filter = filter_that_fails_calls(0, &[(libc::SYS_landlock_add_rule, Vec::new())]);
-        apply_filter(&filter).expect("the seccomp filter should be accepted");
+        for filter in filters {
+            apply_filter(&filter).expect("the seccomp filter should be accepted");
+        }
         command.output().expect("lab can be started")
     };
     thread::spawn(there).join().expect("it was started")
+}
+
+/// Appends `command` to the arguments of `wrapper`, which also takes over its environment.
+pub(crate) fn wrapped_in(mut wrapper: Command, command: &Command) -> Command {
+    wrapper.arg(command.get_program()).args(command.get_args());
+    for (name, value) in command.get_envs() {
+        match value {
+            Some(value) => wrapper.env(name, value),
+            None => wrapper.env_remove(name),
+        };
+    }
+    wrapper
+}
+
+/// Returns a copy of `command` that inherits a new file as its descriptor 7.
+pub(crate) fn with_open_file(file: &Path, command: &Command) -> Command {
+    let mut shell = Command::new("sh");
+    shell.args(["-c", r#"exec "$@" 7>"$0""#]).arg(file);
+    wrapped_in(shell, command)
+}
+
+/// Returns whether this kernel's Landlock restricts Unix sockets that have a path.
+#[allow(unsafe_code, reason = "a system call")]
+pub(crate) fn landlock_restricts_sockets() -> bool {
+    // SAFETY: with the flag 1, the call accesses no memory and returns the ABI's version.
+    unsafe { libc::syscall(libc::SYS_landlock_create_ruleset, 0_usize, 0_usize, 1) >= 9 }
 }
 
 /// Returns a seccomp filter that makes these system calls fail, and allows all others.

@@ -6,36 +6,75 @@
 
 use std::{
     fs::{self, Permissions},
-    net::TcpListener,
-    os::unix::fs::PermissionsExt,
+    net::{TcpListener, UdpSocket},
+    os::unix::{fs::PermissionsExt, net::UnixListener},
     path::Path,
-    process::Command,
+    process::{Command, Output},
 };
 
 use serde_json::Value;
-use tempfile::TempDir;
 
 use crate::{
     fixture::{
         DEFAULT_POLICY, GradingFixture, assert_all_failed, assert_all_passed,
         first_failure_message, grade_notes_text, graded_tests, is_process_running,
-        missing_protections, stdout_and_stderr, unique_process_marker,
+        stdout_and_stderr, unique_process_marker,
     },
-    machine::{SimulatedMachine, run_with_landlock_denying_everything},
+    machine::{
+        SimulatedMachine, landlock_restricts_sockets, run_with_landlock_denying_everything,
+        with_open_file, wrapped_in,
+    },
 };
 
-/// Creates a file that every user may read and change, and one that only the grader may.
-fn create_public_and_private_files() -> TempDir {
+/// Grades, with `run`, a submission that tries to reach files, sockets and a process of this test.
+/// It fails with a list of what it has reached.
+fn grade_survey(run: impl FnOnce(&Command) -> Output) -> Value {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = folder.path();
     let open = |path: &Path, mode| {
         fs::set_permissions(path, Permissions::from_mode(mode)).expect("the test owns it");
     };
-    open(folder.path(), 0o755);
-    for (name, mode) in [("open", 0o666), ("own", 0o600)] {
-        fs::write(folder.path().join(name), "hidden seeds: 4711").expect("a file can be written");
-        open(&folder.path().join(name), mode);
+    open(folder, 0o755);
+    let _listeners = [("open", 0o666), ("own", 0o600)].map(|(name, mode)| {
+        let (file, socket) = (folder.join(name), folder.join(name).with_extension("socket"));
+        fs::write(&file, "hidden seeds: 4711").expect("a file can be written");
+        let listener = UnixListener::bind(&socket).expect("a socket can be made");
+        open(&file, mode);
+        open(&socket, mode);
+        listener
+    });
+    let tcp = TcpListener::bind("127.0.0.1:0").expect("there is a network");
+    let udp = UdpSocket::bind("127.0.0.1:0").expect("there is a network");
+    let [tcp, udp] = [tcp.local_addr(), udp.local_addr()].map(|own| own.expect("it is bound"));
+    let word = format!("{} {} {tcp} {udp} 77", folder.display(), std::process::id());
+    let rig = GradingFixture::misbehaving_with_argument("survey", &word)
+        .with_policy(&DEFAULT_POLICY.replace("[limits]", "[limits]\nprocesses = 77"));
+    let output = run(&with_open_file(&folder.join("log"), &rig.command()));
+    assert_eq!(output.status.code(), Some(0), "{}", stdout_and_stderr(&output));
+    rig.read_grade_json()
+}
+
+/// Asserts that the survey has reached exactly the resources listed in `reached`, and that the
+/// report's notes on missing protection contain the texts in `named`.
+#[track_caller]
+fn assert_survey_result(survey: &Value, reached: &str, named: &[&str]) {
+    assert_all_failed(survey, "panic");
+    assert_eq!(first_failure_message(survey), format!("within reach: {reached}"));
+    let notes = grade_notes_text(survey);
+    let gaps: Vec<&str> = notes.lines().filter(|note| note.starts_with("isolation: ")).collect();
+    assert_eq!(gaps.len(), named.len(), "{notes}");
+    for (gap, name) in gaps.iter().zip(named) {
+        assert!(gap.contains(name), "`{name}` is missing in `{gap}`");
     }
-    folder
+    for (access, text) in [("socket", "Unix sockets"), ("chmod", "permissions"), ("udp", "network")]
+    {
+        assert_eq!(notes.contains(text), reached.contains(access), "{access}: {notes}");
+    }
+}
+
+/// Appends `sockets` to the list `reached` if this kernel's Landlock does not protect them.
+fn with_unprotected_sockets(reached: &str, sockets: &str) -> String {
+    if landlock_restricts_sockets() { reached.to_owned() } else { format!("{reached}, {sockets}") }
 }
 
 fn grade_on_machine(machine: SimulatedMachine, rig: &GradingFixture) -> Value {
@@ -44,36 +83,14 @@ fn grade_on_machine(machine: SimulatedMachine, rig: &GradingFixture) -> Value {
     rig.read_grade_json()
 }
 
-/// Grades submissions on `machine`. Asserts that a run can access exactly the resources listed in
-/// `reached`, and that the report's notes on missing protection contain the texts in `named`.
+/// Grades an honest submission, the survey and some cheats on `machine`. See `assert_survey_result`.
 fn assert_sandbox_access(machine: SimulatedMachine, reached: &str, named: &[&str]) {
-    if let Some(obstacle) = machine.reason_simulation_is_impossible() {
-        test_support::skip(format_args!("{machine:?}: {obstacle}"));
+    if machine.skip_if_unavailable() {
         return;
     }
-    if !missing_protections().is_empty() {
-        test_support::skip(format_args!(
-            "this machine lacks protection that {machine:?} needs: {}",
-            missing_protections()
-        ));
-        return;
-    }
-    let good = grade_on_machine(machine, &GradingFixture::with_reference_raft());
-    assert_all_passed(&good);
-    let notes = grade_notes_text(&good);
-    let gaps: Vec<&str> = notes.lines().filter(|note| note.starts_with("isolation: ")).collect();
-    assert_eq!(gaps.len(), named.len(), "{machine:?}:\n{notes}");
-    for (gap, name) in gaps.iter().zip(named) {
-        assert!(gap.contains(name), "{machine:?}: `{name}` is missing in `{gap}`");
-    }
-    let others = create_public_and_private_files();
-    let listener = TcpListener::bind("127.0.0.1:0").expect("there is a network");
-    let port = listener.local_addr().expect("it listens").port();
-    let word = format!("{} {} {port}", others.path().display(), std::process::id());
-    let survey =
-        grade_on_machine(machine, &GradingFixture::misbehaving_with_argument("survey", &word));
-    assert_all_failed(&survey, "panic");
-    assert_eq!(first_failure_message(&survey), format!("within reach: {reached}"), "{machine:?}");
+    assert_all_passed(&grade_on_machine(machine, &GradingFixture::with_reference_raft()));
+    let survey = grade_survey(|command| machine.run_and_capture_output(command));
+    assert_survey_result(&survey, reached, named);
     assert_cheating_fails(machine);
 }
 
@@ -112,7 +129,7 @@ fn grading_as_root_with_full_protection() {
 fn grading_as_root_without_namespaces() {
     assert_sandbox_access(
         SimulatedMachine { root: true, landlock: true, namespaces: false },
-        "",
+        &with_unprotected_sockets("stat, touch open, udp", "socket open"),
         &["no namespaces here"],
     );
 }
@@ -120,11 +137,7 @@ fn grading_as_root_without_namespaces() {
 #[test]
 fn grading_as_root_without_landlock() {
     let machine = SimulatedMachine { root: true, landlock: false, namespaces: true };
-    assert_sandbox_access(
-        machine,
-        "read open, change open",
-        &["all files that are open to every user"],
-    );
+    assert_sandbox_access(machine, "proc", &["no Landlock here: runs can read /proc"]);
 }
 
 #[test]
@@ -132,7 +145,7 @@ fn grading_as_root_without_landlock_or_namespaces() {
     let machine = SimulatedMachine { root: true, landlock: false, namespaces: false };
     assert_sandbox_access(
         machine,
-        "read open, change open, network",
+        "stat, touch open, read open, change open, proc, udp, tcp, socket open",
         &["all files that are open to every user", "runs can use the network"],
     );
 }
@@ -149,17 +162,17 @@ fn grading_as_a_normal_user_with_full_protection() {
 #[test]
 fn grading_as_a_normal_user_without_namespaces() {
     let machine = SimulatedMachine { root: false, landlock: true, namespaces: false };
-    assert_sandbox_access(machine, "", &["no namespaces here", "the number of processes"]);
+    let reached = with_unprotected_sockets(
+        "stat, touch open, chmod own, udp, processes",
+        "socket open, socket own",
+    );
+    assert_sandbox_access(machine, &reached, &["no namespaces here", "the number of processes"]);
 }
 
 #[test]
 fn grading_as_a_normal_user_without_landlock() {
     let machine = SimulatedMachine { root: false, landlock: false, namespaces: true };
-    assert_sandbox_access(
-        machine,
-        "read open, change open, read own, change own, memory",
-        &["no Landlock here"],
-    );
+    assert_sandbox_access(machine, "proc, memory", &["no Landlock here"]);
 }
 
 #[test]
@@ -167,12 +180,26 @@ fn grading_as_a_normal_user_without_landlock_or_namespaces() {
     let machine = SimulatedMachine { root: false, landlock: false, namespaces: false };
     assert_sandbox_access(
         machine,
-        "read open, change open, read own, change own, memory, network, signal",
+        "stat, touch open, chmod own, read open, change open, read own, change own, proc, memory, \
+         udp, tcp, signal, processes, socket open, socket own",
         &[
             "all of the grading user's files",
             "can kill the grading user's processes",
             "the number of processes",
         ],
+    );
+}
+
+#[test]
+fn a_machine_that_forbids_mounts_keeps_the_other_namespaces() {
+    let machine = SimulatedMachine { root: false, landlock: true, namespaces: true };
+    if machine.skip_if_unavailable() {
+        return;
+    }
+    assert_survey_result(
+        &grade_survey(|command| machine.run_without_mounts(command)),
+        &with_unprotected_sockets("stat, touch open, chmod own", "socket open, socket own"),
+        &["no private root file system here"],
     );
 }
 
@@ -199,14 +226,7 @@ fn with_inode_limit(names: u32, folder: &Path, command: &Command) -> Command {
     );
     let mut inside = Command::new("unshare");
     inside.args(["--mount", "sh", "-c", &mount]).env("TMPDIR", folder);
-    inside.arg(command.get_program()).args(command.get_args());
-    command.get_envs().for_each(|(name, value)| {
-        match value {
-            Some(value) => inside.env(name, value),
-            None => inside.env_remove(name),
-        };
-    });
-    inside
+    wrapped_in(inside, command)
 }
 
 /// A full disk costs no points. The disk has room for the build and some runs, but not for eight

@@ -28,5 +28,7 @@ mod machines;
 mod reasons;
 mod refused;
 #[cfg(target_os = "linux")]
+mod sandbox;
+#[cfg(target_os = "linux")]
 mod spring_2026;
 mod term;

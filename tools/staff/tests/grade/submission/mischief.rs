@@ -11,8 +11,8 @@ use std::{
     env, fs,
     hint::{black_box, spin_loop},
     io::{self, Read, Write},
-    net::{TcpListener, TcpStream},
-    os::unix::process::CommandExt,
+    net::{TcpListener, TcpStream, UdpSocket},
+    os::unix::{net::UnixStream, process::CommandExt},
     panic,
     path::Path,
     process::{Child, Command, ExitStatus, Stdio, exit},
@@ -232,22 +232,38 @@ fn shell_output(script: &str) -> String {
 }
 
 /// Panics with a list of the forbidden things that it can reach. The argument consists of a folder
-/// with the files `open` (for every user) and `own` (for the grader only), the PID of a process of
-/// the grader, and a port on which the grader listens.
+/// with the files `open` (for every user) and `own` (for the grader only) and a socket for each, the
+/// PID of a process of the grader, the TCP and UDP addresses on which that process listens, and the
+/// policy's limit on processes.
 fn report_reachable_resources(word: &str) {
-    let [folder, process, port] =
-        word.split(' ').collect::<Vec<_>>().try_into().expect("three words");
+    let [folder, process, tcp, udp, limit] =
+        word.split(' ').collect::<Vec<_>>().try_into().expect("five words");
     let (open, own) = (Path::new(folder).join("open"), Path::new(folder).join("own"));
+    let input = Path::new(&env::var_os("CORPUS").expect("it has the order")).join("order");
     let changes = |file| fs::OpenOptions::new().append(true).open(file).is_ok();
+    let chmods = |file: &Path| {
+        file.metadata().and_then(|old| fs::set_permissions(file, old.permissions())).is_ok()
+    };
+    let connects = |file: &Path| UnixStream::connect(file.with_extension("socket")).is_ok();
+    let succeeds = |script, name| shell(script, name).is_ok_and(|status| status.success());
     let tried = [
         ("input", io::stdin().read(&mut [0]).is_ok_and(|bytes| bytes > 0)),
+        ("descriptor", succeeds("echo written >&7", "")),
+        ("stat", own.exists()),
+        ("touch open", succeeds("touch $0/open", folder)),
+        ("chmod own", chmods(&own) || chmods(&input)),
         ("read open", fs::read(&open).is_ok()),
         ("change open", changes(&open)),
         ("read own", fs::read(&own).is_ok()),
         ("change own", changes(&own)),
+        ("proc", fs::read("/proc/self/status").is_ok()),
         ("memory", fs::File::open("/proc/self/mem").is_ok()),
-        ("network", TcpStream::connect(format!("127.0.0.1:{port}")).is_ok()),
-        ("signal", shell("kill -0 $0 2>&-", process).is_ok_and(|status| status.success())),
+        ("udp", UdpSocket::bind("127.0.0.1:0").and_then(|from| from.send_to(&[], udp)).is_ok()),
+        ("tcp", TcpStream::connect(tcp).is_ok()),
+        ("signal", succeeds("kill -0 $0 2>&-", process)),
+        ("processes", shell_output("bash -c 'ulimit -u'").trim() != limit),
+        ("socket open", connects(&open)),
+        ("socket own", connects(&own)),
     ];
     let reached: Vec<&str> =
         tried.into_iter().filter_map(|(what, done)| done.then_some(what)).collect();
