@@ -6,7 +6,8 @@ on: workflow_dispatch
 permissions:
   contents: read
 env:
-  # `lab grade` reads this variable. The code under test cannot.
+  # `lab grade` reads this variable. The code under test cannot, provided that the sandbox is
+  # complete, which each job checks before it grades a submission.
   LAB_HIDDEN_SEEDS: ${{ secrets.LAB_HIDDEN_SEEDS }}
 jobs:
   grade:
@@ -31,8 +32,13 @@ jobs:
             cache
           key: ${{ steps.version.outputs.key }}
       - run: cargo build --locked --workspace --bins
-      # Ubuntu denies namespaces to ordinary users, and the grader's sandbox needs them.
+      # Ubuntu denies namespaces to ordinary users, and the grader's sandbox needs them to hide the
+      # runner's files, and the sockets of Docker and systemd.
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - name: Stop unless the sandbox is complete
+        run: |
+          target/debug/lab grade --lab 2A --out trial --cache cache/slot-1
+          if grep -q '"isolation: ' trial/grade.json; then exit 1; fi
       - run: >
           target/debug/lab grade-all submissions --out grades --cache cache
           --policy policy.toml --lab 2 --shard ${{ matrix.shard }}/4
@@ -63,8 +69,12 @@ jobs:
           merge-multiple: true
       - run: cargo build --locked --workspace --bins
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - name: Stop unless the sandbox is complete
+        run: |
+          target/debug/lab grade --lab 2A --out trial --cache cache/slot-1
+          if grep -q '"isolation: ' trial/grade.json; then exit 1; fi
       # Keeps the existing grades, and grades any submission that is missing.
-      - run: target/debug/lab grade-all submissions --out grades --policy policy.toml --lab 2
+      - run: target/debug/lab grade-all submissions --out grades --cache cache --policy policy.toml --lab 2
       - uses: actions/upload-artifact@v6
         if: always()
         with:

@@ -1,10 +1,19 @@
-# Grades every push, and shows the points in the run's summary and on the student's report page.
+# Grades every push of code, and shows the points in the run's summary and on the student's page.
 # Save it as .github/workflows/grade.yml in a handout. It uses only the student's repository, so it
 # reveals no solution and no hidden seed.
+#
+# A job takes an estimated 2 to 5 of the free minutes that all private repositories of an
+# organisation share. When those are used up, jobs cost money or stop. For a large class, remove
+# `push`, so that students start the workflow themselves.
 name: Grade
 on:
-  - push
-  - workflow_dispatch
+  push:
+    paths: ["**.rs", "**.toml", Cargo.lock, .github/workflows/grade.yml]
+  workflow_dispatch:
+# A newer push cancels the job for an older one.
+concurrency:
+  group: grade-${{ github.ref }}
+  cancel-in-progress: true
 permissions:
   contents: read
 env:
