@@ -71,7 +71,7 @@ causes! {
         "Raft may deliver only committed entries, a handler must wait for that delivery, and the \
          clerk must retry after any other reply.";
     answer_from_local_state(server, op), WrongResult =>
-        "{server} answered the {op} without having sent a log entry for it",
+        "{server} answered the {op} at once, without waiting for its peers",
         "Local state can be out of date even on a server that believes that it is the leader. A \
          server may answer only once a majority has confirmed it, for example by committing the \
          call. A refused call must be retried.";

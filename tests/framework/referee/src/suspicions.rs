@@ -23,7 +23,7 @@ const RANKED_RULES_WITH_MIN_OCCURRENCES: [(Rule, usize); 12] = [
     (Rule::Apply, 1),
     (Rule::Timeout, 1),
     (Rule::PutOff, 1),
-    (Rule::Random, 3),
+    (Rule::Random, 1),
 ];
 
 /// All suspicions of a run.

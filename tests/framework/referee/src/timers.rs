@@ -13,6 +13,10 @@ const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(90);
 const ELECTION_TIMEOUT_MAX: Duration = Duration::from_millis(1500);
 /// Requests up to this far apart count as simultaneous.
 const SIMULTANEOUS_REQUEST_GAP_MAX: Duration = Duration::from_millis(40);
+/// Two servers are in lockstep if the gap between their elections varies by less than this.
+const LOCKSTEP_DRIFT_MAX: Duration = Duration::from_millis(10);
+/// Random timeouts are unlikely to keep two servers in lockstep for this many elections.
+const LOCKSTEP_ELECTIONS_MIN: usize = 5;
 
 /// The event that last postponed a server's next election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -159,23 +163,33 @@ pub(crate) fn find_missing_elections(group: &mut Group, at: Duration) {
     find_split_votes(group, at);
 }
 
-/// Looks for split votes caused by several servers starting elections at the same time.
+/// Looks for two servers that have begun all their recent elections together. A few simultaneous
+/// elections prove nothing, because random timeouts produce them too while nobody wins.
 fn find_split_votes(group: &mut Group, at: Duration) {
-    let all = &group.elections;
-    let is_split = |one: &&Candidacy| {
-        let rivals =
-            all.iter().filter(|other| other.term == one.term && other.candidate != one.candidate);
-        rivals.clone().any(|other| other.at.abs_diff(one.at) < SIMULTANEOUS_REQUEST_GAP_MAX)
+    let mut pairs = (0..group.servers.len()).flat_map(|b| (0..b).map(move |a| [a, b]));
+    let found = pairs.find_map(|pair| Some((pair, count_lockstep_elections(group, pair)?)));
+    let Some((pair, count)) = found else { return };
+    let [one, other] = pair.map(|server| group.name(server));
+    let why = format!(
+        "servers {one} and {other} have begun {count} elections in a row at the same time. \
+         Check that their election timeouts are random"
+    );
+    group.suspicions.record(pair[0], at, Rule::Random, || why);
+}
+
+/// Returns the number of recent elections of two servers, if they began all of them in lockstep.
+fn count_lockstep_elections(group: &Group, pair: [usize; 2]) -> Option<usize> {
+    let [ones, others] =
+        pair.map(|server| group.elections.iter().filter(move |it| it.candidate == server));
+    let gap_to_rival = |one: &Candidacy| {
+        others.clone().find(|other| other.term == one.term).map(|other| other.at.abs_diff(one.at))
     };
-    let mut terms: Vec<u64> = all.iter().filter(is_split).map(|one| one.term).collect();
-    terms.dedup();
-    let Some(last) = all.last().copied() else { return };
-    for term in terms {
-        let why = || {
-            format!(
-                "several servers stand for election at the same time, in term {term} and again in later terms. Check that their election timeouts are random"
-            )
-        };
-        group.suspicions.record(last.candidate, at, Rule::Random, why);
-    }
+    // Either server may have stood alone before their first common term, or after their last.
+    let gaps = ones.map(gap_to_rival).skip_while(Option::is_none).map_while(|gap| gap);
+    let gaps: Vec<Duration> = gaps.collect();
+    let (shortest, longest) = (*gaps.iter().min()?, *gaps.iter().max()?);
+    let is_lockstep = gaps.len() >= LOCKSTEP_ELECTIONS_MIN
+        && longest < SIMULTANEOUS_REQUEST_GAP_MAX
+        && longest < shortest + LOCKSTEP_DRIFT_MAX;
+    is_lockstep.then_some(gaps.len())
 }

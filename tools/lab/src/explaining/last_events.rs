@@ -4,7 +4,7 @@ use std::path::Path;
 
 use diagnosis::Line;
 use protocol::shell;
-use trace::{Event, EventKind, Trace, invariants::suspect};
+use trace::{Event, EventKind, Name, Trace, invariants::suspect};
 
 /// The message with which Lab 2's tests report that there is no leader.
 const NO_LEADER_MESSAGE: &str = "expected one leader, got none";
@@ -124,7 +124,7 @@ fn format_last_events(
         *oldest = start;
     }
     events.reverse();
-    let lines = events.into_iter().map(format_event_line).collect::<String>();
+    let lines = events.into_iter().map(|event| format_event_line(trace, event)).collect::<String>();
     // A `LogEnds` event records a change in `status()`, which is sampled only when there is a
     // message. Its time may therefore be later than the change.
     let is_late =
@@ -138,9 +138,26 @@ fn format_last_events(
 }
 
 /// Formats an event as one indented line that starts with its time in seconds.
-fn format_event_line(event: &Event) -> String {
-    let text = format!("      {:>10.6} {}", event.micros() as f64 / 1e6, event.log_line());
+fn format_event_line(trace: &Trace, event: &Event) -> String {
+    // Only a role that was inferred from messages has no incarnation.
+    let is_role_unknown = (event.topic(), event.name()) == ("TERM", "unknown")
+        && event.number(Name::Incarnation).is_none();
+    let what = match event.kind() {
+        EventKind::Starts if is_restart(trace, event) => "restarts",
+        EventKind::Starts => "starts",
+        _ if is_role_unknown => "has received a newer term; its messages do not show its role",
+        _ => &event.log_line(),
+    };
+    let text = format!("      {:>10.6} {what}", event.micros() as f64 / 1e6);
     text.chars().take(LINE_CHARS_MAX).chain(['\n']).collect()
+}
+
+/// Returns whether the server has run before `start`. A new server may reuse a removed one's name.
+fn is_restart(trace: &Trace, start: &Event) -> bool {
+    let is_earlier = |event: &&Event| event.line < start.line && event.server() == start.server();
+    let mut earlier = trace.events.iter().filter(is_earlier).map(Event::kind);
+    earlier.rfind(|kind| matches!(kind, EventKind::Starts | EventKind::Removed))
+        == Some(EventKind::Starts)
 }
 
 #[cfg(test)]
@@ -173,8 +190,26 @@ mod tests {
                 .expect("it can be written");
             format_last_events(&Trace::read(file.path()).expect("a trace"), "0", 2, |_| true)
         };
-        assert!(after(9_100_000).contains("CRASH start"));
-        assert!(!after(10_000_000).contains("CRASH start"));
+        assert!(after(9_100_000).contains("starts"));
+        assert!(!after(10_000_000).contains("starts"));
+    }
+
+    #[test]
+    fn starts_and_unknown_roles_are_described_in_words() {
+        let events = r#"{"t":0,"topic":"CRASH","event":"start","server":"0"}
+{"t":1,"topic":"TERM","event":"unknown","server":"0","role":"unknown","term":1}
+{"t":2,"topic":"CRASH","event":"start","server":"0"}
+"#;
+        let text = TRACE_HEADER.to_owned() + events;
+        let screen = screen_events(&Trace::from_reader(text.as_bytes()).expect("a trace"), 20);
+        assert_eq!(
+            screen.lines().skip(1).map(str::trim).collect::<Vec<_>>(),
+            [
+                "0.000000 starts",
+                "0.000001 has received a newer term; its messages do not show its role",
+                "0.000002 restarts",
+            ]
+        );
     }
 
     #[test]

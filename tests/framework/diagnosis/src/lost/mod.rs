@@ -240,6 +240,10 @@ impl<'e> LostWrite<'e> {
             self.reader.1,
             "no snapshot, transfer or read has ever contained the write".to_owned(),
         );
+        // A group that lacks the shard loses the write whatever its session table contains.
+        if !self.is_known_to_follow_install() {
+            return None;
+        }
         let entries = evidence.entries_of(write);
         let first = entries.iter().find(|entry| entry.committed.is_some())?;
         let rejection = write.attempts.iter().find(|attempt| {

@@ -134,9 +134,8 @@ impl<'e> Evidence<'e> {
         }
         let attempt = write.last_reply().filter(|_| self.can_recognize_writes_in_entries())?;
         let (server, replied) = (server_name(attempt.to), attempt.replied?);
-        let Some(entry) = entries.last() else {
-            return Some(causes::answer_from_local_state(server, write.op));
-        };
+        // A server may have logged the write without sending it, for example while it was cut off.
+        let entry = entries.last()?;
         let is_early = entries.len() == 1
             && !self.has_round_trip(attempt.to, attempt.delivered?.event..replied.event);
         if is_early && !is_committed {
@@ -211,13 +210,14 @@ impl<'e> Evidence<'e> {
             })
             && log.committed_entries().next_back().is_some_and(|entry| entry.server == attempt.to)
             && self.has_round_trip(attempt.to, newest?.at.event..delivered.event);
-        if self.has_round_trip(attempt.to, delivered.event..replied.event) {
+        // A server that took any time may have waited for an entry that it never sent.
+        if delivered.micros < replied.micros
+            || self.has_round_trip(attempt.to, delivered.event..replied.event)
+        {
             return None;
         }
-        let text = format!(
-            "{server} answers {} without a log entry for it, and without confirming with a peer that it is the leader",
-            read.format_operation()
-        );
+        let text =
+            format!("{server} answers {} as soon as the request arrives", read.format_operation());
         findings.add_line(replied, text);
         (!is_current).then(|| causes::answer_from_local_state(server, read.op))
     }

@@ -107,6 +107,24 @@ impl<'e> LostWrite<'e> {
         })
     }
 
+    /// Returns whether the log shows that the group owned the shard and had its data, before the
+    /// entry after which the write was acknowledged.
+    pub(super) fn is_known_to_follow_install(&self) -> bool {
+        let (shards, entry) = (&self.evidence.shards, self.entry);
+        let configuration_before = |of: &Entry<'_>| {
+            self.newest_matching_configuration(entry.server, |other| other.index < of.index)
+        };
+        let Some((current, _, true)) = configuration_before(entry) else { return false };
+        let moves = shards.moves(shards.shard_of_key(self.write.key));
+        // The shard's first owner has nothing to install.
+        moves.iter().rfind(|step| step.num <= current).is_none_or(|step| {
+            self.entries_installing_key(entry.server).any(|install| {
+                install.index < entry.index
+                    && configuration_before(install).is_some_and(|(num, ..)| num >= step.num)
+            })
+        })
+    }
+
     /// Checks whether the write was committed while its group did not have the shard.
     pub(super) fn diagnose_write_without_shard(&self, findings: &mut Findings) -> Option<Cause> {
         let (evidence, entry) = (self.evidence, self.entry);

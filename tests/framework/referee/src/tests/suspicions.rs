@@ -48,6 +48,20 @@ fn request_votes(run: &mut RefereedGroup, (last_log_index, last_log_term): (u64,
     }
 }
 
+/// Servers 0 and 1 stand for election in one term after another, and get no replies. In each term,
+/// server 1 begins about this many milliseconds after server 0.
+fn stand_for_election(run: &mut RefereedGroup, delays: [u64; 6]) {
+    for (term, delay) in (1..).zip(delays) {
+        run.calls = 200 * term;
+        for (from, others) in [(0, [1, 2]), (1, [0, 2])] {
+            for to in others {
+                run.deliver_request(from, to, &Vote { term, last_log_index: 0, last_log_term: 0 });
+            }
+            run.calls += delay;
+        }
+    }
+}
+
 /// A test case with three parts: the rule that should explain the failure, the time of the failure
 /// in milliseconds, and the function that sends the messages.
 type RunWithExpectedSuspicion = (Option<Rule>, u64, fn(&mut RefereedGroup));
@@ -144,6 +158,10 @@ const FAILING_RUNS: &[RunWithExpectedSuspicion] = &[
         run.calls += 1000;
         run.exchange(0, 1, &request, &Appended { term: 2, success: false });
     }),
+    (Some(Rule::Random), 1400, |run| stand_for_election(run, [0; 6])),
+    // If nobody votes, random timeouts also expire close together in some terms.
+    (None, 1400, |run| stand_for_election(run, [0, 90, 30, 5, 120, 20])),
+    (None, 1400, |run| stand_for_election(run, [0, 25, 10, 35, 5, 20])),
     (Some(Rule::AskAll), 500, |run| run.exchange_vote(0, 2, 1, false)),
     (Some(Rule::Timeout), 5000, |run| run.observe(Observation::Starts { server: 1 })),
     (Some(Rule::Apply), 5000, |run| {

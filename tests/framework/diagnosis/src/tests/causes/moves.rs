@@ -90,6 +90,17 @@ fn losses_at_the_new_owner() -> Runs {
     let advanced = || moving_run(LEADERS).add_configuration(3, 101, LEADERS).clone();
     let mut before_empty_shard = empty_lab_4b_run();
     before_empty_shard.add_configuration(2, 101, LEADERS).add_completed_write(NEW, "Put", "first");
+    let rejected = |server| {
+        let mut run = moving_run(LEADERS);
+        run.begin_call("Append", "second").add_committed_attempt(server, Some("WrongGroup"));
+        run
+    };
+    let retry = |run: &mut TraceBuilder| {
+        run.add_committed_attempt(NEW, Some("Ok")).complete_call("").clone()
+    };
+    // The retry is acknowledged before the install, so no session table need be at fault.
+    let mut early = retry(&mut rejected(OLD));
+    early.add_snapshot(NEW, 3, b"no keys").transfer_shard(&shard).add_snapshot(NEW, 4, &shard);
     vec![
         ("served_without_data", empty(&mut moving_run(LEADERS))),
         (NO_CAUSE, empty(moving_run(LEADERS).transfer_shard(&shard))),
@@ -104,6 +115,11 @@ fn losses_at_the_new_owner() -> Runs {
         (
             "awaited_shards_not_in_snapshot",
             empty(moving_run(LEADERS).add_snapshot(NEW, 2, b"state").start(NEW)),
+        ),
+        ("served_before_install", early.end_with_wrong_read(NEW, "first")),
+        (
+            "rejection_recorded",
+            retry(rejected(NEW).transfer_shard(&shard)).end_with_wrong_read(NEW, "first"),
         ),
     ]
 }

@@ -15,6 +15,15 @@ fn appended_run() -> TraceBuilder {
     lab_3_run().add_completed_write("0", "Append", "second").clone()
 }
 
+/// `server` waits before it answers, and sends nothing. So does a leader that has logged the call
+/// while it is cut off, if its earlier requests are still unanswered.
+fn answer_after_silence(mut run: TraceBuilder, server: &str) -> TraceBuilder {
+    let call = run.send_current_request(server);
+    run.millis += 20;
+    run.add_reply(call, Some("Ok"));
+    run
+}
+
 fn unearned_acknowledgements() -> Runs {
     let lose =
         |run: &mut TraceBuilder, reader| run.complete_call("").end_with_wrong_read(reader, "first");
@@ -44,7 +53,7 @@ fn unearned_acknowledgements() -> Runs {
         ),
         ("reply_for_replaced_entry", linearizable.end_with_wrong_read("1", "other")),
         ("reply_before_commit", lose(&mut uncommitted, "1")),
-        ("answer_from_local_state", lose(appending_run().add_local_attempt("0", Some("Ok")), "0")),
+        (NO_CAUSE, lose(&mut answer_after_silence(appending_run(), "0"), "0")),
     ]
 }
 
@@ -64,6 +73,7 @@ fn stale_reads() -> Runs {
         (NO_CAUSE, end(&mut confirmed, "first")),
         ("duplicate_get_empty", end(&mut retried.clone(), "")),
         (NO_CAUSE, end(&mut retried, "first")),
+        (NO_CAUSE, end(&mut answer_after_silence(reading(), "1"), "first")),
     ]
 }
 
