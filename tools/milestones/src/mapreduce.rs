@@ -12,7 +12,7 @@ pub(crate) const JOBS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "mr-call-map",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A worker gets an input file from the coordinator, and calls `map`.",
                 tests: &["TestFirstTask"],
             },
@@ -32,13 +32,13 @@ pub(crate) const JOBS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "mr-next-task",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A worker that has finished a task gets the next one.",
                 tests: &["TestEveryFile"],
             },
             Rule {
                 id: "mr-map-once",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A finished task is not handed out again.",
                 tests: &["TestMapOnce"],
             },
@@ -60,7 +60,7 @@ pub(crate) const JOBS: &[Milestone] = &[
             },
             Rule {
                 id: "mr-exit",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "The coordinator and the workers exit when the job is done.",
                 tests: &["TestJobEnds"],
             },
@@ -73,13 +73,13 @@ pub(crate) const JOBS: &[Milestone] = &[
             },
             Rule {
                 id: "mr-no-coordinator",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "A worker that finds no coordinator exits.",
                 tests: &["TestNoCoordinator"],
             },
             Rule {
                 id: "mr-empty-partitions",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A task completes even if it has no pairs.",
                 tests: &["TestTinyInputs"],
             },
@@ -101,13 +101,13 @@ pub(crate) const JOBS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "mr-parallel",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "Workers run tasks at the same time, in both phases.",
                 tests: &["TestTwoMaps", "TestTwoReduces"],
             },
             Rule {
                 id: "mr-one-worker-per-task",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "A task that has just begun is not given to a second worker.",
                 tests: &["TestRunningTask"],
             },
@@ -136,15 +136,15 @@ pub(crate) const JOBS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "mr-reassign",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A map or reduce task that is not reported within ten seconds goes to \
                             another worker.",
                 tests: &["TestSilentWorker", "TestSilentReducer"],
             },
             Rule {
                 id: "mr-not-too-early",
-                purpose: Purpose::Safety,
-                statement: "A task that takes five seconds is not reassigned.",
+                purpose: Purpose::CourseTests,
+                statement: "A task that takes up to five seconds is not reassigned.",
                 tests: &["TestSlowTasks"],
             },
             Rule {
@@ -174,7 +174,7 @@ pub(crate) const JOBS: &[Milestone] = &[
         section: "the-official-tests",
         rules: &[Rule {
             id: "mr-repeated-crashes",
-            purpose: Purpose::Safety,
+            purpose: Purpose::Progress,
             statement: "A task is reassigned as often as its workers crash.",
             tests: &["TestTwoCrashes"],
         }],

@@ -101,10 +101,12 @@ impl Process {
         self.pid
     }
 
-    /// Sends the process a signal.
+    /// Sends the process a signal, unless it is known to have exited.
     pub fn signal(&self, signal: Signal) {
         // The process may have just exited, but its PID is not reused until it has been waited for.
-        kill(Pid::from_raw(self.pid), signal).expect("our own process can be signalled");
+        if self.child.id().is_some() {
+            kill(Pid::from_raw(self.pid), signal).expect("our own process can be signalled");
+        }
     }
 
     /// Waits until the process, which has created its socket, also listens on it. A connection

@@ -3,7 +3,7 @@
 //! It works with any design, because it observes only the calls of `map` and `reduce`, the
 //! processes and the files. Each step waits for an event, so a busy machine only slows it down.
 
-use std::{fmt, fs, process::ExitStatus, time::Duration};
+use std::{collections::BTreeMap, fmt, fs, process::ExitStatus, time::Duration};
 
 use futures::FutureExt;
 use nix::sys::signal::Signal;
@@ -11,7 +11,7 @@ use simulator::Sim;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{
-    harness::{JobHarness, describe_first_difference},
+    harness::{JobHarness, describe_first_difference, is_result_file_name},
     interface::{SEQUENTIAL, SOCKET},
     process::Process,
 };
@@ -183,6 +183,15 @@ impl SmallJob {
         self.rig.sim.fail(story)
     }
 
+    /// Decides the test's rule, and fails with `outcome` unless it `holds`.
+    #[track_caller]
+    pub(super) fn check_rule(&self, holds: bool, outcome: impl fmt::Display) {
+        let _judging = self.rig.sim.judge_rule();
+        if !holds {
+            self.fail(outcome);
+        }
+    }
+
     pub(super) fn start_worker(&mut self) -> Worker {
         self.workers.push(WorkerState::Running(self.rig.start_single_threaded_worker(self.app)));
         Worker(self.workers.len() - 1)
@@ -199,14 +208,33 @@ impl SmallJob {
         limit: Duration,
         function: Function,
     ) -> Worker {
+        let started = self.try_start_paused_worker(limit, function).await;
+        started.unwrap_or_else(|outcome| self.fail(outcome))
+    }
+
+    /// Works like `start_paused_worker_within`, where the test's rule demands that the worker gets
+    /// a task. If a process exits instead, the run does not show whether it would have got one.
+    pub(super) async fn judge_assignment(&mut self, limit: Duration, function: Function) -> Worker {
+        let started = self.try_start_paused_worker(limit, function).await;
+        let _judging = (started.is_ok() || !self.has_stopped()).then(|| self.rig.sim.judge_rule());
+        started.unwrap_or_else(|outcome| self.fail(outcome))
+    }
+
+    async fn try_start_paused_worker(
+        &mut self,
+        limit: Duration,
+        function: Function,
+    ) -> Result<Worker, String> {
         self.request_pause(function);
         let worker = self.start_worker();
         if !self.wait_for_pause(worker, function, limit).await {
             let instead = self.describe_missing_event(worker, limit).await;
-            self.fail(format!("Worker {worker} was started to call `{function}`, but {instead}."));
+            return Err(format!(
+                "Worker {worker} was started to call `{function}`, but {instead}."
+            ));
         }
         self.tell(format!("Worker {worker} was paused in `{function}`."));
-        worker
+        Ok(worker)
     }
 
     /// Resumes a worker, and returns whether it has paused again in `function`. No other worker may
@@ -215,6 +243,36 @@ impl SmallJob {
         self.request_pause(function);
         self.resume(worker);
         self.wait_for_pause(worker, function, STEP_TIME_MAX).await
+    }
+
+    /// Resumes `workers`, starts one more, and waits for the job's outcome. Returns whether any
+    /// worker has begun another call of `function` meanwhile.
+    pub(super) async fn resume_and_watch_for_call(
+        &mut self,
+        workers: [Worker; 2],
+        function: Function,
+    ) -> bool {
+        self.request_pause(function);
+        for worker in workers {
+            self.resume(worker);
+        }
+        self.start_worker();
+        // The request serves only to reveal the call, so whichever worker takes it is resumed.
+        self.wait_until(JOB_TIME_MAX, |job| {
+            for state in &job.workers {
+                if let WorkerState::Running(process) = state {
+                    process.signal(Signal::SIGCONT);
+                }
+            }
+            job.has_outcome()
+        })
+        .await;
+        self.withdraw_pause_request(function)
+    }
+
+    /// Withdraws the request to pause, and returns whether a worker had already taken it.
+    fn withdraw_pause_request(&self, function: Function) -> bool {
+        fs::remove_file(self.rig.working_directory().join(function.pause_request())).is_err()
     }
 
     /// Makes the next worker that calls `function` pause.
@@ -237,8 +295,7 @@ impl SmallJob {
         limit: Duration,
     ) -> bool {
         self.wait_until(limit, |job| job.has_paused_in(function) || job.has_exited(worker)).await;
-        let request = self.rig.working_directory().join(function.pause_request());
-        let is_taken = fs::remove_file(request).is_err();
+        let is_taken = self.withdraw_pause_request(function);
         if is_taken {
             let process = self.take_process(worker);
             // The worker removes the request first, so it may not have stopped yet. A signal to
@@ -285,6 +342,11 @@ impl SmallJob {
         matches!(self.workers[worker.0], WorkerState::Exited(_))
     }
 
+    /// Returns whether a worker has exited with an error.
+    pub(super) fn has_failed(&self, worker: Worker) -> bool {
+        matches!(self.workers[worker.0], WorkerState::Exited(status) if !status.success())
+    }
+
     pub(super) fn has_coordinator_exited(&self) -> bool {
         self.coordinator_status.is_some()
     }
@@ -293,6 +355,11 @@ impl SmallJob {
     pub(super) fn has_stopped(&self) -> bool {
         let is_running = |state: &WorkerState| matches!(state, WorkerState::Running(_));
         self.has_coordinator_exited() || !self.workers.iter().any(is_running)
+    }
+
+    /// Returns whether the output is correct, or no worker can complete it any more.
+    pub(super) fn has_outcome(&self) -> bool {
+        self.has_stopped() || self.is_output_correct()
     }
 
     /// Waits until `condition` holds, and returns false if it does not within `limit`.
@@ -374,26 +441,67 @@ impl SmallJob {
         self.output() == self.correct
     }
 
+    /// Returns whether `output` lacks some lines, but has no wrong ones.
+    fn is_incomplete(&self, output: &[String]) -> bool {
+        output.len() < self.correct.len() && output.iter().all(|line| self.correct.contains(line))
+    }
+
+    /// Returns the names of the files `mr-out-N`.
+    pub(super) fn result_files(&self) -> Vec<String> {
+        self.rig.file_names().into_iter().filter(|name| is_result_file_name(name)).collect()
+    }
+
+    /// Completes the job. The test's rule is broken if two reduce tasks have got the same key.
+    pub(super) async fn judge_partitions(&mut self) {
+        self.wait_until(JOB_TIME_MAX, Self::has_outcome).await;
+        let mut files_by_key = BTreeMap::new();
+        for name in self.result_files() {
+            let path = self.rig.working_directory().join(&name);
+            let text = fs::read_to_string(path).unwrap_or_default();
+            for (key, _) in text.lines().filter_map(|line| line.split_once(' ')) {
+                let first = files_by_key.entry(key.to_owned()).or_insert_with(|| name.clone());
+                let outcome = format!("The key `{key}` is in both `{first}` and `{name}`.");
+                self.check_rule(*first == name, outcome);
+            }
+        }
+        self.check_outcome().await;
+    }
+
+    /// Works like `check_outcome`. The test's rule is broken if the coordinator has taken an
+    /// unfinished reduce task for done, and so has exited without its output.
+    pub(super) async fn judge_early_end(&mut self) {
+        // The workers may be told that the job is done before the coordinator exits.
+        if self.has_stopped() {
+            self.wait_until(STEP_TIME_MAX, Self::has_coordinator_exited).await;
+        }
+        let is_early = self.coordinator_status.is_some_and(|status| status.success())
+            && self.is_incomplete(&self.output());
+        self.check_rule(!is_early, self.describe_output(&self.output(), JOB_TIME_MAX));
+        self.check_outcome().await;
+    }
+
+    /// Says how `output` differs from the correct output, after a wait of at most `limit`.
+    fn describe_output(&self, output: &[String], limit: Duration) -> String {
+        format!(
+            "{}, the output was {}.\n{}",
+            self.describe_moment(limit),
+            if self.is_incomplete(output) { "incomplete" } else { "wrong" },
+            describe_first_difference(output, &self.correct)
+        )
+    }
+
     /// Fails unless the output is correct now, after a wait of at most `limit`.
     #[track_caller]
     pub(super) fn check_output(&self, limit: Duration) {
         let output = self.output();
         if output != self.correct {
-            let is_part = output.iter().all(|line| self.correct.contains(line))
-                && output.len() < self.correct.len();
-            self.fail(format!(
-                "{}, the output was {}.\n{}",
-                self.describe_moment(limit),
-                if is_part { "incomplete" } else { "wrong" },
-                describe_first_difference(&output, &self.correct)
-            ));
+            self.fail(self.describe_output(&output, limit));
         }
     }
 
     /// Waits until the output is correct. Fails as soon as no worker can complete it any more.
     pub(super) async fn wait_for_output(&mut self, limit: Duration) {
-        let is_in_time =
-            self.wait_until(limit, |job| job.has_stopped() || job.is_output_correct()).await;
+        let is_in_time = self.wait_until(limit, Self::has_outcome).await;
         if !is_in_time || self.has_stopped() {
             self.check_output(limit);
         }
@@ -402,13 +510,27 @@ impl SmallJob {
     /// Checks that the coordinator exits, and leaves the correct output.
     pub(super) async fn check_completion(&mut self) {
         self.wait_for_output(JOB_TIME_MAX).await;
+        self.wait_for_coordinator_exit().await;
+        self.check_output(JOB_TIME_MAX);
+    }
+
+    /// Waits for the coordinator of a job whose output is complete.
+    pub(super) async fn wait_for_coordinator_exit(&mut self) {
         if !self.wait_until(JOB_TIME_MAX, Self::has_coordinator_exited).await {
             self.fail(format!(
                 "The output was complete, but the coordinator was still running {} s later.",
                 JOB_TIME_MAX.as_secs()
             ));
         }
-        self.check_output(JOB_TIME_MAX);
+    }
+
+    /// Works like `check_completion`, for a test that has already waited for the job's outcome.
+    pub(super) async fn check_outcome(&mut self) {
+        // A repeated task may be replacing a file just now.
+        if !self.wait_until(WATCH_TIME, Self::has_outcome).await {
+            self.check_output(JOB_TIME_MAX);
+        }
+        self.check_completion().await;
     }
 
     /// Reports that the test has passed, and kills the job's processes.

@@ -1,6 +1,7 @@
 //! Builds the classic and the actor solution of Lab 1, and checks the reports of its failures.
 //!
-//! The suite starts the programs that are next to it, so only those are built for each design.
+//! The suite runs the `mrcoordinator` and `mrworker` in its own folder. So one build of the suite is
+//! copied beside the programs of each solution.
 
 use std::{
     fs,
@@ -10,7 +11,10 @@ use std::{
 };
 
 use milestones::milestones_of;
-use protocol::course::{LABS, Lab, lab_of_crate};
+use protocol::{
+    Judgement,
+    course::{LABS, Lab, lab_of_crate},
+};
 use serde_json::Value;
 use test_support::{assert_contains_all, output_to_string};
 use xtask::{
@@ -88,20 +92,20 @@ fn the_actor_solution_keeps_every_rule() {
     });
 }
 
-/// Runs one test of the classic solution with a violation, and returns its failure.
-fn failure_of(test: &str, violation: &str) -> Value {
+/// Runs one test of the classic solution with a violation, and returns the record of the run.
+fn run_with(test: &str, violation: &str) -> Value {
     let mut lab = Command::new(classic());
     lab.args(["test", "--extra", "--format=jsonl", test]).env("MISTAKE", violation);
     let output = lab.current_dir(workspace()).output().expect("lab can be started");
     let printed = output_to_string(&output.stdout);
     let run = printed.lines().find_map(|line| serde_json::from_str::<Value>(line).ok());
-    run.unwrap_or_else(|| panic!("{}", output_to_string(&output.stderr)))["failure"].take()
+    run.unwrap_or_else(|| panic!("{}", output_to_string(&output.stderr)))
 }
 
 #[test]
-fn a_check_that_a_workers_panic_stops_fails_with_its_place_and_message() {
+fn a_workers_panic_is_reported_with_its_location_and_message() {
     for test in ["TestEveryFile", "TestWholeJob", "TestTinyInputs"] {
-        let failure = failure_of(test, "mr-next-task/panic");
+        let failure = run_with(test, "worker-panic")["failure"].take();
         assert_eq!(failure["kind"], "panic", "{test}: {failure}");
         assert_contains_all(&failure["file"].to_string(), &["mapreduce/src/worker.rs"]);
         assert_contains_all(&failure["message"].to_string(), &["\"index out of bounds"]);
@@ -109,14 +113,30 @@ fn a_check_that_a_workers_panic_stops_fails_with_its_place_and_message() {
 }
 
 #[test]
+fn a_check_that_fails_for_another_bug_names_no_rule() {
+    let cases = [
+        ("TestJobEnds", "mr-output"),
+        ("TestSharedJob", "mr-output"),
+        ("TestFewWords", "reduce-stops-at-missing-file"),
+        ("TestTinyInputs", "reduce-stops-at-missing-file"),
+        ("TestSilentWorker", "mr-idle-waits/exit"),
+    ];
+    assert_no_faults(cases.into_iter(), |(test, violation)| {
+        let run = run_with(test, violation);
+        let names_no_rule = run["judgement"] == serde_json::json!(Judgement::OtherFailure);
+        (!names_no_rule).then(|| format!("{test} with {violation}: {run}"))
+    });
+}
+
+#[test]
 fn failures_tell_what_happened() {
     let cases = [
-        ("TestSilentReducer", "mr-reassign/maps-only", "that reduce task after ten seconds. After"),
+        ("TestSilentReducer", "mr-reassign/maps-only", "to call `reduce`, but it did not within"),
         ("TestRepeatedMap", "mr-no-rewrite", "`mr-0-0` was written again in place"),
         ("TestRepeatedReduce", "mr-no-rewrite", "`mr-out-0` was written again in place"),
     ];
     assert_no_faults(cases.into_iter(), |(test, violation, story)| {
-        let failure = failure_of(test, violation).to_string();
+        let failure = run_with(test, violation)["failure"].to_string();
         (!failure.contains(story)).then(|| format!("{test}: `{story}` is missing in {failure}"))
     });
 }

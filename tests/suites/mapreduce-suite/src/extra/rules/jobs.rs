@@ -1,13 +1,15 @@
 //! The checks of the rules for jobs in which no worker fails. They apply to any design.
 
+use std::time::Duration;
+
 use simulator::{Case, Sim, cases};
 
-use super::recovery::count_map_calls;
+use super::recovery::{count_map_calls, skip_if_task_may_have_timed_out};
 use crate::{
     harness::JobHarness,
     small_job::{
         Function::{self, Map, Reduce},
-        JOB_TIME_MAX, STEP_TIME_MAX, SmallJob, TASK_TIMEOUT, Timeout, WATCH_TIME, texts,
+        JOB_TIME_MAX, STEP_TIME_MAX, SmallJob, Timeout, WATCH_TIME, Worker, texts,
     },
 };
 
@@ -46,6 +48,9 @@ pub(crate) const CASES: &[Case] = cases! {
     "mr" Extra "TestSharedJob" shared_job "";
 };
 
+/// The time limit for getting a task that nobody has. It ends before a running task times out.
+const FREE_TASK_TIME_MAX: Duration = Duration::from_secs(8);
+
 async fn start_job(sim: &Sim, name: &'static str, files: usize) -> SmallJob {
     SmallJob::start(sim, name, &texts(files), Timeout::Usual).await
 }
@@ -55,6 +60,7 @@ async fn start_job(sim: &Sim, name: &'static str, files: usize) -> SmallJob {
 /// Error: the coordinator's reply names no file.
 async fn first_task(sim: Sim) {
     let mut job = start_job(&sim, "first task", 1).await;
+    let _judging = sim.judge_rule();
     job.start_paused_worker(Map).await;
     job.pass();
 }
@@ -65,9 +71,13 @@ async fn first_task(sim: Sim) {
 async fn coordinator_stays(sim: Sim) {
     let mut job = start_job(&sim, "coordinator stays", 1).await;
     job.start_paused_worker(Map).await;
-    if job.wait_until(WATCH_TIME, SmallJob::has_coordinator_exited).await {
-        job.fail("The coordinator exited although that task was unfinished.");
-    }
+    judge_coordinator_stays(job).await;
+}
+
+/// Ends a test in which a worker is paused. Its rule is broken if the coordinator exits.
+async fn judge_coordinator_stays(mut job: SmallJob) {
+    let has_exited = job.wait_until(WATCH_TIME, SmallJob::has_coordinator_exited).await;
+    job.check_rule(!has_exited, "The coordinator exited although that task was unfinished.");
     job.pass();
 }
 
@@ -78,7 +88,10 @@ async fn every_file(sim: Sim) {
     let mut job = start_job(&sim, "every file", 3).await;
     let worker = job.start_paused_worker(Map).await;
     for call in ["second", "third"] {
-        if !job.resume_until_call(worker, Map).await {
+        let is_called = job.resume_until_call(worker, Map).await;
+        // A worker that exits with an error may not have finished its task.
+        let _judging = (!job.has_failed(worker)).then(|| sim.judge_rule());
+        if !is_called {
             let instead = job.describe_missing_event(worker, STEP_TIME_MAX).await;
             job.fail(format!("It was resumed to call `map` a {call} time, but {instead}."));
         }
@@ -92,16 +105,18 @@ async fn every_file(sim: Sim) {
 /// Error: the coordinator does not record which tasks are done.
 async fn map_once(sim: Sim) {
     let mut job = start_job(&sim, "map once", 1).await;
+    let start = sim.now();
     let worker = job.start_paused_worker(Map).await;
     // The code for what follows the map phase need not exist yet.
     job.rig.panics.ignore_from_now_on();
     job.request_pause(Map);
     job.resume(worker);
     job.wait_until(WATCH_TIME, |job| job.has_paused_in(Map) || job.has_stopped()).await;
-    // On a machine that has stalled, the task may have timed out.
-    if job.has_paused_in(Map) && sim.now() < TASK_TIMEOUT {
-        job.fail("It was resumed at once, and then called `map` a second time.");
+    let is_repeated = job.has_paused_in(Map);
+    if is_repeated {
+        skip_if_task_may_have_timed_out(&sim, start);
     }
+    job.check_rule(!is_repeated, "It was resumed at once, and then called `map` a second time.");
     job.pass();
 }
 
@@ -114,8 +129,15 @@ async fn whole_job(sim: Sim) {
     let worker = job.start_paused_worker(Reduce).await;
     job.resume(worker);
     job.retell("One worker counted the words of 3 input files, and called `reduce`.");
-    job.wait_for_output(JOB_TIME_MAX).await;
+    let _judging = sim.judge_rule();
+    wait_for_output_of(&mut job, worker).await;
     job.pass();
+}
+
+/// Waits until the only worker has written the correct output, even if the coordinator exits first.
+async fn wait_for_output_of(job: &mut SmallJob, worker: Worker) {
+    job.wait_until(JOB_TIME_MAX, |job| job.has_exited(worker) || job.is_output_correct()).await;
+    job.check_output(JOB_TIME_MAX);
 }
 
 /// Goal: the coordinator and the worker exit when the job is done, and leave the correct output.
@@ -125,11 +147,15 @@ async fn job_ends(sim: Sim) {
     let mut job = start_job(&sim, "job ends", 3).await;
     let worker = job.start_worker();
     job.tell("One worker ran it.");
-    job.check_completion().await;
+    wait_for_output_of(&mut job, worker).await;
+    let judging = sim.judge_rule();
+    job.wait_for_coordinator_exit().await;
     if !job.wait_until(JOB_TIME_MAX, |job| job.has_exited(worker)).await {
         let seconds = JOB_TIME_MAX.as_secs();
         job.fail(format!("The coordinator exited, but the worker still ran {seconds} s later."));
     }
+    drop(judging);
+    job.check_output(JOB_TIME_MAX);
     job.pass();
 }
 
@@ -149,11 +175,8 @@ async fn last_reduce(sim: Sim) {
         let instead = job.describe_missing_event(worker, STEP_TIME_MAX).await;
         job.fail(format!("It was resumed to reduce key {call} of {keys}, but {instead}."));
     }
-    if job.wait_until(WATCH_TIME, SmallJob::has_coordinator_exited).await {
-        job.retell("The only worker was paused in the job's last call of `reduce`.");
-        job.fail("The coordinator exited although that task was unfinished.");
-    }
-    job.pass();
+    job.retell("The only worker was paused in the job's last call of `reduce`.");
+    judge_coordinator_stays(job).await;
 }
 
 /// Goal: a worker that finds no coordinator exits, with any status.
@@ -164,7 +187,7 @@ async fn no_coordinator(sim: Sim) {
     let mut worker = rig.start_single_threaded_worker("wc");
     let status = worker.wait_for_exit_within(JOB_TIME_MAX).await;
     let seconds = JOB_TIME_MAX.as_secs();
-    sim.check(
+    sim.check_rule(
         status.is_some(),
         format!("A worker was started without a coordinator. It still ran {seconds} s later."),
     );
@@ -178,8 +201,18 @@ async fn tiny_inputs(sim: Sim) {
     let texts = ["", "word", "1 2 3\n"];
     let mut job = SmallJob::start_app(&sim, "tiny inputs", &texts, "wc", &["word 1"]).await;
     job.tell("They contain one word in all, so all but one of the partitions are empty.");
-    job.start_worker();
-    job.check_completion().await;
+    let worker = job.start_worker();
+    job.wait_until(JOB_TIME_MAX, |job| job.has_coordinator_exited() || job.has_failed(worker))
+        .await;
+    // A coordinator that exits has had all tasks reported, even if their output is wrong.
+    let is_done = job.wait_until(WATCH_TIME, SmallJob::has_coordinator_exited).await;
+    let judging = sim.judge_rule();
+    if !is_done {
+        let instead = job.describe_missing_event(worker, JOB_TIME_MAX).await;
+        job.fail(format!("Worker 1 was started to complete the job, but {instead}."));
+    }
+    drop(judging);
+    job.check_output(JOB_TIME_MAX);
     job.pass();
 }
 
@@ -191,7 +224,7 @@ async fn few_words(sim: Sim) {
     let mut job = SmallJob::start_app(&sim, "few words", &texts, "wc", &["a 2", "c 2"]).await;
     job.tell("They contain `a`, `c` and `a c`, so each word comes from two map tasks.");
     job.start_worker();
-    job.check_completion().await;
+    job.judge_partitions().await;
     job.pass();
 }
 
@@ -211,7 +244,9 @@ async fn two_reduces(sim: Sim) {
 
 async fn pause_two_workers(mut job: SmallJob, function: Function) {
     job.start_paused_worker(function).await;
-    job.start_paused_worker(function).await;
+    let start = job.rig.sim.now();
+    job.judge_assignment(FREE_TASK_TIME_MAX, function).await;
+    skip_if_task_may_have_timed_out(&job.rig.sim, start);
     job.pass();
 }
 
@@ -243,12 +278,29 @@ async fn leave_second_worker_idle(mut job: SmallJob, function: Function) {
     let slow = job.start_paused_worker(function).await;
     job.start_worker();
     job.tell("Worker 2 was started, and had to wait for that task.");
+    let has_stopped = job.wait_until(WATCH_TIME, SmallJob::has_stopped).await;
+    let has_reduced_early = matches!(function, Map) && !job.result_files().is_empty();
+    if has_reduced_early {
+        job.tell("Output files appeared meanwhile.");
+    }
     // A coordinator that notices the pause may let the second worker complete the job.
-    if job.wait_until(WATCH_TIME, SmallJob::has_stopped).await {
+    if has_stopped && !job.is_output_correct() {
+        // A worker is right to exit if its coordinator ends the job.
+        let is_ended = job.wait_until(WATCH_TIME, SmallJob::has_coordinator_exited).await;
+        let _judging = if is_ended && !has_reduced_early {
+            job.rig.sim.judge_other_rule("mr-coordinator-stays")
+        } else {
+            job.rig.sim.judge_rule()
+        };
         job.check_output(WATCH_TIME);
     }
     job.resume(slow);
     job.tell("Worker 1 was then resumed.");
+    let judging = job.rig.sim.judge_rule();
+    if has_reduced_early {
+        job.wait_for_output(JOB_TIME_MAX).await;
+    }
+    drop(judging);
     job.check_completion().await;
     job.pass();
 }
@@ -263,6 +315,6 @@ async fn shared_job(sim: Sim) {
     for worker in workers {
         job.resume(worker);
     }
-    job.check_completion().await;
+    job.judge_partitions().await;
     job.pass();
 }

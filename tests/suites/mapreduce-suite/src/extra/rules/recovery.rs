@@ -8,8 +8,9 @@ use simulator::{Case, Sim, cases};
 use crate::{
     finished_files::FinishedFiles,
     small_job::{
-        Function::{Map, Reduce},
-        REASSIGNMENT_TIME_MAX, STEP_TIME_MAX, SmallJob, TASK_TIMEOUT, Timeout, Worker, texts,
+        Function::{self, Map, Reduce},
+        JOB_TIME_MAX, REASSIGNMENT_TIME_MAX, STEP_TIME_MAX, SmallJob, TASK_TIMEOUT, Timeout,
+        Worker, texts,
     },
 };
 
@@ -34,6 +35,8 @@ pub(crate) const CASES: &[Case] = cases! {
 
 /// The longest time that a call of `map` takes in the application `jobcount`.
 const SLOW_MAP_TIME_MAX: Duration = Duration::from_secs(5);
+/// Tasks that begin this far apart time out in order, even if the coordinator looks once a second.
+const HEAD_START: Duration = Duration::from_millis(1500);
 
 /// Starts a job with one input file, whose coordinator may reassign a task after one second.
 async fn start_job(sim: &Sim, name: &'static str) -> SmallJob {
@@ -45,33 +48,27 @@ async fn start_job(sim: &Sim, name: &'static str) -> SmallJob {
 /// job. The test waits for your task timeout, which `MR_TIMEOUT` may shorten to one second.
 /// Error: the coordinator never assigns a task a second time.
 async fn silent_worker(sim: Sim) {
-    let mut job = start_job(&sim, "silent worker").await;
-    job.start_paused_worker(Map).await;
-    job.tell("Another worker should get that map task after ten seconds.");
-    let second = job.start_paused_worker_within(REASSIGNMENT_TIME_MAX, Map).await;
-    job.resume(second);
-    job.retell("Worker 1 was paused for ever in the only map task, and worker 2 repeated it.");
-    job.check_completion().await;
-    job.pass();
+    replace_silent_worker(start_job(&sim, "silent worker").await, Map).await;
 }
 
 /// Goal: a reduce task whose worker does not report is given to another worker.
-/// Method: a worker is paused for ever in a reduce task, and a second worker must complete the job.
+/// Method: a worker is paused for ever in the only reduce task that has a key, and a second worker
+/// must complete the job.
 /// Error: only map tasks time out.
 async fn silent_reducer(sim: Sim) {
-    let mut job = start_job(&sim, "silent reducer").await;
-    take_over_reduce_task(&mut job).await;
-    job.pass();
+    let job = SmallJob::start(&sim, "silent reducer", &["a"], Timeout::Short).await;
+    replace_silent_worker(job, Reduce).await;
 }
 
-/// Pauses a worker in a reduce task, and lets another complete the job. Returns the paused worker.
-async fn take_over_reduce_task(job: &mut SmallJob) -> Worker {
-    let slow = job.start_paused_worker(Reduce).await;
-    job.start_worker();
-    job.tell("Worker 2 was started, and should get that reduce task after ten seconds.");
-    job.wait_for_output(REASSIGNMENT_TIME_MAX).await;
+/// Pauses a worker in the job's only call of `function`, and lets another complete the job.
+async fn replace_silent_worker(mut job: SmallJob, function: Function) {
+    job.start_paused_worker(function).await;
+    job.tell(format!("Another worker should get that {function} task after ten seconds."));
+    let second = job.judge_assignment(REASSIGNMENT_TIME_MAX, function).await;
+    job.resume(second);
+    job.retell(format!("Worker 1 was paused for ever in a {function} task, and worker 2 got it."));
     job.check_completion().await;
-    slow
+    job.pass();
 }
 
 /// Goal: a task that takes up to five seconds is not reassigned.
@@ -101,18 +98,26 @@ pub(super) async fn count_map_calls(sim: &Sim, name: &'static str, files: usize,
         job.start_worker();
     }
     let is_repeated = job.wait_until(time, |job| calls(job) > files).await;
-    let elapsed = sim.now() - start;
-    // On a machine that has stalled, a task may really have timed out.
-    if is_repeated && elapsed < TASK_TIMEOUT {
-        job.fail(format!(
-            "Each call of `map` takes 2 to 5 s, and {} workers were started. After {:.1} s, `map` \
-             had been called {} times, so a task was handed out twice.",
-            files + 1,
-            elapsed.as_secs_f64(),
-            calls(&job)
-        ));
+    if is_repeated {
+        skip_if_task_may_have_timed_out(sim, start);
     }
+    let outcome = format!(
+        "Each call of `map` takes 2 to 5 s, and {} workers were started. After {:.1} s, `map` had \
+         been called {} times, so a task was handed out twice.",
+        files + 1,
+        (sim.now() - start).as_secs_f64(),
+        calls(&job)
+    );
+    job.check_rule(!is_repeated, outcome);
     job.pass();
+}
+
+/// Skips the test if a task that began at `start` may have been reassigned with good reason, as on
+/// a machine that has stalled.
+pub(super) fn skip_if_task_may_have_timed_out(sim: &Sim, start: Duration) {
+    if sim.now() >= start + TASK_TIMEOUT {
+        sim.skip("the run took ten seconds, so a task may have timed out");
+    }
 }
 
 /// Pauses a worker in the only map task, and a second one in the reduce task that it begins after
@@ -136,11 +141,16 @@ async fn late_map_report(sim: Sim) {
     let [slow, second] = take_over_map_task(&mut job).await;
     // A worker that has begun its next task has reported the previous one. It need not get one.
     job.resume_until_call(slow, Reduce).await;
+    let has_failed = job.has_failed(slow);
     job.kill(slow).await;
     job.kill(second).await;
     job.start_worker();
     job.tell("Worker 1 was resumed to report its map task. Both were then replaced by worker 3.");
-    job.check_completion().await;
+    job.wait_until(JOB_TIME_MAX, SmallJob::has_outcome).await;
+    job.judge_early_end().await;
+    if has_failed {
+        sim.skip("the late worker exited with an error, so it may not have reported its task");
+    }
     job.pass();
 }
 
@@ -149,23 +159,25 @@ async fn late_map_report(sim: Sim) {
 /// those tasks are reassigned. The first and third resume, and the others are replaced.
 /// Error: the coordinator counts reports instead of finished tasks.
 async fn second_report(sim: Sim) {
-    let mut job = SmallJob::start(&sim, "second report", &["a c"], Timeout::Short).await;
+    let mut job = SmallJob::start(&sim, "second report", &["a c"], Timeout::Usual).await;
     job.tell("Each reduce task whose worker is paused should be reassigned after ten seconds.");
-    let mut workers = Vec::new();
-    for _ in 0..4 {
+    let mut workers = vec![job.start_paused_worker(Reduce).await];
+    tokio::time::sleep(HEAD_START).await;
+    for _ in 0..3 {
         workers.push(job.start_paused_worker_within(REASSIGNMENT_TIME_MAX, Reduce).await);
     }
-    // The task that was handed out first usually times out first, and so goes to the third worker.
-    for pair in workers.chunks(2) {
-        job.kill(pair[1]).await;
-        job.resume(pair[0]);
-    }
-    job.start_worker();
+    // The task that was handed out first times out first, and so goes to the third worker.
+    job.kill(workers[1]).await;
+    job.kill(workers[3]).await;
     job.retell(
         "Workers 1 and 2 were paused in reduce tasks, and so were 3 and 4 when those tasks were \
          reassigned. Workers 1 and 3 were resumed to report, and 2 and 4 were replaced.",
     );
-    job.check_completion().await;
+    let is_task_left = job.resume_and_watch_for_call([workers[0], workers[2]], Reduce).await;
+    job.judge_early_end().await;
+    if !is_task_left {
+        sim.skip("the two resumed workers had different tasks, so no task was reported twice");
+    }
     job.pass();
 }
 
@@ -192,7 +204,10 @@ async fn repeated_map(sim: Sim) {
 /// Error: a reduce task writes its file directly under the final name.
 async fn repeated_reduce(sim: Sim) {
     let mut job = start_job(&sim, "repeated reduce").await;
-    let slow = take_over_reduce_task(&mut job).await;
+    let slow = job.start_paused_worker(Reduce).await;
+    job.start_worker();
+    job.tell("Worker 2 was started, and should get that reduce task after ten seconds.");
+    job.check_completion().await;
     let files = FinishedFiles::open(&job.rig.working_directory()).await;
     job.resume(slow);
     job.wait_until(STEP_TIME_MAX, |job| job.has_exited(slow)).await;
@@ -206,6 +221,7 @@ async fn repeated_reduce(sim: Sim) {
 
 #[track_caller]
 fn check_not_rewritten(job: &SmallJob, files: FinishedFiles) {
+    let _judging = job.rig.sim.judge_rule();
     if let Some(name) = files.find_rewritten() {
         job.fail(format!(
             "The finished file `{}` was written again in place, so a reader could have seen it \
@@ -225,7 +241,7 @@ async fn two_crashes(sim: Sim) {
         job.kill(worker).await;
         job.tell("It was killed there.");
     }
-    let third = job.start_paused_worker_within(REASSIGNMENT_TIME_MAX, Map).await;
+    let third = job.judge_assignment(REASSIGNMENT_TIME_MAX, Map).await;
     job.resume(third);
     job.tell("It was resumed.");
     job.check_completion().await;
