@@ -133,6 +133,15 @@ impl Process {
         })
     }
 
+    /// Returns whether `/proc` shows a thread that is running, or waiting for a CPU or the disk.
+    pub(super) fn is_known_to_be_busy(&self) -> bool {
+        let threads = fs::read_dir(format!("/proc/{}/task", self.pid)).into_iter().flatten();
+        threads.flatten().any(|thread| {
+            let stat = fs::read_to_string(thread.path().join("stat")).unwrap_or_default();
+            stat.rsplit_once(") ").is_some_and(|(_, state)| state.starts_with(['R', 'D']))
+        })
+    }
+
     /// Waits until a signal has stopped the process. Returns false if it exits instead, and then
     /// the process cannot be waited for again.
     pub(super) async fn wait_until_stopped(&self) -> bool {

@@ -20,6 +20,8 @@ use super::{
 pub(super) const TASK_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time limit for the next call of `map` or `reduce`, if no task has to time out first.
 pub(super) const STEP_TIME_MAX: Duration = TASK_TIMEOUT;
+/// The time limit for getting a task that nobody has. It ends before a running task times out.
+pub(super) const FREE_TASK_TIME_MAX: Duration = Duration::from_secs(8);
 /// The time limit for reassigning a task. It allows for a coordinator that looks for expired tasks
 /// only every ten seconds, and for a worker that polls.
 pub(super) const REASSIGNMENT_TIME_MAX: Duration = Duration::from_secs(22);
@@ -33,6 +35,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The most that one poll counts towards a time limit. If it took longer, the machine has stalled,
 /// and the job's processes could not run either.
 const POLL_TIME_MAX: Duration = Duration::from_millis(100);
+/// A job is idle after this many polls in a row. One poll can miss a message between two threads.
+const IDLE_POLLS_MIN: u32 = 3;
 
 /// The application that counts words, and pauses its worker on request.
 const PAUSING_APP: &str = "stop";
@@ -197,6 +201,19 @@ impl SmallJob {
         Worker(self.workers.len() - 1)
     }
 
+    /// Starts `count` workers, and returns the first. The coordinator is paused until they all wait
+    /// for it, so their first requests arrive together however long a process takes to start.
+    pub(super) async fn start_workers_together(&mut self, count: usize) -> Worker {
+        self.coordinator.signal(Signal::SIGSTOP);
+        let first = self.start_worker();
+        for _ in 1..count {
+            self.start_worker();
+        }
+        self.wait_until_idle().await;
+        self.coordinator.signal(Signal::SIGCONT);
+        first
+    }
+
     /// Starts a worker for which there is a task, and returns it once it pauses in `function`.
     pub(super) async fn start_paused_worker(&mut self, function: Function) -> Worker {
         self.start_paused_worker_within(STEP_TIME_MAX, function).await
@@ -259,11 +276,7 @@ impl SmallJob {
         self.start_worker();
         // The request serves only to reveal the call, so whichever worker takes it is resumed.
         self.wait_until(JOB_TIME_MAX, |job| {
-            for state in &job.workers {
-                if let WorkerState::Running(process) = state {
-                    process.signal(Signal::SIGCONT);
-                }
-            }
+            job.running_workers().for_each(|process| process.signal(Signal::SIGCONT));
             job.has_outcome()
         })
         .await;
@@ -353,8 +366,27 @@ impl SmallJob {
 
     /// Returns whether the output can no longer change unless the test resumes or starts a worker.
     pub(super) fn has_stopped(&self) -> bool {
-        let is_running = |state: &WorkerState| matches!(state, WorkerState::Running(_));
-        self.has_coordinator_exited() || !self.workers.iter().any(is_running)
+        self.has_coordinator_exited() || self.running_workers().next().is_none()
+    }
+
+    fn running_workers(&self) -> impl Iterator<Item = &Process> {
+        self.workers.iter().filter_map(|state| match state {
+            WorkerState::Running(process) => Some(process),
+            _ => None,
+        })
+    }
+
+    /// Waits until the processes have done all that they can, so that a test does not watch a
+    /// worker that has yet to ask for a task. A worker that polls without a pause is never idle.
+    pub(super) async fn wait_until_idle(&mut self) {
+        let mut idle_polls = 0;
+        self.wait_until(FREE_TASK_TIME_MAX, |job| {
+            let mut processes = job.running_workers().chain([&job.coordinator]);
+            idle_polls =
+                if processes.any(Process::is_known_to_be_busy) { 0 } else { idle_polls + 1 };
+            idle_polls >= IDLE_POLLS_MIN || job.has_stopped()
+        })
+        .await;
     }
 
     /// Returns whether the output is correct, or no worker can complete it any more.
@@ -366,7 +398,7 @@ impl SmallJob {
     pub(super) async fn wait_until(
         &mut self,
         limit: Duration,
-        condition: impl Fn(&Self) -> bool,
+        mut condition: impl FnMut(&Self) -> bool,
     ) -> bool {
         let mut waited = Duration::ZERO;
         loop {

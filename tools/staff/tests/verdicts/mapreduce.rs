@@ -1,7 +1,7 @@
 //! Builds the classic and the actor solution of Lab 1, and checks the reports of its failures.
 //!
-//! The suite runs the `mrcoordinator` and `mrworker` in its own folder. So one build of the suite is
-//! copied beside the programs of each solution.
+//! The suite runs the `mrcoordinator` and `mrworker` in its own folder. So one build of the suite
+//! is copied beside the programs of each solution.
 
 use std::{
     fs,

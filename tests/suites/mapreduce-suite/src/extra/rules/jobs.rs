@@ -1,13 +1,12 @@
 //! The checks of the rules for jobs in which no worker fails. They apply to any design.
 
-use std::time::Duration;
-
 use simulator::{Case, Sim, cases};
 
 use super::recovery::{count_map_calls, skip_if_task_may_have_timed_out};
 use crate::{
     harness::JobHarness,
     small_job::{
+        FREE_TASK_TIME_MAX,
         Function::{self, Map, Reduce},
         JOB_TIME_MAX, STEP_TIME_MAX, SmallJob, Timeout, WATCH_TIME, Worker, texts,
     },
@@ -47,9 +46,6 @@ pub(crate) const CASES: &[Case] = cases! {
     "mr" Extra slow "TestIdleReducer" idle_reducer "";
     "mr" Extra "TestSharedJob" shared_job "";
 };
-
-/// The time limit for getting a task that nobody has. It ends before a running task times out.
-const FREE_TASK_TIME_MAX: Duration = Duration::from_secs(8);
 
 async fn start_job(sim: &Sim, name: &'static str, files: usize) -> SmallJob {
     SmallJob::start(sim, name, &texts(files), Timeout::Usual).await
@@ -111,6 +107,7 @@ async fn map_once(sim: Sim) {
     job.rig.panics.ignore_from_now_on();
     job.request_pause(Map);
     job.resume(worker);
+    job.wait_until_idle().await;
     job.wait_until(WATCH_TIME, |job| job.has_paused_in(Map) || job.has_stopped()).await;
     let is_repeated = job.has_paused_in(Map);
     if is_repeated {
@@ -276,8 +273,11 @@ async fn idle_reducer(sim: Sim) {
 
 async fn leave_second_worker_idle(mut job: SmallJob, function: Function) {
     let slow = job.start_paused_worker(function).await;
+    let start = job.rig.sim.now();
     job.start_worker();
     job.tell("Worker 2 was started, and had to wait for that task.");
+    job.wait_until_idle().await;
+    skip_if_task_may_have_timed_out(&job.rig.sim, start);
     let has_stopped = job.wait_until(WATCH_TIME, SmallJob::has_stopped).await;
     let has_reduced_early = matches!(function, Map) && !job.result_files().is_empty();
     if has_reduced_early {

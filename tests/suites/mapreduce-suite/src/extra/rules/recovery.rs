@@ -87,16 +87,14 @@ pub(super) async fn count_map_calls(sim: &Sim, name: &'static str, files: usize,
     let calls = |job: &SmallJob| {
         job.rig.file_names().iter().filter(|name| name.starts_with("mr-worker-jobcount")).count()
     };
+    let first = job.start_workers_together(files + 1).await;
     let start = sim.now();
-    let first = job.start_worker();
     job.wait_until(STEP_TIME_MAX, |job| calls(job) > 0 || job.has_stopped()).await;
     if calls(&job) == 0 {
         let instead = job.describe_missing_event(first, STEP_TIME_MAX).await;
         job.fail(format!("Worker 1 was started to call `map`, but {instead}."));
     }
-    for _ in 0..files {
-        job.start_worker();
-    }
+    job.wait_until_idle().await;
     let is_repeated = job.wait_until(time, |job| calls(job) > files).await;
     if is_repeated {
         skip_if_task_may_have_timed_out(sim, start);
