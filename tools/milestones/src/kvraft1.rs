@@ -24,7 +24,7 @@ pub(crate) const STATE_MACHINE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "rsm-follower-refuses",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "If Raft refuses the command, `submit` returns `NotLeader`.",
                 tests: &["TestFollowerSubmit4A"],
             },
@@ -67,21 +67,21 @@ pub(crate) const STATE_MACHINE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "rsm-keeps-callers-waiting",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "A leader that is cut off still keeps its callers waiting a second \
                             after it has been replaced.",
                 tests: &["TestIsolatedLeader4A"],
             },
             Rule {
                 id: "rsm-term-releases-callers",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "Waiting calls return within a second after their server learns of a \
                             newer term.",
                 tests: &["TestFormerLeader4A"],
             },
             Rule {
                 id: "rsm-kill-releases-callers",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Advice,
                 statement: "After `kill`, waiting calls return `NotLeader`.",
                 tests: &["TestKilledLeaderSubmit4A"],
             },
@@ -111,7 +111,7 @@ pub(crate) const SERVICE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kvraft1-leader-found",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "The clerk tries the servers in turn until one answers as the leader.",
                 tests: &["TestLeaderSearch4B"],
             },
@@ -137,13 +137,13 @@ pub(crate) const SERVICE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kvraft1-next-leader-found",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "The clerk tries another server when an RPC fails.",
                 tests: &["TestCrashedLeader4B"],
             },
             Rule {
                 id: "kvraft1-leader-reported",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "`Clerk::leader` returns the server that answered last.",
                 tests: &["TestReportedLeader4B"],
             },
@@ -171,8 +171,8 @@ pub(crate) const SERVICE: &[Milestone] = &[
             Rule {
                 id: "kvraft1-maybe-after-refusal",
                 purpose: Purpose::Safety,
-                statement: "After `NotLeader` from any server, the clerk turns `Error::Version` \
-                            into `Error::Maybe`.",
+                statement: "After `NotLeader` from a server that may have logged the Put, the \
+                            clerk turns `Error::Version` into `Error::Maybe`.",
                 tests: &["TestDeposedLeaderPut4B"],
             },
         ],
@@ -185,8 +185,8 @@ pub(crate) const SERVICE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kvraft1-put-is-fast",
-                purpose: Purpose::Safety,
-                statement: "A Put does not wait for a heartbeat or a slow poll.",
+                purpose: Purpose::CourseTests,
+                statement: "A Put takes at most 33.3 ms on average.",
                 tests: &["TestSpeed4B"],
             },
             Rule {
@@ -209,13 +209,14 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "rsm-trims-log",
-                purpose: Purpose::Safety,
-                statement: "Every server keeps Raft's state within twice `maxraftstate`.",
+                purpose: Purpose::CourseTests,
+                statement: "A server that has applied its log keeps Raft's state within twice \
+                            `maxraftstate`.",
                 tests: &["TestTrimmedLogs4C"],
             },
             Rule {
                 id: "rsm-no-snapshot-without-limit",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "If `maxraftstate` is `None`, no server takes a snapshot.",
                 tests: &["TestNoSnapshots4C"],
             },
@@ -258,8 +259,8 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         section: "snapshots-pass-the-official-tests",
         rules: &[Rule {
             id: "kvraft1-snapshot-is-small",
-            purpose: Purpose::Safety,
-            statement: "A snapshot does not grow with the number of requests.",
+            purpose: Purpose::CourseTests,
+            statement: "The snapshot of one short key stays within 500 bytes.",
             tests: &["TestSnapshotSize4C"],
         }],
     },

@@ -26,13 +26,14 @@ pub(crate) const PUTS: &[Milestone] = &[
             Rule {
                 id: "kvsrv1-put-rules",
                 purpose: Purpose::Safety,
-                statement: "The server answers every request as the table of rules says.",
+                statement: "Gets and Puts return what the table of rules says.",
                 tests: &["TestPutRules"],
             },
             Rule {
                 id: "kvsrv1-put-is-atomic",
                 purpose: Purpose::Safety,
-                statement: "A Put compares the version and writes the value in one step.",
+                statement: "Of two Puts with the same version that arrive together, only one \
+                            succeeds.",
                 tests: &["TestRacingPuts"],
             },
         ],
@@ -45,7 +46,7 @@ pub(crate) const PUTS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "kvsrv1-clerk-resends",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "After a failed RPC, the clerk sends its request again until it gets an \
                             answer.",
                 tests: &["TestResentRequests"],
@@ -73,7 +74,7 @@ pub(crate) const PUTS: &[Milestone] = &[
             },
             Rule {
                 id: "kvsrv1-other-answers-certain",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "The clerk returns every other answer unchanged.",
                 tests: &["TestLostMessages"],
             },
@@ -86,7 +87,7 @@ pub(crate) const PUTS: &[Milestone] = &[
         section: "the-server-passes-the-official-tests",
         rules: &[Rule {
             id: "kvsrv1-no-state-per-client",
-            purpose: Purpose::Safety,
+            purpose: Purpose::CourseTests,
             statement: "The server keeps nothing per client or request.",
             tests: &["TestMemPutManyClientsReliable"],
         }],
@@ -102,13 +103,13 @@ pub(crate) const LOCK: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "lock-taken-when-free",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "`acquire` takes a lock that is new or has been released.",
                 tests: &["TestLockReused"],
             },
             Rule {
                 id: "lock-names-independent",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "Locks with different names are independent.",
                 tests: &["TestLockNames"],
             },
@@ -142,7 +143,7 @@ pub(crate) const LOCK: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "lock-survives-maybe",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "`acquire` and `release` complete although a message of their Put is \
                             lost.",
                 tests: &["TestLockLostReply"],

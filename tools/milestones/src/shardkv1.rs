@@ -20,7 +20,7 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         title: "One group serves all keys",
         task: "Let one group answer Gets and Puts as the replicated service did. Let the clerk \
                find the key's group, follow and report its leader, and return Error::Maybe after a \
-               lost reply.",
+               lost reply or NotLeader.",
         section: "one-group-serves-all-keys",
         rules: &[
             Rule {
@@ -31,13 +31,13 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             },
             Rule {
                 id: "shardkv1-next-leader-found",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "The clerk finds a group's next leader after a crash.",
                 tests: &["TestCrashedLeader5A"],
             },
             Rule {
                 id: "shardkv1-leader-reported",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "`Clerk::leader` returns the group's server that answered last.",
                 tests: &["TestReportedLeader5A"],
             },
@@ -47,6 +47,13 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
                 statement: "The clerk resends lost calls, and then turns `Error::Version` into \
                             `Error::Maybe`.",
                 tests: &["TestLostReplies5A"],
+            },
+            Rule {
+                id: "shardkv1-maybe-after-refusal",
+                purpose: Purpose::Safety,
+                statement: "After `NotLeader` from a server that may have logged the Put, the \
+                            clerk turns `Error::Version` into `Error::Maybe`.",
+                tests: &["TestDeposedLeaderPut5A"],
             },
         ],
     },
@@ -58,7 +65,7 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shardkv1-change-published",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "When `change_config_to` returns, `query` returns the new configuration \
                             on every controller.",
                 tests: &["TestPublishedChange5A"],
@@ -66,13 +73,13 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             Rule {
                 id: "shardkv1-keys-move",
                 purpose: Purpose::Safety,
-                statement: "The new group serves a moved shard's values and versions without the \
-                            old group.",
+                statement: "A clerk finds a moved shard's values and versions without the old \
+                            group.",
                 tests: &["TestFirstMove5A"],
             },
             Rule {
                 id: "shardkv1-shards-return",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A shard can move back to a group that had it before.",
                 tests: &["TestReturningShards5A"],
             },
@@ -101,7 +108,8 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             Rule {
                 id: "shardkv1-put-decided-in-apply",
                 purpose: Purpose::Safety,
-                statement: "A group decides whether it serves a Put when it applies that Put.",
+                statement: "A Put that races with a freeze is either refused or moves with its \
+                            shard.",
                 tests: &["TestPutDuringFreeze5A"],
             },
             Rule {
@@ -113,7 +121,8 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             Rule {
                 id: "shardkv1-freeze-in-snapshot",
                 purpose: Purpose::Safety,
-                statement: "A snapshot records which shards are served, frozen or absent.",
+                statement: "A group that restarts from a snapshot serves the same keys, and keeps \
+                            frozen shards frozen.",
                 tests: &["TestFrozenShard5A"],
             },
         ],
@@ -126,7 +135,7 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shardkv1-silent-group-left",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "When no server of a group answers, the clerk queries the configuration \
                             and tries again.",
                 tests: &["TestDepartedGroup5A"],
@@ -134,7 +143,7 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             Rule {
                 id: "shardkv1-maybe-across-groups",
                 purpose: Purpose::Safety,
-                statement: "After an unanswered attempt at any group, the clerk turns \
+                statement: "After an attempt that another group may have executed, the clerk turns \
                             `Error::Version` into `Error::Maybe`.",
                 tests: &["TestOvertakenClerk5A"],
             },
@@ -166,7 +175,7 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             },
             Rule {
                 id: "shardkv1-lost-reply-survived",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "The controller completes its change although any one reply is lost.",
                 tests: &["TestLostControllerReplies5A"],
             },
@@ -180,13 +189,13 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shardkv1-other-shards-served",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A group serves its other shards during a move.",
                 tests: &["TestUnmovedShards5A"],
             },
             Rule {
                 id: "shardkv1-moved-shard-deleted",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "A moved shard leaves the old group's snapshots.",
                 tests: &["TestDeleteBasic5A"],
             },
@@ -202,7 +211,7 @@ pub(crate) const FAILING_CONTROLLERS: &[Milestone] = &[
         section: "a-successor-finds-an-unfinished-change",
         rules: &[Rule {
             id: "shardkv1-change-found",
-            purpose: Purpose::Safety,
+            purpose: Purpose::Progress,
             statement: "A change is stored before any shard moves, and `init_controller` completes \
                         a stored change.",
             tests: &["TestStoredChange5B"],
@@ -216,7 +225,8 @@ pub(crate) const FAILING_CONTROLLERS: &[Milestone] = &[
         rules: &[Rule {
             id: "shardkv1-change-continued",
             purpose: Purpose::Safety,
-            statement: "`init_controller` loses no key, at whichever step the change has stopped.",
+            statement: "`init_controller` completes a change with all keys, at whichever step \
+                        it has stopped.",
             tests: &["TestInterruptedChange5B"],
         }],
     },
@@ -227,7 +237,7 @@ pub(crate) const FAILING_CONTROLLERS: &[Milestone] = &[
         section: "recovery-passes-the-official-tests",
         rules: &[Rule {
             id: "shardkv1-change-waits-for-group",
-            purpose: Purpose::Safety,
+            purpose: Purpose::CourseTests,
             statement: "A change waits for a group that is down, and completes within two seconds \
                         after its restart.",
             tests: &["TestJoinLeave5B"],
@@ -246,7 +256,7 @@ pub(crate) const COMPETING_CONTROLLERS: &[Milestone] = &[
             Rule {
                 id: "shardkv1-used-number-ignored",
                 purpose: Purpose::Safety,
-                statement: "A proposal whose number is already used has no effect.",
+                statement: "A proposal is never carried out under a number that is already used.",
                 tests: &["TestOutdatedProposal5C"],
             },
             Rule {
@@ -286,7 +296,7 @@ pub(crate) const COMPETING_CONTROLLERS: &[Milestone] = &[
             },
             Rule {
                 id: "shardkv1-replaced-controller-returns",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A replaced controller returns without harm, even if a group that it \
                             needs is gone.",
                 tests: &["TestSupersededController5C"],
@@ -300,7 +310,7 @@ pub(crate) const COMPETING_CONTROLLERS: &[Milestone] = &[
         section: "competing-controllers-pass-the-official-tests",
         rules: &[Rule {
             id: "shardkv1-controllers-make-progress",
-            purpose: Purpose::Safety,
+            purpose: Purpose::Progress,
             statement: "Every change that has begun is completed, however often controllers are \
                         replaced.",
             tests: &["TestPartitionRecoveryReliableNoClerk5C"],

@@ -15,7 +15,7 @@ use kvsrv1_suite::{Operation, Outcome, Reliability, Tester, trace_call};
 use labgob::{DecodeError, Decoder};
 use labrpc::Latency;
 use protocol::FailureKind;
-use raft::{Persister, RaftEnd, ServerId};
+use raft::{Persister, RaftEnd, ServerId, Term};
 use serde::{Deserialize, Serialize};
 use simulator::Sim;
 use tokio::{
@@ -90,6 +90,11 @@ impl CounterServer {
     /// Returns the present value of this server's counter.
     pub(crate) fn value(&self) -> u64 {
         self.value.load(Relaxed)
+    }
+
+    /// Returns the current term of this server's Raft.
+    pub(crate) fn term(&self) -> Term {
+        self.rsm.raft().get_state().0
     }
 
     /// Returns the output of a command, or `None` if the server refuses it or crashes. In the

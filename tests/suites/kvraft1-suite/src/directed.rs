@@ -3,7 +3,7 @@
 use std::{cmp::Ordering, time::Duration};
 
 use kvsrv1::KvClerk;
-use kvsrv1_suite::{CALL_TIME_LIMIT, StatedCause, numbered_keys};
+use kvsrv1_suite::{CALL_TIME_LIMIT, Endpoints, StatedCause, numbered_keys};
 use simulator::{AllowedFaults, Case, Sim, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
@@ -60,38 +60,46 @@ pub(crate) async fn wait_for_value(
 
 /// A leader that is cut off accepts a command, and the next leader commits another one at the same
 /// index. In the first round, both are their server's first command, so counters give equal IDs.
+/// With every other seed, the two commands are equal.
 async fn replaced_entry_4a(sim: Sim) {
     let counters = CounterCluster::start(&sim, None);
     let CounterCluster { tester, group, .. } = &counters;
+    let (command, other) =
+        [(INCREMENT_COMMAND, "an equal"), (Command::Dec, "another")][sim.variant(2)];
     for _ in 0..3 {
         sleep(2 * ELECTION_TIMEOUT).await;
         let old = wait_for_leader(&sim, group).await;
         let (majority, _) = group.put_leader_in_minority(old);
         let server = |i| counters.server(i);
-        let submit = tester.spawn(server(old).submit_until_crash(Command::Dec));
+        let submit = tester.spawn(server(old).submit_until_crash(command));
         let new = poll(|| majority.iter().copied().find(|&i| server(i).rsm.raft().get_state().1));
         let new = [new.await.unwrap_or_else(|| sim.fail("the majority has elected no leader"))];
-        tester.expect_return(RETRIED_SUBMIT, counters.submit(INCREMENT_COMMAND, &new)).await;
+        let value =
+            tester.expect_return(RETRIED_SUBMIT, counters.submit(INCREMENT_COMMAND, &new)).await;
         // The old leader learns of the new term from the request that replaces its entry.
         group.cluster.set_link_enabled(new[0], old, true);
         sleep(ELECTION_TIMEOUT).await;
         group.connect_all();
         let call = format!(
             "Server {old} was cut off as the leader, and got a command. Server {} then committed \
-             another command, and the partition healed. The submit on server {old}",
+             {other} command, and the partition healed. The submit on server {old}",
             new[0]
         );
-        let result = tester.expect_return(&call, submit).await;
+        let is_replaced = || Some(server(old).value()) == value;
+        let result = tester.judge_return(&call, submit, is_replaced).await;
+        let judging = tester.judge_rule_if(is_replaced());
         sim.check_with_symptom(
             Symptom::WriteInMinority,
             result.is_none(),
             format_args!("{call} returned an output, although its command was never committed."),
         );
+        drop(judging);
 
         let value = tester.expect_return(RETRIED_SUBMIT, counters.increment()).await;
         for i in majority.into_iter().chain([old]) {
             let Err(found) = wait_for_value(&counters, i, value).await else { continue };
             let symptom = format!("the counter of server {i} is {found} instead of {value}");
+            let _judging = sim.judge_other_rule("rsm-applies-everywhere");
             sim.check(found < value, &symptom);
             tester.fail_with_cause(
                 symptom,
@@ -116,9 +124,14 @@ async fn replayed_entries_4a(sim: Sim) {
     for _ in 0..=SERVER_COUNT {
         sleep(2 * ELECTION_TIMEOUT).await;
         // Only the leader is asked, because a refused call may use up an ID.
-        let leader = group.cluster.replica(wait_for_leader(&sim, group).await);
-        let submit = leader.expect("a leader is running").submit_until_crash(INCREMENT_COMMAND);
+        let leader = counters.server(wait_for_leader(&sim, group).await);
+        let submit = leader.clone().submit_until_crash(INCREMENT_COMMAND);
         if let Some(Some(value)) = tester.expect_return("submit", submit).await {
+            // The output is also too low if the old entries are not applied at all.
+            let _judging = match poll(|| (leader.value() > last).then_some(())).await {
+                Some(()) => tester.judge_rule_if(last > 0),
+                None => (last > 0).then(|| sim.judge_other_rule("rsm-rebuilds-from-log")),
+            };
             sim.check_with_symptom(
                 Symptom::WrongResult,
                 value > last,
@@ -148,47 +161,13 @@ async fn restored_counter_4c(sim: Sim) {
         value = increment().await;
     }
     counters.wait_for_value_on_servers(value, SERVER_COUNT - 1).await;
-    let check = async |server: usize, value: u64, event: &str, (id, rule): StatedCause<'_>| {
-        let Err(found) = wait_for_value(&counters, server, value).await else { return };
-        let symptom = format!(
-            "After it {event}, the counter of server {server} is {found} instead of {value}."
-        );
-        let persister = group.cluster.persister(server).expect("the server has been started");
-        sim.check(persister.snapshot_size() > 0, &symptom);
-        let index_rule = "A snapshot's index must be that of the last command in its state, so \
-                          one task should apply all commands and take the snapshots";
-        let (id, cause) = match found.cmp(&value) {
-            Ordering::Greater => (
-                "commands_applied_twice",
-                format!(
-                    "commands that the snapshot already contains were applied again. {index_rule}."
-                ),
-            ),
-            _ if value - found == 1 => (
-                "command_skipped",
-                format!(
-                    "one command is neither in the snapshot nor applied after it. Either Raft has \
-                     not delivered it, or the snapshot's index is too high. {index_rule}."
-                ),
-            ),
-            // The log holds less than half of the commands, so this server has restored a snapshot.
-            _ if 2 * found > value => sim.fail(symptom),
-            _ => (
-                id,
-                format!(
-                    "Raft has saved the snapshot, but the state machine lacks commands. {rule}, \
-                     and continue with the command after it."
-                ),
-            ),
-        };
-        tester.fail_with_cause(symptom, (id, &cause));
-    };
+
     group.cluster.connect(behind);
     let rule = (
         "snapshot_not_installed",
         "Rsm must restore each snapshot that arrives on the apply channel",
     );
-    check(behind, value, "got the leader's snapshot", rule).await;
+    check_restored_value(&counters, behind, value, "got the leader's snapshot", rule).await;
 
     let restart = async |value: u64| {
         group.shutdown();
@@ -197,7 +176,8 @@ async fn restored_counter_4c(sim: Sim) {
         timeout(CALL_TIME_LIMIT, counters.submit(Command::Null, &group.server_ids())).await.ok();
         for server in group.server_ids() {
             let rule = ("snapshot_not_restored", "Rsm::make must restore the persister's snapshot");
-            check(server, value, "restarted with its snapshot", rule).await;
+            check_restored_value(&counters, server, value, "restarted with its snapshot", rule)
+                .await;
         }
     };
     restart(value).await;
@@ -209,6 +189,53 @@ async fn restored_counter_4c(sim: Sim) {
     }
     restart(increment().await).await;
     tester.end_section();
+}
+
+/// Checks a counter after `event`, which has made its server restore a snapshot. A small error
+/// comes from the snapshot's index. A large one has the cause that is given.
+async fn check_restored_value(
+    counters: &CounterCluster,
+    server: usize,
+    value: u64,
+    event: &str,
+    (id, rule): StatedCause<'_>,
+) {
+    let CounterCluster { tester, group, .. } = counters;
+    let found = wait_for_value(counters, server, value).await.err().unwrap_or(value);
+    let symptom =
+        format!("After it {event}, the counter of server {server} is {found} instead of {value}.");
+    if !group.has_snapshot(server) {
+        return tester.sim().check(found == value, symptom);
+    }
+    // The log holds less than half of the commands, so this server has restored no snapshot.
+    if 2 * found <= value {
+        let cause = format!(
+            "Raft has saved the snapshot, but the state machine lacks commands. {rule}, and \
+             continue with the command after it."
+        );
+        tester.fail_with_cause(symptom, (id, &cause));
+    }
+    if found < value {
+        // A server that applies the next command is not merely behind.
+        let next = tester.expect_return(RETRIED_SUBMIT, counters.increment()).await;
+        let is_applied = next > 0 && wait_for_value(counters, server, found + 1).await.is_ok();
+        tester.sim().check(is_applied, &symptom);
+    }
+    let _judging = tester.sim().judge_rule();
+    let (id, cause) = match found.cmp(&value) {
+        Ordering::Equal => return,
+        Ordering::Greater => (
+            "commands_applied_twice",
+            "commands that the snapshot already contains were applied again. A snapshot's index \
+             must be that of the last command in its state.",
+        ),
+        Ordering::Less => (
+            "command_skipped",
+            "a command is neither in the snapshot nor applied after it. A snapshot's index must be \
+             that of the last command in its state.",
+        ),
+    };
+    tester.fail_with_cause(symptom, (id, cause));
 }
 
 /// Every increment returns a new value, and all servers reach the last one.
@@ -262,21 +289,32 @@ async fn old_leader_4b(sim: Sim) {
     let version =
         tester.expect_return("a loop of Puts", writer.put_at_least_once("k", "first", 0)).await;
     tester.expect_return("a Get", reader.check_get("k", "first", version)).await;
-    let (majority, _) = group.put_leader_in_minority(wait_for_leader(&sim, group).await);
+    let old = wait_for_leader(&sim, group).await;
+    let (majority, _) = group.put_leader_in_minority(old);
     let mut other = service.client_connected_to(&majority);
     let newer = tester
         .expect_return("a loop of Puts", other.put_at_least_once("k", "second", version))
         .await;
+    // A clerk need not remember the leader, so these two can reach no other server at first.
+    let (clients, old) =
+        ([&writer, &reader].map(|it| it.endpoints.clone()), [group.cluster.name(old)]);
+    clients.iter().for_each(|client| client.connect_only(old.to_vec()));
+    let calls = clients.each_ref().map(|client| client.watch_calls_to(&old));
     let heal = async {
+        poll(|| calls.iter().all(|calls| calls.has_seen_a_call()).then_some(())).await;
         sleep(Duration::from_millis(50)).await;
         group.connect_all();
+        clients.iter().for_each(Endpoints::connect_all);
     };
     let story = "The leader was cut off, the majority wrote the key again, and the partition healed \
                  just after clients had turned to the old leader.";
     let (call, latest) =
         (format!("{story} A Put with the old version"), Ok(("second".into(), newer)));
     let put = tester.expect_return(&call, writer.put("k", "outdated", version));
-    let (result, ..) = tokio::join!(biased; put, reader.check_get_after(story, "k", &latest), heal);
+    let get = reader.judge_get_after(story, "k", &latest, |found| {
+        calls[1].has_seen_a_call() && (*found == latest || *found == Ok(("first".into(), version)))
+    });
+    let (result, ..) = tokio::join!(biased; put, get, heal);
     sim.check(result.is_err(), format!("{call} returned OK."));
     tester.end_section();
 }
@@ -306,6 +344,9 @@ async fn restored_keys_4c(sim: Sim) {
                 .ok();
         }
     }
+    client
+        .check_get_after("A key was written twice.", &keys[0], &Ok((long_value(&keys[0], 1), 2)))
+        .await;
     // The third server misses an entry, so only `behind` can succeed the leader.
     let leader = wait_for_leader(&sim, group).await;
     let third = (0..3).find(|i| ![leader, behind].contains(i)).expect("there are three servers");
@@ -327,6 +368,7 @@ async fn restored_keys_4c(sim: Sim) {
         for key in &keys {
             let story = format!("Each key was written twice, with snapshots. {event}.");
             let found = tester.expect_return(&format!("{story} A Get"), client.get(key)).await;
+            let _judging = tester.judge_rule_if(group.snapshot_size() > 0);
             let problem = match found {
                 Ok((value, 2)) if value == long_value(key, 1) => continue,
                 Ok((_, 2)) => "a wrong value".to_owned(),
@@ -336,6 +378,10 @@ async fn restored_keys_4c(sim: Sim) {
             sim.fail(format!("{story} A Get of {key} then returned {problem}."));
         }
     }
+    sim.check(
+        group.snapshot_size() > 0,
+        "Values of four times maxraftstate were written, but no server has saved a snapshot.",
+    );
     tester.end_section();
 }
 

@@ -160,6 +160,11 @@ impl<S: Server> Group<S> {
         self.cluster.persisters().iter().map(Persister::raft_state_size).max().unwrap_or(0)
     }
 
+    /// Returns whether server `i` has saved a snapshot.
+    pub(crate) fn has_snapshot(&self, i: usize) -> bool {
+        self.cluster.persister(i).is_some_and(|persister| persister.snapshot_size() > 0)
+    }
+
     /// Returns the size of the largest saved snapshot, in bytes.
     pub fn snapshot_size(&self) -> usize {
         self.cluster.persisters().iter().map(Persister::snapshot_size).max().unwrap_or(0)

@@ -1,10 +1,15 @@
 //! Directed checks of how a clerk follows its group's leader, which Labs 4 and 5 share.
 
-use kvsrv1::KvClerk;
+use kvsrv1::{Error, KvClerk};
 use kvsrv1_suite::Client;
+use simulator::Symptom;
 use tokio::time::sleep;
 
-use crate::{Group, Server, directed::wait_for_leader, service::ELECTION_TIMEOUT};
+use crate::{
+    Group, Server,
+    directed::{poll, wait_for_leader},
+    service::ELECTION_TIMEOUT,
+};
 
 impl<S: Server> Group<S> {
     /// Crashes the leader after a Put, and checks that the same client can write and read a key.
@@ -13,13 +18,73 @@ impl<S: Server> Group<S> {
         let leader = wait_for_leader(self.tester.sim(), self).await;
         self.shutdown_server(leader);
         let story = format!("The leader, server {leader}, crashed. A Put for a new key followed.");
+        let mut others = self.names();
+        others.remove(leader);
+        let (calls, call) = (client.endpoints.watch_calls_to(&others), format!("{story} That Put"));
         // The Get checks the result, which may be `ErrMaybe`.
         let put = client.put("k", "value", 0);
-        self.tester.expect_return(&format!("{story} That Put"), put).await.ok();
+        self.tester.judge_return(&call, put, || !calls.has_seen_a_call()).await.ok();
+        let message = format!("{call} returned without a request to another server.");
+        self.tester.sim().check_rule(calls.has_seen_a_call(), message);
         client.check_get_after(&story, "k", &Ok(("value".into(), 1))).await;
     }
 
-    /// Checks that `reported` returns the leader after a Get, with two different leaders.
+    /// Deposes the leader of three servers during each of several Puts, none of which may return
+    /// `ErrVersion`.
+    ///
+    /// The leader copies the Put to one follower, and then loses contact with it. The other
+    /// follower returns from a partition. Its higher term deposes the leader at once, or with
+    /// pre-vote, the two elect a new one. The next leader commits the Put.
+    pub async fn check_put_at_deposed_leader(&self, client: &mut Client<impl KvClerk>) {
+        let Group { cluster, tester, .. } = self;
+        let (sim, net, mut is_arranged) = (tester.sim(), tester.net(), false);
+        let first = tester.expect_return("a Put", client.put_at_least_once("k", "first", 0)).await;
+        for version in first..first + 5 {
+            let leader = wait_for_leader(sim, self).await;
+            let (follower, isolated) = ((leader + 1) % 3, (leader + 2) % 3);
+            cluster.disconnect(isolated);
+            sleep(2 * ELECTION_TIMEOUT).await;
+
+            let ends = [follower, isolated]
+                .map(|peer| cluster.endpoint_name(leader, peer).expect("all servers have started"));
+            net.hold_replies(&ends[0]);
+            let saved_bytes = || cluster.persister(follower).map(|it| it.raft_state_size());
+            let (before, calls) = (saved_bytes(), client.endpoints.watch_calls_to(&self.names()));
+            let depose = async {
+                poll(|| (saved_bytes() != before).then_some(())).await;
+                net.hold_requests(&ends[0]);
+                let term = cluster.current_term_of(leader);
+                if cluster.current_term_of(isolated) <= term {
+                    // In the same term, this follower would help to commit the Put.
+                    net.hold_requests(&ends[1]);
+                }
+                cluster.connect(isolated);
+                poll(|| (cluster.current_term_of(leader) != term).then_some(())).await;
+                ends.iter().for_each(|end| net.lose_held(end));
+            };
+            let story = format!(
+                "The leader, server {leader}, copied a Put to server {follower}, and was deposed."
+            );
+            let (call, value) = (format!("{story} That Put"), format!("after version {version}"));
+            let put = tester.expect_return(&call, client.put("k", &value, version));
+            let (result, ()) = tokio::join!(biased; put, depose);
+            // An attempt without a reply would be another reason for `ErrMaybe`.
+            let is_refused = result.is_err() && calls.are_all_calls_answered();
+            is_arranged |= is_refused;
+            client.check_get_after(&story, "k", &Ok((value, version + 1))).await;
+            let _judging = tester.judge_rule_if(is_refused);
+            sim.check_with_symptom(
+                Symptom::WrongResult,
+                result != Err(Error::Version),
+                format!("{call} took effect, but returned ErrVersion."),
+            );
+        }
+        if !is_arranged {
+            sim.skip("no deposed leader refused a Put while the clerk was still waiting for it");
+        }
+    }
+
+    /// Checks that `reported` returns the leader after a Put, with two different leaders.
     pub async fn check_reported_leader<C: KvClerk>(
         &self,
         client: &mut Client<C>,
@@ -29,15 +94,14 @@ impl<S: Server> Group<S> {
         for is_last in [false, true] {
             sleep(2 * ELECTION_TIMEOUT).await;
             let leader = wait_for_leader(sim, self).await;
-            self.tester.expect_return("A Get", client.get("k")).await.ok();
+            self.tester.expect_return("A Put", client.put("k", "value", is_last.into())).await.ok();
             if self.cluster.leader() != Some(leader) {
                 sim.skip("the leader was replaced during the call");
             }
             let found = reported(&client.clerk);
             let name = found.map_or("no server".into(), |server| format!("server {server}"));
-            sim.check(
-                found == Some(leader),
-                format!("A Get returned while server {leader} was the leader, but Clerk::leader reports {name}."),
+            sim.check_rule( found == Some(leader),
+                format!("A Put returned while server {leader} was the leader, but Clerk::leader reports {name}."),
             );
             if !is_last {
                 self.shutdown_server(leader);

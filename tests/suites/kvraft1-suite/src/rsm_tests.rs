@@ -128,6 +128,9 @@ async fn check_counter_survives_restart(counters: &CounterCluster) {
     sleep(SECOND).await;
     counters.group.start_all().await;
     let value = counters.increment().await;
+    // Only an output that is the leader's counter shows which state that server has rebuilt.
+    let state = counters.group.cluster.replica(counters.leader()).map(|leader| leader.value());
+    let judging = counters.tester.judge_rule_if((1..=101).contains(&value) && state == Some(value));
     counters.tester.sim().check(
         value == 101,
         format_args!(
@@ -136,6 +139,7 @@ async fn check_counter_survives_restart(counters: &CounterCluster) {
              return 101"
         ),
     );
+    drop(judging);
     sleep(SECOND).await;
 }
 

@@ -169,6 +169,8 @@ pub(crate) async fn run_generic_test(sim: Sim, setup: TestParameters) {
         let (is_working, stop) = oneshot::channel();
         let work = async {
             let _step = sim.begin_step("waiting for the clients");
+            // Every check in this block is about the results of calls.
+            let _judging = sim.judge_rule();
             let clients = (0..setup.clients).map(|_| service.create_client()).collect();
             total += spawn_concurrent_writers(tester, clients, &keys, Duration::from_secs(1)).await;
             if !setup.has_random_keys {

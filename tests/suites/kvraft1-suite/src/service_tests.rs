@@ -186,6 +186,7 @@ async fn run_speed_test(sim: Sim, setup: TestParameters) {
     );
     let mean = elapsed / OPERATIONS;
     println!("dur {mean:?} {TIME_PER_OPERATION:?}");
+    let _judging = sim.judge_rule();
     sim.check_with_symptom(
         Symptom::TooSlow,
         elapsed <= TIME_PER_OPERATION * OPERATIONS,
@@ -289,6 +290,7 @@ async fn snapshot_size_4c(sim: Sim) {
     }
     service.check_logs_are_trimmed();
     let size = service.group.snapshot_size();
+    let _judging = service.tester.judge_rule_if(size > 0);
     sim.check_with_symptom(
         Symptom::SnapshotTooLarge,
         size <= SNAPSHOT_BYTES_MAX,

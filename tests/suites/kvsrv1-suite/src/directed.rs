@@ -3,7 +3,7 @@
 use std::{fmt::Display, panic::Location, time::Duration};
 
 use kvsrv1::{Error, KvClerk, Version};
-use simulator::{AllowedFaults, Symptom};
+use simulator::{AllowedFaults, RuleGuard, Symptom};
 use tokio::time::{sleep, timeout};
 
 use crate::{Client, Tester, client::result_name};
@@ -29,13 +29,33 @@ impl Tester {
         what: &str,
         call: impl Future<Output = T>,
     ) -> impl Future<Output = T> {
+        self.judge_return(what, call, || false)
+    }
+
+    /// Like [`Tester::expect_return`], but the call decides the test's rule if `is_decisive` holds
+    /// when the call returns or its time is up.
+    #[track_caller]
+    pub fn judge_return<T>(
+        &self,
+        what: &str,
+        call: impl Future<Output = T>,
+        is_decisive: impl FnOnce() -> bool,
+    ) -> impl Future<Output = T> {
         let caller = Location::caller();
         async move {
-            timeout(CALL_TIME_LIMIT, call).await.unwrap_or_else(|_| {
+            let result = timeout(CALL_TIME_LIMIT, call).await;
+            let _judging = self.judge_rule_if(is_decisive());
+            result.unwrap_or_else(|_| {
                 let message = format!("{what} has not returned within {CALL_TIME_LIMIT:?}");
                 self.sim().fail_with_symptom_at(Symptom::Waiting, message, caller)
             })
         }
+    }
+
+    /// Judges the test's rule while the result lives, if the next checks decide that rule.
+    #[must_use]
+    pub fn judge_rule_if(&self, is_decisive: bool) -> Option<RuleGuard> {
+        is_decisive.then(|| self.sim().judge_rule())
     }
 
     /// Fails a directed test whose steps prove the cause, usually because the same check has passed
@@ -54,13 +74,14 @@ impl Tester {
 }
 
 impl<C: KvClerk> Client<C> {
-    /// Checks each row of Lab 2's table of answers, without faults.
+    /// Judges each row of Lab 2's table of answers, without faults.
     pub async fn check_put_rules(&mut self) {
         let tester = self.tester.clone();
         let (wrong, missing) = (Err(Error::Version), Err(Error::NoKey));
         let rows = [(1, missing), (0, Ok(())), (0, wrong), (1, Ok(())), (1, wrong), (3, wrong)];
         let mut stored: GetResult = Err(Error::NoKey);
         if let Ok(found) = tester.expect_return("a Get", self.get("rules")).await {
+            let _judging = tester.sim().judge_rule();
             tester.fail_with_cause(
                 format!("Before any Put, a Get returned {found:?} instead of ErrNoKey."),
                 (
@@ -78,28 +99,42 @@ impl<C: KvClerk> Client<C> {
                 stored.as_ref().map_or("was missing".into(), |(_, v)| format!("had version {v}")),
                 result_name(&result)
             );
+            let judging = tester.sim().judge_rule();
             // A clerk that has had to look for the leader cannot be sure of its first attempts.
             tester.sim().check_with_symptom(
                 Symptom::WrongResult,
                 result == expected || (result, expected) == (Err(Error::Maybe), wrong),
                 format_args!("{story} instead of {}.", result_name(&expected)),
             );
+            drop(judging);
             if expected.is_ok() {
                 stored = Ok((value, version + 1));
             }
-            self.check_get_after(&format!("{story}."), "rules", &stored).await;
+            self.judge_get_after(&format!("{story}."), "rules", &stored, |_| true).await;
         }
     }
 
     /// Fails the test unless a Get returns `expected`. The message begins with `story`, which tells
     /// in whole sentences what has happened before.
     pub async fn check_get_after(&mut self, story: &str, key: &str, expected: &GetResult) {
+        self.judge_get_after(story, key, expected, |_| false).await;
+    }
+
+    /// Like [`Client::check_get_after`], but a result that `is_decisive` decides the test's rule.
+    pub async fn judge_get_after(
+        &mut self,
+        story: &str,
+        key: &str,
+        expected: &GetResult,
+        is_decisive: impl FnOnce(&GetResult) -> bool,
+    ) {
         let (tester, call) = (self.tester.clone(), format!("{story} The next Get"));
         let found = tester.expect_return(&call, self.get_and_record(key)).await;
         let describe = |result: &GetResult| match result {
             Ok((value, version)) => format!("\"{value:.24}\" with version {version}"),
             Err(error) => error.to_string(),
         };
+        let _judging = tester.judge_rule_if(is_decisive(&found));
         tester.sim().check_with_symptom(
             Symptom::WrongResult,
             found == *expected,
@@ -120,12 +155,15 @@ impl<C: KvClerk> Client<C> {
                 (self.put("raced", "value", version), rival.put("raced", "value", version));
             let puts = async { tokio::join!(biased; one, other) };
             let results = tester.expect_return(&format!("{story} One of them"), puts).await;
-            tester.sim().check(results != (Ok(()), Ok(())), format!("{story} Both returned OK."));
+            tester
+                .sim()
+                .check_rule(results != (Ok(()), Ok(())), format!("{story} Both returned OK."));
             self.check_get_after(&story, "raced", &Ok(("value".into(), version + 1))).await;
         }
     }
 
     /// Loses the replies of `servers` to a Put and to a Get, first briefly and then for seconds.
+    /// Judges whether the Put then returns `ErrVersion`.
     pub async fn check_lost_replies(&mut self, servers: &[String]) {
         let tester = self.tester.clone();
         let ends = self.endpoints.endpoint_names(servers);
@@ -143,6 +181,7 @@ impl<C: KvClerk> Client<C> {
             let ((), result) = tokio::join!(biased; lose(times), put);
             let get = self.check_get("lost", &value, version + 1);
             tokio::join!(biased; lose(times), tester.expect_return("a Get", get));
+            let _judging = tester.judge_rule_if(result != Err(Error::NoKey));
             tester.sim().check(
                 matches!(result, Ok(()) | Err(Error::Maybe)),
                 format_args!(

@@ -4,7 +4,7 @@ use std::{
     collections::BTreeMap,
     sync::{
         Arc,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicUsize, Ordering},
     },
 };
 
@@ -119,19 +119,27 @@ impl Endpoints {
 
 /// Records whether a client has sent a request to certain servers, even one that was lost.
 #[derive(Default)]
-pub struct CallDetector(AtomicBool);
+pub struct CallDetector {
+    requests: AtomicUsize,
+    replies: AtomicUsize,
+}
 
 impl CallDetector {
     /// Returns whether a request has been sent since [`Endpoints::watch_calls_to`] was called.
     pub fn has_seen_a_call(&self) -> bool {
-        self.0.load(Ordering::Relaxed)
+        self.requests.load(Ordering::Relaxed) > 0
+    }
+
+    /// Returns whether the reply to each of those requests has reached the client.
+    pub fn are_all_calls_answered(&self) -> bool {
+        self.replies.load(Ordering::Relaxed) == self.requests.load(Ordering::Relaxed)
     }
 }
 
 impl Listener for CallDetector {
     /// Called when a request is sent.
     fn sends(&self, _call: u64) {
-        self.0.store(true, Ordering::Relaxed);
+        self.requests.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Called with the contents of a request, unless it comes from another process.
@@ -144,5 +152,7 @@ impl Listener for CallDetector {
     fn answers(&self, _call: u64, _reply: &dyn Contents, _is_heard: bool) {}
 
     /// Called when the reply reaches the caller.
-    fn returns(&self, _call: u64) {}
+    fn returns(&self, _call: u64) {
+        self.replies.fetch_add(1, Ordering::Relaxed);
+    }
 }

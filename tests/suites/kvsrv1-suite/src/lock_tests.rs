@@ -127,7 +127,7 @@ async fn acquire_and_release_until_deadline(
                 ),
             )
         });
-        sim.check(
+        sim.check_rule(
             holder.is_empty(),
             format_args!(
                 "{me}: two clients acquired lock {holder}\n\

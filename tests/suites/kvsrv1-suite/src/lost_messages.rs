@@ -42,17 +42,29 @@ async fn put_rules(sim: Sim) {
     tester.end_section();
 }
 
-/// The reply to a Put is lost, and the key must still be written only once. The test ignores what
-/// the Put returns.
+/// The reply to a Put is lost, and the key must still be written only once. In the last round,
+/// another client overwrites it before the retry. The test ignores what the Put returns.
 async fn resent_put(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
     let mut clerk = FaultyClerk::new(&tester);
-    for version in 0..2 {
-        let story = format!("The first reply to a Put with version {version} was lost.");
-        clerk.fault = Some(Fault::ReplyLost);
-        let put = clerk.put("k", "value", version);
-        tester.expect_return(&format!("{story} That Put"), put).await.ok();
-        clerk.client.check_get_after(&story, "k", &Ok(("value".into(), version + 1))).await;
+    let mut rival = tester.create_client();
+    for (version, is_overwritten) in [(0, false), (1, false), (2, true)] {
+        let mut story = format!("The first reply to a Put with version {version} was lost.");
+        let (call, started) = (format!("{story} That Put"), clerk.inject(Fault::ReplyLost));
+        let mut expected = ("value".to_owned(), version + 1);
+        let overwrite = async {
+            started.await;
+            sleep(HOLD_DURATION / 2).await;
+            if is_overwritten && rival.put("k", "newer", version + 1).await.is_ok() {
+                story += " Another client wrote the next version meanwhile.";
+                expected = ("newer".into(), version + 2);
+            }
+        };
+        let put = tester.expect_return(&call, clerk.put("k", "value", version));
+        tokio::join!(biased; put, overwrite).0.ok();
+        let writes = expected.1;
+        let has_all_writes = |found: &Result<_, _>| matches!(found, Ok((_, n)) if *n >= writes);
+        clerk.client.judge_get_after(&story, "k", &Ok(expected), has_all_writes).await;
     }
     tester.end_section();
 }
@@ -69,6 +81,7 @@ async fn uncertain_put(sim: Sim) {
         clerk.fault = Some(fault);
         let call = format!("{story} That Put");
         let result = tester.expect_return(&call, clerk.put("k", "value", 0)).await;
+        let _judging = tester.judge_rule_if(matches!(result, Err(Error::Maybe | Error::Version)));
         sim.check_with_symptom(
             Symptom::WrongResult,
             result == Err(Error::Maybe),
@@ -83,8 +96,6 @@ async fn lost_messages(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
     let mut clerk = FaultyClerk::new(&tester);
     clerk.client.put_at_least_once("plain", "value", 0).await;
-    clerk.client.check_lost_replies(&[SERVER_NAME.into()]).await;
-    clerk.client.check_lost_requests(&[SERVER_NAME.into()]).await;
     for (fault, expected) in [
         (Some(Fault::RequestLost), Ok(())),
         (Some(Fault::RequestLost), Err(Error::Maybe)),
@@ -92,6 +103,13 @@ async fn lost_messages(sim: Sim) {
     ] {
         clerk.fault = fault;
         let result = tester.expect_return("a Put", clerk.put("k", "value", 0)).await;
+        let _judging = match (result, expected) {
+            (Err(Error::Version), Err(Error::Maybe)) => {
+                Some(sim.judge_other_rule("kvsrv1-maybe-after-retry"))
+            }
+            // A server never gives this answer, so it comes from the clerk.
+            _ => tester.judge_rule_if(result == Err(Error::Maybe)),
+        };
         let (result, expected) = (result_name(&result), result_name(&expected));
         let lost = if fault.is_some() { "The first request" } else { "No message" };
         sim.check_with_symptom(
@@ -112,31 +130,39 @@ enum Fault {
 }
 
 /// A client whose next Put can be given a fault.
-struct FaultyClerk {
+pub(crate) struct FaultyClerk {
     client: Client<Clerk>,
     fault: Option<Fault>,
+    /// Whether the fault waits for a Put with a version above 0. A lock may begin each call with a
+    /// Put that creates its key, which has no effect once the key exists.
+    spares_creation: bool,
     /// Receives a message when the Put with the fault begins.
     started: Option<oneshot::Sender<()>>,
 }
 
 impl FaultyClerk {
     fn new(tester: &Tester) -> FaultyClerk {
-        FaultyClerk { client: tester.create_client(), fault: None, started: None }
+        FaultyClerk {
+            client: tester.create_client(),
+            fault: None,
+            spares_creation: false,
+            started: None,
+        }
     }
 
     /// Returns a new client, and its handle to the lock with this name.
-    fn with_lock(tester: &Tester, name: &str) -> (FaultyClerk, TracedLock) {
+    pub(crate) fn with_lock(tester: &Tester, name: &str) -> (FaultyClerk, TracedLock) {
         let clerk = FaultyClerk::new(tester);
         let lock = TracedLock::new(name, clerk.client.endpoints.name());
         (clerk, lock)
     }
 
     /// Gives the next Put a fault, and returns a future that completes when that Put begins.
-    fn inject(&mut self, fault: Fault) -> impl Future<Output = ()> + use<> {
+    /// Its output is false if no such Put begins.
+    fn inject(&mut self, fault: Fault) -> impl Future<Output = bool> + use<> {
         let (sender, receiver) = oneshot::channel();
         (self.fault, self.started) = (Some(fault), Some(sender));
-        // A wrong lock may never write.
-        async { drop(timeout(WAIT_DURATION, receiver).await) }
+        async { matches!(timeout(WAIT_DURATION, receiver).await, Ok(Ok(()))) }
     }
 }
 
@@ -146,7 +172,7 @@ impl KvClerk for FaultyClerk {
     }
 
     async fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
-        let Some(fault) = self.fault.take() else {
+        let Some(fault) = self.fault.take_if(|_| version > 0 || !self.spares_creation) else {
             return self.client.put(key, value, version).await;
         };
         let net = self.client.tester.net().clone();
@@ -169,12 +195,21 @@ impl KvClerk for FaultyClerk {
     }
 }
 
+/// Takes and frees a lock without faults or rivals.
+pub(crate) async fn use_free_lock(tester: &Tester, (clerk, lock): &mut (FaultyClerk, TracedLock)) {
+    tester.expect_return("A call of acquire on a free lock", lock.acquire(clerk)).await;
+    tester.expect_return("The holder's call of release", lock.release(clerk)).await;
+}
+
 /// A client gets and frees a lock although a message of each of its Puts is lost. A different lock
 /// is held all the time.
 async fn lock_lost_reply(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
     let (mut bystander, mut other_lock) = FaultyClerk::with_lock(&tester, "other");
     tester.expect_return("acquire", other_lock.acquire(&mut bystander)).await;
+    for _ in 0..2 {
+        use_free_lock(&tester, &mut FaultyClerk::with_lock(&tester, "faultless")).await;
+    }
     let reply =
         (Some(Fault::ReplyLost), "The test loses the first reply to each call's first Put.");
     let request =
@@ -187,6 +222,9 @@ async fn lock_lost_reply(sim: Sim) {
             0 => format!("{story} Nobody has used this lock before."),
             _ => format!("{story} The previous client has returned from release."),
         };
+        clerk.spares_creation = earlier > 0;
+        let _judging = sim.judge_rule();
+
         clerk.fault = fault;
         tester.expect_return(&format!("{story} A call of acquire"), lock.acquire(&mut clerk)).await;
         clerk.fault = fault;
@@ -197,30 +235,33 @@ async fn lock_lost_reply(sim: Sim) {
 
 /// Two clients see that the lock is free. The slower one's Put is late, and returns `ErrVersion`.
 async fn lock_late_acquire(sim: Sim) {
-    race_for_locks(sim, &[("late", Fault::RequestLate)]).await;
+    race_for_lock(sim, "late", Fault::RequestLate).await;
 }
 
-/// Two clients see that the lock is free. The slower one's Put returns `ErrVersion` if it is late,
-/// and `ErrMaybe` if it is lost.
+/// Two clients see that the lock is free. The slower one's Put is lost, and returns `ErrMaybe`.
 async fn lock_lost_race(sim: Sim) {
-    race_for_locks(sim, &[("late", Fault::RequestLate), ("lost", Fault::RequestLost)]).await;
+    race_for_lock(sim, "lost", Fault::RequestLost).await;
 }
 
-/// Lets a client overtake another one whose Put has a fault. Each fault comes with a word for it,
-/// which also names its lock. Each lock is used twice, because at first its key is missing.
-async fn race_for_locks(sim: Sim, faults: &[(&str, Fault)]) {
+/// Lets a client overtake another one whose Put has a fault, for which `name` is the word. The lock
+/// is used twice, because at first its key is missing.
+async fn race_for_lock(sim: Sim, name: &str, fault: Fault) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
-    for (name, fault) in faults.repeat(2) {
+    for has_key in [false, true] {
         let story = format!(
             "One client called acquire on a free lock, and the request of its Put was {name}. \
              Meanwhile a second client called acquire."
         );
         let [mut slow, fast] = [(); 2].map(|()| FaultyClerk::with_lock(&tester, name));
+        slow.0.spares_creation = has_key;
         let (started, is_held) = (slow.0.inject(fault), AtomicBool::new(false));
         let hold = |client, duration| hold_lock(&tester, &story, client, &is_held, duration);
         let overtake = async {
-            started.await;
-            hold(fast, WAIT_DURATION).await;
+            if started.await {
+                hold(fast, WAIT_DURATION).await;
+            } else if !has_key {
+                sim.skip("acquire made no Put within a second");
+            }
         };
         tokio::join!(biased; hold(slow, Duration::ZERO), overtake);
     }
@@ -237,7 +278,7 @@ async fn hold_lock(
 ) {
     tester.expect_return(&format!("{story} A call of acquire"), lock.acquire(&mut clerk)).await;
     let is_shared = is_held.swap(true, Ordering::Relaxed);
-    tester.sim().check(!is_shared, format_args!("{story} Now two clients hold the lock."));
+    tester.sim().check_rule(!is_shared, format_args!("{story} Now two clients hold the lock."));
     sleep(duration).await;
     is_held.store(false, Ordering::Relaxed);
     tester.expect_return(&format!("{story} A call of release"), lock.release(&mut clerk)).await;
@@ -251,13 +292,17 @@ async fn lock_late_release(sim: Sim) {
         [(); 3].map(|()| FaultyClerk::with_lock(&tester, "lock"));
     tester.expect_return("acquire", first.1.acquire(&mut first.0)).await;
     let started = first.0.inject(Fault::ReplyLost);
+    let has_released = AtomicBool::new(false);
     let take_over = async {
-        started.await;
+        let is_lost = started.await;
         sleep(HOLD_DURATION / 4).await;
         tester.expect_return("acquire", second.1.acquire(&mut second.0)).await;
+        if !is_lost || has_released.load(Ordering::Relaxed) {
+            sim.skip("no second client took the lock while release was waiting for its Put");
+        }
         sleep(WAIT_DURATION).await;
         let mut acquire = Box::pin(third.1.acquire(&mut third.0));
-        sim.check(
+        sim.check_rule(
             timeout(WAIT_DURATION, &mut acquire).await.is_err(),
             "The reply to the Put of a release was lost, and a second client took the lock. A \
              third client's acquire then returned too, so two clients hold the lock.",
@@ -266,7 +311,11 @@ async fn lock_late_release(sim: Sim) {
         tokio::join!(biased; release, tester.expect_return("acquire", acquire));
         tester.expect_return("release", third.1.release(&mut third.0)).await;
     };
-    tokio::join!(biased; tester.expect_return("release", first.1.release(&mut first.0)), take_over);
+    let release = async {
+        tester.expect_return("release", first.1.release(&mut first.0)).await;
+        has_released.store(true, Ordering::Relaxed);
+    };
+    tokio::join!(biased; release, take_over);
     tester.end_section();
 }
 

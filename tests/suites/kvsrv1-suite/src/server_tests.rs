@@ -96,7 +96,7 @@ async fn mem_put_many_clients_reliable(sim: Sim) {
     }
     let after = heap.settled_bytes().await;
     let growth = (after as f64 - before as f64) / CLIENT_COUNT as f64;
-    sim.check(
+    sim.check_rule(
         after <= before + CLIENT_COUNT * BYTES_PER_CLIENT_MAX,
         format_args!(
             "error: server using too much memory {before} {after} ({growth:.2} byte per client)\n\

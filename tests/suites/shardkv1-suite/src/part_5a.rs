@@ -116,6 +116,7 @@ async fn delete_basic_5a(sim: Sim) {
     }
     let [one, two] = sizes();
     let sum = one + two;
+    let _judging = harness.tester.judge_rule_if(before > 0);
     sim.check_with_symptom(
         Symptom::ShardsNotDeleted,
         is_small([one, two]),

@@ -37,6 +37,7 @@ async fn join_leave_5b(sim: Sim) {
         let has_joined = controller.join_groups([2]).await;
         (controller, has_joined)
     }));
+    let judging = sim.judge_rule();
     // The course waits two nanoseconds here, but means seconds.
     if let Ok((_, has_joined)) = timeout(2 * SECOND, &mut join).await {
         sim.fail_with_symptom(
@@ -53,6 +54,7 @@ async fn join_leave_5b(sim: Sim) {
         sim.fail_with_symptom(Symptom::Waiting, "Join didn't complete");
     };
     sim.check(has_joined, "TestJoinLeave5B: Join returned false");
+    drop(judging);
     let num = controller.query().await.num;
     sim.check(
         num == expected,
@@ -65,6 +67,7 @@ async fn join_leave_5b(sim: Sim) {
 
     harness.group(2).shutdown();
     let mut leave = pin!(harness.tester.spawn(async move { controller.leave_groups([1]).await }));
+    let judging = sim.judge_rule();
     sim.check_with_symptom(
         Symptom::EarlyReturn,
         timeout(2 * SECOND, &mut leave).await.is_err(),
@@ -75,6 +78,7 @@ async fn join_leave_5b(sim: Sim) {
         sim.fail_with_symptom(Symptom::Waiting, "Leave didn't complete");
     };
     sim.check(has_left, "TestJoinLeave5B: Leave failed false");
+    drop(judging);
     data.check().await;
     harness.tester.end_section();
 }
@@ -250,6 +254,7 @@ async fn replace_controller(
     new.init().await;
     let config = new.query().await;
     let PendingConfigChange { gid, is_join } = *change.borrow();
+    let judging = tester.judge_rule_if(calls_to_group.has_seen_a_call());
     sim.check(
         config.num > num_before,
         format_args!(
@@ -268,6 +273,7 @@ async fn replace_controller(
              {gid}"
         ),
     );
+    drop(judging);
     if is_join {
         new.leave_groups([gid]).await;
     }

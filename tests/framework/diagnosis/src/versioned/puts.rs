@@ -225,8 +225,14 @@ impl Evidence<'_> {
                 .transfers
                 .iter()
                 .all(|message| !contains_string(&message.bytes, call.key));
+        // A Put that began later may have created the key while this one was in progress.
+        let is_missing = self
+            .calls
+            .iter()
+            .filter(|other| other.key == call.key && other.at != call.at)
+            .all(|other| other.is_rejected() || Some(other.at) > call.returned_at());
         is_plain.then(|| {
-            if others().all(Call::is_rejected) {
+            if is_missing {
                 causes::key_created_with_version(version)
             } else {
                 causes::version_not_compared(version)

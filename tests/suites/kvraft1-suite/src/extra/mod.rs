@@ -4,14 +4,12 @@ mod rules;
 
 use std::{sync::Arc, time::Duration};
 
-use kvsrv1::{Error, KvClerk};
 use simulator::{Case, Preempter, Sim, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
 use crate::{
     counter::{Command, CounterCluster},
-    interface::leader_known_to,
-    service::{ELECTION_TIMEOUT, KvCluster, TestParameters},
+    service::{KvCluster, TestParameters},
 };
 
 const CASES: &[Case] = cases! {
@@ -38,6 +36,7 @@ async fn killed_leader_submit_4a(sim: Sim) {
     let submit = counters.tester.spawn(async move { rsm.submit(Command::Dec).await.is_ok() });
     sleep(Duration::from_millis(20)).await;
     counters.group.shutdown_server(leader);
+    let _judging = sim.judge_rule();
     match timeout(RETURN_TIME_LIMIT, submit).await {
         Ok(is_ok) => sim.check(!is_ok, "submit succeeded on a leader without a majority"),
         Err(_) => counters.tester.fail_with_cause(
@@ -61,6 +60,7 @@ async fn preempted_submit_4a(sim: Sim) {
     counters.increment().await;
     let leader = counters.leader();
     let preempter = find_raft_mutex(&counters, leader).unwrap_or_else(|why| sim.skip(why));
+    let _judging = sim.judge_other_rule("rsm-returns-own-output");
     check_preempted_submits(&counters, leader, preempter).await;
     counters.tester.end_section();
 }
@@ -102,43 +102,8 @@ pub(crate) async fn check_preempted_submits(
 
 /// A Put that is answered with `ErrWrongLeader` may still be executed, so its retry must not return
 /// `ErrVersion`.
-///
-/// The leader copies the only client's Put to one follower, whose reply is held back. The other
-/// follower returns from a partition with a higher term, which deposes the leader. The next leader
-/// commits the Put.
 async fn deposed_leader_put_4b(sim: Sim) {
     let service = KvCluster::start(&sim, TestParameters::new(1, 3));
-    let (cluster, net) = (&service.group.cluster, service.tester.net());
-    let mut client = service.create_client();
-    let mut version = client.put_at_least_once("k", "first", 0).await;
-
-    for round in 0..5 {
-        let leader = leader_known_to(&client.clerk) % 3;
-        let (follower, isolated) = ((leader + 1) % 3, (leader + 2) % 3);
-        cluster.disconnect(isolated);
-        sleep(2 * ELECTION_TIMEOUT).await;
-
-        let end = cluster.endpoint_name(leader, follower).expect("all servers have been started");
-        net.hold_replies(&end);
-        let depose = async {
-            sleep(Duration::from_millis(30)).await;
-            cluster.connect(isolated);
-            sleep(Duration::from_millis(300)).await;
-            net.release(&end);
-        };
-        let value = format!("round {round}");
-        let (result, ()) = tokio::join!(biased; client.put("k", &value, version), depose);
-        sim.check_with_symptom(
-            Symptom::WrongResult,
-            result != Err(Error::Version),
-            format_args!(
-                "During a Put, the replies of server {follower} to server {leader} were delayed, \
-                 and server {isolated} returned from a partition. The Put returned ErrVersion, \
-                 although it had the key's version and no other client writes to the key."
-            ),
-        );
-        version += 1;
-        client.check_get("k", &value, version).await;
-    }
+    service.group.check_put_at_deposed_leader(&mut service.create_client()).await;
     service.tester.end_section();
 }

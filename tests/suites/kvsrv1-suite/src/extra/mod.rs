@@ -11,7 +11,7 @@ use std::{
 
 use kvsrv1::KvClerk;
 use labrpc::{Latency, Server, Service};
-use simulator::{Case, Lock, Preempter, Sim, cases};
+use simulator::{Case, Lock, Preempter, RuleGuard, Sim, cases};
 use tokio::time::sleep;
 
 use crate::{Reliability::Reliable, SERVER_NAME, Tester, client::result_name, interface};
@@ -25,14 +25,15 @@ pub(crate) fn cases() -> Vec<Case> {
     [CASES, rules::server_and_lock::CASES].concat()
 }
 
-/// Two Puts with the same version arrive at the same instant, and only one may succeed. Where the
-/// test can pause a thread, it then also makes the checks of `TestPreemptedPut`.
+/// Two Puts with the same version arrive at the same instant, and only one may succeed. With any
+/// design, their handlers alternate wherever they wait. If the server has a mutex at which a thread
+/// can be paused, the test also makes the checks of `TestPreemptedPut`, which is skipped otherwise.
 async fn racing_handlers(sim: Sim) {
     let (tester, services) = start_server(&sim, Latency::None);
     let preempter = find_server_mutex(&tester, &services).await;
     tester.create_client().check_racing_puts(&mut tester.create_client()).await;
     if let Ok(preempter) = preempter {
-        check_preempted_puts(&tester, &services, preempter).await;
+        check_preempted_puts(&tester, &services, preempter, Sim::judge_rule).await;
     }
     tester.end_section();
 }
@@ -42,7 +43,9 @@ async fn racing_handlers(sim: Sim) {
 async fn preempted_put(sim: Sim) {
     let (tester, services) = start_server(&sim, Latency::Jitter);
     let preempter = find_server_mutex(&tester, &services).await;
-    check_preempted_puts(&tester, &services, preempter.unwrap_or_else(|why| sim.skip(why))).await;
+    let preempter = preempter.unwrap_or_else(|why| sim.skip(why));
+    let judge = |sim: &Sim| sim.judge_other_rule("kvsrv1-put-is-atomic");
+    check_preempted_puts(&tester, &services, preempter, judge).await;
     tester.end_section();
 }
 
@@ -54,7 +57,12 @@ fn start_server(sim: &Sim, latency: Latency) -> (Tester, Arc<Server>) {
     (tester, Arc::new(services))
 }
 
-async fn check_preempted_puts(tester: &Tester, services: &Arc<Server>, preempter: Preempter) {
+async fn check_preempted_puts(
+    tester: &Tester,
+    services: &Arc<Server>,
+    preempter: Preempter,
+    judge: fn(&Sim) -> RuleGuard,
+) {
     const UNLOCKS_MAX: usize = 4;
     let preempter = Arc::new(preempter);
     let [mut first, mut second] = [(); 2].map(|()| tester.create_client());
@@ -72,6 +80,7 @@ async fn check_preempted_puts(tester: &Tester, services: &Arc<Server>, preempter
             sleep(Duration::from_millis(5)).await;
             second.put("k", "second", version).await
         });
+        let _judging = one.and(other).is_ok().then(|| judge(tester.sim()));
         tester.sim().check(
             one.is_ok() != other.is_ok(),
             format_args!(

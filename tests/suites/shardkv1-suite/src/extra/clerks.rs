@@ -1,7 +1,8 @@
 //! Directed tests of a clerk whose messages are lost or late while its shard moves.
 
 use kvsrv1::{Error, KvClerk};
-use shardkv1::shardcfg::Gid;
+use kvsrv1_suite::Client;
+use shardkv1::{Clerk, shardcfg::Gid};
 use simulator::{Case, Sim, cases};
 use tokio::time::sleep;
 
@@ -9,7 +10,7 @@ use super::fixture::{Fixture, key_in_shard, value_of};
 use crate::harness::{Harness, RELIABLE_SETTINGS, SECOND};
 
 pub(super) const CASES: &[Case] = cases! {
-    "shardkv1" Extra "TestLostReplies5A" lost_replies_5a "Test (5A): wrong versions and lost replies in one group";
+    "shardkv1" Extra "TestLostReplies5A" lost_replies_5a "Test (5A): lost requests and replies in one group";
     "shardkv1" Extra "TestLateClerk5A" late_clerk_5a "Test (5A): requests reach a group after their shard has left";
     "shardkv1" Extra "TestDepartedGroup5A" departed_group_5a "Test (5A): a clerk calls a group that is gone";
     "shardkv1" Extra "TestOvertakenClerk5A" overtaken_clerk_5a "Test (5A): a shard moves during a call";
@@ -19,7 +20,6 @@ pub(super) const CASES: &[Case] = cases! {
 async fn lost_replies_5a(sim: Sim) {
     let (harness, _) = Harness::start(&sim, RELIABLE_SETTINGS).await;
     let mut client = harness.make_client();
-    client.check_put_rules().await;
     client.check_lost_replies(&harness.group(1).names()).await;
     client.check_lost_requests(&harness.group(1).names()).await;
     harness.tester.end_section();
@@ -37,6 +37,10 @@ enum Fate {
 }
 
 impl Fate {
+    fn loses_reply(self) -> bool {
+        matches!(self, Fate::ReplyIsLost | Fate::GroupShutsDown)
+    }
+
     fn description(self) -> &'static str {
         match self {
             Fate::ArrivesAfterMove => "Their requests reached it only after their shards had moved",
@@ -70,7 +74,7 @@ async fn departed_group_5a(sim: Sim) {
 /// A Get and a Put begin at the old group, and must end at the new one.
 async fn overtaken_clerk_5a(sim: Sim) {
     let rounds = [
-        (1, Fate::ArrivesAfterMove),
+        (1, Fate::ReplyIsLost),
         (2, Fate::ReplyIsLost),
         (1, Fate::ReplyIsLost),
         (2, Fate::GroupShutsDown),
@@ -78,8 +82,23 @@ async fn overtaken_clerk_5a(sim: Sim) {
     overtake_clerks(Fixture::start(&sim, None).await, &rounds).await;
 }
 
+/// Holds back the messages between `client` and group `old` as `fate` demands. Returns the names of
+/// the endpoints.
+fn hold_messages(harness: &Harness, client: &Client<Clerk>, old: Gid, fate: Fate) -> Vec<String> {
+    let (group, net) = (harness.group(old), harness.tester.net());
+    let ends = client.endpoints.endpoint_names(&group.names());
+    if fate.loses_reply() {
+        // A clerk that does not remember the leader must still get past the followers.
+        net.hold_replies(&ends[group.cluster.leader().unwrap_or(0)]);
+    } else {
+        ends.iter().for_each(|end| net.hold_requests(end));
+    }
+    ends
+}
+
 /// Moves shards during a Get and a Put, and ends the test. Each round has the group that loses the
-/// shards, and the fate of the attempts at that group.
+/// shards, and the fate of the attempts at that group. If a reply is lost, the test's rule is about
+/// the Put's error. Otherwise it is about reaching the new group.
 async fn overtake_clerks(mut fixture: Fixture, rounds: &[(Gid, Fate)]) {
     let (tester, harness) = (fixture.tester.clone(), fixture.harness.clone());
     let (sim, net) = (tester.sim(), tester.net());
@@ -89,21 +108,8 @@ async fn overtake_clerks(mut fixture: Fixture, rounds: &[(Gid, Fate)]) {
         let story = format!("A Get and a Put began at group {old}. {}.", fate.description());
         let mut ends = Vec::new();
         for client in [&mut writer, &mut reader] {
-            fixture
-                .read(client, read)
-                .await
-                .unwrap_or_else(|(symptom, problem)| sim.fail_with_symptom(symptom, problem));
-            ends.extend(client.endpoints.endpoint_names(&harness.group(old).names()));
-        }
-        match fate {
-            Fate::ArrivesAfterMove | Fate::GroupIsGone => {
-                ends.iter().for_each(|end| net.hold_requests(end));
-            }
-            // A clerk that does not remember the leader must still get past the followers.
-            _ => {
-                let leader = harness.group(old).cluster.leader().unwrap_or(0);
-                ends.iter().skip(leader).step_by(3).for_each(|end| net.hold_replies(end));
-            }
+            fixture.check_key("No shard is moving.", client, read).await;
+            ends.extend(hold_messages(&harness, client, old, fate));
         }
         let (version, keys) = (fixture.versions[written], [written, read].map(key_in_shard));
         let value = value_of(written, version + 1);
@@ -111,6 +117,7 @@ async fn overtake_clerks(mut fixture: Fixture, rounds: &[(Gid, Fate)]) {
             sleep(SECOND / 4).await;
             let change = fixture.begin_change(None).await;
             fixture.finish(change).await;
+            fixture.check_key("Shards have moved.", &mut harness.make_client(), read).await;
             if matches!(fate, Fate::GroupIsGone | Fate::GroupShutsDown) {
                 harness.group(old).shutdown();
             }
@@ -118,27 +125,35 @@ async fn overtake_clerks(mut fixture: Fixture, rounds: &[(Gid, Fate)]) {
                 Fate::ArrivesAfterMove => ends.iter().for_each(|end| net.release(end)),
                 _ => ends.iter().for_each(|end| net.lose_held(end)),
             }
+            // The new group serves the shards, so from now on the two calls decide the rule.
+            tester.judge_rule_if(!fate.loses_reply())
         };
         let calls = ["Put", "Get"].map(|call| format!("{story} The {call}"));
         let put = tester.expect_return(&calls[0], writer.put(&keys[0], &value, version));
         let get = tester.expect_return(&calls[1], reader.get(&keys[1]));
-        let (put, get, ()) = tokio::join!(biased; put, get, move_shards);
+        let (put, get, _judging) = tokio::join!(biased; put, get, move_shards);
         if let Err(error) = get {
             sim.fail(format!("{story} The Get returned {error}, although its key exists."));
         }
         fixture.versions[written] += 1;
-        if put != Err(Error::Maybe) {
-            let result = put.map_or_else(|error| error.to_string(), |()| "OK".into());
-            fixture.check_keys_with_story(&format!("{story} The Put returned {result}.")).await;
-        }
-        match put {
+        if put == Err(Error::Maybe) {
             // The lab allows `ErrMaybe` for a Put that has had no effect.
-            Err(Error::Maybe) => {
-                tester.expect_return("a Put", writer.put(&keys[0], &value, version)).await.ok();
-            }
-            Err(error) => sim.fail(format!("{story} The Put took effect, but returned {error}.")),
-            Ok(()) => {}
+            tester.expect_return("a Put", writer.put(&keys[0], &value, version)).await.ok();
         }
+        let result = put.map_or_else(|error| error.to_string(), |()| "OK".into());
+        let outcome = format!("{story} The Put returned {result}.");
+        fixture.check_key(&outcome, &mut harness.make_client(), written).await;
+        if fate == Fate::ArrivesAfterMove {
+            // An answer from the old group's copy is right until the key changes.
+            fixture.write([read]).await;
+            let story = format!("{story} Another client then wrote the Get's key.");
+            fixture.check_key(&story, &mut reader, read).await;
+        }
+        let _judging_error = tester.judge_rule_if(put != Err(Error::NoKey));
+        sim.check(
+            matches!(put, Ok(()) | Err(Error::Maybe)),
+            format!("{story} The Put took effect, but returned {result}."),
+        );
     }
     tester.end_section();
 }

@@ -33,7 +33,7 @@ const EARLY_PUBLICATION_CAUSE: StatedCause<'_> = (
 async fn lost_controller_replies_5a(sim: Sim) {
     let mut fixture = Fixture::start(&sim, None).await;
     for step in [Step::Announce, Step::Freeze, Step::Install, Step::Continue, Step::Publish] {
-        let Change { config, call, .. } =
+        let Change { config, call, interceptor } =
             fixture.begin_change(Some((step, Fault::LoseReply))).await;
         let event = format!("the reply to {} was lost", step.description());
         let cause = match step {
@@ -53,7 +53,9 @@ async fn lost_controller_replies_5a(sim: Sim) {
                  a step that the group has already carried out must count as a success.",
             ),
         };
-        if timeout(CALL_TIME_LIMIT, call).await.is_err() {
+        let has_returned = timeout(CALL_TIME_LIMIT, call).await.is_ok();
+        let _judging = fixture.tester.judge_rule_if(interceptor.has_reached(step));
+        if !has_returned {
             let symptom = format!("After {event}, change_config_to has not returned.");
             fixture.tester.fail_with_cause(symptom, cause);
         }
@@ -67,10 +69,16 @@ async fn lost_controller_replies_5a(sim: Sim) {
     fixture.tester.end_section();
 }
 
-/// Pauses a change before `step`, and checks that a new controller completes it.
-pub(super) async fn replace_controller_before(fixture: &mut Fixture, step: Step) -> Change {
+/// Pauses a change before `step`, and checks that a new controller completes it. If `is_judged`,
+/// that decides the test's rule.
+pub(super) async fn replace_controller_before(
+    fixture: &mut Fixture,
+    step: Step,
+    is_judged: bool,
+) -> Change {
     let change = fixture.pause_change_before(step).await;
     let was_published = fixture.observer.query().await == change.config;
+    let _judging = fixture.tester.judge_rule_if(is_judged);
     let (_, successor) = fixture.controller().await;
     let event =
         format!("a controller stopped before {} and a new one was initialized", step.description());
@@ -122,7 +130,7 @@ async fn interrupted_change_5b(sim: Sim) {
     let mut fixture = Fixture::start(&sim, None).await;
     fixture.initializes_controllers = true;
     for step in [Step::Freeze, Step::Install, Step::Continue, Step::Publish] {
-        replace_controller_before(&mut fixture, step).await;
+        replace_controller_before(&mut fixture, step, true).await;
     }
     let change = fixture.begin_change(None).await;
     let publication = async {
@@ -132,6 +140,7 @@ async fn interrupted_change_5b(sim: Sim) {
     };
     fixture.tester.expect_return("change_config_to", publication).await;
     change.interceptor.pause();
+    let _judging = sim.judge_rule();
     fixture.controller().await;
     let event = "a controller was replaced as soon as Query returned its configuration";
     fixture.check_keys_after(event, EARLY_PUBLICATION_CAUSE).await;
@@ -141,20 +150,22 @@ async fn interrupted_change_5b(sim: Sim) {
 /// A controller stalls just before it publishes a join. It continues after others have completed
 /// that join and the group has left again, and must not change the configuration.
 async fn late_publication_5c(sim: Sim) {
-    wake_replaced_controllers(sim, &[Step::Publish]).await;
+    wake_replaced_controllers(sim, &[Step::Publish], false).await;
 }
 
 /// A controller continues a join after others have completed it and the group has left again. In
 /// the last round, that group has been shut down.
 async fn superseded_controller_5c(sim: Sim) {
-    wake_replaced_controllers(sim, &[Step::Freeze, Step::Publish, Step::Install]).await;
+    wake_replaced_controllers(sim, &[Step::Freeze, Step::Publish, Step::Install], true).await;
 }
 
-async fn wake_replaced_controllers(sim: Sim, steps: &[Step]) {
+/// Runs one round for each step at which a controller stalls. The current configuration decides the
+/// test's rule. If `judges_all_harm`, so do the controller's return and the keys.
+async fn wake_replaced_controllers(sim: Sim, steps: &[Step], judges_all_harm: bool) {
     let mut fixture = Fixture::start(&sim, None).await;
     fixture.initializes_controllers = true;
     for &step in steps {
-        let old = replace_controller_before(&mut fixture, step).await;
+        let old = replace_controller_before(&mut fixture, step, false).await;
         fixture.change_and_write().await;
         let mut fate = "left again";
         if step == Step::Install {
@@ -168,9 +179,10 @@ async fn wake_replaced_controllers(sim: Sim, steps: &[Step]) {
         );
         let expected = fixture.observer.query().await;
         old.interceptor.resume();
+        let _judging = fixture.tester.judge_rule_if(judges_all_harm);
         fixture.tester.expect_return(&format!("{story} Its change_config_to"), old.call).await;
         let found = fixture.observer.query().await;
-        sim.check(
+        sim.check_rule(
             found == expected,
             format!(
                 "{story} It has replaced configuration {} with one that has the number {}.",
@@ -199,7 +211,8 @@ async fn competing_proposals_5c(sim: Sim) {
     let_proposals_compete(sim, &[None, Some(Fault::Pause), Some(Fault::PauseAndLose)]).await;
 }
 
-/// Runs one round for each fault that the Put of the rival's proposal can have.
+/// Runs one round for each fault that the Put of the rival's proposal can have. Only the last round
+/// decides the test's rule.
 async fn let_proposals_compete(sim: Sim, faults: &[Option<Fault>]) {
     let mut fixture = Fixture::start(&sim, None).await;
     fixture.initializes_controllers = true;
@@ -229,15 +242,20 @@ async fn let_proposals_compete(sim: Sim, faults: &[Option<Fault>]) {
         let num = first.config.num;
         let story = format!("A controller began configuration {num}, and stalled. {rival_action}");
         let calls_group_3 = |sent: &SentRequest| sent.server.starts_with("server-3-");
-        if fixture.observer.query().await.num > num {
-            // The rival has completed the first change, and made its own under a higher number.
-            first.interceptor.resume();
-            fixture.tester.expect_return(&format!("{story} The first call"), first.call).await;
-        } else if rival.interceptor.requests().iter().any(calls_group_3) {
-            let cause = cause_of_two_changes(fault, fixture.is_unannounced(&first));
+        // The rival may complete the first change, and make its own under a higher number.
+        let is_renumbered = fixture.observer.query().await.num > num;
+        let is_unannounced = fixture.is_unannounced(&first);
+        let judging =
+            fixture.tester.judge_rule_if(faults.last() == Some(&fault) && !is_unannounced);
+        if !is_renumbered && rival.interceptor.requests().iter().any(calls_group_3) {
             let symptom =
                 format!("{story} The rival has called group 3, although its proposal has lost.");
-            fixture.tester.fail_with_cause(symptom, cause);
+            fixture.tester.fail_with_cause(symptom, cause_of_two_changes(fault, is_unannounced));
+        }
+        drop(judging);
+        if is_renumbered {
+            first.interceptor.resume();
+            fixture.tester.expect_return(&format!("{story} The first call"), first.call).await;
         } else {
             fixture.finish(first).await;
         }
@@ -277,8 +295,8 @@ fn cause_of_two_changes(fault: Option<Fault>, is_unannounced: bool) -> StatedCau
     }
 }
 
-/// A proposal must have no effect if another change with its number has been completed since its
-/// controller queried the configuration.
+/// Another change with the number of a proposal has been completed since its controller queried the
+/// configuration. The proposal must not be carried out under that number.
 async fn outdated_proposal_5c(sim: Sim) {
     let mut fixture = Fixture::start(&sim, None).await;
     fixture.harness.create_group(3).await;
@@ -293,7 +311,9 @@ async fn outdated_proposal_5c(sim: Sim) {
         "a controller carries out a proposal whose number is already used. It must ignore a \
          proposal unless its number follows that of the current configuration.",
     );
-    if fixture.observer.query().await != expected {
+    let found = fixture.observer.query().await;
+    let _judging = sim.judge_rule();
+    if found != expected && found.num <= expected.num {
         fixture
             .tester
             .fail_with_cause(format!("After {event}, Query returns another configuration."), cause);

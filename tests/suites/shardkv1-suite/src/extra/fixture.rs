@@ -150,14 +150,19 @@ impl Fixture {
             let mut successor = self.harness.make_controller();
             self.tester.expect_return("init_controller", successor.init()).await;
         }
+        self.check_published(&config).await;
+        interceptor
+    }
+
+    /// Checks that `config` is current, after `change_config_to` has returned.
+    pub(super) async fn check_published(&mut self, config: &ShardConfig) {
         let current = self.observer.query().await;
         let message = format!(
             "One controller has returned from change_config_to with configuration {}. The query of \
              another controller returns a different configuration, with the number {}.",
             config.num, current.num
         );
-        self.tester.sim().check(current == config, message);
-        interceptor
+        self.tester.sim().check(current == *config, message);
     }
 
     /// Lets group 2 join or leave without faults, and then reads and writes the moved keys.
@@ -211,6 +216,26 @@ impl Fixture {
         Err((symptom, format!("a Get of {key} in shard {shard} {problem}")))
     }
 
+    /// Fails the test unless `client` reads the key of a shard. The message begins with `story`.
+    pub(super) async fn check_key(
+        &mut self,
+        story: &str,
+        client: &mut Client<Clerk>,
+        shard: usize,
+    ) {
+        if let Err((symptom, problem)) = self.read(client, shard).await {
+            self.tester.sim().fail_with_symptom(symptom, format!("{story} Now {problem}."));
+        }
+    }
+
+    /// Reads all keys that have moved with a new clerk, which decides the test's rule.
+    pub(super) async fn judge_moved_keys(&mut self, story: &str) {
+        let (mut client, _judging) = (self.harness.make_client(), self.tester.sim().judge_rule());
+        for shard in self.moving.clone() {
+            self.check_key(story, &mut client, shard).await;
+        }
+    }
+
     /// Reads the first and the last key that move, and one that does not, with a new clerk.
     async fn read_keys(&mut self) -> Result<(), (Symptom, String)> {
         let mut client = self.harness.make_client();
@@ -245,6 +270,11 @@ impl Fixture {
         self.write(staying).await;
         sleep(SECOND / 2).await;
         self.restart_groups().await;
+    }
+
+    /// Returns whether group 1 has saved a snapshot.
+    pub(super) fn has_snapshot(&self) -> bool {
+        self.harness.group(1).snapshot_size() > 0
     }
 
     /// Restarts both groups, and gives them time to elect leaders.

@@ -8,7 +8,7 @@ use simulator::{Case, Sim, cases};
 use tokio::time::{sleep, timeout};
 
 use super::{
-    fixture::{Fixture, key_in_shard, value_of},
+    fixture::{Change, Fixture, key_in_shard, value_of},
     interceptor::{SentRequest, Step},
 };
 use crate::harness::{Harness, SECOND};
@@ -26,6 +26,10 @@ const SNAPSHOT_CAUSE: StatedCause<'_> = (
     "the restart has changed the state of a group. Its snapshot must contain the keys with their \
      versions, and each shard's state and configuration number, and all of that must be restored.",
 );
+
+pub(super) const REPEATED_STEP_RULE: &str = "shardkv1-repeated-step-ignored";
+pub(super) const OLD_STEP_RULE: &str = "shardkv1-old-step-ignored";
+pub(super) const SAVED_NUMBERS_RULE: &str = "shardkv1-numbers-in-snapshot";
 
 /// When a Put reaches the group that gives its shard away.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -88,60 +92,83 @@ async fn frozen_shard_5a(sim: Sim) {
     put_during_moves(Fixture::start(&sim, Some(1000)).await, &timings).await;
 }
 
-/// Lets group 2 join and leave in turn, with one Put during each change, and ends the test.
+/// Lets group 2 join and leave in turn, with Puts during each change, and ends the test. Only the
+/// last timing decides the test's rule.
 async fn put_during_moves(mut fixture: Fixture, timings: &[PutTiming]) {
     let (tester, harness) = (fixture.tester.clone(), fixture.harness.clone());
-    let sim = tester.sim();
     for &timing in timings {
+        let mut is_decisive = timings.last() == Some(&timing);
         if timing == PutTiming::AfterRestart {
             fixture.restart_from_snapshots().await;
+            is_decisive &= fixture.has_snapshot();
+            let _judging = tester.judge_rule_if(is_decisive);
             fixture.check_keys_after("both groups restarted from snapshots", SNAPSHOT_CAUSE).await;
         }
-        let (shard, mut client) = (fixture.moving[0], harness.make_client());
-        fixture
-            .read(&mut client, shard)
-            .await
-            .unwrap_or_else(|(symptom, problem)| sim.fail_with_symptom(symptom, problem));
-        let mut links = Vec::new();
-        let change = if timing == PutTiming::BeforeFreezeIsApplied {
-            // Group 2 leaves in this round. It commits nothing while its replies are held.
-            let group = harness.group(2);
-            let pairs = (0..3).flat_map(|i| (0..3).map(move |j| (i, j)));
-            links.extend(pairs.filter_map(|(i, j)| group.cluster.endpoint_name(i, j)));
-            links.iter().for_each(|link| tester.net().hold_replies(link));
-            let change = fixture.begin_change(None).await;
-            sleep(Duration::from_millis(120)).await;
-            change
+        // A controller may begin with any shard, so each one gets a Put.
+        let mut puts = Vec::new();
+        for shard in fixture.moving.clone() {
+            let (mut client, version) = (harness.make_client(), fixture.versions[shard]);
+            fixture.check_key("No shard is moving.", &mut client, shard).await;
+            let (key, value) = (key_in_shard(shard), value_of(shard, version + 1));
+            puts.push(async move { (shard, client.put(&key, &value, version).await) });
+        }
+        let (change, links) = if timing == PutTiming::BeforeFreezeIsApplied {
+            begin_leave_without_commits(&mut fixture).await
         } else {
-            fixture.pause_change_before(Step::Install).await
+            (fixture.pause_change_before(Step::Install).await, Vec::new())
         };
         if timing == PutTiming::AfterRestart {
             fixture.restart_from_snapshots().await;
         }
-        let (key, version) = (key_in_shard(shard), fixture.versions[shard]);
-        let value = value_of(shard, version + 1);
         let finish = async {
             sleep(Duration::from_millis(120)).await;
             links.iter().for_each(|link| tester.net().release(link));
             sleep(SECOND / 2).await;
             fixture.finish(change).await;
         };
-        let put = client.put(&key, &value, version);
-        let put = tester.expect_return("A Put that began while its shard was moving", put);
-        let (result, ()) = tokio::join!(biased; put, finish);
-        let found = tester.expect_return("a Get", client.get(&key)).await;
-        let is_unchanged = found == Ok((value_of(shard, version), version));
-        if is_unchanged && result.is_ok() {
-            let (event, cause) = timing.event_and_cause();
-            tester.fail_with_cause(
-                format!("{event}, but {key} in shard {shard} still has its old value."),
-                cause,
-            );
+        let puts = tester
+            .expect_return("A Put that began while its shard was moving", tester.run_all(puts));
+        let (results, ()) = tokio::join!(biased; puts, finish);
+        let mut client = harness.make_client();
+        for (shard, result) in results {
+            let (key, version) = (key_in_shard(shard), fixture.versions[shard]);
+            let found = tester.expect_return("a Get", client.get(&key)).await;
+            let is_unchanged = found == Ok((value_of(shard, version), version));
+            let _judging = tester.judge_rule_if(is_decisive);
+            if is_unchanged && result.is_ok() {
+                let (event, cause) = timing.event_and_cause();
+                tester.fail_with_cause(
+                    format!("{event}, but {key} in shard {shard} still has its old value."),
+                    cause,
+                );
+            }
+            fixture.versions[shard] += u64::from(!is_unchanged);
         }
-        fixture.versions[shard] += u64::from(!is_unchanged);
         fixture.check_keys_with_story("A Put began while its shard was moving.").await;
     }
     tester.end_section();
+}
+
+/// Holds back the replies within group 2, so that it commits nothing, and begins its leave. Returns
+/// that change and the held links once a freeze has reached the group's leader.
+async fn begin_leave_without_commits(fixture: &mut Fixture) -> (Change, Vec<String>) {
+    let cluster = &fixture.harness.group(2).cluster;
+    let leader = cluster.name(cluster.leader().unwrap_or(0));
+    let pairs = (0..3).flat_map(|i| (0..3).map(move |j| (i, j)));
+    let links: Vec<_> = pairs.filter_map(|(i, j)| cluster.endpoint_name(i, j)).collect();
+    links.iter().for_each(|link| fixture.tester.net().hold_replies(link));
+    let change = fixture.begin_change(None).await;
+    let arrival = async {
+        while !change.interceptor.requests().iter().any(|request| request.server == leader) {
+            sleep(Duration::from_millis(10)).await;
+        }
+        sleep(Duration::from_millis(10)).await;
+    };
+    fixture
+        .tester
+        .expect_return("The controller's search for the old group's leader", arrival)
+        .await;
+    (change, links)
 }
 
 /// A restarted group applies its log only when it commits a new entry, so its state is out of date
@@ -152,6 +179,7 @@ async fn move_after_restart_5a(sim: Sim) {
     fixture.restart_groups().await;
     fixture.check_keys_with_story("Group 2 joined, and then both groups restarted.").await;
     fixture.restart_groups().await;
+    let _judging = sim.judge_rule();
     let change = fixture.begin_change(None).await;
     fixture.finish(change).await;
     let cause = (
@@ -176,18 +204,22 @@ fn kind_of(request: &SentRequest, all: &[SentRequest]) -> &'static str {
     }
 }
 
-/// Sends the requests of one kind again, in order, each to the present leader of its group.
-async fn send_again(harness: &Harness, requests: &[SentRequest], kind: &str) {
+/// Sends the requests of one kind again, in order, each to the present leader of its group. Returns
+/// whether any was answered.
+async fn send_again(harness: &Harness, requests: &[SentRequest], kind: &str) -> bool {
     let endpoints = harness.tester.create_client_endpoints("late controller");
     let mut chosen: Vec<_> = requests.iter().filter(|one| kind_of(one, requests) == kind).collect();
     chosen.dedup_by_key(|request| request.bytes.clone());
+    let mut is_answered = false;
     for SentRequest { server, method, bytes, .. } in chosen {
         let groups = [1, 2].map(|gid| harness.group(gid));
         let group = groups.iter().find(|group| group.names().contains(server));
         let leader = group.and_then(|group| Some(group.cluster.name(group.cluster.leader()?)));
         let end = endpoints.endpoint_to(leader.as_ref().unwrap_or(server));
-        timeout(SECOND, end.forward(method, bytes.clone())).await.ok();
+        is_answered |=
+            matches!(timeout(SECOND, end.forward(method, bytes.clone())).await, Ok(Some(_)));
     }
+    is_answered
 }
 
 /// Every request of a controller must be harmless when it arrives again much later, as it does if a
@@ -197,12 +229,17 @@ async fn send_again(harness: &Harness, requests: &[SentRequest], kind: &str) {
 /// Then the same happens with restarts from snapshots, which must contain each shard's number.
 async fn late_controller_requests_5c(sim: Sim) {
     let rounds = [(0, false), (1, false), (2, false), (2, true), (3, true)];
-    check_late_requests(Fixture::start(&sim, Some(1000)).await, &rounds).await;
+    check_late_requests(Fixture::start(&sim, Some(1000)).await, &rounds, None).await;
 }
 
 /// Repeats the requests of a join in several rounds, and ends the test. Each round has the number
 /// of changes that have followed the join, and whether the groups restart first.
-pub(super) async fn check_late_requests(mut fixture: Fixture, rounds: &[(usize, bool)]) {
+pub(super) async fn check_late_requests(
+    mut fixture: Fixture,
+    rounds: &[(usize, bool)],
+    own_rule: Option<&str>,
+) {
+    let sim = fixture.tester.sim().clone();
     let (mut requests, mut previous_round) = (Vec::new(), None);
     for &(round, has_restarted) in rounds {
         if previous_round.replace(round) == Some(round) {
@@ -221,10 +258,11 @@ pub(super) async fn check_late_requests(mut fixture: Fixture, rounds: &[(usize, 
         let expected = fixture.observer.query().await;
         let is_sent = |kind: &&str| requests.iter().any(|one| kind_of(one, &requests) == *kind);
         for kind in ["delete", "freeze", "install", "step", "Put"].into_iter().filter(is_sent) {
-            send_again(&fixture.harness, &requests, kind).await;
+            let is_answered = send_again(&fixture.harness, &requests, kind).await;
             let change = if round == 0 { "the latest change" } else { "an earlier change" };
-            let (id, cause) = match round {
+            let (rule, id, cause) = match round {
                 _ if has_restarted => (
+                    SAVED_NUMBERS_RULE,
                     "step_numbers_not_in_snapshot",
                     format!(
                         "a group ignores an old {kind}, but not after a restart. Its snapshot must \
@@ -232,6 +270,7 @@ pub(super) async fn check_late_requests(mut fixture: Fixture, rounds: &[(usize, 
                     ),
                 ),
                 0 => (
+                    REPEATED_STEP_RULE,
                     "repeated_step_applied",
                     format!(
                         "a repeated {kind} takes effect again. It must change nothing if the group \
@@ -239,6 +278,7 @@ pub(super) async fn check_late_requests(mut fixture: Fixture, rounds: &[(usize, 
                     ),
                 ),
                 _ => (
+                    OLD_STEP_RULE,
                     "outdated_step_applied",
                     format!(
                         "an outdated {kind} takes effect. A group must remember the highest \
@@ -249,10 +289,15 @@ pub(super) async fn check_late_requests(mut fixture: Fixture, rounds: &[(usize, 
             };
             let restart = if has_restarted { "both groups restarted and " } else { "" };
             let event = format!("{restart}each {kind} of {change} arrived again");
+            let is_decisive =
+                is_answered && kind != "Put" && (!has_restarted || fixture.has_snapshot());
+            let _judging = is_decisive.then(|| {
+                if own_rule == Some(rule) { sim.judge_rule() } else { sim.judge_other_rule(rule) }
+            });
             fixture.check_keys_after(&event, (id, &cause)).await;
         }
         let is_same = fixture.observer.query().await == expected;
-        fixture.tester.sim().check(is_same, "old requests have changed the current configuration");
+        sim.check(is_same, "old requests have changed the current configuration");
     }
     fixture.tester.end_section();
 }

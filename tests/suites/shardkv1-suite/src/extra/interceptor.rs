@@ -3,7 +3,13 @@
 //! Every solution has its own RPCs, so a request is recognised only by its receiver and by the data
 //! in it and in its reply.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use kvsrv1_suite::{Endpoints, SERVER_NAME, Tester};
 use labrpc::{Carrier, End};
@@ -18,10 +24,6 @@ use crate::harness::SECOND;
 
 /// Every value of the directed tests contains this text.
 pub(super) const VALUE_MARKER: &str = "........";
-
-/// A longer request to the server that stores the configurations contains one. A Get has only a
-/// key, and a configuration of two groups is longer in every usual encoding.
-const READ_BYTES_MAX: usize = 64;
 
 /// What a request of a controller does, as far as that can be seen from outside.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,6 +83,10 @@ pub(super) struct Interceptor {
     fault: Lock<Option<(Step, Fault)>>,
     sent: Lock<Vec<SentRequest>>,
     is_paused: watch::Sender<bool>,
+    /// The method of the first request to the server that stores the configurations, which is a Get.
+    get_method: OnceLock<String>,
+    /// Whether a reply of that server has contained the names of a configuration's servers.
+    has_seen_names: AtomicBool,
 }
 
 fn contains(bytes: &[u8], text: &str) -> bool {
@@ -89,8 +95,15 @@ fn contains(bytes: &[u8], text: &str) -> bool {
 
 impl Interceptor {
     pub(super) fn new(tester: &Tester) -> Arc<Interceptor> {
-        let (fault, sent, is_paused) = Default::default();
-        Arc::new(Interceptor { tester: tester.clone(), fault, sent, is_paused })
+        let (fault, sent, is_paused, get_method, has_seen_names) = Default::default();
+        Arc::new(Interceptor {
+            tester: tester.clone(),
+            fault,
+            sent,
+            is_paused,
+            get_method,
+            has_seen_names,
+        })
     }
 
     /// Returns a `MakeEnd` whose requests pass through this interceptor to `endpoints`.
@@ -136,12 +149,16 @@ impl Interceptor {
         self.is_paused.send_replace(false);
     }
 
-    fn classify(&self, server: &str, bytes: &[u8]) -> Step {
+    /// Returns whether a request to the server that stores the configurations writes one. That
+    /// shows in the names of its servers. If the solution encodes those, every Put counts.
+    fn writes_configuration(&self, method: &str, bytes: &[u8]) -> bool {
+        let is_put = self.get_method.get_or_init(|| method.into()) != method;
+        contains(bytes, "server-") || is_put && !self.has_seen_names.load(Ordering::Relaxed)
+    }
+
+    fn classify(&self, server: &str, method: &str, bytes: &[u8]) -> Step {
         match server {
-            // A configuration contains the names of its servers, unless it has been encoded.
-            SERVER_NAME if !contains(bytes, "server-") && bytes.len() <= READ_BYTES_MAX => {
-                Step::Read
-            }
+            SERVER_NAME if !self.writes_configuration(method, bytes) => Step::Read,
             SERVER_NAME if self.has_reached(Step::Freeze) => Step::Publish,
             SERVER_NAME => Step::Announce,
             _ if contains(bytes, VALUE_MARKER) => Step::Install,
@@ -152,7 +169,7 @@ impl Interceptor {
 
     /// Records a request, and returns its position and its fault.
     fn record(&self, server: &str, method: &str, bytes: Vec<u8>) -> (usize, Option<Fault>) {
-        let step = self.classify(server, &bytes);
+        let step = self.classify(server, method, &bytes);
         let mut sent = self.sent.lock();
         let is_first = !sent.iter().any(|other| other.step == step && other.server == server);
         let (server, method) = (server.into(), method.into());
@@ -192,6 +209,9 @@ impl Link {
             });
         }
         let reply = endpoints.endpoint_to(&server).forward(&method, bytes).await?;
+        if server == SERVER_NAME && contains(&reply, "server-") {
+            interceptor.has_seen_names.store(true, Ordering::Relaxed);
+        }
         if let Some(request) = interceptor.sent.lock().get_mut(position) {
             request.has_values_in_reply = contains(&reply, VALUE_MARKER);
         }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kvsrv1::KvClerk;
-use kvsrv1_suite::CALL_TIME_LIMIT;
+use kvsrv1_suite::{CALL_TIME_LIMIT, Client};
 use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
@@ -11,7 +11,7 @@ use crate::{
     counter::{Command, CounterCluster, INCREMENT_COMMAND, SERVER_COUNT},
     directed::{RETRIED_SUBMIT, poll, wait_for_leader, wait_for_value},
     extra::{check_preempted_submits, find_raft_mutex},
-    interface::leader_known_to,
+    interface::{leader_known_to, new_clerk},
     service::{ELECTION_TIMEOUT, KvCluster, TestParameters},
 };
 
@@ -50,14 +50,18 @@ async fn start_with_leader(sim: &Sim) -> (CounterCluster, usize) {
 async fn first_command_4a(sim: Sim) {
     let (counters, leader) = start_with_leader(&sim).await;
     let server = counters.server(leader);
-    let (term, _) = server.rsm.raft().get_state();
+    let term = server.term();
     for value in 1..=3 {
         let _submit = counters.tester.spawn(server.clone().submit_until_crash(INCREMENT_COMMAND));
         // A counter that goes too far must have passed the right value before the test looks.
         sleep(ELECTION_TIMEOUT / 2).await;
         for i in counters.group.server_ids() {
-            let Err(found) = wait_for_value(&counters, i, value).await else { continue };
-            if found < value && server.rsm.raft().get_state().0 != term {
+            let result = wait_for_value(&counters, i, value).await;
+            let is_committed =
+                counters.group.cluster.replicas().iter().any(|it| it.value() >= value);
+            let _judging = counters.tester.judge_rule_if(is_committed);
+            let Err(found) = result else { continue };
+            if found < value && server.term() != term {
                 sim.skip("the leader was replaced, so Raft may have dropped the command");
             }
             sim.fail(format!(
@@ -77,6 +81,7 @@ async fn follower_submit_4a(sim: Sim) {
     // Without its peers, the follower cannot be elected during the call.
     counters.group.cluster.disconnect(follower);
     let submit = counters.server(follower).submit_until_crash(INCREMENT_COMMAND);
+    let _judging = sim.judge_rule();
     let output = counters.tester.expect_return(&call, submit).await;
     sim.check(output.is_none(), format!("{call} returned an output instead of NotLeader."));
     counters.tester.end_section();
@@ -88,14 +93,17 @@ async fn follower_submit_4a(sim: Sim) {
 async fn outputs_4a(sim: Sim) {
     let (counters, leader) = start_with_leader(&sim).await;
     let server = counters.server(leader);
-    let (term, _) = server.rsm.raft().get_state();
+    let term = server.term();
     let story = format!("Ten increments were submitted at once to the leader, server {leader}.");
     let calls = [(); 10].map(|()| server.clone().submit_until_crash(INCREMENT_COMMAND));
     let calls = counters.tester.run_all(calls);
-    let outputs = counters.tester.expect_return(&format!("{story} One call"), calls).await;
-    if server.rsm.raft().get_state().0 != term {
+    let is_applied = || server.value() == 10 && server.term() == term;
+    let outputs =
+        counters.tester.judge_return(&format!("{story} One call"), calls, is_applied).await;
+    if server.term() != term {
         sim.skip("the leader was replaced, so submit was allowed to fail");
     }
+    let _judging = sim.judge_rule();
     let Some(mut values) = outputs.into_iter().map(Option::flatten).collect::<Option<Vec<_>>>()
     else {
         sim.fail(format!("{story} A call returned NotLeader, although the term has not changed."));
@@ -133,6 +141,7 @@ async fn replace_busy_leader(counters: &CounterCluster) -> (String, impl Future 
 async fn isolated_leader_4a(sim: Sim) {
     let counters = CounterCluster::start(&sim, None);
     let (story, calls) = replace_busy_leader(&counters).await;
+    let _judging = sim.judge_rule();
     sim.check_with_symptom(
         Symptom::EarlyReturn,
         timeout(ELECTION_TIMEOUT, calls).await.is_err(),
@@ -141,17 +150,25 @@ async fn isolated_leader_4a(sim: Sim) {
     counters.tester.end_section();
 }
 
-/// Calls of `submit` on a former leader must return within a second after it is reconnected,
-/// although nothing is ever applied at most of their indices.
+/// Calls of `submit` on a former leader must return within a second after it learns of a newer
+/// term, although nothing is ever applied at most of their indices.
 async fn former_leader_4a(sim: Sim) {
     let counters = CounterCluster::start(&sim, None);
     let (story, calls) = replace_busy_leader(&counters).await;
     sleep(ELECTION_TIMEOUT).await;
+    let servers = counters.group.cluster.replicas();
+    let newest = counters.server(counters.leader()).term();
     counters.group.connect_all();
+    let have_learned = poll(|| servers.iter().all(|it| it.term() >= newest).then_some(())).await;
+    sim.check(
+        have_learned.is_some(),
+        format!("{story} After the partition has healed, its Raft stays in an old term."),
+    );
+    let _judging = sim.judge_rule();
     sim.check_with_symptom(
         Symptom::Waiting,
         timeout(ELECTION_TIMEOUT, calls).await.is_ok(),
-        format!("{story} A second after the partition has healed, a call of submit still waits."),
+        format!("{story} A second after it has learned of their term, a submit still waits."),
     );
     counters.tester.end_section();
 }
@@ -172,10 +189,11 @@ async fn fill_logs(counters: &CounterCluster) -> u64 {
 /// After 70 commands, no server's saved Raft state may be larger than twice `maxraftstate`.
 async fn trimmed_logs_4c(sim: Sim) {
     let counters = CounterCluster::start(&sim, Some(RAFT_STATE_BYTES_MAX));
-    fill_logs(&counters).await;
+    let value = fill_logs(&counters).await;
     for (i, persister) in counters.group.cluster.persisters().iter().enumerate() {
         let role = if i == counters.leader() { "the leader" } else { "a follower" };
         let size = persister.raft_state_size();
+        let _judging = counters.tester.judge_rule_if(counters.server(i).value() >= value);
         sim.check_with_symptom(
             Symptom::LogTooLarge,
             size <= 2 * RAFT_STATE_BYTES_MAX,
@@ -193,8 +211,7 @@ async fn trimmed_logs_4c(sim: Sim) {
 async fn no_snapshots_4c(sim: Sim) {
     let counters = CounterCluster::start(&sim, None);
     fill_logs(&counters).await;
-    sim.check(
-        counters.group.snapshot_size() == 0,
+    sim.check_rule( counters.group.snapshot_size() == 0,
         format!("{INCREMENTS} commands were committed without a maxraftstate. A server has saved a snapshot."),
     );
     counters.tester.end_section();
@@ -205,9 +222,12 @@ async fn no_snapshots_4c(sim: Sim) {
 async fn check_catches_up(counters: &CounterCluster, server: usize, value: u64, story: &str) {
     const MISSING_COMMANDS_MAX: u64 = 5;
     let replica = counters.server(server);
-    if poll(|| (replica.value() + MISSING_COMMANDS_MAX >= value).then_some(())).await.is_none() {
-        let (found, persister) = (replica.value(), counters.group.cluster.persister(server));
-        let has_snapshot = persister.is_some_and(|persister| persister.snapshot_size() > 0);
+    let caught_up = poll(|| (replica.value() + MISSING_COMMANDS_MAX >= value).then_some(())).await;
+    let (found, has_snapshot) = (replica.value(), counters.group.has_snapshot(server));
+    // The log holds less than half of the commands, so a higher counter comes from a snapshot.
+    let is_decisive = has_snapshot && (caught_up.is_some() || 2 * found <= value);
+    let _judging = counters.tester.judge_rule_if(is_decisive);
+    if caught_up.is_none() {
         counters.tester.sim().fail(format!(
             "{story} The Raft of server {server} has saved {} snapshot, and its counter is {found} \
              instead of {value}.",
@@ -247,17 +267,47 @@ async fn stored_snapshot_4c(sim: Sim) {
     counters.tester.end_section();
 }
 
-/// A clerk begins before the first election, and server 0 can never win one. The clerk must keep
+/// A clerk begins while there is no leader, and one server cannot become it. The clerk must keep
 /// trying the servers until the leader answers.
 async fn leader_search_4b(sim: Sim) {
     let service = KvCluster::start(&sim, TestParameters::new(1, 3));
-    service.group.cluster.disconnect(0);
+    let KvCluster { tester, group } = &service;
+    check_calls_to_leader(&service).await;
+    group.shutdown();
+    group.start_all().await;
+    let excluded = sim.variant(3);
+    group.cluster.disconnect(excluded);
     let mut client = service.create_client();
-    let story = "A Put for a new key began before the first election, and server 0 cannot lead.";
-    let put = client.put("k", "value", 0);
-    service.tester.expect_return(&format!("{story} That Put"), put).await.ok();
-    client.check_get_after(story, "k", &Ok(("value".into(), 1))).await;
-    service.tester.end_section();
+    let story =
+        format!("A Put for a new key began before an election, and server {excluded} cannot lead.");
+    let (put, has_leader) = (client.put("k", "value", 0), || group.cluster.leader().is_some());
+    tester.judge_return(&format!("{story} That Put"), put, has_leader).await.ok();
+    client.judge_get_after(&story, "k", &Ok(("value".into(), 1)), |_| true).await;
+    tester.end_section();
+}
+
+/// Checks that a Put and a Get work without any search, because all endpoints lead to the leader.
+async fn check_calls_to_leader(KvCluster { tester, group }: &KvCluster) {
+    sleep(2 * ELECTION_TIMEOUT).await;
+    let leader = wait_for_leader(tester.sim(), group).await;
+    let mut client = Client::new(tester, |endpoints| {
+        new_clerk(&vec![endpoints.endpoint_to(&group.cluster.name(leader)); 3])
+    });
+    let story = "A clerk whose endpoints all lead to the leader made a Put for a new key.";
+    let calls = async {
+        tester
+            .expect_return(&format!("{story} That Put"), client.put("new", "value", 0))
+            .await
+            .ok();
+        client.check_get_after(story, "new", &Ok(("value".into(), 1))).await;
+    };
+    tokio::select! {
+        biased;
+        Some(()) = poll(|| (group.cluster.leader() != Some(leader)).then_some(())) => {
+            tester.sim().skip("the leader was replaced without any fault");
+        }
+        () = calls => {}
+    }
 }
 
 /// Two Puts with the same version reach the leader together, and only one may succeed.

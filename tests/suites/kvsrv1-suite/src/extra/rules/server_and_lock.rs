@@ -6,8 +6,12 @@ use simulator::{Case, Sim, Symptom, cases};
 use tokio::time::{sleep, timeout};
 
 use crate::{
-    Client, Reliability::Reliable, SERVER_NAME, Tester, client::result_name,
-    directed::HOLD_DURATION, events::TracedLock, lost_messages::WAIT_DURATION,
+    Client,
+    Reliability::Reliable,
+    SERVER_NAME, Tester,
+    client::result_name,
+    directed::HOLD_DURATION,
+    lost_messages::{FaultyClerk, WAIT_DURATION, use_free_lock},
 };
 
 pub(crate) const CASES: &[Case] = cases! {
@@ -21,19 +25,18 @@ pub(crate) const CASES: &[Case] = cases! {
 /// One client writes a new key and reads it back, with version 1. No message is lost.
 async fn first_put(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
-    let mut client = tester.create_client();
-    create_key(&mut client, "k", "No message was lost.").await;
-    let story = "A Put with version 0 for a new key returned OK.";
-    client.check_get_after(story, "k", &Ok(("value".into(), 1))).await;
+    create_and_read_key(&mut tester.create_client(), true).await;
     tester.end_section();
 }
 
 /// The requests of a Put are lost, and then the replies to a Get, first briefly and then for
-/// seconds. The clerk must send each call again until an answer arrives, and return that answer.
+/// seconds. The clerk must send each call again until an answer arrives. The test ignores what the
+/// Put returns.
 async fn resent_requests(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
     let (net, mut client) = (tester.net(), tester.create_client());
     let end = client.endpoints.endpoint_names(&[SERVER_NAME.into()]).remove(0);
+    create_and_read_key(&mut client, false).await;
     for (key, times) in [("k", 1), ("l", 20)] {
         let lose = async |hold: &(dyn Fn() + Sync)| {
             for _ in 0..times {
@@ -43,65 +46,78 @@ async fn resent_requests(sim: Sim) {
             }
         };
         let (hold_requests, hold_replies) = (|| net.hold_requests(&end), || net.hold_replies(&end));
-        let story = format!("All requests were lost for {:?}.", times * HOLD_DURATION);
-        tokio::join!(biased; lose(&hold_requests), create_key(&mut client, key, &story));
+        let story = format!("The requests of a Put were lost for {:?}.", times * HOLD_DURATION);
+        let call = format!("{story} That Put");
+        let put = tester.expect_return(&call, client.put(key, "value", 0));
+        let ((), result) = tokio::join!(biased; lose(&hold_requests), put);
+        let story = format!("{call} returned {}.", result_name(&result));
         let written = Ok(("value".into(), 1));
-        client.check_get_after(&format!("{story} A Put returned OK."), key, &written).await;
+        client.judge_get_after(&story, key, &written, Result::is_err).await;
         let story = format!("All replies were lost for {:?}.", times * HOLD_DURATION);
-        tokio::join!(biased; lose(&hold_replies), client.check_get_after(&story, key, &written));
+        let get = client.judge_get_after(&story, key, &written, |_| true);
+        tokio::join!(biased; lose(&hold_replies), get);
     }
     tester.end_section();
 }
 
-/// Checks that a Put creates a key. A failure's message begins with `story`.
-async fn create_key(client: &mut Client<Clerk>, key: &str, story: &str) {
+/// Checks that a Put creates a key without faults. Unless `is_judged`, this only shows that the
+/// clerk and the server work.
+async fn create_and_read_key(client: &mut Client<Clerk>, is_judged: bool) {
     let tester = client.tester.clone();
-    let call = format!("{story} A Put with version 0 for a new key");
-    let result = tester.expect_return(&call, client.put(key, "value", 0)).await;
-    let message = format!("{call} returned {} instead of OK.", result_name(&result));
-    tester.sim().check_with_symptom(Symptom::WrongResult, result.is_ok(), message);
-}
-
-/// Creates a client that holds the lock with this name. A failure's message begins with `story`.
-async fn take_lock(tester: &Tester, name: &str, story: &str) -> (Client<Clerk>, TracedLock) {
-    let mut client = tester.create_client();
-    let mut lock = TracedLock::new(name, client.endpoints.name());
-    tester.expect_return(&format!("{story} A call of acquire"), lock.acquire(&mut client)).await;
-    (client, lock)
+    let call = "No message was lost. A Put with version 0 for a new key";
+    let result = tester.expect_return(call, client.put("new", "value", 0)).await;
+    if let Err(error) = result {
+        let _judging = tester.judge_rule_if(is_judged);
+        let message = format!("{call} returned {error} instead of OK.");
+        tester.sim().fail_with_symptom(Symptom::WrongResult, message);
+    }
+    let story = format!("{call} returned OK.");
+    client.judge_get_after(&story, "new", &Ok(("value".into(), 1)), |_| is_judged).await;
 }
 
 /// A client takes a lock that has never been used, frees it, and does both again. A second client
 /// must then get the lock too.
 async fn lock_reused(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
-    let (mut client, mut lock) = take_lock(&tester, "lock", "The lock has never been used.").await;
-    tester.expect_return("The holder's call of release", lock.release(&mut client)).await;
-    let call = "A client took a lock and released it. Its next call of acquire";
-    tester.expect_return(call, lock.acquire(&mut client)).await;
-    tester.expect_return("The holder's second call of release", lock.release(&mut client)).await;
-    take_lock(&tester, "lock", "One client released the lock, and another asked for it.").await;
+    create_and_read_key(&mut tester.create_client(), false).await;
+    let mut users = [(); 2].map(|()| FaultyClerk::with_lock(&tester, "lock"));
+    for (user, call) in [
+        (0, "The lock has never been used. A call of acquire"),
+        (0, "A client took a lock and released it. Its next call of acquire"),
+        (1, "One client released the lock. Another client's call of acquire"),
+    ] {
+        let (clerk, lock) = &mut users[user];
+        tester.judge_return(call, lock.acquire(clerk), || true).await;
+        tester.expect_return("The holder's call of release", lock.release(clerk)).await;
+    }
     tester.end_section();
 }
 
 /// While one client holds a lock, another must get a lock with a different name.
 async fn lock_names(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
-    let _holder = take_lock(&tester, "a", "The lock has never been used.").await;
-    take_lock(&tester, "b", "One client holds the lock a, and another asked for the lock b.").await;
+    let [mut a, mut b] = ["a", "b"].map(|name| FaultyClerk::with_lock(&tester, name));
+    tester.expect_return("The first call of acquire", a.1.acquire(&mut a.0)).await;
+    let call = "One client holds the lock a. Another client's call of acquire for the lock b";
+    tester.judge_return(call, b.1.acquire(&mut b.0), || true).await;
     tester.end_section();
 }
 
 /// A second client must wait while the first holds a lock, and get that lock after its release.
 async fn lock_waits(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Slow);
-    let (mut client, mut lock) = take_lock(&tester, "lock", "The lock has never been used.").await;
-    let story = "One client held the lock for a second, and another asked for it.";
-    let mut second = Box::pin(take_lock(&tester, "lock", story));
-    sim.check(
-        timeout(WAIT_DURATION, &mut second).await.is_err(),
+    let [mut first, mut second] = [(); 2].map(|()| FaultyClerk::with_lock(&tester, "lock"));
+    // This shows the diagnosis which value the second client writes.
+    use_free_lock(&tester, &mut second).await;
+    tester.expect_return("A call of acquire on a free lock", first.1.acquire(&mut first.0)).await;
+    let mut acquire = Box::pin(second.1.acquire(&mut second.0));
+    sim.check_rule(
+        timeout(WAIT_DURATION, &mut acquire).await.is_err(),
         "One client took the lock and has not released it. Another client's acquire returned too.",
     );
-    let release = tester.expect_return("The holder's call of release", lock.release(&mut client));
-    tokio::join!(biased; release, second);
+    let release =
+        tester.expect_return("The holder's call of release", first.1.release(&mut first.0));
+    let call = "One client held the lock for a second, and released it. Another client's acquire";
+    tokio::join!(biased; release, tester.judge_return(call, acquire, || true));
     tester.end_section();
 }

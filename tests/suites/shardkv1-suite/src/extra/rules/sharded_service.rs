@@ -5,7 +5,9 @@ use simulator::{Case, Sim, cases};
 
 use crate::{
     extra::{
-        controllers::replace_controller_before, fixture::Fixture, groups::check_late_requests,
+        controllers::replace_controller_before,
+        fixture::Fixture,
+        groups::{OLD_STEP_RULE, REPEATED_STEP_RULE, SAVED_NUMBERS_RULE, check_late_requests},
         interceptor::Step,
     },
     harness::{Harness, RELIABLE_SETTINGS},
@@ -17,6 +19,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "shardkv1" Extra "TestPutRules5A" put_rules_5a "Test (5A): Puts with old, current and future versions";
     "shardkv1" Extra "TestCrashedLeader5A" crashed_leader_5a "Test (5A): a clerk finds a group's next leader";
     "shardkv1" Extra "TestReportedLeader5A" reported_leader_5a "Test (5A): a clerk reports a group's leader";
+    "shardkv1" Extra "TestDeposedLeaderPut5A" deposed_leader_put_5a "Test (5A): a leader is deposed during a Put";
     "shardkv1" Extra "TestPublishedChange5A" published_change_5a "Test (5A): another controller sees a change";
     "shardkv1" Extra "TestFirstMove5A" first_move_5a "Test (5A): shards move while no clerk is at work";
     "shardkv1" Extra "TestReturningShards5A" returning_shards_5a "Test (5A): shards move back to their first group";
@@ -37,7 +40,7 @@ async fn shared_configuration_5a(sim: Sim) {
     for (mut reader, name) in [(controller, "the same"), (harness.make_controller(), "another")] {
         let call = format!("One controller stored configuration 1. The query of {name} controller");
         let found = harness.tester.expect_return(&call, reader.query()).await;
-        sim.check(found == first, format!("{call} returned {} instead.", found.to_json()));
+        sim.check_rule(found == first, format!("{call} returned {} instead.", found.to_json()));
     }
     harness.tester.end_section();
 }
@@ -64,12 +67,22 @@ async fn reported_leader_5a(sim: Sim) {
     harness.tester.end_section();
 }
 
+/// A Put that is answered with `NotLeader` may still be executed, so its retry must not return
+/// `ErrVersion`.
+async fn deposed_leader_put_5a(sim: Sim) {
+    let (harness, _) = Harness::start(&sim, RELIABLE_SETTINGS).await;
+    harness.group(1).check_put_at_deposed_leader(&mut harness.make_client()).await;
+    harness.tester.end_section();
+}
+
 /// One controller lets group 2 join. Another one, which has queried the old configuration, must
 /// then get the new one.
 async fn published_change_5a(sim: Sim) {
     let mut fixture = Fixture::start_without_changes(&sim, None).await;
     let change = fixture.begin_change(None).await;
-    fixture.finish(change).await;
+    fixture.tester.expect_return("change_config_to", change.call).await;
+    let _judging = sim.judge_rule();
+    fixture.check_published(&change.config).await;
     fixture.tester.end_section();
 }
 
@@ -81,43 +94,45 @@ async fn first_move_5a(sim: Sim) {
     fixture.write(fixture.moving.clone()).await;
     let change = fixture.begin_change(None).await;
     fixture.finish(change).await;
-    fixture.check_keys_with_story("Group 2 joined in configuration 2.").await;
+    let story = "Group 2 joined in configuration 2.";
+    fixture.judge_moved_keys(story).await;
+    fixture.check_keys_with_story(story).await;
     fixture.harness.group(1).shutdown();
-    let mut client = fixture.harness.make_client();
-    for shard in fixture.moving.clone() {
-        if let Err((symptom, problem)) = fixture.read(&mut client, shard).await {
-            sim.fail_with_symptom(
-                symptom,
-                format!("Group 2 joined, and group 1 was shut down. Now {problem}."),
-            );
-        }
-    }
+    fixture.judge_moved_keys("Group 2 joined, and group 1 was shut down.").await;
     fixture.tester.end_section();
 }
 
 /// Group 2 joins and leaves, and the keys that move are read and written after each change.
 async fn returning_shards_5a(sim: Sim) {
-    Fixture::start(&sim, None).await.tester.end_section();
+    let mut fixture = Fixture::start_without_changes(&sim, None).await;
+    fixture.change_and_write().await;
+    let change = fixture.begin_change(None).await;
+    fixture.finish(change).await;
+    fixture.judge_moved_keys("Group 2 joined, and left in configuration 3.").await;
+    fixture.write(fixture.moving.clone()).await;
+    fixture.tester.end_section();
 }
 
 /// The requests of a join arrive again after clients have written to the moved shards. None of them
 /// may change a shard.
 async fn repeated_steps_5a(sim: Sim) {
-    check_late_requests(Fixture::start_without_changes(&sim, None).await, &[(0, false)]).await;
+    let fixture = Fixture::start_without_changes(&sim, None).await;
+    check_late_requests(fixture, &[(0, false)], Some(REPEATED_STEP_RULE)).await;
 }
 
 /// The requests of a join arrive again after that join, after the group has left, and after it has
 /// joined again. None of them may change a shard.
 async fn late_steps_5a(sim: Sim) {
     let fixture = Fixture::start_without_changes(&sim, None).await;
-    check_late_requests(fixture, &[(0, false), (1, false), (2, false)]).await;
+    check_late_requests(fixture, &[(0, false), (1, false), (2, false)], Some(OLD_STEP_RULE)).await;
 }
 
 /// The requests of a join arrive again after the group has left, and once more after both groups
 /// have restarted from snapshots. None of them may change a shard.
 async fn late_steps_after_restart_5a(sim: Sim) {
     let fixture = Fixture::start_without_changes(&sim, Some(1000)).await;
-    check_late_requests(fixture, &[(0, false), (1, false), (1, true)]).await;
+    check_late_requests(fixture, &[(0, false), (1, false), (1, true)], Some(SAVED_NUMBERS_RULE))
+        .await;
 }
 
 /// A join stalls before its first install. A shard that stays in group 1 must still be served.
@@ -127,12 +142,11 @@ async fn unmoved_shards_5a(sim: Sim) {
     let shard =
         (0..SHARDS).find(|shard| !fixture.moving.contains(shard)).expect("some shards stay");
     let mut client = fixture.harness.make_client();
-    if let Err((symptom, problem)) = fixture.read(&mut client, shard).await {
-        let story = "The join of group 2 stalled before its first install.";
-        let message = format!("{story} Shard {shard} stays in group 1, but {problem}.");
-        sim.fail_with_symptom(symptom, message);
-    }
+    let story = format!("A join stalled before its first install. Shard {shard} stays in group 1.");
+    let judging = sim.judge_rule();
+    fixture.check_key(&story, &mut client, shard).await;
     fixture.write([shard]).await;
+    drop(judging);
     fixture.finish(change).await;
     fixture.tester.end_section();
 }
@@ -142,6 +156,6 @@ async fn unmoved_shards_5a(sim: Sim) {
 async fn stored_change_5b(sim: Sim) {
     let mut fixture = Fixture::start(&sim, None).await;
     fixture.initializes_controllers = true;
-    replace_controller_before(&mut fixture, Step::Freeze).await;
+    replace_controller_before(&mut fixture, Step::Freeze, true).await;
     fixture.tester.end_section();
 }
