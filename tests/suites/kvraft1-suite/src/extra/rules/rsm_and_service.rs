@@ -282,6 +282,13 @@ async fn leader_search_4b(sim: Sim) {
         format!("A Put for a new key began before an election, and server {excluded} cannot lead.");
     let (put, has_leader) = (client.put("k", "value", 0), || group.cluster.leader().is_some());
     tester.judge_return(&format!("{story} That Put"), put, has_leader).await.ok();
+    if !has_leader() {
+        let _judging = sim.judge_rule();
+        sim.fail_with_symptom(
+            Symptom::Explained,
+            format!("{story} That Put returned before any server was the leader."),
+        );
+    }
     client.judge_get_after(&story, "k", &Ok(("value".into(), 1)), |_| true).await;
     tester.end_section();
 }
