@@ -89,7 +89,7 @@ fn a_controller_may_return_when_its_lease_expires() {
     let (raft, services) = classic_stack();
     for test in ["TestFrozenShard5A", "TestCompetingProposals5C"] {
         raft.assert_make_passes(&format!(
-            "test-shardkv1 TEST={test} SEED=1 DESIGN=controller-has-lease {services}"
+            "test-shardkv1 TEST={test} SEED=1 DESIGN=unusual-controller {services}"
         ));
     }
 }
