@@ -1,10 +1,10 @@
 //! The official tests of the lock.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use kvsrv1::{Clerk, Error, KvClerk, Version};
 use labrpc::Latency;
-use simulator::{Case, Sim, Symptom, cases};
+use simulator::{Case, Lock, RuleGuard, Sim, Symptom, cases};
 use tokio::time::{Instant, sleep};
 
 use crate::{
@@ -78,17 +78,38 @@ async fn many_clients_unreliable(sim: Sim) {
     run_clients_competing_for_lock(sim, 10, Unreliable).await;
 }
 
+/// The clients that hold the lock, as the test sees them without asking the server.
+#[derive(Default)]
+struct Holders {
+    count: usize,
+    /// Set once two clients have held the lock together. Before that, a wrong result may be the
+    /// fault of the clerk or the server.
+    judging: Option<RuleGuard>,
+}
+
+impl Holders {
+    fn add(&mut self, sim: &Sim) {
+        self.count += 1;
+        let judging = sim.judge_rule();
+        if self.count > 1 {
+            self.judging = Some(judging);
+        }
+    }
+}
+
 /// Lets several clients compete for one lock for two seconds.
 async fn run_clients_competing_for_lock(sim: Sim, clients: usize, reliability: Reliability) {
     let tester = Tester::with_server(&sim, reliability, Latency::Jitter);
     let names = [(); 2].map(|()| tester.random_letters(LOCK_NAME_LENGTH));
     let deadline = Instant::now() + Duration::from_secs(2);
+    let holders = Arc::new(Lock::default());
     let run = |me| {
         acquire_and_release_until_deadline(
             sim.clone(),
             me,
             tester.create_client(),
             names.clone(),
+            holders.clone(),
             deadline,
         )
     };
@@ -103,6 +124,7 @@ async fn acquire_and_release_until_deadline(
     me: usize,
     mut client: Client<Clerk>,
     names: [String; 2],
+    holders: Arc<Lock<Holders>>,
     deadline: Instant,
 ) {
     let client = &mut client;
@@ -116,6 +138,7 @@ async fn acquire_and_release_until_deadline(
     client.put(HOLDER_KEY, "", 0).await.ok();
     while Instant::now() < deadline {
         a.acquire(client).await;
+        holders.lock().add(&sim);
         let read = client.get(HOLDER_KEY).await;
         let (holder, version) = read.unwrap_or_else(|e| {
             sim.fail_with_symptom(
@@ -127,7 +150,7 @@ async fn acquire_and_release_until_deadline(
                 ),
             )
         });
-        sim.check_rule(
+        sim.check(
             holder.is_empty(),
             format_args!(
                 "{me}: two clients acquired lock {holder}\n\
@@ -137,6 +160,7 @@ async fn acquire_and_release_until_deadline(
         write_lock_holder(client, me, &me.to_string(), version).await;
         sleep(Duration::from_millis(10)).await;
         write_lock_holder(client, me, "", version + 1).await;
+        holders.lock().count -= 1;
         a.release(client).await;
     }
 }
