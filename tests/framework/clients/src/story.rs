@@ -53,6 +53,14 @@ impl Story {
         self.check(got == wanted, format!("Get({key}) returned {got:?} instead of {wanted:?}."));
     }
 
+    /// Like [`Story::check_value`], for the Get that decides the test's rule. A wrong value breaks
+    /// the rule only if `is_symptom`, because other bugs cause other values.
+    #[track_caller]
+    pub fn judge_value(&self, key: &str, got: &str, wanted: &str, is_symptom: bool) {
+        let _judging = (got == wanted || is_symptom).then(|| self.sim.judge_rule());
+        self.check_value(key, got, wanted);
+    }
+
     /// Awaits `call`, and fails if it is stuck. `subject` names the call, as in `The Put`.
     #[track_caller]
     pub fn complete<T>(

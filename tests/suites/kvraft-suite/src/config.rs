@@ -274,6 +274,11 @@ impl<S: Server> Harness<S> {
         self.shared.cluster.clerk_endpoint_name(number, i)
     }
 
+    /// Returns the servers, and the links between them.
+    pub(crate) fn cluster(&self) -> &Cluster<S> {
+        &self.shared.cluster
+    }
+
     /// Returns the network.
     pub fn net(&self) -> &labrpc::Network {
         &self.shared.cluster.net

@@ -78,6 +78,7 @@ async fn snapshot_size_3b(sim: Sim) {
     }
     cfg.check_log_and_snapshot_sizes();
     let size = cfg.snapshot_size();
+    let judging = sim.judge_rule();
     sim.check_with_symptom(
         Symptom::SnapshotTooLarge,
         size <= SNAPSHOT_BYTES_MAX,
@@ -87,6 +88,7 @@ async fn snapshot_size_3b(sim: Sim) {
              bytes"
         ),
     );
+    drop(judging);
     cfg.finish();
 }
 

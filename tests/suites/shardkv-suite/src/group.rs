@@ -9,11 +9,10 @@ use std::{
 };
 
 use cluster::{Cluster, ServerControls};
-use labrpc::{End, Network};
+use labrpc::{Contents, End, Listener, Network};
 use shardctrler::Gid;
 use shardkv::{MakeEnd, Place, ShardKvServer};
 use simulator::{Lock, Sim};
-use trace::gid_of;
 
 use super::{interface::Server, views};
 
@@ -39,10 +38,12 @@ pub(super) struct EndpointFactory {
     /// The endpoints of each owner. This is an ordered map because creating one more hash map would
     /// change the seeds of the hash maps in the code under test.
     owners: Lock<BTreeMap<String, EndpointOwner>>,
-    /// The endpoints that lead to a group's server from a client or from another group.
+    /// All endpoints, in the order of their creation.
     links: Lock<Vec<Link>>,
     /// The delays that are in force. They also apply to endpoints that are created later.
     delays: Lock<Vec<Delay>>,
+    /// The counters of calls, which apply to later endpoints too.
+    watches: Lock<Vec<Arc<Traffic>>>,
 }
 
 /// An endpoint, with the names of its owner and of the server that it leads to.
@@ -82,6 +83,52 @@ impl Delay {
     }
 }
 
+/// Counts the calls from the clients or servers `from` to the servers `to`, whatever they mean.
+#[derive(Default)]
+pub(super) struct Traffic {
+    from: Vec<String>,
+    to: Vec<String>,
+    counts: Lock<CallCounts>,
+}
+
+/// How many calls have reached each stage.
+#[derive(Clone, Copy, Default)]
+pub(super) struct CallCounts {
+    pub(super) sent: usize,
+    pub(super) arrived: usize,
+    pub(super) returned: usize,
+}
+
+impl Traffic {
+    pub(super) fn counts(&self) -> CallCounts {
+        *self.counts.lock()
+    }
+
+    fn attach(self: &Arc<Self>, net: &Network, link: &Link) {
+        if self.from.contains(&link.from) && self.to.contains(&link.to) {
+            net.listen(&link.end, self.clone());
+        }
+    }
+}
+
+impl Listener for Traffic {
+    fn sends(&self, _: u64) {
+        self.counts.lock().sent += 1;
+    }
+
+    fn asks(&self, _: u64, _: &dyn Contents) {}
+
+    fn arrives(&self, _: u64) {
+        self.counts.lock().arrived += 1;
+    }
+
+    fn answers(&self, _: u64, _: &dyn Contents, _: bool) {}
+
+    fn returns(&self, _: u64) {
+        self.counts.lock().returned += 1;
+    }
+}
+
 /// A server or client that owns network endpoints.
 #[derive(Default)]
 struct EndpointOwner {
@@ -91,8 +138,8 @@ struct EndpointOwner {
 
 impl EndpointFactory {
     pub(super) fn new(net: Network) -> Arc<EndpointFactory> {
-        let (owners, links, delays) = Default::default();
-        Arc::new(EndpointFactory { net, count: AtomicU64::new(0), owners, links, delays })
+        let (owners, links, delays, watches) = Default::default();
+        Arc::new(EndpointFactory { net, count: AtomicU64::new(0), owners, links, delays, watches })
     }
 
     /// Creates an endpoint from `owner` to `server`, which is enabled unless the owner is cut off.
@@ -102,11 +149,10 @@ impl EndpointFactory {
         let end = self.net.make_end(&name);
         self.net.connect(&name, server);
         self.net.set_owner(&name, owner);
-        if gid_of(server).is_some() {
-            let link = Link { end: name.clone(), from: owner.to_owned(), to: server.to_owned() };
-            self.delays.lock().iter().for_each(|delay| delay.apply(&self.net, &link));
-            self.links.lock().push(link);
-        }
+        let link = Link { end: name.clone(), from: owner.to_owned(), to: server.to_owned() };
+        self.delays.lock().iter().for_each(|delay| delay.apply(&self.net, &link));
+        self.watches.lock().iter().for_each(|traffic| traffic.attach(&self.net, &link));
+        self.links.lock().push(link);
         let mut owners = self.owners.lock();
         let owner = owners.entry(owner.to_owned()).or_default();
         owner.ends.push(name.clone());
@@ -119,6 +165,19 @@ impl EndpointFactory {
         let delay = Delay { from, to, messages };
         self.links.lock().iter().for_each(|link| delay.apply(&self.net, link));
         self.delays.lock().push(delay);
+    }
+
+    /// Starts to count the calls from `from` to `to`. A link has only its newest counter.
+    pub(super) fn watch(&self, from: Vec<String>, to: Vec<String>) -> Arc<Traffic> {
+        let traffic = Arc::new(Traffic { from, to, ..Traffic::default() });
+        self.links.lock().iter().for_each(|link| traffic.attach(&self.net, link));
+        self.watches.lock().push(traffic.clone());
+        traffic
+    }
+
+    /// Returns whether a delayed request is waiting to be delivered.
+    pub(super) fn has_delayed_requests(&self) -> bool {
+        self.links.lock().iter().any(|link| self.net.kept(&link.end) > 0)
     }
 
     /// Lets the calls that are waiting continue, and ends all delays.

@@ -26,10 +26,11 @@ async fn get_completes_after_partition_heals_3a(sim: Sim) {
     cfg.begin(sim.title());
     let (majority, minority) = cfg.make_partition();
     cfg.partition(&majority, &minority);
+    // Until it has been replaced, a leader with a lease may answer.
+    cfg.make_client(&majority).put("1", "14").await;
     let mut getter = cfg.make_client(&minority);
     let number = getter.number();
     let mut get = tokio::spawn(async move { getter.get("1").await });
-    cfg.make_client(&majority).put("1", "14").await;
     tokio::time::sleep(Duration::from_secs(1)).await;
     sim.check_with_symptom(
         Symptom::ReadInMinority,
@@ -51,7 +52,7 @@ async fn get_completes_after_partition_heals_3a(sim: Sim) {
 }
 
 /// Goal: a clerk that can reach all servers does not wait forever for a leader that is cut off from
-/// the others. The course allows such a wait only if the clerk is cut off too.
+/// the others. This is only advice, because the course's tests allow such a wait.
 /// Method: ten times, the leader that the clerk has just used is cut off, and the partition heals
 /// only after the clerk has been served. The official tests heal the partition after a while, so
 /// they do not detect a clerk that just waits.
@@ -63,12 +64,15 @@ async fn clerk_abandons_isolated_leader_3a(sim: Sim) {
         clerk.put("k", "").await;
         let (majority, minority) = cfg.make_partition();
         cfg.partition(&majority, &minority);
+        cfg.make_client(&majority).put("other", "").await;
         let served =
             tokio::time::timeout(RECOVERY_TIMEOUT, clerk.put("k", &round.to_string())).await;
         let message = format!(
             "round {round}: a Put is not done within {RECOVERY_TIMEOUT:?}, although three of the five servers are connected to each other"
         );
+        let judging = sim.judge_other_rule("kv-leave-silent-server");
         sim.check_with_symptom(Symptom::Waiting, served.is_ok(), message);
+        drop(judging);
         cfg.connect_all();
         clerk.check_value("k", &round.to_string()).await;
     }
@@ -93,9 +97,12 @@ async fn stale_leader_3a(sim: Sim) {
         let number = getter.number();
         let get = tokio::spawn(async move { getter.get("k").await });
         tokio::time::sleep(Duration::from_millis(200)).await;
+        let is_from_minority = get.is_finished();
         cfg.connect_all();
         cfg.connect_client(number, &cfg.all_server_ids());
         let value = get.await.expect("the clerk does not panic");
+        let is_stale = is_from_minority && value == old;
+        let _judging = is_stale.then(|| sim.judge_other_rule("kv-get-through-log"));
         sim.check_with_symptom(
             Symptom::WrongResult,
             value == new,

@@ -40,21 +40,30 @@ async fn hold_first_attempt<T>(cfg: &Config, end: &str, call: impl Future<Output
     }
 }
 
-/// Delivers the held requests one at a time.
-async fn deliver_held_requests(cfg: &Config, end: &str) {
+/// Delivers the held requests one at a time, and fails if that changes the `value` of the key `k`.
+/// This decides the test's rule if a request was held for `server`, and that server still leads.
+async fn deliver_held_requests(cfg: &Config, story: &Story, server: usize, end: &str, value: &str) {
+    let mut reader = cfg.make_client(&cfg.all_server_ids());
+    story.check_value("k", &story.complete("A Get", reader.get("k")).await, value);
+    let is_arranged = cfg.net().kept(end) > 0 && cfg.leader() == Some(server);
     while cfg.net().kept(end) > 0 {
         cfg.net().deliver_kept_all_the_same(end, 1);
         sleep(LATE_REQUEST_EXECUTION_TIME_MAX).await;
     }
+    story.add("The delayed requests arrived afterwards.");
+    let got = story.complete("A Get", reader.get("k")).await;
+    let _judging = is_arranged.then(|| cfg.sim().judge_rule());
+    story.check_value("k", &got, value);
+    story.clear();
 }
 
 /// Goal: a request that has been answered has no further effect, however late it arrives and
 /// whatever late requests precede it.
 /// Method: the first attempts of one client's Get and Append are held back, and their retries are
-/// executed. Then both held requests arrive, in that order. The same is done with a Put that
-/// another client's Put has overwritten.
-/// Error: duplicates are detected only by comparing with the last request, which a late Get
-/// replaces, or only Appends are remembered.
+/// executed. Both held requests arrive after none, one or two more Appends of that client. The same
+/// is done with a Put that another client's Put has overwritten.
+/// Error: duplicates are detected only by comparing with the last request or the last write, or
+/// only Appends are remembered.
 async fn late_requests_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, false, None).begin_with_test_title();
     let (mut late, mut other) =
@@ -62,30 +71,31 @@ async fn late_requests_3a(sim: Sim) {
     let story = Story::new(&sim);
     story.complete("The first Put", late.put("k", "")).await;
     let mut value = String::new();
-    for round in 0..6 {
+    for round in 0..3 {
         let leader = cfg.leader().unwrap_or(0);
         let end = cfg.name_of_clerk_endpoint(late.number(), leader);
         hold_first_attempt(&cfg, &end, late.get("k")).await;
         let text = text_to_append(0, round);
         hold_first_attempt(&cfg, &end, late.append("k", &text)).await;
         value += &text;
-        deliver_held_requests(&cfg, &end).await;
         story.add(format!(
-            "A client's Get and its Append(k, {text:?}) returned. Their first attempts, which the \
-             network had delayed, arrived afterwards."
+            "A client's Get and its Append(k, {text:?}) returned, although the network had delayed \
+             their first attempts."
         ));
-        story.check_value("k", &other.get("k").await, &value);
-        story.clear();
+        for _ in 0..round {
+            story.complete("Its next Append", late.append("k", "+")).await;
+            story.add("Its next Append(k, \"+\") returned.");
+            value += "+";
+        }
+        deliver_held_requests(&cfg, &story, leader, &end, &value).await;
         hold_first_attempt(&cfg, &end, late.put("k", "an old one")).await;
         value = format!("of round {round} ");
         other.put("k", &value).await;
-        deliver_held_requests(&cfg, &end).await;
         story.add(format!(
-            "Put(k, \"an old one\") returned, and then another client's Put(k, {value:?}). The \
-             delayed first attempt of the older Put arrived afterwards."
+            "Put(k, \"an old one\") returned, although the network had delayed its first attempt. \
+             Then another client's Put(k, {value:?}) returned."
         ));
-        story.check_value("k", &other.get("k").await, &value);
-        story.clear();
+        deliver_held_requests(&cfg, &story, leader, &end, &value).await;
     }
     cfg.finish();
 }

@@ -54,7 +54,7 @@ fn check_nothing_moved(sim: &Sim, before: &ShardConfig, after: &ShardConfig, wha
     let seen = format!(
         "non-minimal transfer after {what}: shards {moved:?} moved\n  from {before:?}\n  to   {after:?}"
     );
-    sim.check(moved.is_empty(), seen);
+    sim.check_rule(moved.is_empty(), seen);
 }
 
 /// Goal: a join moves shards only to the new group, and a leave moves only the shards of the group
@@ -188,7 +188,7 @@ async fn last_group_leaves_4a(sim: Sim) {
         }
         let empty = ck.query_newest_config().await;
         check_groups_and_balance(&sim, &[], &empty);
-        sim.check(
+        sim.check_rule(
             empty.shards == [NO_GROUP; N_SHARDS],
             format!("all groups have left, but shards are still assigned: {:?}", empty.shards),
         );

@@ -67,6 +67,7 @@ pub(super) fn check_balanced_with_fewest_moves(
     let (moved, fewest) = (moved_shards(before, after).len(), fewest_moves(before, &groups));
     let seen =
         format!("{moved} shards moved where {fewest} suffice\n  from {before:?}\n  to   {after:?}");
+    let _judging = sim.judge_other_rule("ctrler-fewest-moves");
     sim.check(moved == fewest, seen);
 }
 

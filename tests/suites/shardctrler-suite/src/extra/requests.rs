@@ -39,12 +39,16 @@ async fn config_numbers_4a(sim: Sim) {
     check_balanced_with_fewest_moves(&sim, &before, &ck.query_newest_config().await);
     all.push(ck.leave(&[1]).await);
     for (num, wanted) in (0..).zip(&all) {
-        sim.check(wanted.num == num, format!("change {num} made configuration {}", wanted.num));
+        sim.check_rule(
+            wanted.num == num,
+            format!("change {num} made configuration {}", wanted.num),
+        );
         check_same_config(&sim, wanted, &ck.query(num).await);
     }
     let newest = &all[all.len() - 1];
     for too_large in [newest.num + 1, newest.num + 1000, NEWEST - 1, NEWEST] {
         let answer = ck.query(too_large).await;
+        let _judging = sim.judge_other_rule("ctrler-query-by-number");
         let (got, wanted) = (answer.num, newest.num);
         sim.check(
             got == wanted,
@@ -71,7 +75,7 @@ async fn reused_gid_4a(sim: Sim) {
     for (num, servers) in joined.iter().zip(&incarnations) {
         let config = ck.query(*num).await;
         check_servers(&sim, &config, 7, servers);
-        sim.check(
+        sim.check_rule(
             config.shards == [7; shardctrler::N_SHARDS],
             format!("every shard should belong to group 7, which was the only group: {config:?}"),
         );

@@ -166,8 +166,10 @@ async fn rejected_requests_keep_log_short(sim: Sim) {
          reject requests, but maxraftstate is \
          {RAFT_STATE_BYTES_MAX}: a rejected entry takes up space too, so check the size after every entry"
     );
+    let judging = sim.judge_other_rule("shard-log-stays-short");
     // The official tests also allow a log to grow to eight times `maxraftstate`.
     sim.check_with_symptom(Symptom::LogTooLarge, size <= 8 * RAFT_STATE_BYTES_MAX, message);
+    drop(judging);
     cfg.start_group(0);
     for client in clients {
         client.await.expect("the client does not panic");

@@ -47,7 +47,11 @@ async fn stale_leader(sim: Sim) {
         let leader = cfg.leader(0).unwrap_or(0);
         cfg.set_server_isolated(0, leader, true);
         let new = format!("of round {round}");
+        // A clerk may wait for the old leader until the partition heals, so the writer avoids it.
+        let old = cfg.group(0).cluster.name(leader);
+        cfg.shared.ends.delay(Delayed::Requests, vec![writer.name().to_owned()], vec![old]);
         writer.put("0", &new).await;
+        cfg.shared.ends.end_delays();
         let read = tokio::spawn(async move {
             let value = reader.get("0").await;
             (reader, value)

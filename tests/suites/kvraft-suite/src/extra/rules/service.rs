@@ -6,7 +6,7 @@ use clients::{Story, wait_until};
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::stage::{ALL, KEY, RAFT_STATE_BYTES_MAX, Stage, others};
+use super::stage::{ALL, KEY, RAFT_STATE_BYTES_MAX, Stage, WATCH_TIME, others};
 use crate::{config::Config, generic::RECOVERY_TIMEOUT};
 
 pub(crate) const CASES: &[Case] = cases! {
@@ -17,6 +17,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "3A" Extra "TestCutOffLeader3A" cut_off_leader_3a "Test: a clerk leaves a leader that is cut off (3A)";
     "3A" Extra "TestGetAtOldLeader3A" get_at_old_leader_3a "Test: a replaced leader answers no Get (3A)";
     "3A" Extra "TestReplacedEntry3A" replaced_entry_3a "Test: another command takes the index of a Put (3A)";
+    "3A" Extra "TestLostEntry3A" lost_entry_3a "Test: no command takes the index of a lost Put (3A)";
     "3A" Extra "TestLostReply3A" lost_reply_3a "Test: a request whose reply is lost is executed once (3A)";
     "3A" Extra "TestTwoCopiesInLog3A" two_copies_in_log_3a "Test: two copies of a request arrive together (3A)";
     "3A" Extra "TestRetryAtNewLeader3A" retry_at_new_leader_3a "Test: a request is sent again to a new leader (3A)";
@@ -29,8 +30,8 @@ pub(crate) const CASES: &[Case] = cases! {
     "3B" Extra "TestLastCommandInSnapshot3B" last_command_in_snapshot_3b "Test: a snapshot contains the command at its index (3B)";
 };
 
-/// How long a call is watched that must not return.
-const WATCH_TIME: Duration = Duration::from_secs(1);
+/// The key of a value that is longer than the log may be.
+const LONG_KEY: &str = "long";
 /// After this time, a request that has reached the leader is executed.
 const EXECUTION_TIME: Duration = Duration::from_millis(300);
 
@@ -40,10 +41,10 @@ const EXECUTION_TIME: Duration = Duration::from_millis(300);
 /// Error: the clerk asks only one server, or the handler does not call Start().
 async fn put_reaches_log_3a(sim: Sim) {
     const VALUE_BYTES: usize = 1000;
-    let Stage { cfg, story } = Stage::start(&sim, None).await;
+    let stage = Stage::start(&sim, None).await;
+    let Stage { cfg, story } = &stage;
     for _ in 0..3 {
-        let value: String =
-            (0..VALUE_BYTES).map(|_| char::from(b'!' + cfg.random(93) as u8)).collect();
+        let value = stage.random_value(VALUE_BYTES);
         let (mut client, before) = (cfg.make_client(&ALL), cfg.log_size());
         story.complete("A Put without any fault", client.put(KEY, &value)).await;
         let growth = || cfg.log_size().saturating_sub(before);
@@ -53,7 +54,7 @@ async fn put_reaches_log_3a(sim: Sim) {
              grown by only {} bytes.",
             growth()
         );
-        story.check(has_grown, outcome);
+        story.check_rule(has_grown, outcome);
     }
     cfg.finish();
 }
@@ -61,15 +62,39 @@ async fn put_reaches_log_3a(sim: Sim) {
 /// Goal: a Get returns the result of all earlier Puts and Appends, and each reply goes to the
 /// client that asked.
 /// Method: one client writes and reads its key, and then three clients do so at the same time. No
-/// server fails, and no message is lost.
-/// Error: committed commands are not applied, or a handler holds a lock while it waits.
+/// server fails, and no message is lost, but the last commit is slow.
+/// Error: committed commands are not applied, a handler holds a lock while it waits, or the
+/// applying task ends when a handler has stopped waiting.
 async fn read_after_write_3a(sim: Sim) {
     let stage = Stage::start(&sim, None).await;
     stage.story.add("No server failed, and no message was lost.");
+    let judging = sim.judge_rule();
     write_and_read(&stage, KEY).await;
     stage.story.add("Three clients used one key each at the same time.");
     futures::future::join_all(["x", "y", "z"].map(|key| write_and_read(&stage, key))).await;
+    drop(judging);
+    put_with_slow_commit(&stage).await;
     stage.cfg.finish();
+}
+
+/// Delays the commit of a Put for longer than a handler or a clerk usually waits.
+async fn put_with_slow_commit(stage: &Stage) {
+    let Stage { cfg, story } = stage;
+    let (leader, mut client) = (stage.leader().await, cfg.make_client(&ALL));
+    let term = stage.term_led_by(leader);
+    let ends = others(leader).map(|follower| cfg.cluster().endpoint_name(leader, follower));
+    ends.iter().flatten().for_each(|end| cfg.net().hold_replies(end));
+    let put = tokio::spawn(async move { client.put(KEY, "slow").await });
+    sleep(2 * WATCH_TIME).await;
+    ends.iter().flatten().for_each(|end| cfg.net().release(end));
+    sleep(EXECUTION_TIME).await;
+    // A change of leader belongs to the next milestone.
+    if stage.term_led_by(leader) == term {
+        story.clear();
+        story.add("During a Put, the followers' replies to the leader took two seconds.");
+        let _judging = cfg.sim().judge_rule();
+        story.complete("The Put", put).await.expect("the clerk does not panic");
+    }
 }
 
 /// Tries each operation on a key that does not exist yet, with a new client.
@@ -97,11 +122,10 @@ async fn write_and_read(Stage { cfg, story }: &Stage, key: &str) {
 /// Error: the handler replies as soon as Start() has accepted the command.
 async fn uncommitted_put_3a(sim: Sim) {
     let stage = Stage::start(&sim, None).await;
-    let mut client = stage.cfg.make_client(&[stage.cut_off_leader().await]);
-    let is_waiting = timeout(2 * WATCH_TIME, client.put(KEY, "x")).await.is_err();
-    stage
-        .story
-        .check(is_waiting, "It could commit nothing, but a Put that reached only it returned.");
+    let leader = stage.cut_off_leader().await;
+    let put = stage.start_put_at(leader, stage.cfg.make_client(&ALL), "x").await;
+    let is_waiting = timeout(2 * WATCH_TIME, put.call).await.is_err();
+    stage.story.check_rule(is_waiting, "That server could commit nothing, but the Put returned.");
     stage.cfg.finish();
 }
 
@@ -116,7 +140,7 @@ async fn new_leader_3a(sim: Sim) {
     let leader = stage.leader().await;
     stage.cfg.shutdown_server(leader);
     stage.story.add(format!("The leader, server {leader}, crashed."));
-    stage.expect(&others(leader), "early").await;
+    stage.judge_value(&others(leader), "early", "").await;
     stage.cfg.finish();
 }
 
@@ -126,9 +150,11 @@ async fn new_leader_3a(sim: Sim) {
 async fn cut_off_leader_3a(sim: Sim) {
     let stage = Stage::start(&sim, None).await;
     let mut client = stage.put(&ALL, "old").await;
-    stage.cut_off_leader().await;
-    let subject = "The same clerk could still reach all servers, but its next Put";
-    stage.story.complete(subject, client.put(KEY, "new")).await;
+    let old = stage.cut_off_leader().await;
+    stage.put(&others(old), "new").await;
+    let subject = "The first clerk could still reach all servers, but its next Put";
+    let _judging = sim.judge_rule();
+    stage.story.complete(subject, client.put(KEY, "last")).await;
     stage.cfg.finish();
 }
 
@@ -140,36 +166,56 @@ async fn get_at_old_leader_3a(sim: Sim) {
     stage.put(&ALL, "old").await;
     let old = stage.cut_off_leader().await;
     stage.put(&others(old), "new").await;
-    if let Ok(got) = timeout(WATCH_TIME, stage.cfg.make_client(&[old]).get(KEY)).await {
-        stage.story.check(false, format!("Server {old} then answered Get({KEY}) with {got:?}."));
+    let before = stage.request_count(old);
+    let answer = timeout(WATCH_TIME, stage.cfg.make_client(&[old]).get(KEY)).await;
+    if answer.is_err() && stage.request_count(old) == before {
+        sim.skip("the clerk did not send its Get to the replaced leader within a second");
     }
+    let got = answer.as_deref().unwrap_or_default();
+    let outcome = format!("Get({KEY}) could reach only server {old}, and returned {got:?}.");
+    // A clerk that gives up returns some other value.
+    stage.story.check_rule(got != "old", &outcome);
+    stage.story.check(answer.is_err(), outcome);
     stage.cfg.finish();
 }
 
 /// Goal: a handler does not mistake another command at its index for its own.
-/// Method: a replaced leader appends a Put at an index at which the others have committed another
-/// command. The partition heals at once, while the handler is still waiting.
+/// Method: a leader that is cut off appends a Put, before or after the others commit another
+/// command at that index. The partition then heals at once.
 /// Error: the handler reports success as soon as its index is applied.
 async fn replaced_entry_3a(sim: Sim) {
     let stage = Stage::start(&sim, None).await;
-    let Stage { cfg, story } = &stage;
-    let mut client = stage.put(&ALL, "first").await;
-    let (number, old) = (client.number(), stage.cut_off_leader().await);
-    stage.put(&others(old), "second").await;
-    cfg.disconnect_client(number, &others(old));
-    let before = cfg.log_sizes()[old];
-    let put = tokio::spawn(async move { client.put(KEY, "third").await });
-    wait_until(WATCH_TIME, &|| cfg.log_sizes()[old] > before).await;
-    cfg.connect_all();
-    cfg.connect_client(number, &ALL);
-    story.add(format!(
-        "Put({KEY}, \"third\") was sent to server {old}, whose next index the others had already \
-         used, and the partition healed."
-    ));
-    story.complete("That Put", put).await.expect("the clerk does not panic");
-    story.add("That Put returned.");
-    stage.expect(&ALL, "third").await;
-    cfg.finish();
+    let client = stage.put(&ALL, "first").await;
+    let old = stage.cut_off_leader().await;
+    // An early Put reaches a leader that soon steps down, and a late one precedes a short timeout.
+    let put = if sim.variant(2) == 0 {
+        let put = stage.start_put_at(old, client, "third").await;
+        stage.put(&others(old), "second").await;
+        put
+    } else {
+        stage.put(&others(old), "second").await;
+        stage.start_put_at(old, client, "third").await
+    };
+    stage.heal(put).await;
+    stage.judge_value(&ALL, "third", "second").await;
+    stage.cfg.finish();
+}
+
+/// Goal: a call does not wait forever for an index at which nothing is applied.
+/// Method: a leader that is cut off appends a Put. The others elect a leader, but get no request.
+/// Error: the handler waits only for its index, and the clerk has no timeout.
+async fn lost_entry_3a(sim: Sim) {
+    let stage = Stage::start(&sim, None).await;
+    let old = stage.cut_off_leader().await;
+    let put = stage.start_put_at(old, stage.cfg.make_client(&ALL), "x").await;
+    let is_replaced = || others(old).into_iter().any(|i| stage.term_led_by(i).is_some());
+    if !wait_until(RECOVERY_TIMEOUT, &is_replaced).await {
+        sim.skip("the other servers did not replace the leader that was cut off");
+    }
+    stage.story.add("The others elected a leader, which got no other request.");
+    let _judging = sim.judge_rule();
+    stage.heal(put).await;
+    stage.cfg.finish();
 }
 
 /// Goal: a request that is sent again because its reply was lost takes effect only once.
@@ -180,12 +226,12 @@ async fn lost_reply_3a(sim: Sim) {
     let stage = Stage::start(&sim, None).await;
     let append = stage.lose_reply(true, "+").await;
     stage.resend(append, &ALL).await;
-    stage.expect(&ALL, "+").await;
+    stage.judge_single_append(&ALL).await;
     stage.story.clear();
     let put = stage.lose_reply(false, "old").await;
     stage.put(&ALL, "new").await;
     stage.resend(put, &ALL).await;
-    stage.expect(&ALL, "new").await;
+    stage.judge_value(&ALL, "new", "old").await;
     stage.cfg.finish();
 }
 
@@ -196,17 +242,19 @@ async fn two_copies_in_log_3a(sim: Sim) {
     let stage = Stage::start(&sim, None).await;
     let Stage { cfg, story } = &stage;
     let mut client = stage.put(&ALL, "").await;
-    let end = cfg.name_of_clerk_endpoint(client.number(), stage.leader().await);
+    let leader = stage.leader().await;
+    let end = cfg.name_of_clerk_endpoint(client.number(), leader);
     cfg.net().keep_requests(&end, 0);
     let append = tokio::spawn(async move { client.append(KEY, "+").await });
-    if !wait_until(RECOVERY_TIMEOUT, &|| cfg.net().kept(&end) >= 2).await {
+    let is_resent = wait_until(RECOVERY_TIMEOUT, &|| cfg.net().kept(&end) >= 2).await;
+    if !is_resent || stage.term_led_by(leader).is_none() {
         sim.skip("the clerk did not send its request to the leader twice");
     }
     cfg.net().keep_no_requests(&end);
     cfg.net().deliver_kept(&end, 2);
     story.add(format!("Two attempts of one Append({KEY}, \"+\") reached the leader together."));
     story.complete("The Append", append).await.expect("the clerk does not panic");
-    stage.expect(&ALL, "+").await;
+    stage.judge_single_append(&ALL).await;
     cfg.finish();
 }
 
@@ -220,7 +268,7 @@ async fn retry_at_new_leader_3a(sim: Sim) {
     stage.cfg.shutdown_server(leader);
     stage.story.add(format!("The leader, server {leader}, crashed."));
     stage.resend(append, &ALL).await;
-    stage.expect(&ALL, "+").await;
+    stage.judge_single_append(&ALL).await;
     stage.cfg.finish();
 }
 
@@ -240,7 +288,7 @@ async fn quick_operations_3a(sim: Sim) {
         done += 1;
         let average = (start.elapsed() / done).as_millis();
         let outcome = format!("Without any fault, {done} Appends took {average} ms on average.");
-        story.check(start.elapsed() <= 1000 * OPERATION_TIME_MAX, outcome);
+        story.check_rule(start.elapsed() <= 1000 * OPERATION_TIME_MAX, outcome);
     }
     // A clerk that does nothing would be fast too.
     let length = story.complete("The last Get", client.get(KEY)).await.len();
@@ -255,19 +303,25 @@ async fn quick_operations_3a(sim: Sim) {
 async fn short_log_3b(sim: Sim) {
     let stage = Stage::start(&sim, Some(RAFT_STATE_BYTES_MAX)).await;
     stage.fill_log(&ALL).await;
+    let _judging = sim.judge_rule();
+    stage.check_logs_are_short();
     stage.cfg.finish();
 }
 
 /// Goal: a server that restarts has the values whose log entries a snapshot has replaced.
 /// Method: a client writes a key, and then enough other data to fill the log several times. All
-/// servers restart.
+/// servers restart after a last Put, which causes a snapshot by itself.
 /// Error: the server starts with an empty map instead of the saved snapshot.
 async fn restart_from_snapshot_3b(sim: Sim) {
     let stage = Stage::start(&sim, Some(RAFT_STATE_BYTES_MAX)).await;
     stage.put(&ALL, "early").await;
-    stage.fill_log(&ALL).await;
+    stage.force_snapshot(&ALL).await;
+    let value = put_long_value(&stage).await;
     stage.restart_all();
-    stage.expect(&ALL, "early").await;
+    stage.judge_value(&ALL, "early", "").await;
+    let got = stage.story.complete("A Get", stage.cfg.make_client(&ALL).get(LONG_KEY)).await;
+    let _judging = sim.judge_other_rule("kv-snapshot-matches-index");
+    stage.story.check(got == value, "They had the first Put's value, but not that of the last.");
     stage.cfg.finish();
 }
 
@@ -277,10 +331,15 @@ async fn restart_from_snapshot_3b(sim: Sim) {
 /// Error: the service ignores a snapshot that arrives on the apply channel.
 async fn leader_from_snapshot_3b(sim: Sim) {
     let stage = Stage::start(&sim, Some(RAFT_STATE_BYTES_MAX)).await;
+    let stale = ["stale", ""][sim.variant(2)];
+    if !stale.is_empty() {
+        stage.put(&ALL, stale).await;
+        sleep(EXECUTION_TIME).await;
+    }
     let lagging = stage.cut_off_follower().await;
     stage.put(&others(lagging), "early").await;
-    stage.fill_log(&others(lagging)).await;
-    stage.expect(&stage.catch_up_and_promote(lagging).await, "early").await;
+    stage.force_snapshot(&others(lagging)).await;
+    stage.judge_value(&stage.catch_up_and_promote(lagging).await, "early", stale).await;
     stage.cfg.finish();
 }
 
@@ -291,10 +350,10 @@ async fn leader_from_snapshot_3b(sim: Sim) {
 async fn lost_reply_and_restart_3b(sim: Sim) {
     let stage = Stage::start(&sim, Some(RAFT_STATE_BYTES_MAX)).await;
     let append = stage.lose_reply(true, "+").await;
-    stage.fill_log(&ALL).await;
+    stage.force_snapshot(&ALL).await;
     stage.restart_all();
     stage.resend(append, &ALL).await;
-    stage.expect(&ALL, "+").await;
+    stage.judge_single_append(&ALL).await;
     stage.cfg.finish();
 }
 
@@ -306,26 +365,40 @@ async fn lost_reply_and_install_3b(sim: Sim) {
     let stage = Stage::start(&sim, Some(RAFT_STATE_BYTES_MAX)).await;
     let lagging = stage.cut_off_follower().await;
     let append = stage.lose_reply(true, "+").await;
-    stage.fill_log(&others(lagging)).await;
+    stage.force_snapshot(&others(lagging)).await;
     let majority = stage.catch_up_and_promote(lagging).await;
     stage.resend(append, &majority).await;
-    stage.expect(&majority, "+").await;
+    stage.judge_single_append(&majority).await;
     stage.cfg.finish();
 }
 
 /// Goal: a snapshot contains the effect of the command at its index.
-/// Method: the last Put before a restart is so long that it causes a snapshot by itself.
+/// Method: a Put is so long that it causes a snapshot by itself. The storage must still be large
+/// enough to hold its value. No server has to restore a snapshot for this.
 /// Error: the state is encoded before the command is applied.
 async fn last_command_in_snapshot_3b(sim: Sim) {
     let stage = Stage::start(&sim, Some(RAFT_STATE_BYTES_MAX)).await;
     let Stage { cfg, story } = &stage;
-    let (mut client, value) = (cfg.make_client(&ALL), "x".repeat(2 * RAFT_STATE_BYTES_MAX));
-    story.complete("A long Put", client.put(KEY, &value)).await;
+    let value = put_long_value(&stage).await;
+    if cfg.snapshot_size() == 0 {
+        // A server may check the size of its log only after some more commands.
+        stage.force_snapshot(&ALL).await;
+    }
+    let (log, snapshot) = (cfg.log_size(), cfg.snapshot_size());
+    let outcome = format!(
+        "Afterwards no server stored that value: the largest snapshot had {snapshot} bytes, and \
+         the largest Raft state {log}."
+    );
+    story.check_rule(log + snapshot >= value.len() / 2, outcome);
+    cfg.finish();
+}
+
+/// Sets [`LONG_KEY`] to a value that fills the log, leaves time for a snapshot, and returns it.
+async fn put_long_value(stage: &Stage) -> String {
+    let Stage { cfg, story } = stage;
+    let value = stage.random_value(2 * RAFT_STATE_BYTES_MAX);
+    story.complete("A long Put", cfg.make_client(&ALL).put(LONG_KEY, &value)).await;
     story.add(format!("A Put of {} bytes, which fills the log by itself, returned.", value.len()));
     sleep(EXECUTION_TIME).await;
-    stage.restart_all();
-    let got = story.complete("A Get", client.get(KEY)).await;
-    story
-        .check(got == value, format!("Get({KEY}) returned another value, of {} bytes.", got.len()));
-    cfg.finish();
+    value
 }

@@ -12,6 +12,8 @@ use crate::{client::Client, config::Config, generic::RECOVERY_TIMEOUT};
 pub(super) const KEY: &str = "k";
 /// The labs' `maxraftstate` in the checks with snapshots.
 pub(super) const RAFT_STATE_BYTES_MAX: usize = 1000;
+/// How long a call is watched that must not return.
+pub(super) const WATCH_TIME: Duration = Duration::from_secs(1);
 /// The IDs of the servers.
 pub(super) const ALL: [usize; 3] = [0, 1, 2];
 
@@ -50,6 +52,55 @@ impl Stage {
         leader.unwrap_or_default()
     }
 
+    /// Returns the term of `server`, if it believes that it is the leader.
+    pub(super) fn term_led_by(&self, server: usize) -> Option<raft::Term> {
+        let (term, is_leader) = self.cfg.server(server).raft().get_state();
+        is_leader.then_some(term)
+    }
+
+    /// Returns how many requests `server` has received. While it is cut off, all come from clerks.
+    pub(super) fn request_count(&self, server: usize) -> u64 {
+        self.cfg.net().count(self.cfg.cluster().name(server))
+    }
+
+    /// Lets `client` start to set [`KEY`] at the cut-off `leader` alone. Skips the test unless the
+    /// request arrives while that server still believes that it leads.
+    pub(super) async fn start_put_at(
+        &self,
+        leader: usize,
+        mut client: Client,
+        value: &'static str,
+    ) -> PendingWrite {
+        let (number, before) = (client.number(), self.request_count(leader));
+        self.cfg.disconnect_client(number, &others(leader));
+        let call = tokio::spawn(async move { client.put(KEY, value).await });
+        let has_arrived =
+            wait_until(RECOVERY_TIMEOUT, &|| self.request_count(leader) > before).await;
+        self.story.check(
+            has_arrived,
+            format!("A Put did not reach server {leader} within {RECOVERY_TIMEOUT:?}."),
+        );
+        if self.term_led_by(leader).is_none() {
+            self.cfg.sim().skip("the leader that was cut off stepped down before a Put reached it");
+        }
+        self.story.add(format!("Put({KEY}, {value:?}) reached only server {leader}."));
+        PendingWrite { number, call }
+    }
+
+    /// Reconnects all servers and the client of `put`, and waits for its call.
+    pub(super) async fn heal(&self, put: PendingWrite) {
+        self.cfg.connect_all();
+        self.cfg.connect_client(put.number, &ALL);
+        self.story.add("The partition healed.");
+        self.story.complete("The waiting Put", put.call).await.expect("the clerk does not panic");
+        self.story.add("The waiting Put returned.");
+    }
+
+    /// Returns a value that cannot be stored in much fewer than `bytes` bytes.
+    pub(super) fn random_value(&self, bytes: usize) -> String {
+        (0..bytes).map(|_| char::from(b'!' + self.cfg.random(93) as u8)).collect()
+    }
+
     /// Cuts the leader off from the other servers, but not from clients, and returns its ID.
     pub(super) async fn cut_off_leader(&self) -> usize {
         let leader = self.leader().await;
@@ -66,10 +117,21 @@ impl Stage {
         client
     }
 
-    /// Reads [`KEY`] with a new client of these servers, and fails unless it has this value.
-    pub(super) async fn expect(&self, servers: &[usize], wanted: &str) {
-        let got = self.story.complete("A Get", self.cfg.make_client(servers).get(KEY)).await;
-        self.story.check_value(KEY, &got, wanted);
+    /// Reads [`KEY`] with a new client of these servers.
+    async fn get(&self, servers: &[usize]) -> String {
+        self.story.complete("A Get", self.cfg.make_client(servers).get(KEY)).await
+    }
+
+    /// Fails unless [`KEY`] has the value `wanted`. Only the value `stale` breaks the test's rule.
+    pub(super) async fn judge_value(&self, servers: &[usize], wanted: &str, stale: &str) {
+        let got = self.get(servers).await;
+        self.story.judge_value(KEY, &got, wanted, got == stale);
+    }
+
+    /// Fails unless [`KEY`] has the value `+`. Only a repeated `+` breaks the test's rule.
+    pub(super) async fn judge_single_append(&self, servers: &[usize]) {
+        let got = self.get(servers).await;
+        self.story.judge_value(KEY, &got, "+", got.starts_with("++"));
     }
 
     /// Lets a new client set [`KEY`] to `value`, or append to it, and loses the leader's reply. The
@@ -109,7 +171,14 @@ impl Stage {
         self.story.add("The clerk whose reply was lost was reconnected, and its call returned.");
     }
 
-    /// Writes more than the log may hold to these servers, and fails unless all logs are short.
+    /// Makes these servers replace all earlier entries with a snapshot.
+    pub(super) async fn force_snapshot(&self, servers: &[usize]) {
+        self.fill_log(servers).await;
+        let _judging = self.cfg.sim().judge_other_rule("kv-log-stays-short");
+        self.check_logs_are_short();
+    }
+
+    /// Writes more than the log may hold to these servers, and waits for a second.
     pub(super) async fn fill_log(&self, servers: &[usize]) {
         let mut client = self.cfg.make_client(servers);
         let value = "x".repeat(RAFT_STATE_BYTES_MAX / 2);
@@ -121,6 +190,10 @@ impl Stage {
         self.story.add(format!("Twenty Puts of {} bytes filled the log.", value.len()));
         // A server may check the size of its log only from time to time.
         sleep(Duration::from_secs(1)).await;
+    }
+
+    /// Fails unless all servers have trimmed their logs after [`Stage::fill_log`].
+    pub(super) fn check_logs_are_short(&self) {
         for (server, size) in self.cfg.log_sizes().into_iter().enumerate() {
             let outcome = format!(
                 "A second later, the Raft state of server {server} had {size} bytes, more than \
@@ -160,8 +233,8 @@ impl Stage {
     }
 }
 
-/// A write that has taken effect, but whose client is still waiting.
+/// A write whose client is still waiting.
 pub(super) struct PendingWrite {
     number: u64,
-    call: JoinHandle<()>,
+    pub(super) call: JoinHandle<()>,
 }

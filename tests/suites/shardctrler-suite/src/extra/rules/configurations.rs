@@ -1,11 +1,11 @@
 //! Checks of how the controller creates and returns configurations.
 
-use std::time::Duration;
+use std::{pin::pin, time::Duration};
 
 use clients::{Story, wait_until};
 use shardctrler::{Config as ShardConfig, ConfigNum, Gid, N_SHARDS};
-use simulator::{Case, Sim, cases};
-use tokio::time::{sleep, timeout};
+use simulator::{Case, RuleGuard, Sim, cases};
+use tokio::time::timeout;
 
 use self::Change::{Join, Leave, Move};
 use crate::{
@@ -77,9 +77,8 @@ impl Stage {
         std::mem::replace(&mut self.newest, after)
     }
 
-    /// Makes a Join or Leave, and checks its groups and their shares. Returns the configuration
-    /// before it.
-    async fn change_and_check_balance(&mut self, change: &Change) -> ShardConfig {
+    /// Makes a Join or Leave, and checks its groups. Returns the configuration before it.
+    async fn change_groups(&mut self, change: &Change) -> ShardConfig {
         let before = self.change(change).await;
         let mut wanted = before.groups.clone();
         match change {
@@ -87,8 +86,14 @@ impl Stage {
             Leave(gids) => wanted.retain(|gid, _| !gids.contains(gid)),
             Move(..) => {}
         }
-        let ShardConfig { shards, groups, .. } = &self.newest;
+        let groups = &self.newest.groups;
         self.story.check(*groups == wanted, format!("The groups were {groups:?}, not {wanted:?}."));
+        before
+    }
+
+    /// Fails unless the groups share all shards evenly, which decides the rule of `_judging`.
+    fn check_balance(&self, _judging: RuleGuard) {
+        let ShardConfig { shards, groups, .. } = &self.newest;
         let share = |gid: &Gid| shards.iter().filter(|&owner| owner == gid).count();
         let mut shares: Vec<_> = groups.keys().map(|gid| (share(gid), gid)).collect();
         shares.sort_unstable();
@@ -100,26 +105,29 @@ impl Stage {
                 format!("Group {rich} then had {most} shards, and group {poor} had {least}.");
             self.story.check(*most <= least + 1, outcome);
         }
-        before
     }
 
-    /// Fails unless a new client's Query for `num` returns `wanted`.
-    async fn expect(&self, num: ConfigNum, wanted: &ShardConfig) {
+    /// Queries `num` with a new client, and adds the result to the story.
+    async fn query(&self, num: ConfigNum) -> ShardConfig {
         let call = if num == NEWEST { "Query(NEWEST)".into() } else { format!("Query({num})") };
         let got = self.story.complete(&call, self.cfg.make_client(&ALL).query(num)).await;
-        let outcome = if got.num == wanted.num && got.groups == wanted.groups {
-            format!("{call} returned the owners {:?} instead of {:?}.", got.shards, wanted.shards)
-        } else {
-            format!("{call} returned {got:?} instead of {wanted:?}.")
-        };
-        self.story.check(got == *wanted, outcome);
+        self.story.add(format!("{call} returned {got:?}."));
+        got
     }
 
-    /// Fails unless the newest configuration directly follows `before`.
-    fn check_next_number(&self, before: &ShardConfig) {
+    /// Lets the first group join. Returns the right configuration 1, and whether a Query shows it.
+    async fn join_first_group(&mut self) -> (ShardConfig, bool) {
+        self.change(&Join(vec![7])).await;
+        let first = ShardConfig { num: 1, shards: [7; N_SHARDS], groups: groups(&[7]) };
+        let exists = self.query(NEWEST).await == first || self.query(1).await == first;
+        (first, exists)
+    }
+
+    /// Decides the test's rule by whether the newest configuration directly follows `before`.
+    fn judge_next_number(&self, before: &ShardConfig) {
         let (old, new) = (before.num, self.newest.num);
         let outcome = format!("The newest configuration was {old} before, and {new} afterwards.");
-        self.story.check(new == old + 1, outcome);
+        self.story.check_rule(new == old + 1, outcome);
     }
 
     /// Returns a server that believes it is the leader, and waits for one if necessary.
@@ -146,21 +154,24 @@ fn join_and_leave(gids: &[Gid]) -> Vec<Change> {
 /// Method: one group joins, and another clerk queries the newest configuration.
 async fn first_join_4a(sim: Sim) {
     let mut stage = Stage::start(&sim);
-    stage.change(&Join(vec![7])).await;
-    stage
-        .expect(NEWEST, &ShardConfig { num: 1, shards: [7; N_SHARDS], groups: groups(&[7]) })
-        .await;
+    let (first, exists) = stage.join_first_group().await;
+    stage.story.check_rule(exists, format!("Neither is {first:?}."));
     stage.cfg.finish_test();
 }
 
 /// Goal: a Query returns the configuration with its number, or else the newest one.
-/// Method: one group joins, and a clerk queries configurations 0, 1 and 2.
+/// Method: one group joins, and a clerk queries configurations 0, 1, 2 and the newest.
 /// Error: a Join changes configuration 0, or a number that is too large is not handled.
 async fn query_numbers_4a(sim: Sim) {
     let mut stage = Stage::start(&sim);
-    let empty = stage.change(&Join(vec![7])).await;
-    for (num, wanted) in [(0, &empty), (1, &stage.newest), (2, &stage.newest)] {
-        stage.expect(num, wanted).await;
+    let (first, exists) = stage.join_first_group().await;
+    stage.story.check(exists, format!("Neither is {first:?}."));
+    for (num, wanted) in [(0, &ShardConfig::default()), (1, &first), (2, &first), (NEWEST, &first)]
+    {
+        stage.story.clear();
+        stage.story.add("One group joined.");
+        let got = stage.query(num).await;
+        stage.story.check_rule(got == *wanted, format!("The right answer is {wanted:?}."));
     }
     stage.cfg.finish_test();
 }
@@ -171,18 +182,24 @@ async fn query_numbers_4a(sim: Sim) {
 async fn query_at_old_leader_4a(sim: Sim) {
     let stage = Stage::start(&sim);
     let Stage { cfg, story, .. } = &stage;
-    stage.expect(NEWEST, &stage.newest).await;
+    story.complete("The first Query", cfg.make_client(&ALL).query(NEWEST)).await;
     let old = stage.leader().await;
     let others: Vec<usize> = ALL.into_iter().filter(|&i| i != old).collect();
     cfg.partition(&others, &[old]);
     story.add(format!("The leader, server {old}, was cut off from the other servers."));
     story.complete("A Join at those servers", cfg.make_client(&others).join(groups(&[7]))).await;
     story.add("They executed the first Join.");
-    if let Ok(got) = timeout(EXECUTION_TIME, cfg.make_client(&[old]).query(NEWEST)).await {
-        let num = got.num;
-        story
-            .check(false, format!("Server {old} answered Query(NEWEST) with configuration {num}."));
+    let request_count = || cfg.cluster().net.count(cfg.cluster().name(old));
+    let before = request_count();
+    let answer = timeout(EXECUTION_TIME, cfg.make_client(&[old]).query(NEWEST)).await;
+    let num = answer.as_ref().map_or(0, |config| config.num);
+    let outcome =
+        format!("A Query could reach only server {old}, and returned configuration {num}.");
+    if request_count() == before {
+        story.check(answer.is_err(), outcome);
+        sim.skip("the clerk did not send its Query to the replaced leader within a second");
     }
+    story.check_rule(answer.is_err(), outcome);
     cfg.finish_test();
 }
 
@@ -193,7 +210,8 @@ async fn query_at_old_leader_4a(sim: Sim) {
 async fn balance_4a(sim: Sim) {
     let mut stage = Stage::start(&sim);
     for change in join_and_leave(&Vec::from_iter(1..=12)) {
-        stage.change_and_check_balance(&change).await;
+        stage.change_groups(&change).await;
+        stage.check_balance(sim.judge_rule());
     }
     stage.cfg.finish_test();
 }
@@ -209,6 +227,11 @@ async fn same_assignment_4a(sim: Sim) {
         stage.change(&change).await;
         history.push(stage.newest.clone());
     }
+    // A later change that alters an old configuration would look like another assignment.
+    for config in &history {
+        let got = stage.story.complete("A Query", stage.client.query(config.num)).await;
+        stage.story.check(got == *config, format!("The earlier {config:?} had become {got:?}."));
+    }
     let leader = stage.leader().await;
     stage.cfg.shutdown_server(leader);
     stage.story.clear();
@@ -217,7 +240,15 @@ async fn same_assignment_4a(sim: Sim) {
          {leader}, crashed, so another server answered."
     ));
     for config in &history {
-        stage.expect(config.num, config).await;
+        let call = format!("Query({})", config.num);
+        let got = stage.story.complete(&call, stage.client.query(config.num)).await;
+        let is_same_change = got.num == config.num && got.groups == config.groups;
+        stage
+            .story
+            .check(is_same_change, format!("{call} returned {got:?} instead of {config:?}."));
+        let outcome =
+            format!("{call} returned the owners {:?} instead of {:?}.", got.shards, config.shards);
+        stage.story.check_rule(got.shards == config.shards, outcome);
     }
     stage.cfg.finish_test();
 }
@@ -229,11 +260,12 @@ async fn same_assignment_4a(sim: Sim) {
 async fn larger_shares_4a(sim: Sim) {
     let mut stage = Stage::start(&sim);
     for change in join_and_leave(&[6, 7, 5, 8, 4, 9, 3, 10, 2, 11, 1, 12]) {
-        let before = stage.change_and_check_balance(&change).await;
+        let before = stage.change_groups(&change).await;
+        stage.check_balance(sim.judge_other_rule("ctrler-balanced"));
         let gids: Vec<Gid> = stage.newest.groups.keys().copied().collect();
         let (moved, fewest) = (moved_shards(&before, &stage.newest), fewest_moves(&before, &gids));
         let outcome = format!("It moved shards {moved:?}, although moving {fewest} is enough.");
-        stage.story.check(moved.len() == fewest, outcome);
+        stage.story.check_rule(moved.len() == fewest, outcome);
     }
     stage.cfg.finish_test();
 }
@@ -248,7 +280,9 @@ async fn move_one_shard_4a(sim: Sim) {
     for shard in 0..N_SHARDS {
         let mut wanted = stage.change(&Move(shard, 2)).await.shards;
         wanted[shard] = 2;
-        stage.story.check(stage.newest.shards == wanted, format!("They should be {wanted:?}."));
+        stage
+            .story
+            .check_rule(stage.newest.shards == wanted, format!("They should be {wanted:?}."));
     }
     stage.cfg.finish_test();
 }
@@ -264,7 +298,9 @@ async fn uneven_start_4a(sim: Sim) {
         for shard in 0..N_SHARDS {
             stage.change(&Move(shard, 1)).await;
         }
-        stage.change_and_check_balance(&change).await;
+        stage.story.check(stage.newest.shards == [1; N_SHARDS], "Each had been moved to group 1.");
+        stage.change_groups(&change).await;
+        stage.check_balance(sim.judge_rule());
     }
     stage.cfg.finish_test();
 }
@@ -280,13 +316,19 @@ async fn lost_reply_4a(sim: Sim) {
         let end = cluster.clerk_endpoint_name(stage.client.number(), stage.leader().await);
         let net = cluster.net.clone();
         net.hold_replies(&end);
-        let lose_reply = async {
-            sleep(EXECUTION_TIME).await;
+        let loss = format!("The leader's replies to {change:?} were lost for a second.");
+        stage.story.add(&loss);
+        let before = {
+            let mut call = pin!(stage.change(&change));
+            if timeout(EXECUTION_TIME, &mut call).await.is_ok() {
+                sim.skip("the call returned before the test could lose the leader's reply");
+            }
             net.lose_held(&end);
+            let _judging = sim.judge_rule();
+            call.await
         };
-        let (before, ()) = tokio::join!(biased; stage.change(&change), lose_reply);
-        stage.story.add("The leader's replies to that call were lost for a second.");
-        stage.check_next_number(&before);
+        stage.story.add(loss);
+        stage.judge_next_number(&before);
     }
     stage.cfg.finish_test();
 }
@@ -297,8 +339,9 @@ async fn lost_reply_4a(sim: Sim) {
 async fn several_groups_4a(sim: Sim) {
     let mut stage = Stage::start(&sim);
     for change in [Join(vec![1, 2, 3, 4]), Leave(vec![1, 3])] {
-        let before = stage.change_and_check_balance(&change).await;
-        stage.check_next_number(&before);
+        let before = stage.change_groups(&change).await;
+        stage.check_balance(sim.judge_other_rule("ctrler-balanced"));
+        stage.judge_next_number(&before);
     }
     stage.cfg.finish_test();
 }

@@ -3,7 +3,7 @@
 //!
 //! No check knows the messages between groups, or whether shards are pushed or pulled. The checks
 //! cut links, and delay whatever passes along them. Their pauses only arrange a situation, so a
-//! slower solution may miss the race, but does not fail.
+//! slower solution may miss the race, and the run is then skipped.
 
 pub(super) mod recovery;
 pub(super) mod serving;

@@ -1,10 +1,15 @@
 //! Checks of snapshots, restarts and the deletion of shards.
 
+use clients::wait_until;
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
 use super::stage::{A, B, KEYS, OLD, PATIENCE, REACTION_TIME, Stage, WATCH_TIME};
-use crate::{client::Client, group::SERVERS_PER_GROUP, ms};
+use crate::{
+    client::Client,
+    group::{Delayed, SERVERS_PER_GROUP},
+    ms,
+};
 
 pub(crate) const CASES: &[Case] = cases! {
     "4B" Extra "TestShortLog4B" short_log_4b "Test: every server of a group trims its log";
@@ -47,9 +52,17 @@ async fn short_log_4b(sim: Sim) {
             "A second later, the Raft state of server {server} had {size} bytes, more than eight \
              times the limit of {RAFT_STATE_BYTES_MAX}."
         );
-        story.check(size <= 8 * RAFT_STATE_BYTES_MAX, outcome);
+        story.check_rule(size <= 8 * RAFT_STATE_BYTES_MAX, outcome);
     }
     cfg.end();
+}
+
+/// Skips the test unless a server of the group has a snapshot, or soon takes one.
+async fn require_snapshot(stage: &Stage, group: usize) {
+    let persisters = stage.cfg.group(group).cluster.persisters();
+    let exists = || persisters.iter().any(|stored| stored.snapshot_size() > 0);
+    let reason = "a group took no snapshot, although the log's limit was one byte";
+    stage.require(wait_until(WATCH_TIME, &exists).await, reason);
 }
 
 /// Goal: groups continue a transfer from their snapshots.
@@ -60,11 +73,15 @@ async fn restart_in_transfer_4b(sim: Sim) {
     let (stage, client) = Stage::start(&sim, 2, ALWAYS_SNAPSHOT).await;
     stage.story.add("The log's limit was one byte.");
     let append = stage.lose_reply(client, A).await;
-    stage.separate_groups();
-    stage.move_to(B).await;
+    stage.block_transfer().await;
+    require_snapshot(&stage, A).await;
+    require_snapshot(&stage, B).await;
     stage.restart(A);
     stage.restart(B);
     stage.reconnect_groups();
+    stage.leader(A).await;
+    stage.leader(B).await;
+    let _judging = sim.judge_rule();
     stage.resend(append).await;
     stage.expect(stage.key, "old+").await;
     stage.expect(stage.keys[B], OLD).await;
@@ -84,6 +101,7 @@ async fn leader_from_snapshot_4b(sim: Sim) {
     stage.story.add(format!("The log's limit was one byte. A follower of group {gid} crashed."));
     stage.move_to(B).await;
     stage.put("new").await;
+    require_snapshot(&stage, B).await;
     cluster.disconnect(other);
     stage.cfg.start_server(B, lagging);
     stage.story.add("The follower restarted, and the other one was cut off.");
@@ -92,7 +110,9 @@ async fn leader_from_snapshot_4b(sim: Sim) {
     stage.story.complete(subject, stage.cfg.make_client().put(stage.keys[B], "x")).await;
     stage.cfg.shutdown_server(B, leader);
     cluster.connect(other);
-    stage.story.add("It caught up, the leader crashed, and then only it could be elected.");
+    stage.require(stage.leader(B).await == lagging, "the server that had lagged was not elected");
+    stage.story.add("It caught up, the leader crashed, and it was elected.");
+    let _judging = sim.judge_rule();
     stage.expect(stage.key, "new").await;
     stage.cfg.end();
 }
@@ -101,8 +121,7 @@ async fn leader_from_snapshot_4b(sim: Sim) {
 /// shard. The install and a Put of `new` are only in its log.
 async fn restart_with_install_in_log(sim: &Sim) -> Stage {
     let (stage, mut client) = Stage::start(sim, 2, Some(RAFT_STATE_BYTES_MAX)).await;
-    stage.separate_groups();
-    stage.move_to(B).await;
+    stage.block_transfer().await;
     // A group that serves nothing while it waits answers this Put later.
     let (key, filler) = (stage.keys[B], stage.cfg.random_string(RAFT_STATE_BYTES_MAX));
     let put = tokio::spawn(async move { client.put(key, &filler).await });
@@ -131,7 +150,7 @@ async fn repeated_install_4b(sim: Sim) {
         "Its new leader's first commit was delayed, and the requests that the failed link had \
          delayed arrived meanwhile.",
     );
-    stage.expect(stage.key, "new").await;
+    stage.judge_new_value().await;
     stage.cfg.end();
 }
 
@@ -143,22 +162,31 @@ async fn idle_group_4b(sim: Sim) {
     let stage = restart_with_install_in_log(&sim).await;
     stage.story.add("No client used it afterwards.");
     stage.assign(stage.key, A).await;
-    stage.expect(stage.key, "new").await;
+    stage.leader(B).await;
+    let judging = sim.judge_rule();
+    let got = stage.get(stage.key).await;
+    drop(judging);
+    stage.story.check_value(stage.key, &got, "new");
     stage.cfg.end();
 }
 
 /// Goal: a clerk finds the new owner of a shard even if the old owner cannot reject its request.
-/// Method: the old owner is shut down after the transfer, and a client that has used it reads.
+/// Method: the old owner is shut down after the transfer, and a client that has used it writes.
 /// Error: the clerk asks the controller again only after a rejection.
 async fn old_owner_down_4b(sim: Sim) {
-    let (stage, mut client) = Stage::start(&sim, 2, None).await;
+    let (stage, client) = Stage::start(&sim, 2, None).await;
     stage.move_to(B).await;
     stage.expect(stage.key, OLD).await;
     stage.story.add("That group served the value.");
     stage.shut_down(A);
-    let subject = "A Get by a clerk that had used the old owner";
-    let got = stage.story.complete(subject, client.get(stage.key)).await;
-    stage.story.check_value(stage.key, &got, OLD);
+    let queries = stage.watch_queries(&client);
+    let put = stage.start_put(client, "new");
+    stage.story.add("A clerk that had used it started a Put.");
+    let has_asked =
+        wait_until(3 * PATIENCE, &|| queries.counts().sent > 0 || put.is_finished()).await;
+    stage.story.check_rule(has_asked, "It did not call the controller within 30s.");
+    stage.finish_put(put, "new").await;
+    stage.expect(stage.key, "new").await;
     stage.cfg.end();
 }
 
@@ -190,7 +218,7 @@ async fn expect_deletion(stage: &Stage, mut client: Client) {
         "The new owner served the shard, but {PATIENCE:?} later a server of group {gid} still \
          stored {size} bytes, although the log's limit was one byte."
     );
-    stage.story.check(size < LARGE_VALUE_BYTES / 2, outcome);
+    stage.story.check_rule(size < LARGE_VALUE_BYTES / 2, outcome);
 }
 
 /// Goal: a shard that has moved takes up no storage in its old group.
@@ -209,13 +237,9 @@ async fn deletion_4b(sim: Sim) {
 /// Error: the deletion is requested once, or confirmed before it is committed.
 async fn deletion_after_restart_4b(sim: Sim) {
     let (stage, client) = start_with_large_shard(&sim, ALWAYS_SNAPSHOT, LARGE_VALUE_BYTES).await;
-    stage.separate_groups();
-    stage.move_to(B).await;
-    let (leader, cluster, gid) = (stage.leader(A).await, &stage.cfg.group(A).cluster, stage.gid(A));
-    (0..SERVERS_PER_GROUP).for_each(|i| cluster.disconnect(i));
-    stage.story.add(format!("The servers of group {gid} were cut off from each other."));
-    stage.reconnect_groups();
-    sleep(REACTION_TIME).await;
+    stage.block_transfer().await;
+    let leader = stage.resume_without_commits(A, REACTION_TIME).await;
+    let cluster = &stage.cfg.group(A).cluster;
     stage.restart(B);
     stage.restart(A);
     cluster.disconnect(leader);
@@ -235,22 +259,29 @@ async fn late_deletion_4b(sim: Sim) {
     let (stage, _) = start_with_large_shard(&sim, None, VALUE_BYTES).await;
     let ends = &stage.cfg.shared.ends;
     stage.assign(stage.key, B).await;
-    stage.wait_for_growth(B, VALUE_BYTES / 2, WATCH_TIME).await;
+    stage.wait_for_growth(B, "the shard", VALUE_BYTES / 2, WATCH_TIME).await;
+    // A source that pushes sends another request only if its confirmation is lost.
+    let [source, destination] = [A, B].map(|group| stage.cfg.group(group).server_names());
+    ends.delay(Delayed::Replies, source, destination);
+    stage.delay_requests(B, A);
+    sleep(ms(200)).await;
+    ends.end_delays();
     stage.separate_groups();
     sleep(WATCH_TIME).await;
+    stage.require(ends.has_delayed_requests(), "no request followed the install of a shard");
     stage.reconnect_groups();
     stage.move_to(A).await;
     stage.put("new").await;
     ends.deliver_delayed_requests(SERVERS_PER_GROUP);
     stage.story.add("Some requests that the failed link had delayed arrived now.");
     sleep(ms(100)).await;
-    stage.expect(stage.key, "new").await;
+    stage.judge_presence(stage.key, "new").await;
     stage.set_controller_reachable(B, false);
     stage.move_to(B).await;
     ends.deliver_delayed_requests(usize::MAX);
     stage.story.add("More of those requests arrived.");
     sleep(ms(100)).await;
     stage.set_controller_reachable(B, true);
-    stage.expect(stage.key, "new").await;
+    stage.judge_presence(stage.key, "new").await;
     stage.cfg.end();
 }

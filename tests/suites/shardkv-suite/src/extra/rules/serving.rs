@@ -1,15 +1,18 @@
 //! Checks of which group serves a shard. They pass before any data moves between groups.
 
-use clients::Story;
+use clients::{Story, wait_until};
 use shardctrler_suite::interface::Clerk;
 use simulator::{Case, Sim, cases};
-use tokio::time::{sleep, timeout};
+use tokio::{
+    task::JoinSet,
+    time::{sleep, timeout},
+};
 
-use super::stage::{A, B, KEYS, OLD, REACTION_TIME, Stage, WATCH_TIME};
+use super::stage::{A, B, KEYS, OLD, PATIENCE, REACTION_TIME, Stage, WATCH_TIME};
 use crate::{
-    client::Client,
     config::{Config, start_controller},
     group::SERVERS_PER_GROUP,
+    ms,
 };
 
 pub(crate) const CASES: &[Case] = cases! {
@@ -29,18 +32,18 @@ async fn one_group_4b(sim: Sim) {
     let cfg = Config::with_groups(&sim, 1, false, None).begin_with_test_title();
     let (story, mut client) = (Story::new(&sim), cfg.make_client());
     story.complete("A Query", cfg.query_newest_config()).await;
-    let join = async {
-        sleep(REACTION_TIME).await;
-        cfg.join(&[A]).await;
-    };
-    let put = async {
-        let start = tokio::time::Instant::now();
+    let put = tokio::spawn(async move {
         client.put(KEYS[0], OLD).await;
-        story
-            .check(start.elapsed() >= REACTION_TIME, "A Put returned before any group had joined.");
-    };
-    let both = async { tokio::join!(biased; put, join) };
-    story.complete("A Put that started just before the first group joined", both).await;
+        client
+    });
+    sleep(REACTION_TIME).await;
+    story.check_rule(!put.is_finished(), "A Put returned before any group had joined.");
+    story.complete("The first Join", cfg.join(&[A])).await;
+    let has_leader = wait_until(PATIENCE, &|| cfg.leader(A).is_some()).await;
+    story.check(has_leader, format!("The only group had no leader for {PATIENCE:?}."));
+    let _judging = sim.judge_rule();
+    let put = story.complete("A Put that started just before the first group joined", put).await;
+    let mut client = put.expect("the clerk does not panic");
     for key in KEYS {
         story.complete(&format!("Put({key})"), client.put(key, key)).await;
         story.complete(&format!("Append({key})"), client.append(key, "+")).await;
@@ -59,7 +62,7 @@ async fn retry_in_group_4b(sim: Sim) {
     let (stage, client) = Stage::start(&sim, 1, None).await;
     let append = stage.lose_reply(client, A).await;
     stage.resend(append).await;
-    stage.expect(stage.key, "old+").await;
+    stage.judge_single_append(stage.key).await;
     stage.cfg.end();
 }
 
@@ -68,16 +71,14 @@ async fn retry_in_group_4b(sim: Sim) {
 /// the wrong group.
 /// Error: a server executes requests without checking its own configuration.
 async fn wrong_group_4b(sim: Sim) {
-    let (Stage { cfg, story, key, .. }, _) = Stage::start(&sim, 2, None).await;
+    let (stage, _) = Stage::start(&sim, 2, None).await;
+    let Stage { cfg, story, .. } = &stage;
     let misleading = start_controller(&sim, cfg.net(), "misled");
     let (wrong, mut administrator) = (cfg.group(B), cfg.make_controller_clerk("misled"));
     let joined = Clerk::join(&mut administrator, [(wrong.gid, wrong.server_names())].into()).await;
     sim.check(joined.is_ok(), format!("the second controller refused: {joined:?}"));
     story.add(format!("A clerk was told that group {} owns the key.", wrong.gid));
-    // A clerk that finds the real owner in some other way may return the right value.
-    if let Ok(got) = timeout(WATCH_TIME, cfg.make_client_for_controller("misled").get(key)).await {
-        story.check(got == OLD, format!("Its Get({key}) was not rejected, but returned {got:?}."));
-    }
+    stage.judge_rejection(cfg.make_client_for_controller("misled")).await;
     misleading.cleanup();
     cfg.end();
 }
@@ -85,28 +86,30 @@ async fn wrong_group_4b(sim: Sim) {
 /// Goal: a group learns of a new configuration by itself, and stops serving the shards that it has
 /// lost.
 /// Method: a shard is assigned to a group that is down. A client that has used the old owner keeps
-/// reading, and must soon get no answer.
-/// Error: the servers ask the controller only once, or only when they would reject a request.
+/// reading, and must soon get no answer. In every second run, other clients keep that group busy.
+/// Error: the servers ask the controller only once, only when they would reject a request, or only
+/// when they are idle.
 async fn lost_shard_4b(sim: Sim) {
     let (stage, client) = Stage::start(&sim, 2, None).await;
-    take_shard_away(&stage, client).await;
-    stage.cfg.end();
-}
-
-/// Assigns the key's shard to a group that is down, and fails unless `client`, which knows only the
-/// old configuration, soon gets no answer.
-async fn take_shard_away(stage: &Stage, mut client: Client) {
-    const ATTEMPTS: u32 = 6;
-    stage.shut_down(B);
-    stage.assign(stage.key, B).await;
-    for _ in 0..ATTEMPTS {
-        sleep(REACTION_TIME).await;
-        if timeout(WATCH_TIME, client.get(stage.key)).await.is_err() {
-            return;
+    let mut writers = JoinSet::new();
+    if sim.variant(2) == 1 {
+        for _ in 0..2 {
+            let (mut writer, key) = (stage.cfg.make_client(), format!("{} busy", stage.key));
+            stage.story.complete("A Put", writer.put(&key, "x")).await;
+            writers.spawn(async move {
+                loop {
+                    writer.put(&key, "x").await;
+                    sleep(ms(5)).await;
+                }
+            });
         }
+        stage.story.add("Two clients kept writing to that group.");
+        sleep(ms(100)).await;
     }
-    let (gid, time) = (stage.gid(A), ATTEMPTS * REACTION_TIME);
-    stage.story.check(false, format!("Group {gid} still answered a Get of it {time:?} later."));
+    stage.shut_down(B);
+    let outcome = format!("Group {} still answered a Get of it three seconds later.", stage.gid(A));
+    stage.story.check_rule(stage.take_shard_away(client).await, outcome);
+    stage.cfg.end();
 }
 
 /// Goal: a configuration reaches the followers through their group's log.
@@ -120,23 +123,37 @@ async fn switch_in_log_4b(sim: Sim) {
     (0..SERVERS_PER_GROUP)
         .for_each(|i| stage.cfg.group(A).set_controller_reachable(i, i == leader));
     stage.story.add(format!("The followers of group {gid} were cut off from the controller."));
-    take_shard_away(&stage, client).await;
-    stage.story.add(format!("Group {gid} stopped serving the shard."));
+    stage.shut_down(B);
+    stage.freeze_shard(client).await;
     stage.crash_leader(A).await;
     stage.leader(A).await;
     let is_rejected = timeout(WATCH_TIME, stale.get(stage.key)).await.is_err();
-    stage.story.check(is_rejected, "The group then answered a Get of the key again.");
+    stage.story.check_rule(is_rejected, "The group then answered a Get of the key again.");
     stage.cfg.end();
 }
 
 /// Goal: a clerk asks the controller again when a group rejects its request.
-/// Method: a client writes a key whose shard has been reassigned since its last call.
+/// Method: a client writes a key whose shard has been reassigned since its last call. The test
+/// watches whom the clerk calls, so the shard need not arrive.
 /// Error: the clerk keeps trying the servers of the old owner.
 async fn rejected_clerk_4b(sim: Sim) {
-    let (stage, mut client) = Stage::start(&sim, 2, None).await;
-    stage.move_to(B).await;
-    // The test reads nothing, because a gained shard may still start empty.
-    let subject = "A Put by a clerk that had used the old owner";
-    stage.story.complete(subject, client.put(stage.key, "new")).await;
+    let (stage, client) = Stage::start(&sim, 2, None).await;
+    let mut stale = stage.cfg.make_client();
+    stage.story.complete("A Get", stale.get(stage.key)).await;
+    stage.shut_down(B);
+    stage.freeze_shard(client).await;
+    let ([old, new], queries) =
+        ([A, B].map(|group| stage.watch(&stale, group)), stage.watch_queries(&stale));
+    let put = stage.start_put(stale, "new");
+    let has_moved_on = wait_until(PATIENCE, &|| new.counts().sent > 0).await;
+    let replies = old.counts().returned;
+    stage.story.add(format!("A clerk that had used it started a Put, and got {replies} replies."));
+    stage.story.check(!put.is_finished(), "The Put returned, although no group served its key.");
+    // With fewer replies, the clerk may still be waiting for the leader's.
+    if has_moved_on || replies >= SERVERS_PER_GROUP {
+        let outcome = format!("It did not call the controller within {PATIENCE:?}.");
+        stage.story.check_rule(has_moved_on || queries.counts().sent > 0, outcome);
+    }
+    stage.story.check(has_moved_on, format!("It did not call the new owner within {PATIENCE:?}."));
     stage.cfg.end();
 }

@@ -1,17 +1,20 @@
 //! The steps from which the checks of the milestones are built.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use clients::{Story, wait_until};
 use shardctrler::Gid;
 use shardkv::key2shard;
 use simulator::Sim;
-use tokio::{task::JoinHandle, time::sleep};
+use tokio::{
+    task::JoinHandle,
+    time::{sleep, timeout},
+};
 
 use crate::{
     client::Client,
     config::Config,
-    group::{Delayed, SERVERS_PER_GROUP},
+    group::{Delayed, SERVERS_PER_GROUP, Traffic},
     ms,
 };
 
@@ -90,11 +93,108 @@ impl Stage {
         sleep(REACTION_TIME).await;
     }
 
-    /// Reads `key` with a new client, which asks the key's newest owner, and checks the value.
+    /// Skips the test for this reason, unless its situation has come about.
+    pub(super) fn require(&self, is_arranged: bool, reason: &str) {
+        if !is_arranged {
+            self.cfg.sim().skip(reason);
+        }
+    }
+
+    /// Assigns the shard of [`Stage::key`] to group [`B`]. Returns whether `client`, which knows
+    /// only the old configuration, soon gets no answer. Group [`B`] must be unable to serve it.
+    pub(super) async fn take_shard_away(&self, mut client: Client) -> bool {
+        self.assign(self.key, B).await;
+        for _ in 0..6 {
+            sleep(REACTION_TIME).await;
+            if timeout(WATCH_TIME, client.get(self.key)).await.is_err() {
+                self.story.add(format!("Group {} stopped serving the shard.", self.gid(A)));
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Like [`Stage::take_shard_away`], but skips the test if the shard is still served.
+    pub(super) async fn freeze_shard(&self, client: Client) {
+        let is_frozen = self.take_shard_away(client).await;
+        self.require(is_frozen, "the old owner did not stop serving a shard that it had lost");
+    }
+
+    /// Assigns the shard of [`Stage::key`] to group [`B`] while the groups are separated, and waits
+    /// until a call between them has been lost.
+    pub(super) async fn block_transfer(&self) {
+        self.separate_groups();
+        self.move_to(B).await;
+        let has_begun = wait_until(PATIENCE, &|| self.cfg.shared.ends.has_delayed_requests()).await;
+        self.require(has_begun, "neither group called the other after a shard was reassigned");
+    }
+
+    /// Lets a blocked transfer go on for `time`, while the servers of `group` are cut off from each
+    /// other and so cannot commit. Returns the server that led that group.
+    pub(super) async fn resume_without_commits(&self, group: usize, time: Duration) -> usize {
+        let (leader, gid) = (self.leader(group).await, self.gid(group));
+        (0..SERVERS_PER_GROUP).for_each(|i| self.cfg.group(group).cluster.disconnect(i));
+        self.story.add(format!("The servers of group {gid} were cut off from each other."));
+        let servers = [A, B].map(|group| self.cfg.group(group).server_names()).concat();
+        let calls = self.cfg.shared.ends.watch(servers.clone(), servers);
+        self.reconnect_groups();
+        sleep(time).await;
+        let reason = "the transfer was not retried while one of its groups could not commit";
+        self.require(calls.counts().arrived > 0, reason);
+        leader
+    }
+
+    /// Starts to count the calls of `client` to a group.
+    pub(super) fn watch(&self, client: &Client, group: usize) -> Arc<Traffic> {
+        let servers = self.cfg.group(group).server_names();
+        self.cfg.shared.ends.watch(vec![client.name().to_owned()], servers)
+    }
+
+    /// Starts to count the calls of `client` to the controller.
+    pub(super) fn watch_queries(&self, client: &Client) -> Arc<Traffic> {
+        let servers = (0..SERVERS_PER_GROUP).map(|i| self.cfg.shared.controller.name(i));
+        self.cfg.shared.ends.watch(vec![client.name().to_owned()], servers.collect())
+    }
+
+    /// Reads `key` with a new client, which asks the key's newest owner.
+    pub(super) async fn get(&self, key: &str) -> String {
+        self.story.complete(&format!("Get({key})"), self.cfg.make_client().get(key)).await
+    }
+
+    /// Fails unless the newest owner of `key` returns the value `wanted`.
     pub(super) async fn expect(&self, key: &str, wanted: &str) {
-        let subject = format!("Get({key})");
-        let got = self.story.complete(&subject, self.cfg.make_client().get(key)).await;
-        self.story.check_value(key, &got, wanted);
+        self.story.check_value(key, &self.get(key).await, wanted);
+    }
+
+    /// Like [`Stage::expect`]. The test's rule is broken if the key is unavailable or empty.
+    pub(super) async fn judge_presence(&self, key: &str, wanted: &str) {
+        let judging = self.cfg.sim().judge_rule();
+        let got = self.get(key).await;
+        drop(judging);
+        self.story.judge_value(key, &got, wanted, got.is_empty());
+    }
+
+    /// Expects [`Stage::key`] to be `new`. The test's rule is broken if it is still [`OLD`].
+    pub(super) async fn judge_new_value(&self) {
+        let got = self.get(self.key).await;
+        self.story.judge_value(self.key, &got, "new", got == OLD);
+    }
+
+    /// Expects one `+` at the end of `key`. The test's rule is broken if there are more.
+    pub(super) async fn judge_single_append(&self, key: &str) {
+        let got = self.get(key).await;
+        self.story.judge_value(key, &got, "old+", got.starts_with("old++"));
+    }
+
+    /// Lets `client` read [`Stage::key`] from group [`B`], which lacks its data. The test's rule is
+    /// broken if the Get returns a wrong value.
+    pub(super) async fn judge_rejection(&self, mut client: Client) {
+        let calls = self.watch(&client, B);
+        let answer = timeout(WATCH_TIME, client.get(self.key)).await;
+        let has_arrived = calls.counts().arrived > 0;
+        // A clerk that finds the data in some other way may return the right value.
+        self.story.judge_value(self.key, answer.as_deref().unwrap_or(OLD), OLD, has_arrived);
+        self.require(has_arrived, "no Get reached the group that lacked the key within a second");
     }
 
     /// Sets [`Stage::key`] with a new client, which asks the key's newest owner.
@@ -205,12 +305,20 @@ impl Stage {
         persisters.iter().map(|stored| stored.raft_state_size() + stored.snapshot_size()).collect()
     }
 
-    /// Waits until some server of a group stores `bytes` more than now, but at most for `limit`.
-    pub(super) async fn wait_for_growth(&self, group: usize, bytes: usize, limit: Duration) {
+    /// Waits until some server of a group stores `bytes` more than now. Skips the test if the
+    /// `entry` that should cause this takes longer than `limit`.
+    pub(super) async fn wait_for_growth(
+        &self,
+        group: usize,
+        entry: &str,
+        bytes: usize,
+        limit: Duration,
+    ) {
         let before = self.stored_bytes(group);
         let has_grown =
             || self.stored_bytes(group).iter().zip(&before).any(|(now, old)| *now >= old + bytes);
-        wait_until(limit, &has_grown).await;
+        let reason = format!("group {} did not store {entry} within {limit:?}", self.gid(group));
+        self.require(wait_until(limit, &has_grown).await, &reason);
     }
 
     /// Crashes the leader of a group.

@@ -1,10 +1,12 @@
 //! Checks of shard transfers. They need neither snapshots nor restarts.
 
+use clients::wait_until;
 use simulator::{Case, Sim, cases};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
-use super::stage::{A, B, KEYS, OLD, REACTION_TIME, Stage, WATCH_TIME};
+use super::stage::{A, B, Call, KEYS, OLD, PATIENCE, REACTION_TIME, Stage, WATCH_TIME};
 use crate::{
+    client::Client,
     group::{Delayed, SERVERS_PER_GROUP},
     ms,
 };
@@ -53,6 +55,7 @@ async fn shards_move_4b(sim: Sim) {
         }
         story.add(format!("Group {} {change}.", stage.gid(A)));
         let mut reader = cfg.make_client();
+        let _judging = sim.judge_rule();
         for key in KEYS {
             let got = story.complete(&format!("Get({key})"), reader.get(key)).await;
             story.check_value(key, &got, OLD);
@@ -68,9 +71,7 @@ async fn shard_in_transit_4b(sim: Sim) {
     let (stage, _) = Stage::start(&sim, 2, None).await;
     stage.separate_groups();
     stage.assign(stage.key, B).await;
-    if let Ok(got) = timeout(WATCH_TIME, stage.cfg.make_client().get(stage.key)).await {
-        stage.story.check_value(stage.key, &got, OLD);
-    }
+    stage.judge_rejection(stage.cfg.make_client()).await;
     stage.cfg.end();
 }
 
@@ -84,7 +85,9 @@ async fn install_in_log_4b(sim: Sim) {
     stage.story.add("That group served the value.");
     stage.shut_down(A);
     stage.crash_leader(B).await;
-    stage.expect(stage.key, OLD).await;
+    stage.expect(stage.keys[B], OLD).await;
+    stage.story.add("Its successor served a key that had not moved.");
+    stage.judge_presence(stage.key, OLD).await;
     stage.cfg.end();
 }
 
@@ -93,10 +96,9 @@ async fn install_in_log_4b(sim: Sim) {
 /// Error: the transfer is tried once, or the source forgets the shard when it sends it.
 async fn transfer_retry_4b(sim: Sim) {
     let (stage, _) = Stage::start(&sim, 2, None).await;
-    stage.separate_groups();
-    stage.move_to(B).await;
+    stage.block_transfer().await;
     stage.reconnect_groups();
-    stage.expect(stage.key, OLD).await;
+    stage.judge_presence(stage.key, OLD).await;
     stage.cfg.end();
 }
 
@@ -104,11 +106,11 @@ async fn transfer_retry_4b(sim: Sim) {
 /// Method: the destination is cut off from the controller while the shard is reassigned.
 /// Error: the destination confirms a shard that it does not expect yet, and drops it.
 async fn lagging_destination_4b(sim: Sim) {
-    let (stage, _) = Stage::start(&sim, 2, None).await;
+    let (stage, client) = Stage::start(&sim, 2, None).await;
     stage.set_controller_reachable(B, false);
-    stage.move_to(B).await;
+    stage.freeze_shard(client).await;
     stage.set_controller_reachable(B, true);
-    stage.expect(stage.key, OLD).await;
+    stage.judge_presence(stage.key, OLD).await;
     stage.cfg.end();
 }
 
@@ -123,9 +125,10 @@ async fn lagging_source_4b(sim: Sim) {
     let put = stage.start_put(client, "new");
     stage.story.add("A clerk with the old configuration started a Put.");
     sleep(REACTION_TIME).await;
+    stage.require(put.is_finished(), "no Put was executed by an old owner that lagged behind");
     stage.set_controller_reachable(A, true);
     stage.finish_put(put, "new").await;
-    stage.expect(stage.key, "new").await;
+    stage.judge_new_value().await;
     stage.cfg.end();
 }
 
@@ -134,22 +137,37 @@ async fn lagging_source_4b(sim: Sim) {
 /// Method: the source cannot commit while it appends a Put and then the configuration.
 /// Error: the source copies the shard when it hears of the configuration.
 async fn put_before_freeze_4b(sim: Sim) {
-    race_put_with_configuration(sim, true).await;
+    judge_racing_put(sim, true).await;
 }
 
 /// Goal: a write that follows the configuration in the source's log is rejected.
 /// Method: the source cannot commit while it appends the configuration and then a Put.
 /// Error: only the handler checks whether the group owns the shard.
 async fn put_after_freeze_4b(sim: Sim) {
-    race_put_with_configuration(sim, false).await;
+    judge_racing_put(sim, false).await;
+}
+
+/// Decides the test's rule by whether a Put survives its race with a configuration.
+async fn judge_racing_put(sim: Sim, is_put_first: bool) {
+    let (stage, client) = Stage::start(&sim, 2, None).await;
+    let retries = stage.watch(&client, B);
+    let put = race_put_with_configuration(&stage, client, is_put_first).await;
+    stage.finish_put(put, "new").await;
+    let got = stage.get(stage.key).await;
+    // If the clerk went on to the new owner, it is not the source that confirmed a lost Put.
+    stage.story.judge_value(stage.key, &got, "new", got == OLD && retries.counts().arrived == 0);
+    stage.cfg.end();
 }
 
 /// Makes the source's leader append a Put and the configuration that takes the Put's shard away,
-/// before it can apply either.
-async fn race_put_with_configuration(sim: Sim, is_put_first: bool) {
+/// before it can apply either. Returns the Put.
+async fn race_put_with_configuration(
+    stage: &Stage,
+    mut client: Client,
+    is_put_first: bool,
+) -> Call {
     /// Longer than one poll or one search for the leader, and shorter than an election timeout.
     const APPEND_TIME_MAX: std::time::Duration = ms(150);
-    let (stage, mut client) = Stage::start(&sim, 2, None).await;
     stage.story.complete("A Get", client.get(stage.key)).await;
     let leader = stage.leader(A).await;
     stage.set_controller_reachable(A, false);
@@ -158,7 +176,7 @@ async fn race_put_with_configuration(sim: Sim, is_put_first: bool) {
     stage.story.add(format!("The commits of group {} were delayed.", stage.gid(A)));
     let show_configuration = async || {
         stage.set_controller_reachable(A, true);
-        stage.wait_for_growth(A, 1, 2 * APPEND_TIME_MAX).await;
+        stage.wait_for_growth(A, "the configuration", 1, 2 * APPEND_TIME_MAX).await;
     };
     if !is_put_first {
         show_configuration().await;
@@ -167,31 +185,49 @@ async fn race_put_with_configuration(sim: Sim, is_put_first: bool) {
     }
     let put = stage.start_put(client, "new");
     stage.story.add("A clerk with the old configuration started a Put.");
-    stage.wait_for_growth(A, 1, APPEND_TIME_MAX).await;
+    stage.wait_for_growth(A, "the Put", 1, APPEND_TIME_MAX).await;
     if is_put_first {
         sleep(ms(10)).await;
         show_configuration().await;
     }
     stage.set_commits_held(A, leader, false);
     stage.story.add("The commits went on.");
-    stage.finish_put(put, "new").await;
-    stage.expect(stage.key, "new").await;
-    stage.cfg.end();
+    put
 }
 
 /// Goal: a request that a group has rejected is executed when it is sent again.
-/// Method: a client writes to the new owner while the shard's data cannot arrive.
+/// Method: a client writes to the new owner while the shard's data cannot arrive. In every second
+/// run, the old owner rejects the Put when it applies it instead, and then gets the shard back.
 /// Error: the rejected request is recorded in the session table.
 async fn rejected_put_4b(sim: Sim) {
-    let (stage, _) = Stage::start(&sim, 2, None).await;
-    stage.separate_groups();
-    stage.move_to(B).await;
-    let put = stage.start_put(stage.cfg.make_client(), "new");
-    stage.story.add("A Put started before the shard's data could arrive.");
-    sleep(REACTION_TIME).await;
-    stage.reconnect_groups();
+    let (stage, client) = Stage::start(&sim, 2, None).await;
+    let (ends, calls) = (&stage.cfg.shared.ends, stage.watch(&client, B));
+    let put = if sim.variant(2) == 0 {
+        stage.block_transfer().await;
+        let put = stage.start_put(client, "new");
+        let has_arrived = wait_until(PATIENCE, &|| calls.counts().arrived > 0).await;
+        sleep(REACTION_TIME).await;
+        stage.require(has_arrived && !put.is_finished(), "the new owner did not reject the Put");
+        stage.story.add("A Put reached that group before the shard's data could.");
+        stage.reconnect_groups();
+        put
+    } else {
+        ends.delay(
+            Delayed::Requests,
+            vec![client.name().to_owned()],
+            stage.cfg.group(B).server_names(),
+        );
+        let put = race_put_with_configuration(&stage, client, false).await;
+        let has_moved_on = wait_until(PATIENCE, &|| calls.counts().sent > 0).await;
+        stage.require(has_moved_on, "the old owner did not reject the Put");
+        stage.story.add("The clerk turned to the new owner, but could not reach it.");
+        stage.get(stage.key).await;
+        stage.move_to(A).await;
+        ends.end_delays();
+        put
+    };
     stage.finish_put(put, "new").await;
-    stage.expect(stage.key, "new").await;
+    stage.judge_new_value().await;
     stage.cfg.end();
 }
 
@@ -201,18 +237,14 @@ async fn rejected_put_4b(sim: Sim) {
 /// Error: a push is confirmed, or a deletion requested, as soon as Start() accepts the install.
 async fn uncommitted_install_4b(sim: Sim) {
     let (stage, _) = Stage::start(&sim, 2, None).await;
-    stage.separate_groups();
-    stage.move_to(B).await;
-    let (leader, cluster) = (stage.leader(B).await, &stage.cfg.group(B).cluster);
-    (0..SERVERS_PER_GROUP).for_each(|i| cluster.disconnect(i));
-    let gid = stage.gid(B);
-    stage.story.add(format!("The servers of group {gid} were cut off from each other."));
-    stage.reconnect_groups();
-    sleep(WATCH_TIME).await;
+    stage.block_transfer().await;
+    let leader = stage.resume_without_commits(B, WATCH_TIME).await;
+    let cluster = &stage.cfg.group(B).cluster;
     stage.cfg.shutdown_server(B, leader);
     (0..SERVERS_PER_GROUP).filter(|&i| i != leader).for_each(|i| cluster.connect(i));
     stage.story.add("A second later its leader crashed, and the other two were reconnected.");
-    stage.expect(stage.key, OLD).await;
+    stage.leader(B).await;
+    stage.judge_presence(stage.key, OLD).await;
     stage.cfg.end();
 }
 
@@ -224,8 +256,9 @@ async fn lost_reply_4b(sim: Sim) {
     let (stage, client) = Stage::start(&sim, 2, None).await;
     let append = stage.lose_reply(client, A).await;
     stage.move_to(B).await;
-    stage.resend(append).await;
     stage.expect(stage.key, "old+").await;
+    stage.resend(append).await;
+    stage.judge_single_append(stage.key).await;
     stage.cfg.end();
 }
 
@@ -240,7 +273,7 @@ async fn arriving_sessions_4b(sim: Sim) {
     stage.expect(stage.key, OLD).await;
     stage.story.add("That shard, to which the same client had written earlier, arrived.");
     stage.resend(append).await;
-    stage.expect(stage.keys[B], "old+").await;
+    stage.judge_single_append(stage.keys[B]).await;
     stage.cfg.end();
 }
 
@@ -249,11 +282,10 @@ async fn arriving_sessions_4b(sim: Sim) {
 /// Error: the second group applies the next configuration, and hands over an empty shard or none.
 async fn reassigned_in_transit_4b(sim: Sim) {
     let (stage, _) = Stage::start(&sim, 3, None).await;
-    stage.separate_groups();
-    stage.move_to(B).await;
+    stage.block_transfer().await;
     stage.move_to(C).await;
     stage.reconnect_groups();
-    stage.expect(stage.key, OLD).await;
+    stage.judge_presence(stage.key, OLD).await;
     stage.cfg.end();
 }
 
@@ -261,12 +293,12 @@ async fn reassigned_in_transit_4b(sim: Sim) {
 /// Method: a group is cut off from the controller while a shard is assigned to it and then back.
 /// Error: the group asks for the newest configuration, in which nothing has changed for it.
 async fn missed_configurations_4b(sim: Sim) {
-    let (stage, _) = Stage::start(&sim, 2, None).await;
+    let (stage, client) = Stage::start(&sim, 2, None).await;
     stage.set_controller_reachable(B, false);
-    stage.move_to(B).await;
+    stage.freeze_shard(client).await;
     stage.assign(stage.key, A).await;
     stage.set_controller_reachable(B, true);
-    stage.expect(stage.key, OLD).await;
+    stage.judge_presence(stage.key, OLD).await;
     stage.cfg.end();
 }
 
@@ -287,11 +319,11 @@ async fn group_is_ahead_4b(sim: Sim) {
     stage.assign(stage.keys[B], A).await;
     sleep(REACTION_TIME).await;
     stage.reconnect_groups();
-    stage.expect(stage.key, OLD).await;
-    stage.expect(stage.keys[B], OLD).await;
+    stage.judge_presence(stage.key, OLD).await;
+    stage.judge_presence(stage.keys[B], OLD).await;
     // The shard can return only if its first transfer has finished for both groups.
     stage.assign(stage.key, A).await;
-    stage.expect(stage.key, OLD).await;
+    stage.judge_presence(stage.key, OLD).await;
     stage.cfg.end();
 }
 
@@ -301,8 +333,7 @@ async fn group_is_ahead_4b(sim: Sim) {
 /// Error: a late push is installed, or a pull gets the frozen data of the first transfer.
 async fn second_transfer_4b(sim: Sim) {
     let (stage, _) = Stage::start(&sim, 2, None).await;
-    stage.separate_groups();
-    stage.move_to(B).await;
+    stage.block_transfer().await;
     stage.reconnect_groups();
     stage.expect(stage.key, OLD).await;
     stage.move_to(A).await;
@@ -313,7 +344,7 @@ async fn second_transfer_4b(sim: Sim) {
     stage.story.add("The requests that the failed link had delayed arrived now.");
     sleep(ms(100)).await;
     stage.set_controller_reachable(A, true);
-    stage.expect(stage.key, "new").await;
+    stage.judge_new_value().await;
     stage.cfg.end();
 }
 
@@ -322,8 +353,8 @@ async fn second_transfer_4b(sim: Sim) {
 /// Error: a group rejects all requests until the change has finished.
 async fn other_shards_4b(sim: Sim) {
     let (stage, mut client) = Stage::start(&sim, 2, None).await;
-    stage.separate_groups();
-    stage.move_to(B).await;
+    stage.block_transfer().await;
+    let _judging = sim.judge_rule();
     for key in KEYS.into_iter().filter(|key| *key != stage.key) {
         let subject = format!("A Put of key {key}, whose shard did not move,");
         stage.story.complete(&subject, client.put(key, "new")).await;
@@ -342,6 +373,6 @@ async fn one_source_down_4b(sim: Sim) {
     stage.shut_down(A);
     stage.story.complete("A Leave", stage.cfg.leave(&[A, C])).await;
     stage.story.add(format!("Groups {a} and {c} left in one configuration."));
-    stage.expect(key, OLD).await;
+    stage.judge_presence(key, OLD).await;
     stage.cfg.end();
 }
