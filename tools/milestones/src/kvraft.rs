@@ -30,7 +30,7 @@ pub(crate) const SERVICE: &[Milestone] = &[
             Rule {
                 id: "kv-reply-after-apply",
                 purpose: Purpose::Safety,
-                statement: "A handler replies only when its command has been applied.",
+                statement: "A write returns only after its command has been committed.",
                 tests: &["TestUncommittedPut3A"],
             },
         ],
@@ -38,8 +38,8 @@ pub(crate) const SERVICE: &[Milestone] = &[
     Milestone {
         title: "Clients survive a change of leader",
         task: "A new leader must have all earlier writes. A leader that has been replaced must not \
-               answer a Get, and must not report success for a command that was lost. A clerk that \
-               gets no answer tries the next server.",
+               answer a Get, and must not report success for a command that was lost. The clerk \
+               sends such a command again.",
         section: "clients-survive-a-change-of-leader",
         rules: &[
             Rule {
@@ -49,15 +49,9 @@ pub(crate) const SERVICE: &[Milestone] = &[
                 tests: &["TestNewLeader3A"],
             },
             Rule {
-                id: "kv-leave-silent-server",
-                purpose: Purpose::Safety,
-                statement: "A clerk that gets no answer from one server tries the next.",
-                tests: &["TestCutOffLeader3A"],
-            },
-            Rule {
                 id: "kv-get-through-log",
                 purpose: Purpose::Safety,
-                statement: "A leader that is cut off from the majority answers no Get.",
+                statement: "A leader that has been replaced answers no Get.",
                 tests: &["TestGetAtOldLeader3A"],
             },
             Rule {
@@ -65,6 +59,18 @@ pub(crate) const SERVICE: &[Milestone] = &[
                 purpose: Purpose::Safety,
                 statement: "A handler reports success only if the applied command is its own.",
                 tests: &["TestReplacedEntry3A"],
+            },
+            Rule {
+                id: "kv-lost-command-retried",
+                purpose: Purpose::Progress,
+                statement: "A call at a replaced leader returns once the partition has healed.",
+                tests: &["TestLostEntry3A"],
+            },
+            Rule {
+                id: "kv-leave-silent-server",
+                purpose: Purpose::Advice,
+                statement: "A clerk that gets no answer from one server tries the next.",
+                tests: &["TestCutOffLeader3A"],
             },
         ],
     },
@@ -102,7 +108,7 @@ pub(crate) const SERVICE: &[Milestone] = &[
         section: "the-service-is-fast-and-survives-restarts",
         rules: &[Rule {
             id: "kv-fast-operations",
-            purpose: Purpose::Safety,
+            purpose: Purpose::CourseTests,
             statement: "An operation takes at most 33 ms on average.",
             tests: &["TestQuickOperations3A"],
         }],
@@ -113,20 +119,26 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
     Milestone {
         title: "The log stays short",
         task: "When the saved Raft state reaches `maxraftstate`, let each server give Raft a \
-               snapshot of its state. The snapshot must not grow with the number of requests.",
+               snapshot of its state. The snapshot must reflect every command up to its index, and \
+               must not grow with the number of requests.",
         section: "the-log-stays-short",
         rules: &[
             Rule {
                 id: "kv-log-stays-short",
-                purpose: Purpose::Safety,
-                statement: "Every server takes a snapshot when its Raft state reaches \
-                            `maxraftstate`.",
+                purpose: Purpose::CourseTests,
+                statement: "Snapshots keep every server's Raft state close to `maxraftstate`.",
                 tests: &["TestShortLog3B"],
             },
             Rule {
-                id: "kv-snapshot-stays-small",
+                id: "kv-snapshot-matches-index",
                 purpose: Purpose::Safety,
-                statement: "A snapshot does not grow with the number of requests.",
+                statement: "A snapshot contains the effect of every command up to its index.",
+                tests: &["TestLastCommandInSnapshot3B"],
+            },
+            Rule {
+                id: "kv-snapshot-stays-small",
+                purpose: Purpose::CourseTests,
+                statement: "After 800 operations on one key, a snapshot has at most 500 bytes.",
                 tests: &["TestSnapshotSize3B"],
             },
         ],
@@ -173,14 +185,8 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
     },
     Milestone {
         title: "Snapshots survive every fault",
-        task: "Each snapshot must contain the effect of every command up to its index. The \
-               official tests repeat the earlier faults and the speed test with snapshots.",
+        task: "The official tests repeat the earlier faults and the speed test with snapshots.",
         section: "snapshots-survive-every-fault",
-        rules: &[Rule {
-            id: "kv-snapshot-matches-index",
-            purpose: Purpose::Safety,
-            statement: "A snapshot contains the effect of every command up to its index.",
-            tests: &["TestLastCommandInSnapshot3B"],
-        }],
+        rules: &[],
     },
 ];

@@ -12,14 +12,14 @@ pub(crate) const CONFIGURATIONS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "ctrler-first-join",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "The first Join creates configuration 1, in which its group owns all \
                             shards.",
                 tests: &["TestFirstJoin4A"],
             },
             Rule {
                 id: "ctrler-query-by-number",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "A Query returns the configuration with its number, or the newest if \
                             there is none.",
                 tests: &["TestQueryNumbers4A"],
@@ -27,7 +27,7 @@ pub(crate) const CONFIGURATIONS: &[Milestone] = &[
             Rule {
                 id: "ctrler-query-through-log",
                 purpose: Purpose::Safety,
-                statement: "A leader that is cut off from the majority answers no Query.",
+                statement: "A leader that has been replaced answers no Query.",
                 tests: &["TestQueryAtOldLeader4A"],
             },
         ],
@@ -41,14 +41,14 @@ pub(crate) const CONFIGURATIONS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "ctrler-balanced",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "After a Join or Leave, the groups share all shards, and their shares \
                             differ by at most one.",
                 tests: &["TestBalance4A"],
             },
             Rule {
                 id: "ctrler-no-groups",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "When the last group leaves, all shards go to gid 0 until any group \
                             joins.",
                 tests: &["TestLastGroupLeavesStrict4A", "TestReusedGidStrict4A"],
@@ -68,7 +68,7 @@ pub(crate) const CONFIGURATIONS: &[Milestone] = &[
         section: "as-few-shards-as-possible-move",
         rules: &[Rule {
             id: "ctrler-fewest-moves",
-            purpose: Purpose::Safety,
+            purpose: Purpose::CourseTests,
             statement: "A Join or Leave moves as few shards as possible.",
             tests: &["TestLargerShares4A", "TestMinimalTransfersStrict4A"],
         }],
@@ -82,19 +82,19 @@ pub(crate) const CONFIGURATIONS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "ctrler-move-one-shard",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "A Move changes the owner of its shard, and of no other.",
                 tests: &["TestMoveOneShard4A"],
             },
             Rule {
                 id: "ctrler-rebalance-after-move",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "The next Join or Leave balances the shards again.",
                 tests: &["TestUnevenStart4A"],
             },
             Rule {
                 id: "ctrler-one-configuration",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "Every change creates one configuration, even a Move to the current \
                             owner.",
                 tests: &["TestNumbersStrict4A"],
@@ -116,7 +116,7 @@ pub(crate) const CONFIGURATIONS: &[Milestone] = &[
         section: "every-server-gives-the-same-answers",
         rules: &[Rule {
             id: "ctrler-several-groups",
-            purpose: Purpose::Safety,
+            purpose: Purpose::CourseTests,
             statement: "A Join or Leave of several groups creates only one configuration.",
             tests: &["TestSeveralGroups4A"],
         }],

@@ -12,7 +12,7 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shard-clerk-finds-owner",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A clerk asks the controller until its key has an owner, and that group \
                             executes the request.",
                 tests: &["TestOneGroup4B"],
@@ -53,7 +53,7 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             },
             Rule {
                 id: "shard-rejected-clerk-asks",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A clerk that is rejected asks the controller again.",
                 tests: &["TestRejectedClerk4B"],
             },
@@ -88,13 +88,13 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             },
             Rule {
                 id: "shard-transfer-retried",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A transfer is retried until it is done.",
                 tests: &["TestTransferRetry4B"],
             },
             Rule {
                 id: "shard-early-push-refused",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A transfer succeeds even if the destination learns of it after the \
                             source.",
                 tests: &["TestLaggingDestination4B"],
@@ -131,14 +131,14 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             Rule {
                 id: "shard-offered-until-committed",
                 purpose: Purpose::Safety,
-                statement: "The source keeps offering a shard until the destination has committed \
-                            it.",
+                statement: "A transfer survives a crash of the destination's leader before the \
+                            install is committed.",
                 tests: &["TestUncommittedInstall4B"],
             },
             Rule {
                 id: "shard-sessions-move",
                 purpose: Purpose::Safety,
-                statement: "The session table moves with the shard.",
+                statement: "A write that is resent to the shard's new owner is executed only once.",
                 tests: &["TestLostReply4B"],
             },
             Rule {
@@ -160,20 +160,22 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             Rule {
                 id: "shard-passed-on-after-arrival",
                 purpose: Purpose::Safety,
-                statement: "A group passes a shard on only after its data has arrived.",
+                statement: "A shard that is reassigned in transit reaches its last owner with its \
+                            data.",
                 tests: &["TestReassignedInTransit4B"],
             },
             Rule {
                 id: "shard-configurations-in-order",
-                purpose: Purpose::Safety,
-                statement: "A group takes every configuration, in order.",
+                purpose: Purpose::Progress,
+                statement: "Transfers finish even if a group learns of several configurations at \
+                            once.",
                 tests: &["TestMissedConfigurations4B"],
             },
             Rule {
                 id: "shard-answers-earlier-transfer",
-                purpose: Purpose::Safety,
-                statement: "A group answers requests of earlier transfers, even while it is ahead \
-                            or waiting.",
+                purpose: Purpose::Progress,
+                statement: "Transfers finish even if one group is a configuration ahead of the \
+                            other.",
                 tests: &["TestGroupIsAhead4B"],
             },
             Rule {
@@ -193,20 +195,21 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shard-log-stays-short",
-                purpose: Purpose::Safety,
-                statement: "Every server takes a snapshot when its Raft state reaches the limit.",
+                purpose: Purpose::CourseTests,
+                statement: "Snapshots keep every server's Raft state close to the limit.",
                 tests: &["TestShortLog4B"],
             },
             Rule {
                 id: "shard-restart-continues",
                 purpose: Purpose::Safety,
-                statement: "A group that restarts continues its transfers from its snapshot.",
+                statement: "A group that restarts from a snapshot keeps its shards and sessions, \
+                            and continues its transfers.",
                 tests: &["TestRestartInTransfer4B"],
             },
             Rule {
                 id: "shard-install-snapshot",
                 purpose: Purpose::Safety,
-                statement: "A snapshot from the leader replaces all of that state.",
+                statement: "A snapshot from the leader replaces the server's whole state.",
                 tests: &["TestLeaderFromSnapshot4B"],
             },
             Rule {
@@ -218,13 +221,13 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
             },
             Rule {
                 id: "shard-no-op",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A restarted group moves on without any request from a client.",
                 tests: &["TestIdleGroup4B"],
             },
             Rule {
                 id: "shard-clerk-leaves-silent-group",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A clerk also asks the controller again when a whole group is silent.",
                 tests: &["TestOldOwnerDown4B"],
             },
@@ -239,13 +242,13 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shard-old-copy-deleted",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "Every server of the old owner deletes a shard that has moved.",
                 tests: &["TestDeletion4B"],
             },
             Rule {
                 id: "shard-deletion-retried",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "A deletion is retried until the source has committed it, even after a \
                             restart.",
                 tests: &["TestDeletionAfterRestart4B"],
@@ -267,14 +270,14 @@ pub(crate) const MOVING_SHARDS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "shard-unaffected-served",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "A group keeps serving the shards that a change does not affect.",
                 tests: &["TestOtherShards4B"],
             },
             Rule {
                 id: "shard-served-on-arrival",
-                purpose: Purpose::Safety,
-                statement: "A group serves each new shard as soon as that shard has arrived.",
+                purpose: Purpose::CourseTests,
+                statement: "A group gets and serves a new shard even while another source is down.",
                 tests: &["TestOneSourceDown4B"],
             },
         ],

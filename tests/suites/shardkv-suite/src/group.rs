@@ -9,7 +9,8 @@ use std::{
 };
 
 use cluster::{Cluster, ServerControls};
-use labrpc::{Contents, End, Listener, Network};
+use labgob::fields::Contents;
+use labrpc::{End, Listener, Network};
 use shardctrler::Gid;
 use shardkv::{MakeEnd, Place, ShardKvServer};
 use simulator::{Lock, Sim};
