@@ -237,8 +237,7 @@ async fn deletion_4b(sim: Sim) {
 /// Error: the deletion is requested once, or confirmed before it is committed.
 async fn deletion_after_restart_4b(sim: Sim) {
     let (stage, client) = start_with_large_shard(&sim, ALWAYS_SNAPSHOT, LARGE_VALUE_BYTES).await;
-    stage.block_transfer().await;
-    let leader = stage.resume_without_commits(A, REACTION_TIME).await;
+    let leader = stage.transfer_without_commits(A, REACTION_TIME).await;
     let cluster = &stage.cfg.group(A).cluster;
     stage.restart(B);
     stage.restart(A);

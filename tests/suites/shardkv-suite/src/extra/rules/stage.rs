@@ -129,18 +129,19 @@ impl Stage {
         self.require(has_begun, "neither group called the other after a shard was reassigned");
     }
 
-    /// Lets a blocked transfer go on for `time`, while the servers of `group` are cut off from each
-    /// other and so cannot commit. Returns the server that led that group.
-    pub(super) async fn resume_without_commits(&self, group: usize, time: Duration) -> usize {
+    /// Blocks a transfer, and then lets it go on for `time` while the servers of `group` are cut
+    /// off from each other and so cannot commit. Returns the server that led that group.
+    pub(super) async fn transfer_without_commits(&self, group: usize, time: Duration) -> usize {
+        let servers = [A, B].map(|group| self.cfg.group(group).server_names()).concat();
+        let calls = self.cfg.shared.ends.watch(servers.clone(), servers);
+        self.block_transfer().await;
         let (leader, gid) = (self.leader(group).await, self.gid(group));
         (0..SERVERS_PER_GROUP).for_each(|i| self.cfg.group(group).cluster.disconnect(i));
         self.story.add(format!("The servers of group {gid} were cut off from each other."));
-        let servers = [A, B].map(|group| self.cfg.group(group).server_names()).concat();
-        let calls = self.cfg.shared.ends.watch(servers.clone(), servers);
         self.reconnect_groups();
+        let is_retried = wait_until(PATIENCE, &|| calls.counts().arrived > 0).await;
+        self.require(is_retried, "the transfer was not retried while a group could not commit");
         sleep(time).await;
-        let reason = "the transfer was not retried while one of its groups could not commit";
-        self.require(calls.counts().arrived > 0, reason);
         leader
     }
 

@@ -237,12 +237,11 @@ async fn rejected_put_4b(sim: Sim) {
 /// Error: a push is confirmed, or a deletion requested, as soon as Start() accepts the install.
 async fn uncommitted_install_4b(sim: Sim) {
     let (stage, _) = Stage::start(&sim, 2, None).await;
-    stage.block_transfer().await;
-    let leader = stage.resume_without_commits(B, WATCH_TIME).await;
+    let leader = stage.transfer_without_commits(B, WATCH_TIME).await;
     let cluster = &stage.cfg.group(B).cluster;
     stage.cfg.shutdown_server(B, leader);
     (0..SERVERS_PER_GROUP).filter(|&i| i != leader).for_each(|i| cluster.connect(i));
-    stage.story.add("A second later its leader crashed, and the other two were reconnected.");
+    stage.story.add("Then its leader crashed, and the other two were reconnected.");
     stage.leader(B).await;
     stage.judge_presence(stage.key, OLD).await;
     stage.cfg.end();
