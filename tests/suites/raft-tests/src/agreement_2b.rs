@@ -54,7 +54,7 @@ pub(crate) async fn rpc_bytes_2b(sim: Sim) {
     }
     let got = cfg.net().total_bytes() - bytes0;
     let expected = servers as u64 * sent;
-    sim.check(
+    sim.check_rule(
         got <= expected + 50_000,
         format!(
             "too many RPC bytes; got {got}, expected {expected}\n\
@@ -232,7 +232,7 @@ pub(crate) async fn backup_2b(sim: Sim) {
     cfg.disconnect(leader1 + 1);
     // The other partition recovers, and commits many entries.
     (2..=4).for_each(|k| cfg.connect(leader1 + k));
-    commit_fifty_commands(&cfg, 3).await;
+    commit_on_three(&cfg, 50).await;
     // Leave the new leader with only one follower too, and give it entries that will not commit
     // either.
     let leader2 = cfg.check_one_leader().await;
@@ -246,9 +246,14 @@ pub(crate) async fn backup_2b(sim: Sim) {
     // Bring the original leader back.
     (0..servers).for_each(|i| cfg.disconnect(i));
     [leader1, leader1 + 1, other].into_iter().for_each(|i| cfg.connect(i));
-    commit_fifty_commands(&cfg, 3).await;
+    // The first of fifty more commands has to wait for the repair.
+    let judging = sim.judge_rule();
+    commit_on_three(&cfg, 1).await;
+    drop(judging);
+    commit_on_three(&cfg, 49).await;
     // Reconnect all servers.
     (0..servers).for_each(|i| cfg.connect(i));
+    let _judging = sim.judge_rule();
     cfg.one(cfg.random_command(), servers, true).await;
     cfg.end("");
 }
@@ -260,9 +265,9 @@ async fn submit_fifty_commands(cfg: &Config, server: usize) {
     }
 }
 
-async fn commit_fifty_commands(cfg: &Config, expected: usize) {
-    for _ in 0..50 {
-        cfg.one(cfg.random_command(), expected, true).await;
+async fn commit_on_three(cfg: &Config, commands: usize) {
+    for _ in 0..commands {
+        cfg.one(cfg.random_command(), 3, true).await;
     }
 }
 
@@ -273,7 +278,7 @@ pub(crate) async fn count_2b(sim: Sim) {
     let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
     cfg.check_one_leader().await;
     let elected = total_rpc_count(&cfg);
-    sim.check(
+    sim.check_rule(
         (1..=30).contains(&elected),
         format!(
             "too many or few RPCs ({elected}) to elect initial leader\n\
@@ -293,7 +298,7 @@ pub(crate) async fn count_2b(sim: Sim) {
     let after = after.unwrap_or_else(|| sim.fail("term changed too often"));
     tokio::time::sleep(ELECTION_TIMEOUT).await;
     let idle = total_rpc_count(&cfg) - after;
-    sim.check(
+    sim.check_rule(
         idle <= 3 * 20,
         format!(
             "too many RPCs ({idle}) for 1 second of idleness\n\
@@ -342,7 +347,8 @@ async fn try_counting_rpcs(cfg: &Config) -> Option<u64> {
     }
     let spent = after - before;
     let limit = (ITERATIONS + 1 + 3) * 3;
-    cfg.sim().check(spent <= limit, format!("too many RPCs ({spent}) for {ITERATIONS} entries"));
+    cfg.sim()
+        .check_rule(spent <= limit, format!("too many RPCs ({spent}) for {ITERATIONS} entries"));
     Some(after)
 }
 

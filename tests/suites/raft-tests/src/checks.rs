@@ -185,7 +185,13 @@ impl<S: Solution> Harness<S> {
         retry: bool,
     ) -> impl Future<Output = Index> + Send {
         let (config, at) = (self.to_config(), Location::caller());
-        one(config, command.into(), expected, retry, at)
+        let command = command.into();
+        async move {
+            let _step =
+                config.sim().begin_step_at(format!("one({command}, {expected} servers)"), at);
+            let outcome = try_one(&config, command, expected, retry, at).await;
+            outcome.unwrap_or_else(|message| config.fail_at(at, message))
+        }
     }
 
     /// Fails unless `got`, the index that [`Harness::one`] has returned for `command`, equals
@@ -242,25 +248,24 @@ fn describe_attempts(
     )
 }
 
-/// Implements [`Harness::one`].
-async fn one(
-    config: Config,
+/// Implements [`Harness::one`], but returns the failure message if there is no agreement in time.
+pub(super) async fn try_one(
+    config: &Config,
     command: Value,
     expected: usize,
     retry: bool,
     at: SourceLocation,
-) -> Index {
-    let _step = config.sim().begin_step_at(format!("one({command}, {expected} servers)"), at);
+) -> Result<Index, String> {
     let start = Instant::now();
     let mut server = 0;
     let mut accepted = Vec::new();
-    let fail = |accepted: &[AcceptedCommand]| -> ! {
-        let attempts = describe_attempts(&config, &command, expected, accepted);
-        config.fail_at(at, format!("one({command}) failed to reach agreement\n{attempts}"))
+    let fail = |accepted: &[AcceptedCommand]| {
+        let attempts = describe_attempts(config, &command, expected, accepted);
+        Err(format!("one({command}) failed to reach agreement\n{attempts}"))
     };
     // The ten-second limit is checked only here, so the last attempt may take two more seconds.
     while start.elapsed() < Duration::from_secs(10) && !config.is_finished() {
-        let Some((index, term)) = submit_to_next_leader(&config, &command, &mut server) else {
+        let Some((index, term)) = submit_to_next_leader(config, &command, &mut server) else {
             config.sleep_ms(50).await;
             continue;
         };
@@ -270,16 +275,16 @@ async fn one(
             let (count, value) = config.n_committed_with_location(index, at);
             if count > 0 && count >= expected && value.as_ref() == Some(&command) {
                 config.shared.agreements.fetch_add(1, Ordering::Relaxed);
-                return index;
+                return Ok(index);
             }
             config.sleep_ms(20).await;
         }
         if !retry {
-            fail(&accepted);
+            return fail(&accepted);
         }
     }
     if config.is_finished() {
-        return 0;
+        return Ok(0);
     }
     fail(&accepted)
 }

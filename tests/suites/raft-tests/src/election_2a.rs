@@ -59,6 +59,7 @@ pub(crate) async fn re_election_2a(sim: Sim) {
 pub(crate) async fn many_elections_2a(sim: Sim) {
     let servers = 7;
     let cfg = Config::make(&sim, servers, true, false).begin_with_test_title();
+    let _judging = sim.judge_rule();
     cfg.check_one_leader().await;
     for _ in 1..10 {
         let away: Vec<_> = (0..3).map(|_| cfg.random(servers as u64 - 1) as usize).collect();

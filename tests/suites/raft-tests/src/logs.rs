@@ -42,6 +42,8 @@ pub struct DeliveredCommands {
     /// The last index that each server delivered in order. It is kept per server ID, not per
     /// instance.
     pub last_applied: Vec<Index>,
+    /// The index of the last snapshot that each server has delivered, or 0.
+    pub(crate) last_installed: Vec<Index>,
     /// Whether any instance of each server has started with a snapshot in its storage.
     pub has_started_with_snapshot: Vec<bool>,
     /// Every snapshot that a service has taken or received, by index, with its term once that is
@@ -56,6 +58,7 @@ impl DeliveredCommands {
         DeliveredCommands {
             delivered: vec![Vec::new(); servers],
             last_applied: vec![0; servers],
+            last_installed: vec![0; servers],
             has_started_with_snapshot: vec![false; servers],
             snapshots: BTreeMap::new(),
             max_index: 0,
@@ -150,6 +153,7 @@ impl DeliveredCommands {
             }
         }
         self.replace_with_snapshot_content(server, content);
+        self.last_installed[server] = index;
         Ok(())
     }
 

@@ -151,6 +151,7 @@ pub(crate) async fn figure8_2c(sim: Sim) {
 pub(crate) async fn unreliable_agree_2c(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, false, false).begin_with_test_title();
+    let _judging = sim.judge_rule();
     let mut tasks = Vec::new();
     for i in 1..50 {
         for j in 0..4 {

@@ -1,14 +1,14 @@
 //! Helpers for the tests that bring about one particular situation, and that describe it when they
 //! fail.
 
-use std::{fmt::Display, time::Duration};
+use std::{fmt::Display, panic::Location, time::Duration};
 
 use protocol::Clock;
 use raft_storage::{Index, Term};
-use simulator::Sim;
+use simulator::{RuleGuard, Sim};
 use tokio::time::Instant;
 
-use crate::{applier::ServiceTiming, config::Config, logs::Value};
+use crate::{applier::ServiceTiming, checks::try_one, config::Config, logs::Value};
 
 /// The time that the official tests allow for a command that they do not submit again.
 pub(crate) const COMMIT_MS: u64 = 2000;
@@ -81,6 +81,20 @@ impl Config {
         }
     }
 
+    /// Like `require`, for the condition that decides the test's rule.
+    #[track_caller]
+    pub(crate) fn require_rule(&self, holds: bool, outcome: impl Display) {
+        let _judging = self.sim().judge_rule();
+        self.require(holds, outcome);
+    }
+
+    /// Skips the test unless its situation has come about. `reason` says what happened instead.
+    pub(crate) fn skip_unless(&self, is_arranged: bool, reason: impl Display) {
+        if !is_arranged {
+            self.sim().skip(reason);
+        }
+    }
+
     /// Lets the service of this server, or of none, take nothing from its apply channel.
     pub(crate) fn set_busy_service(&self, server: Option<usize>) {
         self.shared.script.lock().busy_service = server;
@@ -103,6 +117,11 @@ impl Config {
         self.lock_delivered_logs().last_applied[i]
     }
 
+    /// Returns the index of the last snapshot that a server has delivered, or 0.
+    pub(crate) fn installed(&self, i: usize) -> Index {
+        self.lock_delivered_logs().last_installed[i]
+    }
+
     /// Passes server `i` a snapshot up to `index`, which it must have delivered.
     pub(crate) fn take_snapshot(&self, i: usize, index: Index) {
         self.running_raft(i).snapshot(index, self.snapshot_of(i, index));
@@ -112,6 +131,13 @@ impl Config {
     pub(crate) fn open_link(&self, i: usize, j: usize) -> String {
         self.set_one_way_link_enabled(i, j, true);
         self.endpoint_name(i, j)
+    }
+
+    /// Records the requests from `i` to `j` without delivering them, and returns the endpoint's name.
+    pub(crate) fn record_requests(&self, i: usize, j: usize) -> String {
+        let end = self.open_link(i, j);
+        self.net().keep_requests(&end, 0);
+        end
     }
 
     /// Waits up to `ms` milliseconds for `found` to hold, and returns whether it does.
@@ -126,10 +152,11 @@ impl Config {
         true
     }
 
-    /// Waits until a further request has reached server `i`, or until a heartbeat is overdue.
+    /// Waits until a further request has reached server `i`. Skips the test if none does.
     pub(crate) async fn wait_for_request_to(&self, i: usize) {
         let before = self.rpc_count(i);
-        self.within(HEARTBEAT_MS, &|| self.rpc_count(i) > before).await;
+        let has_arrived = self.within(TIMEOUT_MS, &|| self.rpc_count(i) > before).await;
+        self.skip_unless(has_arrived, format_args!("the leader sent server {i} no request"));
         self.sleep_ms(POLL_MS).await;
     }
 
@@ -146,7 +173,8 @@ impl Config {
         self.roles_among([0, 1, 2]).await
     }
 
-    async fn lasting_leader(&self, servers: &[usize]) -> usize {
+    /// Returns the leader of `servers`, once its heartbeats have reached them all.
+    pub(crate) async fn lasting_leader(&self, servers: &[usize]) -> usize {
         let deadline = Instant::now() + Duration::from_millis(CATCH_UP_MS);
         loop {
             let found = self.leader_of_latest_term(servers);
@@ -171,8 +199,13 @@ impl Config {
             accepted || !self.state(leader).1,
             format_args!("Server {leader} was the leader, but its `start` refused a command."),
         );
-        self.skip_if_no_attempt_succeeded(accepted.into());
+        self.skip_unless(accepted, "the leader stepped down before the test gave it a command");
         index
+    }
+
+    /// Submits `count` consecutive numbers from `first` on, and returns the index of the last one.
+    pub(crate) fn submit_many(&self, leader: usize, first: u64, count: u64) -> Index {
+        (first..first + count).map(|command| self.submit(leader, command)).max().unwrap_or(0)
     }
 
     /// Fails unless each of `servers` delivers `index` within `ms` milliseconds.
@@ -185,6 +218,39 @@ impl Config {
                 format_args!("Server {i} did not deliver entry {index} within {seconds} seconds."),
             );
         }
+    }
+
+    /// Like `require_delivery`, for a delivery that decides the test's rule.
+    pub(crate) async fn judge_delivery(&self, servers: &[usize], index: Index, ms: u64) {
+        let _judging = self.sim().judge_rule();
+        self.require_delivery(servers, index, ms).await;
+    }
+
+    /// Lets `count` servers agree on a command. A wrong delivery meanwhile breaks the rule of
+    /// `judging`. A lack of agreement has many causes, so it fails the test without a rule.
+    pub(crate) async fn judge_safety_of_agreement(
+        &self,
+        judging: RuleGuard,
+        command: u64,
+        count: usize,
+    ) {
+        let judging = judging.with_safety_violations();
+        let outcome = try_one(self, command.into(), count, true, Location::caller()).await;
+        drop(judging);
+        if let Err(message) = outcome {
+            self.sim().fail(self.with_story(message));
+        }
+    }
+
+    /// Decides the test's rule by whether the next leader of `servers` has the committed `index`.
+    pub(crate) async fn judge_survival_of_entry(&self, servers: [usize; 2], index: Index) {
+        let [leader, _] = self.roles_among(servers).await;
+        let next = self.submit(leader, 999);
+        self.require_rule(
+            next > index,
+            format!("Entry {index} was lost: the next leader gave a new command index {next}."),
+        );
+        self.require_delivery(&servers, next, CATCH_UP_MS).await;
     }
 
     /// Submits a command to the first of `servers`, which leads, and waits until all of them have

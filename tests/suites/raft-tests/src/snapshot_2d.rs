@@ -72,7 +72,7 @@ async fn run_snapshot_test(sim: Sim, removal: ServerRemovalMethod, reliable: boo
         cfg.one(cfg.random_command(), expected, true).await;
         let size = cfg.log_size();
         let subject = if cfg.is_spring_2026() { "Raft" } else { "log" };
-        sim.check(size < MAX_LOG_SIZE, format!("{subject} size too large: {size} bytes"));
+        sim.check_rule(size < MAX_LOG_SIZE, format!("{subject} size too large: {size} bytes"));
         if restore_server(&cfg, victim, removal).await {
             leader1 = cfg.check_one_leader().await;
         }

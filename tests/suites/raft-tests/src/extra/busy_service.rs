@@ -41,6 +41,7 @@ async fn commit_while_service_is_busy_2b(sim: Sim) {
         let has_lasted = cfg.running_raft(leader).get_state() == (term, true);
         if has_lasted && cfg.n_committed(last).0 < 3 {
             let whereabouts = cfg.lock_delivered_logs().describe_deliveries_at(last);
+            let _judging = sim.judge_other_rule("delivery-survives-busy-service");
             sim.fail(format!(
                 "the command at index {last} was submitted while the service was busy, and has \
                  not been delivered to all servers although the service is free again\n\

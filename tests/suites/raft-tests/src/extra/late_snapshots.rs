@@ -82,10 +82,13 @@ async fn try_delivering_snapshot_late(
         committed.push((cfg.one(value.clone(), 2, true).await, value));
     }
     let stored = cfg.stored_snapshot(follower).len();
+    let judging =
+        cfg.sim().judge_other_rule("old-snapshot-ignored").with_warning("InstallSnapshot 5 and 8");
     net.deliver_kept_all_the_same(&end, 1);
     cfg.sleep_ms(20).await;
     let message = format!("server {follower} replaced its stored snapshot with an older one");
     cfg.sim().check(cfg.stored_snapshot(follower).len() >= stored, message);
+    drop(judging);
     cfg.disconnect(leader);
     if variant == 2 {
         cfg.restart(follower);

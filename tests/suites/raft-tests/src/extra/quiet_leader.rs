@@ -29,6 +29,7 @@ async fn idle_leader_keeps_its_role_2a(sim: Sim) {
             let message = format!(
                 "server {leader} led term {term} and nothing has failed, but {tenth}00 ms later server {i} is in term {now} (is_leader = {leads})"
             );
+            sim.check_rule(now <= term, &message);
             sim.check((now, leads) == (term, i == leader), message);
         }
     }

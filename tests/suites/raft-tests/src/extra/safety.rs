@@ -127,6 +127,7 @@ async fn run_election_with_delayed_votes(cfg: &Config) {
             let message = format!(
                 "server {i} leads term {term}, although it has been cut off from all others since term {cut_term}"
             );
+            let _judging = cfg.sim().judge_other_rule("votes-count-in-their-term");
             cfg.sim().check(!is_leader || term == cut_term || i == leader, message);
         }
         cfg.sleep_ms(10).await;
@@ -192,6 +193,7 @@ async fn attempt_late_acknowledgements_test(cfg: &Config) {
             "index {index} is committed, but only two servers of five have it: did the leader \
              count a reply from an earlier term, or keep match_index values from an earlier term?"
         );
+        let _judging = cfg.sim().judge_other_rule("old-acknowledgements-ignored");
         cfg.sim().check(count == 0, wrong);
     }
 }

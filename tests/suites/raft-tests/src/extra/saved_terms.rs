@@ -46,7 +46,7 @@ async fn refusal_saves_term_2c(sim: Sim) {
         cfg.heal();
     }
     cfg.one(cfg.random_command(), 3, true).await;
-    cfg.skip_if_no_attempt_succeeded(played);
+    cfg.skip_unless(played > 0, "the follower did not adopt the term of a single request");
     cfg.end("");
 }
 
@@ -78,7 +78,7 @@ async fn reply_saves_term_2c(sim: Sim) {
         cfg.heal();
     }
     cfg.one(cfg.random_command(), 3, true).await;
-    cfg.skip_if_no_attempt_succeeded(played);
+    cfg.skip_unless(played > 0, "the follower did not learn of the term from a reply");
     cfg.end("");
 }
 
@@ -112,8 +112,7 @@ async fn check_term_survives_crash(cfg: &Config, server: usize, term: Term, sour
     cfg.start_server(server);
     let (found, _) = cfg.running_raft(server).get_state();
     let message = format!(
-        "server {server} is in term {found} after a crash, but it had learned of term {term} from {source}: \
-         current_term must be saved before any reply (Figure 2, State)"
+        "server {server} is in term {found} after a crash, but it had learned of term {term} from {source}"
     );
-    cfg.sim().check(found >= term, message);
+    cfg.sim().check_rule(found >= term, message);
 }

@@ -4,7 +4,7 @@
 //! carries the same information.
 
 use raft_storage::{Index, Term};
-use simulator::{Case, Sim, cases};
+use simulator::{Case, RuleGuard, Sim, cases};
 use tokio::time::Instant;
 
 use crate::{
@@ -34,17 +34,23 @@ async fn newer_term_in_append_reply_2a(sim: Sim) {
         let (old, old_term) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
         let others = [old + 1, old + 2];
         cfg.disconnect(old);
-        let (_, term) = cfg.wait_for_leader_among(&others).await;
+        let (new, term) = cfg.wait_for_leader_among(&others).await;
         others.iter().for_each(|&i| cfg.set_one_way_link_enabled(old, i, true));
-        let start = Instant::now();
+        let (start, before) = (Instant::now(), cfg.rpc_count(new));
         // A leader whose election timer kept running may step down, stand again and win at once.
         while let (now, true) = cfg.running_raft(old).get_state()
             && now <= term
         {
+            let is_in_time = start.elapsed() < ELECTION_TIMEOUT;
+            let has_sent = cfg.rpc_count(new) > before;
+            sim.check(
+                is_in_time || has_sent,
+                format!("leader {old} sent server {new} nothing for a second"),
+            );
             let message = format!(
                 "server {old}, elected in term {old_term}, received replies with term {term}, but still says that it leads term {now}"
             );
-            sim.check(start.elapsed() < ELECTION_TIMEOUT, message);
+            sim.check_rule(is_in_time, message);
             cfg.sleep_ms(1).await;
         }
         cfg.connect(old);
@@ -111,6 +117,11 @@ async fn force_elections(cfg: &Config, servers: &[usize], count: u64) -> Term {
 /// Error: the leader does not reset `match_index` when it is elected, or uses a reply to
 /// AppendEntries without checking the term of its request.
 async fn old_acks_2b(sim: Sim) {
+    check_old_acks(sim, Sim::judge_rule).await;
+}
+
+/// Runs the steps of `old_acks_2b`. `judge` names the rule that they decide.
+async fn check_old_acks(sim: Sim, judge: fn(&Sim) -> RuleGuard) {
     let servers = 5;
     let cfg =
         Config::make(&sim, servers, true, false).begin_with_test_title().without_long_delays();
@@ -136,15 +147,14 @@ async fn old_acks_2b(sim: Sim) {
             others.iter().filter(|&&i| i != follower).for_each(|&i| cfg.disconnect(i));
             let started = cfg.start_on(first, cfg.random_command());
             cfg.net().release(&end);
-            cfg.sleep_ms(500).await;
             if let Some((index, _, true)) = started {
-                let why = if are_held {
-                    "a reply from an earlier term was counted"
-                } else {
-                    "match_index was not reset after an earlier term"
-                };
+                let _judging = judge(&sim);
+                cfg.sleep_ms(500).await;
+                let arrival = if are_held { "only now" } else { "in that term" };
                 let message = format!(
-                    "server {first} has committed index {index}, but only two servers of five have it: {why}"
+                    "server {first} has committed index {index}, but only two servers of five have it. \
+                     Server {second} acknowledged another entry there in an earlier term, and that \
+                     reply arrived {arrival}"
                 );
                 sim.check(cfg.n_committed(index).0 == 0, message);
                 played += 1;
@@ -154,7 +164,7 @@ async fn old_acks_2b(sim: Sim) {
         (0..servers).for_each(|i| cfg.connect(i));
         cfg.one(cfg.random_command(), servers, true).await;
     }
-    cfg.skip_if_no_attempt_succeeded(played);
+    cfg.skip_unless(played > 0, "no leader was elected for a second time");
     cfg.end("");
 }
 
@@ -163,7 +173,7 @@ async fn old_acks_2b(sim: Sim) {
 /// acknowledgements. The test repeats that of the log, because this part first delays replies.
 /// Error: the leader uses a reply to AppendEntries without checking the term of its request.
 async fn old_acks_2c(sim: Sim) {
-    old_acks_2b(sim).await;
+    check_old_acks(sim, |sim| sim.judge_other_rule("old-acknowledgements-ignored")).await;
 }
 
 /// Cuts off whichever of the `others` is the leader, up to ten times, until `wanted` is elected.
@@ -194,7 +204,7 @@ async fn depose_others_until_elected(
 /// has committed both. The follower must still have both once that leader is gone.
 /// Error: the follower truncates its log after the last entry of a request.
 async fn late_append_removes_no_entries_2b(sim: Sim) {
-    late_append_removes_no_entries_2c(sim).await;
+    check_late_append(sim, Sim::judge_rule).await;
 }
 
 /// Goal: a late request removes no entries (Figure 2, AppendEntries 3).
@@ -205,6 +215,11 @@ async fn late_append_removes_no_entries_2b(sim: Sim) {
 /// Error: the follower truncates its log after the last entry of a request, unless it knows that
 /// the later entries are committed.
 async fn late_append_removes_no_entries_2c(sim: Sim) {
+    check_late_append(sim, |sim| sim.judge_other_rule("late-request-deletes-nothing")).await;
+}
+
+/// Runs the steps of `late_append_removes_no_entries_2c`. `judge` names the rule that they decide.
+async fn check_late_append(sim: Sim, judge: fn(&Sim) -> RuleGuard) {
     let servers = 3;
     let cfg =
         Config::make(&sim, servers, true, false).begin_with_test_title().without_long_delays();
@@ -225,9 +240,14 @@ async fn late_append_removes_no_entries_2c(sim: Sim) {
                  only other copy, was cut off."
             ));
         }
+        let judging =
+            (!committed.is_empty()).then(|| judge(&sim).with_warning("AppendEntries 3 and 4"));
+        cfg.sleep_ms(20).await;
         cfg.disconnect(leader);
         cfg.connect(other);
-        cfg.one(base + 3, 2, true).await;
+        if let Some(judging) = judging {
+            cfg.judge_safety_of_agreement(judging, base + 3, 2).await;
+        }
         for (index, value) in committed {
             let found = cfg.n_committed(index);
             let there = cfg.lock_delivered_logs().describe_deliveries_at(index);
@@ -244,7 +264,7 @@ async fn late_append_removes_no_entries_2c(sim: Sim) {
         cfg.net().deliver_kept(&end, usize::MAX);
     }
     cfg.one(600, servers, true).await;
-    cfg.skip_if_no_attempt_succeeded(played);
+    cfg.skip_unless(played > 0, "the leader committed nothing while a request was delayed");
     cfg.end("");
 }
 
@@ -277,7 +297,6 @@ async fn try_delivering_earlier_append_late(
     // Deliver only the early requests. The network keeps holding back the requests that announce
     // the commit, because they were sent later.
     net.deliver_kept(&end, early);
-    cfg.sleep_ms(20).await;
     vec![(first_index, first), (second_index, second)]
 }
 

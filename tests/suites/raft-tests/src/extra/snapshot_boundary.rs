@@ -1,19 +1,16 @@
 //! Extra tests for the boundary between the snapshot and the log, during and after elections.
 
 use simulator::{Case, Sim, cases};
-use tokio::time::Instant;
 
 use crate::{
     applier::ServiceTiming,
     config::Config,
     snapshot_stage::{MEDIUM_PAYLOAD_BYTES, large_command},
-    waits::ELECTION_TIME_LIMIT,
 };
 
 pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestEmptyLogs2D" empty_logs_2d "Test (2D): elections with empty logs";
     "2D" Extra "TestOneBehind2D" follower_slightly_behind_snapshot_2d "Test (2D): a follower that lacks the last entry of a snapshot";
-    "2D" Extra "TestConflictDropped2D" snapshot_replaces_conflicting_log_2d "Test (2D): a snapshot replaces conflicting, uncommitted entries";
     "2D" Extra "TestSnapshotInIsolation2D" disconnected_follower_takes_snapshot_2d "Test (2D): a snapshot taken in a later term";
     "2D" Extra "TestSnapshotThenLeaderDies2D" snapshot_then_leader_dies_2d "Test (2D): the leader dies as soon as its snapshot has arrived";
 };
@@ -93,74 +90,6 @@ async fn follower_slightly_behind_snapshot_2d(sim: Sim) {
         cfg.wait(last, 3, None).await;
     }
     cfg.end("");
-}
-
-/// Goal: a log that conflicts with a snapshot is discarded entirely, including the entries after
-/// the snapshot (Figure 13, 7).
-/// Method: a leader is cut off with ten commands that never commit. The others commit five, which
-/// their snapshots cover. The old leader returns and receives the snapshot, but no new command. It
-/// must then win the vote of the third server, which replies but never starts an election, because
-/// both logs end at the snapshot.
-/// Error: the entries after the snapshot are kept, so the log seems to end in an older term and no
-/// server votes for its owner.
-async fn snapshot_replaces_conflicting_log_2d(sim: Sim) {
-    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| ServiceTiming {
-        interval: 1,
-        ..ServiceTiming::OFFICIAL
-    })
-    .begin_with_test_title()
-    .without_long_delays();
-    // A solution may refuse to vote for a while after each restart, in case it had heard from a
-    // leader just before. With such a solution, no server could be elected here.
-    let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
-    cfg.crash(leader);
-    if !is_elected_by(&cfg, (leader + 1) % 3, (leader + 2) % 3).await {
-        sim.skip(
-            "your servers do not vote right after a restart, so the test cannot set up its election",
-        );
-    }
-    cfg.heal();
-    for _ in 0..5 {
-        cfg.one(cfg.random_command(), 3, true).await;
-        let (old, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
-        let others = [1, 2].map(|k| (old + k) % 3);
-        cfg.disconnect(old);
-        for _ in 0..10 {
-            cfg.start_on(old, cfg.random_command());
-        }
-        cfg.wait_for_leader_among(&others).await;
-        let mut last = 0;
-        for _ in 0..5 {
-            last = cfg.one(cfg.random_command(), 2, true).await;
-        }
-        cfg.connect(old);
-        cfg.wait(last, 3, None).await;
-        let (leader, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
-        let third = if leader == others[0] { others[1] } else { others[0] };
-        (0..3).filter(|&i| i != old && i != third).for_each(|i| cfg.crash(i));
-        let message = format!(
-            "server {old} is not elected within {ELECTION_TIME_LIMIT:?}, although its log is as up-to-date as that of the voter, server {third}"
-        );
-        sim.check(is_elected_by(&cfg, old, third).await, message);
-        cfg.heal();
-    }
-    cfg.one(cfg.random_command(), 3, true).await;
-    cfg.end("");
-}
-
-/// Returns whether `candidate` wins with the vote of `voter`, which replies but is restarted so
-/// often that it never starts an election.
-async fn is_elected_by(cfg: &Config, candidate: usize, voter: usize) -> bool {
-    let start = Instant::now();
-    while !cfg.running_raft(candidate).get_state().1 {
-        if start.elapsed() > ELECTION_TIME_LIMIT {
-            return false;
-        }
-        cfg.restart(voter);
-        cfg.set_one_way_link_enabled(voter, candidate, false);
-        cfg.sleep_ms(100).await;
-    }
-    true
 }
 
 /// Goal: a snapshot's term is the term of its last entry, whenever the snapshot is taken (§7).

@@ -17,7 +17,6 @@ pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestOnlySnapshotsArrive2D" snapshot_counts_as_heartbeat_2d "Test (2D): a follower that receives only snapshots";
     "2D" Extra "TestSnapshotCalls2D" invalid_snapshot_calls_are_ignored_2d "Test (2D): calls of snapshot() out of order";
     "2D" Extra "TestSnapshotWhileBusy2D" snapshot_arrives_while_service_is_busy_2d "Test (2D): a snapshot for a service that is busy";
-    "2D" Extra "TestLostSnapshot2D" lost_snapshot_2d "Test (2D): a snapshot that is lost";
 };
 
 /// Goal: a snapshot from the leader that arrives while the service is busy is delivered once the
@@ -187,60 +186,4 @@ async fn check_stored_snapshot(cfg: &Config, i: usize, expected: &Bytes, after: 
          ({bytes} bytes); it should have kept the snapshot from the last valid call ({wanted} bytes)"
     );
     cfg.sim().check(stored == *expected, message);
-}
-
-/// Goal: the same leader resends a snapshot that was lost (§5.1: servers retry).
-/// Method: a server restarts and needs a snapshot. For 300 ms the leader's snapshots do not arrive,
-/// and after that everything does. The server is restarted repeatedly, so that it never starts an
-/// election and the leader stays the same.
-/// Error: the leader sets a "snapshot in flight" flag that only a reply clears. Elections hide this
-/// bug, because a new leader starts without the flag.
-async fn lost_snapshot_2d(sim: Sim) {
-    let cfg = Config::make_with_service_timing(&sim, 3, true, |_| ServiceTiming {
-        interval: 2,
-        ..ServiceTiming::OFFICIAL
-    })
-    .begin_with_test_title()
-    .without_long_delays();
-    cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 3, true).await;
-    let mut played = 0;
-    for _ in 0..4 {
-        cfg.one(cfg.random_command(), 3, true).await;
-        let (leader, term) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
-        let behind = (leader + 1) % 3;
-        cfg.crash(behind);
-        for _ in 0..4 {
-            cfg.one(cfg.random_command(), 2, true).await;
-        }
-        cfg.start_server(behind);
-        let (end, before) = (cfg.endpoint_name(leader, behind), cfg.stored_snapshot(behind));
-        cfg.net().keep_requests_from(&end, MEDIUM_PAYLOAD_BYTES);
-        for tenth in 0..50 {
-            if tenth == 3 {
-                cfg.net().keep_no_requests(&end);
-            }
-            cfg.start_server(behind);
-            cfg.set_one_way_link_enabled(leader, behind, true);
-            // Enable the link in the other direction too, because a server with a real disk
-            // contacts its peers before it takes part in Raft.
-            cfg.set_one_way_link_enabled(behind, leader, true);
-            cfg.sleep_ms(100).await;
-            if cfg.running_raft(leader).get_state() != (term, true)
-                || cfg.stored_snapshot(behind) != before
-            {
-                break;
-            }
-        }
-        if cfg.running_raft(leader).get_state() == (term, true) {
-            played += 1;
-            let message = format!(
-                "server {leader}, leader of term {term}, has not sent its snapshot to server {behind} again within 5 s; the first one was lost"
-            );
-            sim.check(cfg.stored_snapshot(behind) != before, message);
-        }
-        cfg.connect(behind);
-    }
-    cfg.one(cfg.random_command(), 3, true).await;
-    cfg.skip_if_no_attempt_succeeded(played);
-    cfg.end("");
 }

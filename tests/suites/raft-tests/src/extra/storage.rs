@@ -70,7 +70,8 @@ async fn replaced_entry_saved_2c(sim: Sim) {
         while cfg.n_committed(index).0 == 0 && start.elapsed() < ELECTION_TIMEOUT {
             cfg.sleep_ms(1).await;
         }
-        if cfg.n_committed(index).0 > 0 {
+        let is_replaced = cfg.n_committed(index).1 == Some((base + 2).into());
+        if is_replaced {
             played += 1;
             cfg.tell(format!(
                 "Server {old} had the uncommitted command {} when leader {new} committed entry \
@@ -81,11 +82,12 @@ async fn replaced_entry_saved_2c(sim: Sim) {
         cfg.disconnect(new);
         cfg.restart(old);
         cfg.connect(third);
-        // The run fails here if the old entry is delivered in the place of the committed one.
-        cfg.one(base + 3, 2, true).await;
+        if is_replaced {
+            cfg.judge_safety_of_agreement(sim.judge_rule(), base + 3, 2).await;
+        }
         cfg.connect(new);
     }
-    cfg.skip_if_no_attempt_succeeded(played);
+    cfg.skip_unless(played > 0, "the new leader committed no entry with the old one");
     cfg.end("");
 }
 
@@ -209,6 +211,7 @@ async fn log_and_snapshot_are_saved_together_2d(sim: Sim) {
         cfg.one(large_command(COMMAND_BYTES), 3, true).await;
     }
     let has_shrunk = sizes.lock().windows(2).any(|pair| pair[1] + COMMAND_BYTES < pair[0]);
+    let _judging = sim.judge_other_rule("snapshot-and-log-saved-together");
     sim.check(
         !has_shrunk || cfg.running_raft(leader).get_state() != (term, true),
         format!(

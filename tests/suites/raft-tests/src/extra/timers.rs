@@ -5,17 +5,13 @@ use std::time::Duration;
 use simulator::{Case, Sim, cases};
 use tokio::time::Instant;
 
-use crate::{
-    config::Config,
-    snapshot_stage::{MEDIUM_PAYLOAD_BYTES, large_command},
-};
+use crate::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Extra "TestDeposedHeartbeats2A" heartbeats_from_deposed_leader_2a "Test (2A): heartbeats from a deposed leader";
     "2A" Extra "TestVoterHearsLeader2A" candidate_accepts_leader_of_same_term_2a "Test (2A): a candidate accepts the leader of its term";
     "2A" Extra "TestVotePutsElectionOff2A" granting_vote_resets_election_timer_2a "Test (2A): granting a vote resets the election timer";
     "2A" Extra "TestRefusedVotes2A" refused_vote_keeps_election_timer_2a "Test (2A): refusing a vote does not reset the election timer";
-    "2B" Extra "TestRefusedEntries2B" mismatched_append_resets_election_timer_2b "Test (2B): a refused AppendEntries still resets the election timer";
     "2B" Extra "TestCatchesUpAlone2B" follower_catches_up_without_new_commands_2b "Test (2B): a follower catches up without any new command";
     "2B" Extra "TestBusyLeader2B" busy_leader_2b "Test (2B): a busy leader, and a follower whose answers are late";
 };
@@ -61,6 +57,7 @@ async fn heartbeats_from_deposed_leader_2a(sim: Sim) {
                 let message = format!(
                     "server {left} has not started an election for two seconds, although its only heartbeats came from the leader of an earlier term"
                 );
+                let _judging = sim.judge_other_rule("old-heartbeat-keeps-timer");
                 sim.check(start.elapsed() < Duration::from_secs(2), message);
                 cfg.net().deliver_kept_all_the_same(&end, 1);
                 cfg.sleep_ms(50).await;
@@ -137,7 +134,8 @@ async fn granting_vote_resets_election_timer_2a(sim: Sim) {
     cfg.set_one_way_link_enabled(candidate, voter, true);
     let end = cfg.endpoint_name(candidate, voter);
     let (start, mut before, mut voted) =
-        (Instant::now(), cfg.running_raft(voter).get_state().0, None);
+        (Instant::now(), cfg.running_raft(voter).get_state().0, None::<(u64, Instant)>);
+    let first_term = before;
     for ms in (0..).step_by(10) {
         if start.elapsed() > Duration::from_secs(60) {
             break;
@@ -157,12 +155,9 @@ async fn granting_vote_resets_election_timer_2a(sim: Sim) {
         if now == before {
             continue;
         }
-        if let Some((term, at)) =
-            voted.filter(|(_, at): &(u64, Instant)| at.elapsed() < ELECTION_TIMEOUT_MIN)
-        {
+        if let Some((term, at)) = voted {
             let ago = at.elapsed().as_millis();
-            sim.check(
-                now == asked,
+            sim.check_rule(now == asked || at.elapsed() >= ELECTION_TIMEOUT_MIN,
                 format!(
                     "server {voter} started an election in term {now}, only {ago} ms after server {candidate} asked it for a vote in term {term}"
                 ),
@@ -172,6 +167,7 @@ async fn granting_vote_resets_election_timer_2a(sim: Sim) {
         voted = (now == asked).then(|| (now, Instant::now()));
     }
     (0..3).for_each(|i| cfg.net().lose_held(cfg.endpoint_name(candidate, i)));
+    cfg.skip_unless(before > first_term, "a candidate that gets no replies begins no term");
     cfg.heal();
     cfg.wait_for_leader_among(&[0, 1, 2]).await;
     cfg.end("");
@@ -195,29 +191,32 @@ async fn refused_vote_keeps_election_timer_2a(sim: Sim) {
     }
     // The restarts keep the voter from starting an election of its own.
     while ends.iter().any(|end| net.kept(end) == 0) {
-        if sim.now() > crate::ELECTION_TIME_LIMIT {
-            cfg.skip_if_no_attempt_succeeded(0);
-        }
+        cfg.skip_unless(sim.now() <= crate::ELECTION_TIME_LIMIT, "not all servers asked for votes");
         cfg.start_server(voter);
         (0..CANDIDATES).for_each(|i| cfg.set_one_way_link_enabled(i, voter, true));
         cfg.sleep_ms(50).await;
     }
+    cfg.skip_unless(
+        cfg.state(voter).0 == 0,
+        "a voter began its own election as soon as it started",
+    );
     // The candidates must not crash, because the solution may not save its term yet.
     (1..CANDIDATES).for_each(|i| cfg.disconnect(i));
     let own = cfg.endpoint_name(voter, 0);
     net.keep_requests(&own, 0);
     cfg.set_one_way_link_enabled(voter, 0, true);
+    let _judging = sim.judge_rule();
     for end in &ends {
         net.deliver_kept_all_the_same(end, 1);
         cfg.sleep_ms(150).await;
+        cfg.skip_unless(cfg.state(voter).0 > 0, "a candidate that gets no replies begins no term");
         if net.kept(&own) > 0 {
             return cfg.end("");
         }
     }
     sim.fail(format!(
         "server {voter} has started no election for three seconds without a leader, while other \
-         candidates of the term in which it had voted kept asking for its vote; a refused \
-         RequestVote must not reset the election timer (Figure 2, Followers)"
+         candidates of the term in which it had voted kept asking for its vote"
     ));
 }
 
@@ -249,57 +248,6 @@ async fn wait_for_leader_of_term(
             }
         }
     }
-}
-
-/// Goal: a request from the current leader resets the election timer, whether or not its entries
-/// match the log (Figure 2, *Followers*; §5.2).
-/// Method: a follower lacks an entry, and all its refusals are lost. No server may start an
-/// election for three seconds.
-/// Error: only a request that matches the log resets the timer.
-async fn mismatched_append_resets_election_timer_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begin_with_test_title().without_long_delays();
-    let mut played = 0;
-    for _ in 0..3 {
-        cfg.one(cfg.random_command(), 3, true).await;
-        let (old, _) = cfg.wait_for_leader_among(&[0, 1, 2]).await;
-        let [behind, other] = [1, 2].map(|k| (old + k) % 3);
-        // The follower must not receive the command. Heartbeats still reach it, so that it starts
-        // no election.
-        let end = cfg.endpoint_name(old, behind);
-        cfg.net().keep_requests_from(&end, MEDIUM_PAYLOAD_BYTES);
-        cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 2, true).await;
-        // Elect another leader, whose `next_index` starts after its own last entry.
-        cfg.disconnect(old);
-        let (leader, term) = cfg.wait_for_leader_among(&[behind, other]).await;
-        let end = cfg.endpoint_name(leader, behind);
-        if leader == other {
-            let (start, mut leads) = (Instant::now(), true);
-            // A leader may step down by itself if it does not hear from a majority. The round then
-            // proves nothing.
-            while leads && start.elapsed() < Duration::from_secs(3) {
-                cfg.net().lose_held(&end);
-                cfg.net().hold_replies(&end);
-                cfg.sleep_ms(20).await;
-                let state = cfg.running_raft(leader).get_state();
-                leads = state.1;
-                let message = format!(
-                    "server {leader} led term {term}, but is now in term {}: server {behind} has started an election, although the leader kept sending it entries",
-                    state.0
-                );
-                sim.check(state.0 == term, message);
-            }
-            played += usize::from(leads);
-        }
-        cfg.net().lose_held(&end);
-        (0..3).for_each(|i| cfg.net().keep_no_requests(cfg.endpoint_name(old, i)));
-        cfg.heal();
-        // A command for the old leader would become a conflicting entry, which only a later
-        // milestone replaces.
-        cfg.roles().await;
-    }
-    cfg.one(cfg.random_command(), 3, true).await;
-    cfg.skip_if_no_attempt_succeeded(played);
-    cfg.end("");
 }
 
 /// Goal: all committed entries are applied without any further event to wake the applier (Figure 2,

@@ -25,7 +25,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "2A" Extra "TestOldLeaderIgnored2A" old_leader_is_ignored_2a "Test (2A): only a deposed leader is heard";
 };
 
-/// A server that is restarted at this interval never starts an election.
+/// A server that is restarted at this interval starts no election, unless it does so at once.
 const RESTART_INTERVAL_MS: u64 = 80;
 
 /// Starts servers that cannot reach each other.
@@ -35,11 +35,10 @@ fn isolated(sim: &Sim, servers: usize) -> Config {
     cfg
 }
 
-/// Records the requests from `i` to `j` without delivering them, and returns the endpoint's name.
-fn record_requests(cfg: &Config, i: usize, j: usize) -> String {
-    let end = cfg.open_link(i, j);
-    cfg.net().keep_requests(&end, 0);
-    end
+/// Waits until any server has sent a request.
+async fn wait_for_first_request(cfg: &Config) {
+    let has_begun = cfg.within(ELECTION_MS, &|| cfg.net().total_count() > 0).await;
+    cfg.require(has_begun, "No server sent a request within five seconds.");
 }
 
 /// Goal: a server that hears from no leader starts an election (Figure 2, *Followers* and
@@ -50,11 +49,11 @@ fn record_requests(cfg: &Config, i: usize, j: usize) -> String {
 async fn server_asks_for_votes_2a(sim: Sim) {
     let cfg = isolated(&sim, 3);
     cfg.tell("Three servers started, and heard from no leader.");
-    let ends = [0, 1, 2].map(|i| [1, 2].map(|k| record_requests(&cfg, i, (i + k) % 3)));
+    let ends = [0, 1, 2].map(|i| [1, 2].map(|k| cfg.record_requests(i, (i + k) % 3)));
     let has_asked = || ends.iter().any(|own| own.iter().all(|end| cfg.net().kept(end) > 0));
     let has_asked = cfg.within(ELECTION_MS, &has_asked).await;
-    cfg.require(cfg.net().total_count() > 0, "None sent a request within five seconds.");
-    cfg.require(has_asked, "None sent a request to both others within five seconds.");
+    cfg.require_rule(cfg.net().total_count() > 0, "None sent a request within five seconds.");
+    cfg.require_rule(has_asked, "None sent a request to both others within five seconds.");
     // With pre-vote, a term begins only after a reply.
     ends.iter().flatten().for_each(|end| cfg.net().keep_no_requests(end));
     cfg.require(
@@ -71,12 +70,13 @@ async fn candidate_asks_all_at_once_2a(sim: Sim) {
     let cfg = isolated(&sim, 3);
     let ends = [0, 1, 2].map(|i| {
         cfg.net().hold_requests(cfg.open_link(i, (i + 1) % 3));
-        record_requests(&cfg, i, (i + 2) % 3)
+        cfg.record_requests(i, (i + 2) % 3)
     });
+    wait_for_first_request(&cfg).await;
     for (i, end) in ends.iter().enumerate() {
         let [silent, other] = [1, 2].map(|k| (i + k) % 3);
         cfg.tell(format!("Server {i} heard from no leader, and calls to server {silent} hung."));
-        cfg.require(
+        cfg.require_rule(
             cfg.within(ELECTION_MS, &|| cfg.net().kept(end) > 0).await,
             format!("It did not ask server {other} for its vote within five seconds."),
         );
@@ -85,31 +85,40 @@ async fn candidate_asks_all_at_once_2a(sim: Sim) {
 }
 
 /// Goal: election timeouts are random, so that votes rarely split (§5.2).
-/// Method: twenty servers start together. They must not all send their first request within 10 ms.
+/// Method: twenty servers start together. Their first or their second elections must not all begin
+/// within 10 ms.
 /// Error: the timeout is a constant.
 async fn timeouts_are_random_2a(sim: Sim) {
     const SERVERS: usize = 20;
     let cfg = isolated(&sim, SERVERS);
     cfg.tell("Twenty servers started at the same moment.");
-    let ends: Vec<_> = (0..SERVERS).map(|i| record_requests(&cfg, i, (i + 1) % SERVERS)).collect();
-    let has_begun = cfg.within(ELECTION_MS, &|| cfg.net().total_count() > 0).await;
-    cfg.require(has_begun, "None sent a request within five seconds.");
+    let ends: Vec<_> = (0..SERVERS).map(|i| cfg.record_requests(i, (i + 1) % SERVERS)).collect();
+    wait_for_first_request(&cfg).await;
+    let is_at_once = sim.now().as_millis() < RESTART_INTERVAL_MS.into();
     cfg.sleep_ms(POLL_MS).await;
-    cfg.require(
-        ends.iter().any(|end| cfg.net().kept(end) == 0),
-        "All of them sent their first request within the same 10 ms.",
-    );
+    let mut differ = ends.iter().any(|end| cfg.net().kept(end) == 0);
+    if !differ {
+        let has_timed_out = |i| cfg.state(i).0 > 1;
+        let has_second = cfg.within(ELECTION_MS, &|| (0..SERVERS).any(has_timed_out)).await;
+        cfg.skip_unless(has_second || !is_at_once, "the servers began only one election, at once");
+        cfg.sleep_ms(POLL_MS).await;
+        differ = has_second && !(0..SERVERS).all(has_timed_out);
+    }
+    cfg.require_rule(differ, "All their election timers expired within the same 10 ms.");
     cfg.end("");
 }
 
 /// Goal: a candidate needs the votes of a majority of all servers (§5.2).
-/// Method: only two of five servers can reach each other, and no server may lead.
-/// Error: the candidate counts refusals, or needs only `n / 2` votes.
+/// Method: only two of four or five servers can reach each other, and no server may lead.
+/// Error: the candidate counts failed calls, or needs only `n / 2` votes.
 async fn minority_elects_nobody_2a(sim: Sim) {
-    let cfg = Config::for_script(&sim, 5);
-    (2..5).for_each(|i| cfg.disconnect(i));
-    cfg.tell("Of five servers, only servers 0 and 1 could reach each other.");
-    let leader = || (0..5).find(|&i| cfg.state(i).1);
+    let servers = 4 + sim.variant(2);
+    let cfg = Config::for_script(&sim, servers);
+    (2..servers).for_each(|i| cfg.disconnect(i));
+    wait_for_first_request(&cfg).await;
+    cfg.tell(format!("Of {servers} servers, only servers 0 and 1 could reach each other."));
+    let _judging = sim.judge_rule().with_safety_violations();
+    let leader = || (0..servers).find(|&i| cfg.state(i).1);
     cfg.within(TIMEOUT_MS, &|| leader().is_some()).await;
     if let Some(leader) = leader() {
         cfg.require(false, format!("Server {leader} became the leader without a majority."));
@@ -126,37 +135,70 @@ async fn majority_elects_leader_2a(sim: Sim) {
     cfg.sleep_ms(TIMEOUT_MS).await;
     (0..3).for_each(|i| cfg.connect(i));
     cfg.tell("Five servers were cut off for 2.5 seconds. Then servers 0, 1 and 2 were connected.");
-    cfg.require(
+    cfg.require_rule(
         cfg.within(ELECTION_MS, &|| (0..3).any(|i| cfg.state(i).1)).await,
         "They are a majority, but none of them became the leader within five seconds.",
     );
     cfg.end("");
 }
 
-/// Waits until `candidate` has reached `term`, and holds back its request to `voter`. Earlier
-/// requests, such as those of pre-vote, pass. The servers in `waiting` are restarted meanwhile, so
-/// that they stay in term 0. Returns the endpoint's name.
+/// Waits until all `candidates` have reached `term`, and holds back their requests to `voter`.
+/// Earlier requests, such as those of pre-vote, pass. The servers in `waiting` are restarted
+/// meanwhile, so that they stay in their term. Returns the candidate that was the last.
+async fn hold_vote_requests(
+    cfg: &Config,
+    candidates: &[usize],
+    voter: usize,
+    term: Term,
+    waiting: &[usize],
+) -> usize {
+    let mut behind = candidates.to_vec();
+    for elapsed in (0..ELECTION_MS).step_by(POLL_MS as usize) {
+        let last = behind[0];
+        behind.retain(|&i| cfg.state(i).0 < term);
+        if behind.is_empty() {
+            cfg.sleep_ms(POLL_MS).await;
+            let have_waited = waiting.iter().all(|&i| cfg.state(i).0 < term);
+            cfg.skip_unless(have_waited, "a voter began its own election as soon as it started");
+            return last;
+        }
+        if elapsed.is_multiple_of(RESTART_INTERVAL_MS) {
+            waiting.iter().for_each(|&i| cfg.start_server(i));
+        }
+        for &i in &behind {
+            let end = cfg.open_link(i, voter);
+            cfg.net().release(&end);
+            cfg.net().hold_requests(&end);
+        }
+        cfg.sleep_ms(POLL_MS).await;
+    }
+    cfg.require(cfg.net().total_count() > 0, "No server sent a request within five seconds.");
+    cfg.sim().skip(format!("server {} did not become a candidate of term {term}", behind[0]))
+}
+
+/// Like [`hold_vote_requests`] for one candidate. Returns the name of its endpoint to the voter.
 pub(super) async fn hold_vote_request(
     cfg: &Config,
     [candidate, voter]: [usize; 2],
     term: Term,
     waiting: &[usize],
 ) -> String {
-    let end = cfg.endpoint_name(candidate, voter);
-    for elapsed in (0..ELECTION_MS).step_by(POLL_MS as usize) {
-        if cfg.state(candidate).0 >= term {
-            cfg.sleep_ms(POLL_MS).await;
-            return end;
-        }
-        if elapsed.is_multiple_of(RESTART_INTERVAL_MS) {
-            waiting.iter().for_each(|&i| cfg.start_server(i));
-        }
-        cfg.net().release(&end);
-        cfg.net().hold_requests(cfg.open_link(candidate, voter));
-        cfg.sleep_ms(POLL_MS).await;
-    }
-    cfg.require(cfg.net().total_count() > 0, "No server sent a request within five seconds.");
-    cfg.sim().skip(format!("server {candidate} did not reach term {term}, as the test needs"))
+    hold_vote_requests(cfg, &[candidate], voter, term, waiting).await;
+    cfg.endpoint_name(candidate, voter)
+}
+
+/// Releases the held request of `candidate` to `voter`, which has voted for another server in
+/// `term`. The test's rule is broken if the candidate wins.
+pub(super) async fn judge_second_vote(cfg: &Config, [candidate, voter]: [usize; 2], term: Term) {
+    let before = cfg.rpc_count(voter);
+    let _judging = cfg.sim().judge_rule().with_safety_violations();
+    cfg.net().release(cfg.open_link(candidate, voter));
+    cfg.sleep_ms(ROUND_TRIP_MS).await;
+    let (now, leads) = cfg.state(candidate);
+    let has_asked = now == term && cfg.rpc_count(voter) > before;
+    cfg.skip_unless(has_asked, "the term was over before the second candidate could ask");
+    cfg.require(!leads, format!("Server {candidate} became the leader with that reply."));
+    cfg.end("");
 }
 
 /// Goal: a server votes for at most one candidate per term (Figure 2, RequestVote 2).
@@ -174,23 +216,19 @@ pub(super) async fn check_second_candidate_loses(sim: &Sim, crashes: bool) {
     cfg.net().keep_requests(&first, 0);
     cfg.net().release(&first);
     cfg.sleep_ms(POLL_MS).await;
-    let second = hold_vote_request(&cfg, [1, 2], 1, &[2]).await;
-    cfg.skip_if_no_attempt_succeeded(cfg.net().kept(&first));
+    hold_vote_request(&cfg, [1, 2], 1, &[2]).await;
     cfg.net().deliver_kept_all_the_same(&first, 1);
     cfg.sleep_ms(ROUND_TRIP_MS).await;
+    cfg.skip_unless(cfg.state(2).0 == 1, "the voter did not adopt the first candidate's term");
     if crashes {
         cfg.start_server(2);
-        cfg.open_link(1, 2);
     }
     let between = if crashes { "Server 2 then crashed and restarted. " } else { "" };
     cfg.tell(format!(
         "Server 0 was the first to ask server 2 for its vote in term 1. {between}Server 1 asked \
          it next, in the same term."
     ));
-    cfg.net().release(&second);
-    cfg.sleep_ms(ROUND_TRIP_MS).await;
-    cfg.require(cfg.state(1) != (1, true), "Server 1 became the leader with that vote.");
-    cfg.end("");
+    judge_second_vote(&cfg, [1, 2], 1).await;
 }
 
 /// Goal: a heartbeat is sent on time, even if the previous one has no reply yet (§5.2).
@@ -200,6 +238,10 @@ async fn heartbeats_do_not_wait_2a(sim: Sim) {
     let cfg = Config::for_script(&sim, 3);
     let [leader, followers @ ..] = cfg.roles().await;
     let state = cfg.state(leader);
+    cfg.require(
+        !cfg.within(TIMEOUT_MS, &|| cfg.state(leader) != state).await,
+        format!("Leader {leader} lost its role, although nothing had failed."),
+    );
     for follower in followers {
         let (end, before) = (cfg.endpoint_name(leader, follower), cfg.rpc_count(follower));
         cfg.net().hold_replies(&end);
@@ -207,7 +249,7 @@ async fn heartbeats_do_not_wait_2a(sim: Sim) {
         let has_elected = cfg.within(TIMEOUT_MS, &|| cfg.state(leader) != state).await;
         let requests = cfg.rpc_count(follower) - before;
         let ending = if has_elected { "before the leader lost its role" } else { "in 2.5 seconds" };
-        cfg.require(
+        cfg.require_rule(
             !has_elected && requests > 2,
             format!("Server {follower} received {requests} request(s) {ending}."),
         );
@@ -234,7 +276,8 @@ async fn new_leader_sends_no_burst_2a(sim: Sim) {
         cfg.tell(format!("Server {leader} was elected after some seconds as a follower."));
         cfg.sleep_ms(1000).await;
         let requests = cfg.rpc_count(follower) - before[follower];
-        cfg.require(
+        cfg.skip_unless(cfg.state(leader).1, "the new leader did not last for a second");
+        cfg.require_rule(
             requests <= REQUESTS_MAX,
             format!("In the next second, server {follower} received {requests} requests."),
         );
@@ -243,40 +286,34 @@ async fn new_leader_sends_no_burst_2a(sim: Sim) {
     cfg.require(false, "The leader was cut off, and the others elected none within five seconds.");
 }
 
-/// Lets servers 0 and 1 elect a leader, and server 2 reach the same term without hearing from it.
-/// Returns the leader, its follower, and the endpoint that holds server 2's request to the follower.
-async fn add_rival_of_leader(cfg: &Config) -> (usize, usize, String) {
-    let leader = || cfg.leader_of_latest_term(&[0, 1]);
-    for _ in 0..ELECTION_MS / RESTART_INTERVAL_MS {
-        cfg.start_server(2);
-        if cfg.within(RESTART_INTERVAL_MS, &|| leader().is_some()).await {
-            break;
-        }
-    }
-    cfg.require(leader().is_some(), "Servers 0 and 1 elected no leader within five seconds.");
-    let (leader, term) = leader().expect("there is a leader");
-    let end = hold_vote_request(cfg, [2, 1 - leader], term, &[]).await;
-    cfg.skip_if_no_attempt_succeeded((cfg.state(leader) == (term, true)).into());
-    (leader, 1 - leader, end)
+/// Lets servers 0 and 1 become candidates of term 1, and the earlier one win with the vote of
+/// server 2. Returns that leader and its rival, whose request to server 2 is still held back.
+async fn elect_one_of_two_candidates(cfg: &Config) -> [usize; 2] {
+    let rival = hold_vote_requests(cfg, &[0, 1], 2, 1, &[2]).await;
+    let leader = 1 - rival;
+    cfg.net().release(cfg.open_link(leader, 2));
+    let has_won = cfg.within(ROUND_TRIP_MS, &|| cfg.state(leader) == (1, true)).await;
+    cfg.skip_unless(has_won, "the first candidate gave up before a second one had its term");
+    [leader, rival]
 }
 
 /// Goal: a candidate follows the leader of its own term (Figure 2, *Candidates*).
-/// Method: a server that is cut off becomes a candidate in a term that has a leader. When it is
-/// connected again, that leader must keep its role.
+/// Method: one of two candidates wins. Once its heartbeats reach the other, that server must stay
+/// in its term.
 /// Error: only a newer term makes a candidate a follower, or resets its timer.
 async fn candidate_follows_leader_2a(sim: Sim) {
-    let cfg = Config::for_script(&sim, 3);
-    let (leader, _, end) = add_rival_of_leader(&cfg).await;
-    let (term, _) = cfg.state(leader);
-    cfg.net().lose_held(&end);
-    cfg.connect(2);
+    let cfg = isolated(&sim, 3);
+    let [leader, rival] = elect_one_of_two_candidates(&cfg).await;
+    cfg.open_link(leader, rival);
+    cfg.wait_for_request_to(rival).await;
+    cfg.skip_unless(cfg.state(rival).0 == 1, "no heartbeat reached the candidate in its term");
     cfg.tell(format!(
-        "Server 2 reached term {term} without hearing from server {leader}, which leads that \
-         term. Then it was connected, and nothing failed."
+        "Servers 0 and 1 were candidates of term 1. Server {leader} won, and its heartbeats \
+         reached server {rival}."
     ));
-    cfg.require(
-        !cfg.within(TIMEOUT_MS, &|| cfg.state(leader) != (term, true)).await,
-        format!("Server {leader} lost its role."),
+    cfg.require_rule(
+        !cfg.within(TIMEOUT_MS, &|| cfg.state(rival).0 > 1).await,
+        format!("Server {rival} began another term."),
     );
     cfg.end("");
 }
@@ -286,17 +323,15 @@ async fn candidate_follows_leader_2a(sim: Sim) {
 /// term asks for its vote, and must lose.
 /// Error: one function makes a server a follower, and always clears the vote.
 async fn follower_keeps_vote_2a(sim: Sim) {
-    let cfg = Config::for_script(&sim, 3);
-    let (leader, voter, end) = add_rival_of_leader(&cfg).await;
-    let (term, _) = cfg.state(leader);
+    let cfg = isolated(&sim, 3);
+    let [leader, rival] = elect_one_of_two_candidates(&cfg).await;
+    cfg.wait_for_request_to(2).await;
+    cfg.disconnect(leader);
     cfg.tell(format!(
-        "Server {leader} won term {term} with the vote of server {voter}, and sent it heartbeats. \
-         Then server 2 asked server {voter} for its vote in the same term."
+        "Server {leader} won term 1 with the vote of server 2, and sent it a heartbeat. Then \
+         server {rival} asked server 2 for its vote in the same term."
     ));
-    cfg.net().release(&end);
-    cfg.sleep_ms(ROUND_TRIP_MS).await;
-    cfg.require(cfg.state(2) != (term, true), "Server 2 became a second leader of that term.");
-    cfg.end("");
+    judge_second_vote(&cfg, [rival, 2], 1).await;
 }
 
 /// Goal: a lost leader is replaced within five seconds (§5.2).
@@ -308,7 +343,7 @@ async fn successor_is_elected_2a(sim: Sim) {
     cfg.disconnect(old);
     others.iter().for_each(|&i| cfg.net().hold_requests(cfg.endpoint_name(i, old)));
     cfg.tell(format!("Leader {old} was cut off, and calls to it hung."));
-    cfg.require(
+    cfg.require_rule(
         cfg.within(ELECTION_MS, &|| cfg.leader_of_latest_term(&others).is_some()).await,
         "The other two servers elected no leader within five seconds.",
     );
@@ -322,14 +357,15 @@ async fn newer_term_in_request_2a(sim: Sim) {
     let cfg = Config::for_script(&sim, 3);
     let [old, others @ ..] = cfg.roles().await;
     cfg.disconnect(old);
-    let [new, _] = cfg.roles_among(others).await;
-    let (term, _) = cfg.state(new);
+    let (new, term) = cfg.wait_for_leader_among(&others).await;
+    cfg.skip_unless(cfg.state(old).1, "the old leader stepped down before it had a successor");
     cfg.open_link(new, old);
+    cfg.wait_for_request_to(old).await;
     cfg.tell(format!(
         "Leader {old} was cut off, and server {new} won term {term}. Then the requests of server \
          {new} could reach server {old} again."
     ));
-    cfg.require(
+    cfg.require_rule(
         cfg.within(TIMEOUT_MS, &|| !cfg.state(old).1).await,
         format!("After 2.5 seconds, server {old} still says that it is the leader."),
     );
@@ -337,7 +373,7 @@ async fn newer_term_in_request_2a(sim: Sim) {
 }
 
 /// Goal: a vote counts only in the term in which it was requested (§5.2).
-/// Method: the only reply to a candidate of term 1 is held back until it has begun term 2.
+/// Method: the only reply to a candidate of term 1 is held back until it has begun term 2 or 3.
 /// Error: the candidate counts a vote without checking the term of its request.
 async fn vote_of_old_term_2a(sim: Sim) {
     let cfg = isolated(&sim, 3);
@@ -346,8 +382,13 @@ async fn vote_of_old_term_2a(sim: Sim) {
     cfg.net().hold_replies(&end);
     cfg.sleep_ms(ROUND_TRIP_MS).await;
     cfg.disconnect(0);
-    // With pre-vote, a server that is cut off begins no further term, so no vote can be too old.
-    cfg.within(TIMEOUT_MS, &|| cfg.state(0).0 > 1).await;
+    cfg.skip_unless(cfg.state(1).0 == 1, "the voter did not adopt the candidate's term");
+    let later = 2 + sim.variant(2) as Term;
+    cfg.within(ELECTION_MS, &|| cfg.state(0).0 >= later).await;
+    if cfg.state(0).0 == 1 {
+        // With pre-vote, a further term begins only with the consent of another server.
+        hold_vote_request(&cfg, [0, 2], 2, &[2]).await;
+    }
     cfg.tell(
         "Server 0 asked server 1 for its vote in term 1, and was cut off. The reply was delayed \
          until server 0 had begun another term.",
@@ -355,8 +396,8 @@ async fn vote_of_old_term_2a(sim: Sim) {
     cfg.net().release(&end);
     cfg.sleep_ms(ROUND_TRIP_MS).await;
     let (term, leads) = cfg.state(0);
-    cfg.require(
-        !leads || term == 1,
+    cfg.require_rule(
+        !leads,
         format!("Server 0 became the leader of term {term}, in which nobody else voted for it."),
     );
     cfg.end("");
@@ -373,13 +414,16 @@ async fn old_leader_is_ignored_2a(sim: Sim) {
     let [new, follower] = cfg.roles_among(others).await;
     cfg.disconnect(new);
     cfg.net().hold_replies(cfg.open_link(old, follower));
-    let end = record_requests(&cfg, follower, new);
+    let end = cfg.record_requests(follower, new);
     cfg.tell(format!(
         "Server {new} replaced leader {old}, and was cut off. Server {follower} could then hear \
          only from server {old}, whose term is over."
     ));
-    cfg.require(
-        cfg.within(ELECTION_MS, &|| cfg.net().kept(&end) > 0).await,
+    cfg.wait_for_request_to(follower).await;
+    let has_asked = cfg.within(ELECTION_MS, &|| cfg.net().kept(&end) > 0).await;
+    cfg.skip_unless(cfg.state(old).1, "the old leader stepped down without any reply");
+    cfg.require_rule(
+        has_asked,
         format!("Server {follower} asked for no vote within five seconds."),
     );
     cfg.end("");

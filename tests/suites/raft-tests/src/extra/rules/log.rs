@@ -4,7 +4,9 @@ use simulator::{Case, Sim, cases};
 
 use crate::{
     config::Config,
-    script::{CATCH_UP_MS, COMMIT_MS, HEARTBEAT_MS, TIMEOUT_MS},
+    script::{
+        CATCH_UP_MS, COMMIT_MS, ELECTION_MS, HEARTBEAT_MS, POLL_MS, ROUND_TRIP_MS, TIMEOUT_MS,
+    },
     snapshot_stage::{LARGE_PAYLOAD_BYTES, large_command},
 };
 
@@ -23,6 +25,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "2B" Extra "TestOlderLogLoses2B" older_log_loses_2b "Test (2B): a candidate's log is longer but older";
     "2B" Extra "TestNewerLogWins2B" newer_log_wins_2b "Test (2B): a candidate's log is shorter but newer";
     "2B" Extra "TestMissedEntries2B" follower_gets_missed_entries_2b "Test (2B): a new leader finds a follower behind";
+    "2B" Extra "TestRefusedEntries2B" rejected_request_resets_timer_2b "Test (2B): a refused AppendEntries still resets the election timer";
     "2B" Extra "TestConflictReplaced2B" conflict_is_replaced_2b "Test (2B): an old leader's entries are replaced";
     "2B" Extra "TestCommitLimit2B" commit_stops_at_request_2b "Test (2B): a heartbeat reaches a conflicting log";
 };
@@ -40,7 +43,9 @@ async fn leader_accepts_commands_2b(sim: Sim) {
         ));
         let expected = (index, term, true);
         let found = cfg.start_on(leader, 100 + index).expect("the leader is running");
-        cfg.require(found == expected, format!("`start` returned {found:?}, not {expected:?}."));
+        let outcome = format!("`start` returned {found:?}, not {expected:?}.");
+        cfg.require_rule(found.0 == index && found.2, &outcome);
+        cfg.require(found == expected, outcome);
     }
     cfg.end("");
 }
@@ -54,7 +59,7 @@ async fn others_refuse_commands_2b(sim: Sim) {
     for situation in ["was a follower", "had been cut off for 2.5 seconds"] {
         cfg.tell(format!("Server {server} {situation}, and was given a command."));
         let accepts = matches!(cfg.start_on(server, 101), Some((_, _, true)));
-        cfg.require(!accepts, "Its `start` accepted the command.");
+        cfg.require_rule(!accepts, "Its `start` accepted the command.");
         cfg.disconnect(server);
         cfg.sleep_ms(TIMEOUT_MS).await;
     }
@@ -62,26 +67,33 @@ async fn others_refuse_commands_2b(sim: Sim) {
 }
 
 /// Goal: the leader delivers a command once a majority has stored it, and no sooner (§5.3).
-/// Method: the leader and one follower must commit a command within two seconds. Then the leader is
-/// cut off and gets another command, which it must not deliver.
+/// Method: a bare majority of three, four or five servers must commit a command within two seconds.
+/// Then the leader loses another follower and gets a command, which it must not deliver.
 /// Error: the replies do not advance the commit index, or nothing sends on the apply channel.
 async fn leader_commits_command_2b(sim: Sim) {
-    let cfg = Config::for_script(&sim, 3);
-    let [leader, follower, away] = cfg.roles().await;
-    cfg.disconnect(away);
-    cfg.tell(format!("Leader {leader} could reach server {follower}, and was given a command."));
-    cfg.commit_on(&[leader], 101.into()).await;
-    cfg.disconnect(leader);
+    let servers = 3 + sim.variant(3);
+    let (cfg, majority) = (Config::for_script(&sim, servers), servers / 2 + 1);
+    let leader = cfg.lasting_leader(&Vec::from_iter(0..servers)).await;
+    (majority..servers).for_each(|k| cfg.disconnect(leader + k));
+    let index = cfg.submit(leader, 101);
+    cfg.tell(format!(
+        "Leader {leader} got a command while {majority} of {servers} servers were connected."
+    ));
+    cfg.judge_delivery(&[leader], index, COMMIT_MS).await;
+    cfg.disconnect(leader + 1);
     let index = cfg.submit(leader, 102);
-    cfg.tell(format!("Leader {leader} was cut off, and appended entry {index}."));
+    cfg.tell(format!(
+        "Leader {leader} appended entry {index}, which only {} of {servers} servers could store.",
+        majority - 1
+    ));
     cfg.sleep_ms(HEARTBEAT_MS).await;
-    cfg.require(cfg.applied(leader) < index, "It delivered the entry, which no other server has.");
+    cfg.require_rule(cfg.applied(leader) < index, "It delivered the entry.");
     cfg.end("");
 }
 
 /// Lets both followers receive entry 1 while their replies are lost, and cuts the leader off.
-/// Returns the old and the new leader.
-async fn replace_leader_before_commit(cfg: &Config) -> [usize; 2] {
+/// Returns the new leader.
+async fn replace_leader_before_commit(cfg: &Config) -> usize {
     let [old, others @ ..] = cfg.roles().await;
     cfg.submit(old, 101);
     for _ in 0..2 {
@@ -89,13 +101,17 @@ async fn replace_leader_before_commit(cfg: &Config) -> [usize; 2] {
             cfg.net().lose_held(&end);
             cfg.net().hold_replies(&end);
         }
+        cfg.wait_for_request_to(others[0]).await;
         cfg.sleep_ms(HEARTBEAT_MS / 2).await;
     }
     cfg.disconnect(old);
     cfg.tell(format!(
         "Leader {old} sent entry 1, but all replies were lost, and then it was cut off."
     ));
-    [old, cfg.roles_among(others).await[0]]
+    for i in 0..3 {
+        cfg.require(cfg.applied(i) == 0, format!("Server {i} had already delivered the entry."));
+    }
+    cfg.roles_among(others).await[0]
 }
 
 /// Goal: a request that arrives twice adds its entries once (Figure 2, AppendEntries 4).
@@ -104,10 +120,11 @@ async fn replace_leader_before_commit(cfg: &Config) -> [usize; 2] {
 /// Error: the follower appends all entries at the end of its log.
 async fn repeated_request_2b(sim: Sim) {
     let cfg = Config::for_script(&sim, 3);
-    let [_, new] = replace_leader_before_commit(&cfg).await;
+    let new = replace_leader_before_commit(&cfg).await;
     let index = cfg.submit(new, 102);
-    cfg.require(
-        index <= 2,
+    cfg.skip_unless(index > 1, "the followers did not store the entry");
+    cfg.require_rule(
+        index == 2,
         format!("Its successor, server {new}, gave the second command index {index}, not 2."),
     );
     cfg.end("");
@@ -124,6 +141,7 @@ async fn log_grows_before_reply_2b(sim: Sim) {
     cfg.net().hold_replies(&end);
     cfg.submit(leader, 101);
     cfg.wait_for_request_to(follower).await;
+    cfg.require(cfg.applied(leader) == 0, "The leader delivered entry 1 without any reply.");
     cfg.disconnect(leader);
     cfg.submit(leader, 102);
     cfg.tell(format!(
@@ -132,7 +150,8 @@ async fn log_grows_before_reply_2b(sim: Sim) {
     ));
     cfg.net().release(&end);
     cfg.sleep_ms(HEARTBEAT_MS).await;
-    cfg.require(cfg.applied(leader) < 2, "It delivered entry 2, which no other server has.");
+    cfg.skip_unless(cfg.applied(leader) > 0, "the delayed reply committed no entry");
+    cfg.require_rule(cfg.applied(leader) < 2, "It delivered entry 2, which no other server has.");
     cfg.end("");
 }
 
@@ -149,7 +168,7 @@ async fn entry_is_sent_once_2b(sim: Sim) {
     let before = cfg.net().total_bytes();
     cfg.sleep_ms(1000).await;
     let bytes = cfg.net().total_bytes() - before;
-    cfg.require(
+    cfg.require_rule(
         bytes < COMMAND_BYTES as u64,
         format!("The idle servers sent another {} kB in one second.", bytes / 1000),
     );
@@ -162,17 +181,18 @@ async fn entry_is_sent_once_2b(sim: Sim) {
 /// Error: the leader counts the copies of an entry without checking its term.
 async fn old_entry_waits_2b(sim: Sim) {
     let cfg = Config::for_script(&sim, 3);
-    let [_, new] = replace_leader_before_commit(&cfg).await;
+    let new = replace_leader_before_commit(&cfg).await;
     cfg.sleep_ms(HEARTBEAT_MS).await;
     if cfg.shared.cluster.has_entries_without_commands() {
         sim.skip("your leaders append no-op entries, which this lab does not allow");
     }
-    cfg.require(
+    cfg.require_rule(
         cfg.applied(new) == 0,
         format!("Server {new} won a later term, and delivered entry 1 without a new command."),
     );
     cfg.tell(format!("Leader {new} inherited an uncommitted entry, and was given a command."));
-    cfg.commit_on(&[new], 102.into()).await;
+    let index = cfg.commit_on(&[new], 102.into()).await;
+    cfg.skip_unless(index > 1, "the followers did not store the entry");
     cfg.end("");
 }
 
@@ -183,6 +203,7 @@ async fn old_entry_waits_2b(sim: Sim) {
 async fn busy_service_of_leader_2b(sim: Sim) {
     let cfg = Config::for_script(&sim, 3);
     let [leader, ..] = cfg.roles().await;
+    cfg.commit_on(&[leader], 100.into()).await;
     cfg.set_busy_service(Some(leader));
     for commands in [101..=101, 102..=103] {
         for command in commands {
@@ -191,11 +212,12 @@ async fn busy_service_of_leader_2b(sim: Sim) {
         cfg.sleep_ms(HEARTBEAT_MS / 2).await;
     }
     cfg.tell(format!(
-        "The service of leader {leader} was busy while entries 1 to 3 were replicated. Then it \
+        "The service of leader {leader} was busy while entries 2 to 4 were replicated. Then it \
          was free again, and no command followed."
     ));
     cfg.set_busy_service(None);
-    cfg.require_delivery(&[leader], 3, COMMIT_MS).await;
+    let _judging = sim.judge_rule().with_safety_violations();
+    cfg.require_delivery(&[leader], 4, COMMIT_MS).await;
     cfg.end("");
 }
 
@@ -204,12 +226,14 @@ async fn busy_service_of_leader_2b(sim: Sim) {
 /// Error: heartbeats do not carry the commit index.
 async fn followers_deliver_2b(sim: Sim) {
     let cfg = Config::for_script(&sim, 3);
-    let all @ [leader, ..] = cfg.roles().await;
-    cfg.tell(format!("Leader {leader} was given one command, and no message was lost."));
-    cfg.commit_on(&all, 101.into()).await;
-    cfg.tell(format!("Leader {leader} was given entries 2 and 3, and no message was lost."));
-    cfg.submit(leader, 102);
-    cfg.commit_on(&all, 103.into()).await;
+    let [leader, followers @ ..] = cfg.roles().await;
+    for count in [1, 2] {
+        cfg.tell_preparing();
+        let last = cfg.submit_many(leader, 100 * count, count);
+        cfg.require_delivery(&[leader], last, COMMIT_MS).await;
+        cfg.tell(format!("Leader {leader} delivered entry {last}, and no message was lost."));
+        cfg.judge_delivery(&followers, last, COMMIT_MS).await;
+    }
     cfg.end("");
 }
 
@@ -222,25 +246,34 @@ async fn followers_wait_for_commit_2b(sim: Sim) {
     away.into_iter().for_each(|i| cfg.disconnect(i));
     cfg.submit(leader, 101);
     cfg.tell(format!("Of five servers, only {leader} and {follower} could get entry 1."));
+    cfg.wait_for_request_to(follower).await;
     cfg.sleep_ms(HEARTBEAT_MS).await;
-    cfg.require(cfg.applied(follower) == 0, format!("Follower {follower} delivered it."));
+    cfg.require(cfg.applied(leader) == 0, format!("Leader {leader} delivered it."));
+    cfg.require_rule(cfg.applied(follower) == 0, format!("Follower {follower} delivered it."));
     cfg.end("");
 }
 
-/// Lets `candidate`, which is cut off, ask `voter`, and checks that it wins no election. At first
-/// `leader` keeps the voter's term low. Then it is cut off, because a voter may ignore candidates
-/// while it hears from a leader.
-pub(super) async fn check_candidate_loses(cfg: &Config, [leader, voter, candidate]: [usize; 3]) {
+/// Lets `candidate`, which is cut off, ask `voter`, and returns whether it wins an election. At
+/// first `leader` keeps the voter's term low. Then it is cut off, because a voter may ignore
+/// candidates while it hears from a leader.
+pub(super) async fn wins_vote(cfg: &Config, [leader, voter, candidate]: [usize; 3]) -> bool {
     let before = cfg.state(candidate);
     let wins = || matches!(cfg.state(candidate), now @ (_, true) if now != before);
     cfg.open_link(candidate, voter);
-    for _ in 0..2 {
-        cfg.require(
-            !cfg.within(TIMEOUT_MS, &wins).await,
-            format!("Server {candidate} became the leader with the vote of server {voter}."),
-        );
-        cfg.disconnect(leader);
-    }
+    cfg.within(TIMEOUT_MS, &wins).await;
+    cfg.disconnect(leader);
+    let requests = cfg.rpc_count(voter);
+    let has_won = cfg.within(ELECTION_MS, &wins).await;
+    cfg.skip_unless(has_won || cfg.rpc_count(voter) > requests, "the candidate asked for no vote");
+    has_won
+}
+
+/// Ends a test whose rule is broken if the candidate of [`wins_vote`] wins.
+pub(super) async fn check_candidate_loses(cfg: &Config, all @ [_, voter, candidate]: [usize; 3]) {
+    cfg.require_rule(
+        !wins_vote(cfg, all).await,
+        format!("Server {candidate} became the leader with the vote of server {voter}."),
+    );
     cfg.end("");
 }
 
@@ -257,29 +290,52 @@ async fn shorter_log_loses_2b(sim: Sim) {
     check_candidate_loses(&cfg, all).await;
 }
 
-/// Cuts the leader off with two entries of its own, and lets the others commit `commands`. Returns
-/// the new leader, its follower, and the old leader.
-async fn let_logs_diverge(cfg: &Config, commands: &[u64]) -> [usize; 3] {
+/// Cuts the leader off with `count` entries of its own, the commands from 101 on. Returns the new
+/// leader, its follower, and the old leader.
+pub(super) async fn let_logs_diverge(cfg: &Config, count: u64) -> [usize; 3] {
     let [old, others @ ..] = cfg.roles().await;
     cfg.disconnect(old);
-    cfg.submit(old, 101);
-    cfg.submit(old, 102);
+    cfg.submit_many(old, 101, count);
     let [new, follower] = cfg.roles_among(others).await;
-    for &command in commands {
-        cfg.commit_on(&[new, follower], command.into()).await;
-    }
     [new, follower, old]
 }
 
+/// Lets an old leader with `stale` entries meet a server with `newer` entries of a later term. None
+/// of them is committed. Returns the leader of that term, which is cut off, that server, and the
+/// old leader. `before` is the beginning of the story.
+pub(super) async fn connect_conflicting_logs(
+    cfg: &Config,
+    [stale, newer]: [u64; 2],
+    before: &str,
+) -> [usize; 3] {
+    let all @ [new, other, old] = let_logs_diverge(cfg, stale).await;
+    cfg.net().hold_replies(cfg.endpoint_name(new, other));
+    cfg.submit_many(new, 201, newer);
+    cfg.sleep_ms(HEARTBEAT_MS).await;
+    cfg.disconnect(new);
+    cfg.connect(old);
+    cfg.tell(format!(
+        "{before}Leader {old} was cut off, and appended {stale} command(s) from 101 on. Its \
+         successor sent server {other} {newer} command(s) from 201 on instead. Then only servers \
+         {old} and {other} were connected."
+    ));
+    all
+}
+
+/// The reason for a skip if the old leader of [`connect_conflicting_logs`] wins.
+pub(super) const OLD_LEADER_WON: &str = "the server with the older entries won the election";
+
 /// Goal: the last term decides which log is more up to date, before the length does (§5.4.1).
-/// Method: an old leader with two uncommitted entries asks a server that has one newer entry.
+/// Method: an old leader with one to three uncommitted entries asks a server with two newer ones.
 /// Error: RequestVote compares only the lengths of the logs.
 async fn older_log_loses_2b(sim: Sim) {
     let cfg = Config::for_script(&sim, 3);
-    let all @ [new, voter, old] = let_logs_diverge(&cfg, &[201]).await;
+    let stale = 1 + sim.variant(3) as u64;
+    let all @ [new, voter, old] = let_logs_diverge(&cfg, stale).await;
+    cfg.require_delivery(&[new, voter], cfg.submit_many(new, 201, 2), COMMIT_MS).await;
     cfg.tell(format!(
-        "Leader {old} was cut off, and appended two entries. Servers {new} and {voter} committed \
-         one entry of a later term."
+        "Leader {old} was cut off, and appended {stale} command(s). Servers {new} and {voter} \
+         committed two entries of a later term."
     ));
     check_candidate_loses(&cfg, all).await;
 }
@@ -290,82 +346,134 @@ async fn older_log_loses_2b(sim: Sim) {
 /// Error: RequestVote requires both the last term and the last index to be at least its own.
 async fn newer_log_wins_2b(sim: Sim) {
     let cfg = Config::for_script(&sim, 3);
-    let [new, follower, old] = let_logs_diverge(&cfg, &[]).await;
-    let (term, _) = cfg.state(new);
-    cfg.net().hold_replies(cfg.endpoint_name(new, follower));
-    cfg.submit(new, 201);
-    cfg.sleep_ms(HEARTBEAT_MS).await;
-    cfg.disconnect(new);
-    cfg.connect(old);
-    cfg.tell(format!(
-        "Leader {old} was cut off, and appended two entries. Its successor got one command while \
-         it was connected to server {follower}. Then only servers {old} and {follower} were connected."
-    ));
-    let has_won = |i| matches!(cfg.state(i), (now, true) if now > term);
-    cfg.require(
-        cfg.within(CATCH_UP_MS, &|| has_won(follower) || has_won(old)).await,
-        "Neither won an election within ten seconds.",
-    );
+    let [_, other, old] = connect_conflicting_logs(&cfg, [2, 1], "").await;
+    let (leader, before) = (|| cfg.leader_of_latest_term(&[other, old]), cfg.rpc_count(old));
+    let has_leader = cfg.within(CATCH_UP_MS, &|| leader().is_some()).await;
+    cfg.skip_unless(leader().is_none_or(|(i, _)| i == other), OLD_LEADER_WON);
+    cfg.require(cfg.rpc_count(old) > before, format!("Server {other} asked for no vote."));
+    cfg.require_rule(has_leader, "Neither won an election within ten seconds.");
     cfg.end("");
 }
 
 /// Goal: a leader finds out where a follower's log ends, and sends the rest (§5.3).
-/// Method: a follower misses two entries. It returns under a new leader, which gets no command.
+/// Method: a follower misses some entries. It returns under a new leader, which gets no command.
 /// Error: heartbeats are accepted without the check of the previous entry, or the leader does not
 /// lower `next_index`.
 async fn follower_gets_missed_entries_2b(sim: Sim) {
     let cfg = Config::for_script(&sim, 3);
-    let [old, other, behind] = cfg.roles().await;
+    let all @ [old, other, behind] = cfg.roles().await;
+    let (shared, missed) = [(0, 1), (0, 2), (1, 1), (2, 5)][sim.variant(4)];
+    cfg.require_delivery(&all, cfg.submit_many(old, 1, shared), COMMIT_MS).await;
     cfg.disconnect(behind);
-    cfg.submit(old, 101);
-    cfg.commit_on(&[old, other], 102.into()).await;
+    let last = cfg.submit_many(old, 101, missed);
+    cfg.require_delivery(&[old, other], last, COMMIT_MS).await;
     cfg.disconnect(old);
     cfg.connect(behind);
     cfg.tell(format!(
-        "Server {behind} missed entries 1 and 2. Then leader {old} was cut off, and server \
-         {behind} was connected to server {other}, which has delivered both."
+        "Server {behind} missed the last {missed} of {last} command(s). Then leader {old} was cut \
+         off, and server {behind} was connected to server {other}, which has delivered them all."
     ));
-    cfg.require_delivery(&[behind], 2, CATCH_UP_MS).await;
+    let [leader, _] = cfg.roles_among([other, behind]).await;
+    cfg.require(leader == other, format!("Server {behind} became the leader."));
+    cfg.judge_delivery(&[behind], last, CATCH_UP_MS).await;
     cfg.end("");
 }
 
-/// Goal: a follower replaces the entries that conflict with the leader's (Figure 2, AppendEntries 2
-/// and 3).
-/// Method: an old leader returns with two uncommitted entries, where a new leader has two others.
-/// Error: the follower does not compare terms, so it keeps and delivers its own entries.
+/// Goal: a request from the current leader resets the election timer, whether or not its entries
+/// match the log (Figure 2, *Followers*; §5.2).
+/// Method: one of five servers starts late, and lacks the last entry of a new leader. All its
+/// replies are lost, and it must not start an election.
+/// Error: only a request that matches the log resets the timer.
+async fn rejected_request_resets_timer_2b(sim: Sim) {
+    let (cfg, behind) = (Config::for_script(&sim, 5), 4);
+    cfg.crash(behind);
+    let all @ [old, others @ ..] = cfg.roles_among([0, 1, 2, 3]).await;
+    cfg.commit_on(&all, 101.into()).await;
+    cfg.disconnect(old);
+    let [leader, ..] = cfg.roles_among(others).await;
+    cfg.start_server(behind);
+    cfg.net().hold_replies(cfg.open_link(leader, behind));
+    cfg.wait_for_request_to(behind).await;
+    cfg.tell(format!("Server {behind} lacked the last entry of the new leader {leader}, and its replies were lost."));
+    check_requests_reset_timer(&cfg, [leader, behind]).await;
+}
+
+/// Loses the replies of `follower`, so that `leader` repeats its request. The test's rule is broken
+/// if the follower asks for a vote just after such a request.
+pub(super) async fn check_requests_reset_timer(cfg: &Config, [leader, follower]: [usize; 2]) {
+    /// No election timeout is this short, because a heartbeat comes only every 100 ms.
+    const QUIET_MS_MIN: u64 = 120;
+    // A reply may be a request of its own, so only a request to a third server shows an election.
+    let third = (0..3).find(|&i| i != leader && i != follower).expect("there are three servers");
+    let (end, own) = (cfg.endpoint_name(leader, follower), cfg.record_requests(follower, third));
+    let (mut received, mut quiet_ms) = (cfg.rpc_count(follower), 0);
+    for elapsed in (0..TIMEOUT_MS).step_by(POLL_MS as usize) {
+        if elapsed.is_multiple_of(ROUND_TRIP_MS) {
+            cfg.net().lose_held(&end);
+            cfg.net().hold_replies(&end);
+        }
+        // A request counts only from the next poll on, because it may have crossed the follower's.
+        let count = cfg.rpc_count(follower);
+        cfg.sleep_ms(POLL_MS).await;
+        if cfg.net().kept(&own) > 0 {
+            cfg.skip_unless(
+                quiet_ms < QUIET_MS_MIN,
+                "the leader did not repeat its request in time",
+            );
+            break;
+        }
+        quiet_ms = if count > received { 0 } else { quiet_ms + POLL_MS };
+        received = count;
+    }
+    cfg.require_rule(
+        cfg.net().kept(&own) == 0,
+        "It started an election, although the leader's requests kept arriving.",
+    );
+    cfg.end("");
+}
+
+/// Goal: a follower deletes a conflicting entry and all that follow (Figure 2, AppendEntries 3).
+/// Method: an old leader returns with a shorter, equal or longer log, and helps to commit a command.
+/// It must deliver none of its own entries, and then refuse a candidate that lacks that command.
+/// Error: the follower does not compare terms, or overwrites entries and keeps the rest of its log.
 async fn conflict_is_replaced_2b(sim: Sim) {
-    check_conflict_is_replaced(&Config::for_script(&sim, 3), "").await;
-}
-
-/// Lets an old leader return to a leader that must back up over its entries. `before` is the
-/// beginning of the story.
-pub(super) async fn check_conflict_is_replaced(cfg: &Config, before: &str) {
-    let [new, other, old] = let_logs_diverge(cfg, &[201, 202]).await;
-    cfg.disconnect(new);
-    cfg.connect(old);
+    let cfg = Config::for_script(&sim, 3);
+    let stale = [1, 2, 6][sim.variant(3)];
+    let [new, other, old] = connect_conflicting_logs(&cfg, [stale, 2], "").await;
+    cfg.skip_unless(cfg.roles_among([old, other]).await[0] == other, OLD_LEADER_WON);
+    cfg.judge_safety_of_agreement(sim.judge_rule(), 301, 2).await;
+    let last = cfg.applied(old);
+    if stale <= last {
+        return cfg.end("");
+    }
     cfg.tell(format!(
-        "{before}Leader {old} was cut off, and appended the commands 101 and 102. The others \
-         committed 201 and 202 instead. Server {old} was then connected to server {other}."
+        "Server {old} had {stale} uncommitted entries of an old term, and then delivered {last} \
+         newer entries in their place. Server {new} lacks the last of those, so its log is more up \
+         to date only than a log that still ends in the old term."
     ));
-    cfg.roles_among([old, other]).await;
-    cfg.one(301, 2, true).await;
-    cfg.end("");
+    check_candidate_loses(&cfg, [other, old, new]).await;
 }
 
 /// Goal: a follower commits no further than the last entry of a request (Figure 2, AppendEntries 5).
-/// Method: an old leader has an uncommitted entry where the others have committed a large one. Only
-/// requests without that large entry reach it, if the leader sends any.
+/// Method: an old leader has an uncommitted entry where the others have committed a large one. The
+/// requests that are too small for that entry reach it first, if there are any, and then all. It
+/// must learn of the commit, and deliver the leader's entry.
 /// Error: the commit index is limited by the end of the follower's log instead.
 async fn commit_stops_at_request_2b(sim: Sim) {
     let cfg = Config::for_script(&sim, 3);
-    let [new, follower, old] = let_logs_diverge(&cfg, &[]).await;
+    let [new, follower, old] = let_logs_diverge(&cfg, 2).await;
     cfg.commit_on(&[new, follower], large_command(LARGE_PAYLOAD_BYTES)).await;
     let end = cfg.open_link(new, old);
     cfg.net().keep_requests_from(&end, LARGE_PAYLOAD_BYTES);
     cfg.tell(format!(
         "Leader {old} was cut off, and appended the command 101 as entry 1. Its successor {new} \
-         committed another entry 1. Only requests without that entry reached server {old}."
+         committed another entry 1. Requests with that entry to server {old} were lost at first."
     ));
+    let judging = sim.judge_rule().with_safety_violations();
     cfg.sleep_ms(2 * HEARTBEAT_MS).await;
+    drop(judging);
+    cfg.net().keep_no_requests(&end);
+    cfg.connect(old);
+    cfg.require_delivery(&[old], 1, CATCH_UP_MS).await;
     cfg.end("");
 }

@@ -2,7 +2,8 @@
 //!
 //! A check brings about one situation, and needs only the work up to its milestone. It observes
 //! `get_state`, `start`, the apply channel, the storage, and the number and size of messages. It
-//! never reads a message.
+//! never reads a message. It judges its rule only after it has seen that situation, and relies on
+//! the earlier rules, which `make next` reports first.
 
 pub(super) mod election;
 pub(super) mod log;

@@ -5,10 +5,10 @@ use std::time::Duration;
 use simulator::{Case, Sim, cases};
 use tokio::time::Instant;
 
-use super::election::{check_second_candidate_loses, hold_vote_request};
+use super::election::{check_second_candidate_loses, hold_vote_request, judge_second_vote};
 use crate::{
     config::Config,
-    script::{CATCH_UP_MS, COMMIT_MS, HEARTBEAT_MS, ROUND_TRIP_MS},
+    script::{CATCH_UP_MS, COMMIT_MS, ELECTION_MS, ROUND_TRIP_MS},
 };
 
 pub(crate) const CASES: &[Case] = cases! {
@@ -34,7 +34,7 @@ async fn term_survives_crash_2c(sim: Sim) {
     cfg.sleep_ms(ROUND_TRIP_MS).await;
     for i in all {
         let (found, _) = cfg.state(i);
-        cfg.require(found >= term, format!("Server {i} was back in term {found}."));
+        cfg.require_rule(found >= term, format!("Server {i} was back in term {found}."));
     }
     cfg.end("");
 }
@@ -55,7 +55,7 @@ async fn restarted_server_delivers_again_2c(sim: Sim) {
     cfg.commit_on(&all, 101.into()).await;
     cfg.restart(leader);
     cfg.tell(format!("Server {leader} delivered entry 1, crashed and restarted."));
-    cfg.one(102, 3, true).await;
+    cfg.judge_safety_of_agreement(sim.judge_rule(), 102, 3).await;
     cfg.end("");
 }
 
@@ -92,7 +92,7 @@ async fn check_entry_survives_crash(sim: &Sim, leader_crashes: bool) {
         "Leader {leader} committed the command 101 as entry 1, together with server {follower}. \
          Server {crashed} crashed at once, and went on with server {behind}, which lacks the entry."
     ));
-    cfg.one(102, 2, true).await;
+    cfg.judge_survival_of_entry([crashed, behind], 1).await;
     cfg.end("");
 }
 
@@ -105,29 +105,31 @@ async fn vote_without_new_term_is_saved_2c(sim: Sim) {
     let [voter, first, second] = cfg.roles().await;
     let (term, net) = (cfg.state(voter).0 + 1, cfg.net());
     cfg.disconnect(first);
-    let early = hold_vote_request(&cfg, [first, voter], term, &[]).await;
+    net.hold_requests(cfg.open_link(first, voter));
+    // A leader refuses pre-votes. A voter that restarts grants them, and learns of the term when its
+    // own pre-vote is refused.
+    let has_pre_vote = !cfg.within(ELECTION_MS, &|| cfg.state(first).0 >= term).await;
+    let waiting = Vec::from_iter(has_pre_vote.then_some(voter));
+    let early = hold_vote_request(&cfg, [first, voter], term, &waiting).await;
     net.keep_requests(&early, 0);
     net.release(&early);
+    cfg.sleep_ms(ROUND_TRIP_MS).await;
     cfg.disconnect(second);
-    hold_vote_request(&cfg, [second, voter], term, &[]).await;
+    hold_vote_request(&cfg, [second, voter], term, &waiting).await;
+    cfg.skip_unless(has_pre_vote || cfg.state(voter).1, "the old leader stepped down by itself");
     cfg.open_link(voter, second);
-    cfg.within(HEARTBEAT_MS, &|| cfg.state(voter).0 >= term).await;
-    cfg.skip_if_no_attempt_succeeded(net.kept(&early));
+    cfg.within(ELECTION_MS, &|| cfg.state(voter).0 >= term).await;
+    let is_arranged = cfg.state(voter).0 == term && net.kept(&early) > 0;
+    cfg.skip_unless(is_arranged, "the voter did not learn of the term before it was asked");
     net.deliver_kept_all_the_same(&early, 1);
     cfg.sleep_ms(ROUND_TRIP_MS).await;
     cfg.start_server(voter);
     cfg.tell(format!(
-        "Server {voter} could learn of term {term} from a reply. Server {first} was the first to \
+        "Server {voter} learned of term {term} from a reply. Server {first} was the first to \
          ask it for its vote in that term. It then crashed and restarted, and server {second} \
          asked it next."
     ));
-    net.release(cfg.open_link(second, voter));
-    cfg.sleep_ms(ROUND_TRIP_MS).await;
-    cfg.require(
-        cfg.state(second) != (term, true),
-        format!("Server {second} became the leader with that vote."),
-    );
-    cfg.end("");
+    judge_second_vote(&cfg, [second, voter], term).await;
 }
 
 /// Goal: one rejection lets the leader back up over many entries (end of §5.3).
@@ -152,6 +154,7 @@ async fn long_conflict_is_skipped_2c(sim: Sim) {
     cfg.one(cfg.random_command(), 2, true).await;
     let (start, before) = (Instant::now(), cfg.rpc_count(old));
     cfg.connect(old);
+    let _judging = sim.judge_rule();
     while cfg.n_committed(first_conflict).0 < 3 {
         let (elapsed, requests) = (start.elapsed(), cfg.rpc_count(old) - before);
         if elapsed > Duration::from_millis(CATCH_UP_MS) || requests > REQUESTS_MAX {
