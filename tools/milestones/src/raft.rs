@@ -12,21 +12,21 @@ pub(crate) const ELECTION: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "starts-election",
-                purpose: Purpose::Safety,
-                statement: "A server that hears from no leader begins the next term and asks all \
+                purpose: Purpose::Progress,
+                statement: "A server that hears from no leader starts an election, and asks all \
                             others for their votes.",
                 tests: &["TestAsksForVotes"],
             },
             Rule {
                 id: "asks-all-at-once",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A candidate does not wait for one reply before it asks the next \
                             server.",
                 tests: &["TestAsksAllAtOnce"],
             },
             Rule {
                 id: "random-timeouts",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "Election timeouts are random.",
                 tests: &["TestRandomTimeouts"],
             },
@@ -46,15 +46,16 @@ pub(crate) const ELECTION: &[Milestone] = &[
             },
             Rule {
                 id: "majority-elects",
-                purpose: Purpose::Safety,
-                statement: "A server that sees a newer term adopts it and may vote again, so any \
-                            connected majority elects a leader.",
+                purpose: Purpose::Progress,
+                statement: "Any connected majority elects a leader, even if all its servers have \
+                            voted before.",
                 tests: &["TestMajorityElects"],
             },
             Rule {
                 id: "one-vote-per-term",
                 purpose: Purpose::Safety,
-                statement: "A server votes for at most one candidate per term.",
+                statement: "A server votes for at most one candidate per term, and a refusal does \
+                            not count as a vote.",
                 tests: &["TestOneVotePerTerm"],
             },
         ],
@@ -68,27 +69,27 @@ pub(crate) const ELECTION: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "heartbeats-prevent-elections",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "While nothing fails, heartbeats keep every server from starting an \
                             election.",
                 tests: &["TestQuietLeader"],
             },
             Rule {
                 id: "heartbeats-do-not-wait",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "The leader sends the next heartbeat even if the previous one has no \
                             reply yet.",
                 tests: &["TestUnansweredHeartbeat"],
             },
             Rule {
                 id: "ten-heartbeats-per-second",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "The leader sends each server at most ten heartbeats per second.",
                 tests: &["TestHeartbeatRate"],
             },
             Rule {
                 id: "candidate-follows-leader",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A candidate that hears from the leader of its term becomes a follower.",
                 tests: &["TestCandidateFollows"],
             },
@@ -109,7 +110,7 @@ pub(crate) const ELECTION: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "successor-does-not-wait",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "The others elect a successor without waiting for calls to the lost \
                             leader.",
                 tests: &["TestSuccessor"],
@@ -117,12 +118,12 @@ pub(crate) const ELECTION: &[Milestone] = &[
             Rule {
                 id: "newer-term-in-request",
                 purpose: Purpose::Safety,
-                statement: "A leader steps down when a request has a newer term.",
+                statement: "A leader steps down when it hears from the leader of a newer term.",
                 tests: &["TestNewerTermInRequest"],
             },
             Rule {
                 id: "newer-term-in-reply",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A leader steps down when a reply has a newer term.",
                 tests: &["TestNewerTermInAppendReply"],
             },
@@ -142,19 +143,19 @@ pub(crate) const ELECTION: &[Milestone] = &[
             },
             Rule {
                 id: "granted-vote-resets-timer",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "Granting a vote resets the election timer.",
                 tests: &["TestVotePutsElectionOff"],
             },
             Rule {
                 id: "refused-vote-keeps-timer",
-                purpose: Purpose::Safety,
-                statement: "Refusing a vote does not reset the election timer.",
+                purpose: Purpose::Progress,
+                statement: "Refusing a second vote in one term does not reset the election timer.",
                 tests: &["TestRefusedVotes"],
             },
             Rule {
                 id: "old-heartbeat-keeps-timer",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A heartbeat from an older term does not reset the election timer.",
                 tests: &["TestOldLeaderIgnored"],
             },
@@ -167,7 +168,7 @@ pub(crate) const ELECTION: &[Milestone] = &[
         section: "the-official-tests",
         rules: &[Rule {
             id: "elections-end-in-time",
-            purpose: Purpose::Safety,
+            purpose: Purpose::CourseTests,
             statement: "Each election ends within five seconds, even if the votes are split at \
                         first.",
             tests: &["TestManyElections"],
@@ -185,7 +186,7 @@ pub(crate) const LOG: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "start-returns-next-index",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "On the leader, `start` appends an entry and returns its index, \
                             beginning with 1.",
                 tests: &["TestLeaderAccepts"],
@@ -209,8 +210,8 @@ pub(crate) const LOG: &[Milestone] = &[
             Rule {
                 id: "commit-with-majority",
                 purpose: Purpose::Safety,
-                statement: "The leader delivers an entry once a majority has stored it, and no \
-                            sooner.",
+                statement: "The leader copies an entry of its own term to a majority, and delivers \
+                            it then, but no sooner.",
                 tests: &["TestLeaderCommits"],
             },
             Rule {
@@ -228,7 +229,7 @@ pub(crate) const LOG: &[Milestone] = &[
             },
             Rule {
                 id: "next-index-advances",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "After a success, the leader sends only later entries.",
                 tests: &["TestSentOnce"],
             },
@@ -256,7 +257,7 @@ pub(crate) const LOG: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "followers-deliver",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "Followers deliver committed entries without waiting for a further \
                             command.",
                 tests: &["TestFollowersDeliver"],
@@ -292,7 +293,7 @@ pub(crate) const LOG: &[Milestone] = &[
             },
             Rule {
                 id: "newer-log-gets-vote",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A newer last term counts as more up to date, even in a shorter log.",
                 tests: &["TestNewerLogWins"],
             },
@@ -305,7 +306,7 @@ pub(crate) const LOG: &[Milestone] = &[
             },
             Rule {
                 id: "rejected-entries-reset-timer",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A request from the current leader resets the election timer even if it \
                             is rejected.",
                 tests: &["TestRefusedEntries"],
@@ -335,7 +336,7 @@ pub(crate) const LOG: &[Milestone] = &[
             Rule {
                 id: "commit-stops-at-request",
                 purpose: Purpose::Safety,
-                statement: "A follower commits no further than the last entry of the request.",
+                statement: "A follower commits only entries that it knows to match the leader's.",
                 tests: &["TestCommitLimit"],
             },
             Rule {
@@ -354,14 +355,13 @@ pub(crate) const LOG: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "few-rpcs-and-bytes",
-                purpose: Purpose::Safety,
-                statement: "Twelve commands take at most 42 RPCs, and ten commands of 5000 bytes \
-                            at most 200,000 bytes.",
+                purpose: Purpose::CourseTests,
+                statement: "The servers stay within the tests' limits on RPCs and bytes.",
                 tests: &["TestCount", "TestRPCBytes"],
             },
             Rule {
                 id: "repair-in-time",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "Fifty conflicting entries are repaired within ten seconds.",
                 tests: &["TestBackup"],
             },
@@ -385,7 +385,7 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
             Rule {
                 id: "vote-is-saved",
                 purpose: Purpose::Safety,
-                statement: "A server saves its vote before it replies.",
+                statement: "A vote that has been sent survives a crash.",
                 tests: &["TestVoterRestarts"],
             },
         ],
@@ -398,20 +398,20 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "restart-delivers-again",
-                purpose: Purpose::Safety,
+                purpose: Purpose::CourseTests,
                 statement: "A restarted server delivers its commands again from index 1.",
                 tests: &["TestDeliversAgain"],
             },
             Rule {
                 id: "follower-saves-entries",
                 purpose: Purpose::Safety,
-                statement: "A follower saves new entries before it replies.",
+                statement: "Entries that a follower has acknowledged survive its crash.",
                 tests: &["TestFollowerSaves"],
             },
             Rule {
                 id: "leader-saves-entries",
                 purpose: Purpose::Safety,
-                statement: "The leader saves an entry before it counts its own copy.",
+                statement: "Entries that the leader has committed survive its crash.",
                 tests: &["TestLeaderSaves"],
             },
         ],
@@ -426,8 +426,8 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
             Rule {
                 id: "replaced-entry-is-saved",
                 purpose: Purpose::Safety,
-                statement: "An entry that replaces another is saved, although the log is no longer \
-                            than before.",
+                statement: "An entry that replaces another is saved, although the log has not \
+                            grown.",
                 tests: &["TestReplacedEntrySaved"],
             },
             Rule {
@@ -457,7 +457,7 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
         section: "back-up-quickly",
         rules: &[Rule {
             id: "back-up-quickly",
-            purpose: Purpose::Safety,
+            purpose: Purpose::CourseTests,
             statement: "One rejection lets the leader skip many conflicting entries.",
             tests: &["TestLongConflict"],
         }],
@@ -469,7 +469,7 @@ pub(crate) const PERSISTENCE: &[Milestone] = &[
         section: "the-official-tests",
         rules: &[Rule {
             id: "agrees-despite-lost-messages",
-            purpose: Purpose::Safety,
+            purpose: Purpose::Progress,
             statement: "The servers keep agreeing while the network loses and delays messages.",
             tests: &["TestUnreliableAgree"],
         }],
@@ -487,9 +487,8 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "snapshot-trims-log",
-                purpose: Purpose::Safety,
-                statement: "`snapshot` stores the snapshot, and discards the entries that it \
-                            covers.",
+                purpose: Purpose::CourseTests,
+                statement: "`snapshot` stores the snapshot, and trims the saved log.",
                 tests: &["TestLogTrimmed"],
             },
             Rule {
@@ -513,15 +512,15 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
             },
             Rule {
                 id: "request-inside-snapshot",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A follower makes progress even if a request begins inside its \
                             snapshot.",
                 tests: &["TestRequestInSnapshot"],
             },
             Rule {
                 id: "back-up-stops-at-snapshot",
-                purpose: Purpose::Safety,
-                statement: "A leader that backs up reads no entry that it has discarded.",
+                purpose: Purpose::Progress,
+                statement: "A leader with a trimmed log still backs up over conflicting entries.",
                 tests: &["TestBackUpAfterTrim"],
             },
         ],
@@ -541,7 +540,8 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
             Rule {
                 id: "restart-resumes-after-snapshot",
                 purpose: Purpose::Safety,
-                statement: "A restarted server continues with the entry after its snapshot.",
+                statement: "A restarted server knows its snapshot's last index and term, and \
+                            continues with the next entry.",
                 tests: &["TestResumesAfterTrim"],
             },
         ],
@@ -556,7 +556,7 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         rules: &[
             Rule {
                 id: "snapshot-is-sent",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A follower that needs a discarded entry gets the leader's snapshot, \
                             and delivers it.",
                 tests: &["TestSnapshotSent"],
@@ -569,7 +569,7 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
             },
             Rule {
                 id: "entries-follow-snapshot",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "Both sides then continue with the entry after the snapshot.",
                 tests: &["TestGoesOnAfterInstall"],
             },
@@ -581,14 +581,15 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
             },
             Rule {
                 id: "lost-snapshot-is-resent",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "The leader sends the snapshot again if no reply arrives.",
                 tests: &["TestLostSnapshot"],
             },
             Rule {
                 id: "snapshot-is-heartbeat",
-                purpose: Purpose::Safety,
-                statement: "A snapshot from the leader resets the election timer.",
+                purpose: Purpose::Progress,
+                statement: "A follower starts no election while the leader keeps sending it a \
+                            snapshot.",
                 tests: &["TestSnapshotResetsTimer"],
             },
         ],
@@ -623,7 +624,7 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
             },
             Rule {
                 id: "reply-means-snapshot-sent",
-                purpose: Purpose::Safety,
+                purpose: Purpose::Progress,
                 statement: "A reply acknowledges only the snapshot that was sent.",
                 tests: &["TestNewerSnapshotMeanwhile"],
             },
@@ -636,7 +637,7 @@ pub(crate) const SNAPSHOTS: &[Milestone] = &[
         section: "the-official-tests",
         rules: &[Rule {
             id: "raft-state-stays-small",
-            purpose: Purpose::Safety,
+            purpose: Purpose::CourseTests,
             statement: "Every server's Raft state stays below 2000 bytes.",
             tests: &["TestSnapshotBasic"],
         }],
