@@ -323,8 +323,8 @@ pub(crate) const LOG: &[Milestone] = &[
             Rule {
                 id: "conflicts-are-replaced",
                 purpose: Purpose::Safety,
-                statement: "A follower deletes an entry whose term differs from the leader's at \
-                            that index, and all that follow.",
+                statement: "An entry whose term differs from the leader's is replaced, and all \
+                            that follow are deleted.",
                 tests: &["TestConflictReplaced"],
             },
             Rule {

@@ -55,6 +55,8 @@ mod tests;
 use event::{ReportedState, ServerNames};
 
 use crate::{EventKind, Fields, Name};
+pub use monotonic::RULE as NEVER_GOES_BACK;
+pub use persisted::RULE as PERSISTED_BEFORE_ANSWERED;
 pub use state_machine_safety::RULE as STATE_MACHINE_SAFETY;
 use tables::PerServer;
 

@@ -10,7 +10,8 @@ use super::{
     violation,
 };
 
-const RULE: &str = "Terms and commit index never go back (Figure 2)";
+/// The name under which violations of this invariant are reported.
+pub const RULE: &str = "Terms and commit index never go back (Figure 2)";
 
 /// Checks that a server's term never decreases, and that its commit index never decreases within
 /// one incarnation.

@@ -21,7 +21,8 @@ use super::{
 };
 use crate::EventKind;
 
-const RULE: &str = "Persisted before answered (Figure 2, §5.1)";
+/// The name under which violations of this invariant are reported.
+pub const RULE: &str = "Persisted before answered (Figure 2, §5.1)";
 const MAJORITY_RULE: &str = "A majority decides (§5.2, §5.3)";
 
 /// The Raft state that one save contains.

@@ -146,9 +146,11 @@ async fn check_old_acks(sim: Sim, judge: fn(&Sim) -> RuleGuard) {
         if let Some(follower) = depose_others_until_elected(&cfg, first, others).await {
             others.iter().filter(|&&i| i != follower).for_each(|&i| cfg.disconnect(i));
             let started = cfg.start_on(first, cfg.random_command());
+            // The log becomes as long as before, so that the old replies refer to entries in it.
+            cfg.submit_command_batch(first, 20);
             cfg.net().release(&end);
             if let Some((index, _, true)) = started {
-                let _judging = judge(&sim);
+                let _judging = judge(&sim).with_warning("Leaders, match_index");
                 cfg.sleep_ms(500).await;
                 let arrival = if are_held { "only now" } else { "in that term" };
                 let message = format!(

@@ -83,7 +83,8 @@ async fn replaced_entry_saved_2c(sim: Sim) {
         cfg.restart(old);
         cfg.connect(third);
         if is_replaced {
-            cfg.judge_safety_of_agreement(sim.judge_rule(), base + 3, 2).await;
+            let judging = sim.judge_rule().with_warning("Persistent state");
+            cfg.judge_safety_of_agreement(judging, base + 3, 2).await;
         }
         cfg.connect(new);
     }

@@ -441,7 +441,9 @@ async fn conflict_is_replaced_2b(sim: Sim) {
     let stale = [1, 2, 6][sim.variant(3)];
     let [new, other, old] = connect_conflicting_logs(&cfg, [stale, 2], "").await;
     cfg.skip_unless(cfg.roles_among([old, other]).await[0] == other, OLD_LEADER_WON);
-    cfg.judge_safety_of_agreement(sim.judge_rule(), 301, 2).await;
+    let judging = sim.judge_rule().with_safety_violations();
+    cfg.one(301, 2, true).await;
+    drop(judging);
     let last = cfg.applied(old);
     if stale <= last {
         return cfg.end("");

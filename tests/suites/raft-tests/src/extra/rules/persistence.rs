@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use simulator::{Case, Sim, cases};
 use tokio::time::Instant;
+use trace::invariants::{NEVER_GOES_BACK, PERSISTED_BEFORE_ANSWERED};
 
 use super::election::{check_second_candidate_loses, hold_vote_request, judge_second_vote};
 use crate::{
@@ -28,13 +29,15 @@ async fn term_survives_crash_2c(sim: Sim) {
     let cfg = Config::for_script(&sim, 3);
     let all @ [leader, ..] = cfg.roles().await;
     let (term, _) = cfg.state(leader);
+    let _judging =
+        sim.judge_rule().with_warning(NEVER_GOES_BACK).with_warning(PERSISTED_BEFORE_ANSWERED);
     all.into_iter().for_each(|i| cfg.start_server(i));
     cfg.tell(format!("Server {leader} led term {term}. Then all servers crashed and restarted."));
     // Let a server read its storage in a task.
     cfg.sleep_ms(ROUND_TRIP_MS).await;
     for i in all {
         let (found, _) = cfg.state(i);
-        cfg.require_rule(found >= term, format!("Server {i} was back in term {found}."));
+        cfg.require(found >= term, format!("Server {i} was back in term {found}."));
     }
     cfg.end("");
 }
