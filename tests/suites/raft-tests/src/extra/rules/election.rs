@@ -26,7 +26,7 @@ pub(crate) const CASES: &[Case] = cases! {
 };
 
 /// A server that is restarted at this interval starts no election, unless it does so at once.
-const RESTART_INTERVAL_MS: u64 = 80;
+pub(super) const RESTART_INTERVAL_MS: u64 = 80;
 
 /// Starts servers that cannot reach each other.
 fn isolated(sim: &Sim, servers: usize) -> Config {

@@ -450,8 +450,8 @@ async fn conflict_is_replaced_2b(sim: Sim) {
     }
     cfg.tell(format!(
         "Server {old} had {stale} uncommitted entries of an old term, and then delivered {last} \
-         newer entries in their place. Server {new} lacks the last of those, so its log is more up \
-         to date only than a log that still ends in the old term."
+         newer entries in their place. Server {new} lacks the last of those, and can get its vote \
+         only if old entries remain."
     ));
     check_candidate_loses(&cfg, [other, old, new]).await;
 }

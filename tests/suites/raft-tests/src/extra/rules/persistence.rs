@@ -6,7 +6,9 @@ use simulator::{Case, Sim, cases};
 use tokio::time::Instant;
 use trace::invariants::{NEVER_GOES_BACK, PERSISTED_BEFORE_ANSWERED};
 
-use super::election::{check_second_candidate_loses, hold_vote_request, judge_second_vote};
+use super::election::{
+    RESTART_INTERVAL_MS, check_second_candidate_loses, hold_vote_request, judge_second_vote,
+};
 use crate::{
     config::Config,
     script::{CATCH_UP_MS, COMMIT_MS, ELECTION_MS, ROUND_TRIP_MS},
@@ -100,39 +102,55 @@ async fn check_entry_survives_crash(sim: &Sim, leader_crashes: bool) {
 }
 
 /// Goal: a vote is saved even if its term was saved before (Figure 2, *Persistent state*).
-/// Method: an old leader learns of a term from a reply. Then two candidates of that term ask it for
+/// Method: a server learns of a term from a reply. Then two candidates of that term ask it for
 /// its vote, and it restarts in between.
 /// Error: a vote is saved only together with a new term.
 async fn vote_without_new_term_is_saved_2c(sim: Sim) {
-    let cfg = Config::for_script(&sim, 3);
-    let [voter, first, second] = cfg.roles().await;
-    let (term, net) = (cfg.state(voter).0 + 1, cfg.net());
-    cfg.disconnect(first);
-    net.hold_requests(cfg.open_link(first, voter));
-    // A leader refuses pre-votes. A voter that restarts grants them, and learns of the term when its
-    // own pre-vote is refused.
-    let has_pre_vote = !cfg.within(ELECTION_MS, &|| cfg.state(first).0 >= term).await;
-    let waiting = Vec::from_iter(has_pre_vote.then_some(voter));
+    let (cfg, [first, second, voter]) = (Config::for_script(&sim, 3), [0, 1, 2]);
+    [second, voter].into_iter().for_each(|i| cfg.crash(i));
+    // With pre-vote, both candidates need the voter's consent before it knows their term. Without
+    // it, they reach that term while the voter is down, and the voter's own term 1 must be older.
+    let has_pre_vote = !cfg.within(ELECTION_MS, &|| cfg.state(first).0 > 0).await;
+    let (term, waiting) = if has_pre_vote { (1, vec![voter]) } else { (2, Vec::new()) };
     let early = hold_vote_request(&cfg, [first, voter], term, &waiting).await;
-    net.keep_requests(&early, 0);
-    net.release(&early);
+    cfg.start_server(voter);
+    cfg.net().release(cfg.record_requests(first, voter));
     cfg.sleep_ms(ROUND_TRIP_MS).await;
-    cfg.disconnect(second);
+    if !has_pre_vote {
+        learn_term_from_reply(&cfg, [voter, first]).await;
+        cfg.crash(voter);
+    }
+    cfg.start_server(second);
     hold_vote_request(&cfg, [second, voter], term, &waiting).await;
-    cfg.skip_unless(has_pre_vote || cfg.state(voter).1, "the old leader stepped down by itself");
-    cfg.open_link(voter, second);
-    cfg.within(ELECTION_MS, &|| cfg.state(voter).0 >= term).await;
-    let is_arranged = cfg.state(voter).0 == term && net.kept(&early) > 0;
-    cfg.skip_unless(is_arranged, "the voter did not learn of the term before it was asked");
-    net.deliver_kept_all_the_same(&early, 1);
+    cfg.start_server(voter);
+    if has_pre_vote {
+        learn_term_from_reply(&cfg, [voter, first]).await;
+    }
+    cfg.sleep_ms(ROUND_TRIP_MS).await;
+    let is_arranged = cfg.state(voter).0 == term && cfg.net().kept(&early) > 0;
+    cfg.skip_unless(is_arranged, "the voter was not in the candidates' term when they asked");
+    cfg.net().deliver_kept_all_the_same(&early, usize::MAX);
     cfg.sleep_ms(ROUND_TRIP_MS).await;
     cfg.start_server(voter);
     cfg.tell(format!(
-        "Server {voter} learned of term {term} from a reply. Server {first} was the first to \
-         ask it for its vote in that term. It then crashed and restarted, and server {second} \
-         asked it next."
+        "Server {voter} learned of term {term} from a reply. Server {first} was the first to ask \
+         it for its vote in that term. It then crashed and restarted, and server {second} asked it \
+         next."
     ));
     judge_second_vote(&cfg, [second, voter], term).await;
+}
+
+/// Lets `behind` call `ahead` until it has adopted that server's term. Restarts keep `ahead` from
+/// beginning another one.
+async fn learn_term_from_reply(cfg: &Config, [behind, ahead]: [usize; 2]) {
+    let (term, _) = cfg.state(ahead);
+    for _ in 0..ELECTION_MS / RESTART_INTERVAL_MS {
+        cfg.start_server(ahead);
+        cfg.open_link(behind, ahead);
+        if cfg.within(RESTART_INTERVAL_MS, &|| cfg.state(behind).0 >= term).await {
+            break;
+        }
+    }
 }
 
 /// Goal: one rejection lets the leader back up over many entries (end of §5.3).
