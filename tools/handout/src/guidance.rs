@@ -4,13 +4,12 @@
 //! The extra tests stay, because a policy may give points for them. They and the diagnosis still
 //! report what a run has shown, but no longer explain it or name a remedy.
 
-use std::{path::Path, sync::LazyLock};
+use std::{borrow::Cow, path::Path, sync::LazyLock};
 
 use course::{STEPS, Step};
-use proc_macro2::{Literal, TokenStream, TokenTree};
 use regex_lite::{Captures, Regex};
 
-use crate::{Error, Files, HandoutScope, Lab, edits::Edits, markers::has_named_guidance, regex};
+use crate::{Files, HandoutScope, Lab, markers::has_named_guidance, regex};
 
 const MILESTONES_FOLDER: &str = "tools/milestones/src";
 const HINTS_FOLDER: &str = "hints/labs";
@@ -32,33 +31,30 @@ const PATTERNS_WITH_ANSWERS: [(&str, &[&str]); 4] = [
 const OMISSION_NOTE: &str = "The explanation is guidance, which this workspace does not include.";
 
 /// Removes the guidance that `scope` withholds.
-pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Error> {
+pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) {
     let is_withheld = |lab: &Lab| !scope.has_guidance(*lab);
     let solutions = Lab::ALL.into_iter().filter(|lab| lab.first_lab_with_same_solution() == *lab);
     for lab in solutions.filter(is_withheld) {
         let steps = lab.course_table_entry().steps();
         let released = steps.take_while(|step| scope.has_guidance_for_step(step)).count();
         let table = Path::new(MILESTONES_FOLDER).join(format!("{}.rs", lab.solution_crate_name()));
-        edit_texts(
-            files,
-            |path| path == table,
-            |_, text| Ok(last_milestones_only(text, released)),
-        )?;
+        edit_texts(files, |path| path == table, |_, text| last_milestones_only(text, released));
         let suite = Path::new(lab.course_table_entry().tests_folder());
         edit_crate(files, suite, |path, text| {
+            let text = &*without_remedies(text);
             // The modules in subfolders are extra tests and their helpers.
             let is_extra = path.iter().count() > 2 || EXTRA_TEST_ROW.is_match(text);
             if is_extra && !text.contains("\" Official ") {
                 without_explanations(text)
             } else {
-                Ok(text.to_owned())
+                text.to_owned()
             }
-        })?;
+        });
     }
     let is_hints = |path: &Path| path.parent().is_some_and(|it| it.ends_with(HINTS_FOLDER));
-    edit_texts(files, is_hints, |_, text| Ok(first_hint_levels_only(text, scope)))?;
-    remove_patterns(files, scope)?;
-    remove_answers_of_scenarios(files, scope)?;
+    edit_texts(files, is_hints, |_, text| first_hint_levels_only(text, scope));
+    remove_patterns(files, scope);
+    remove_answers_of_scenarios(files, scope);
     // A cause can occur in several labs, so no single lab's release brings its remedy back.
     edit_crate(files, Path::new(DIAGNOSIS_FOLDER), |path, text| {
         if path == Path::new(CAUSES_FILE) {
@@ -67,24 +63,23 @@ pub(crate) fn remove(files: &mut Files, scope: &HandoutScope) -> Result<(), Erro
         } else {
             without_explanations(text)
         }
-    })
+    });
 }
 
 /// Removes the example files of the patterns that their page omits.
-fn remove_patterns(files: &mut Files, scope: &HandoutScope) -> Result<(), Error> {
+fn remove_patterns(files: &mut Files, scope: &HandoutScope) {
     let list = Path::new(PATTERNS_FOLDER).join("lib.rs");
     for (name, guidance) in PATTERNS_WITH_ANSWERS {
         if has_named_guidance(guidance, scope) != Some(true) {
             files.remove(&list.with_file_name(format!("{name}.rs")));
             let line = format!("pub mod {name};\n");
-            edit_texts(files, |path| path == list, |_, text| Ok(text.replace(&line, "")))?;
+            edit_texts(files, |path| path == list, |_, text| text.replace(&line, ""));
         }
     }
-    Ok(())
 }
 
 /// Removes the answer to each question of `lab scenario`, unless a lab with guidance has its test.
-fn remove_answers_of_scenarios(files: &mut Files, scope: &HandoutScope) -> Result<(), Error> {
+fn remove_answers_of_scenarios(files: &mut Files, scope: &HandoutScope) {
     let guided = scope.labs().filter(|lab| scope.has_guidance(*lab));
     let suites: Vec<&str> = guided.map(|lab| lab.course_table_entry().tests_folder()).collect();
     let sources = files.iter().filter(|(path, _)| suites.iter().any(|it| path.starts_with(it)));
@@ -97,29 +92,23 @@ fn remove_answers_of_scenarios(files: &mut Files, scope: &HandoutScope) -> Resul
     edit_texts(
         files,
         |path| path.ends_with(SCENARIOS_FILE),
-        |_, text| Ok(entry.replace_all(text, unanswered).into_owned()),
-    )
+        |_, text| entry.replace_all(text, unanswered).into_owned(),
+    );
 }
 
 /// Replaces the text of each selected file.
 fn edit_texts(
     files: &mut Files,
     is_selected: impl Fn(&Path) -> bool,
-    edit: impl Fn(&Path, &str) -> syn::Result<String>,
-) -> Result<(), Error> {
+    edit: impl Fn(&Path, &str) -> String,
+) {
     for (path, bytes) in files.iter_mut().filter(|(path, _)| is_selected(path)) {
-        let edited = edit(path, &String::from_utf8_lossy(bytes).replace("\r\n", "\n"));
-        *bytes = edited.map_err(|error| Error::Invalid(path.clone(), error.to_string()))?.into();
+        *bytes = edit(path, &String::from_utf8_lossy(bytes).replace("\r\n", "\n")).into();
     }
-    Ok(())
 }
 
 /// Edits the sources of the crate in `folder`, if the handout has it. `edit` gets relative paths.
-fn edit_crate(
-    files: &mut Files,
-    folder: &Path,
-    edit: impl Fn(&Path, &str) -> syn::Result<String>,
-) -> Result<(), Error> {
+fn edit_crate(files: &mut Files, folder: &Path, edit: impl Fn(&Path, &str) -> String) {
     const NO_FORMATTING: &str = "# Texts were cut from this crate, which changes rustfmt's layout.\n\
                                  disable_all_formatting = true\n";
     if files.contains_key(&folder.join("Cargo.toml")) {
@@ -128,7 +117,9 @@ fn edit_crate(
     let is_source = |path: &Path| {
         path.starts_with(folder.join("src")) && path.extension().is_some_and(|it| it == "rs")
     };
-    edit_texts(files, is_source, |path, text| edit(path.strip_prefix(folder).unwrap_or(path), text))
+    edit_texts(files, is_source, |path, text| {
+        edit(path.strip_prefix(folder).unwrap_or(path), text)
+    });
 }
 
 /// Returns a table of milestones in which each step after the first `released` has only its
@@ -180,43 +171,22 @@ static EXTRA_TEST_ROW: LazyLock<Regex> = LazyLock::new(|| {
     regex(r#"("\w+" (Extra|Threaded|Scenario)[ \w]* "([^"]+)" \w+ ")(Test[^:"]*:[^"]*)?"#)
 });
 
-/// Returns source code without its comments, its remedies and the titles of its extra tests.
-fn without_explanations(source: &str) -> syn::Result<String> {
-    let mut edits = Edits::new(source);
-    if source.contains("must") {
-        cut_remedies(source.parse()?, &mut edits);
-    }
+/// The field of the macro `finding!` that says what a solution must do.
+static REMEDY_FIELD: LazyLock<Regex> =
+    LazyLock::new(|| regex(r#",\s*remedy: "(?:[^"\\]|\\[\s\S])*""#));
+
+fn without_remedies(source: &str) -> Cow<'_, str> {
+    if source.contains("finding!") { REMEDY_FIELD.replace_all(source, "") } else { source.into() }
+}
+
+/// Returns source code without its comments and the titles of its extra tests.
+fn without_explanations(source: &str) -> String {
     let untitled = |row: &Captures<'_>| match row.get(4).and_then(|it| it.as_str().split_once(':'))
     {
         Some((start, _)) if &row[2] == "Extra" => format!("{}{start}: {}", &row[1], &row[3]),
         _ => row[0].to_owned(),
     };
-    Ok(without_comments(&EXTRA_TEST_ROW.replace_all(&edits.apply(), untitled)))
-}
-
-fn cut_remedies(tokens: TokenStream, edits: &mut Edits<'_>) {
-    for token in tokens {
-        match token {
-            TokenTree::Group(group) => cut_remedies(group.stream(), edits),
-            TokenTree::Literal(literal) => {
-                if let Some(finding) = without_remedy(&literal) {
-                    edits.replace(literal.span().byte_range(), finding);
-                }
-            }
-            _ => {}
-        }
-    }
-}
-
-/// Shortens a string that states a finding, and then says in further sentences what a solution
-/// *must* do. Sentences with placeholders stay, because they have arguments.
-fn without_remedy(literal: &Literal) -> Option<String> {
-    let text = literal.to_string();
-    // A doc comment is a literal too, but its span is that of the comment.
-    literal.span().source_text().filter(|source| source.starts_with('"'))?;
-    let mut ends = text.match_indices("must").filter_map(|(at, _)| text[..at].rfind(". "));
-    let end = ends.find(|end| !text[*end..].contains('{'))?;
-    Some(format!("{}.\"", &text[..end]))
+    without_comments(&EXTRA_TEST_ROW.replace_all(source, untitled))
 }
 
 /// Removes the lines that are comments. Each test gets a note, which `make hint` prints.
@@ -250,8 +220,8 @@ const CASES: &[Case] = cases! {
 /// Goal: it holds. It must hold.
 async fn late(sim: Sim) {
     // The race.
-    fail("the Put is lost. A group \
-          must ignore it. Always.", "it is late. Server {i} must know", "it must return");
+    fail(finding!("it is lost.", remedy: "Ignore \
+          \"it\"."), "it is late. It must return");
 }
 "#;
         let expected = r#"//! NOTE
@@ -262,10 +232,10 @@ const CASES: &[Case] = cases! {
 
 /// NOTE
 async fn late(sim: Sim) {
-    fail("the Put is lost.", "it is late. Server {i} must know", "it must return");
+    fail(finding!("it is lost."), "it is late. It must return");
 }
 "#;
-        let cut = without_explanations(source).expect("valid Rust");
+        let cut = without_explanations(&without_remedies(source));
         assert_eq!(cut, expected.replace("NOTE", OMISSION_NOTE));
     }
 }

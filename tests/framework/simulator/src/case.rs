@@ -71,3 +71,12 @@ macro_rules! cases {
         &[$($crate::case!($part, $kind, $name, $function, $title)$(.$more())*),*]
     };
 }
+
+/// Joins what a check has found with its remedy, which says what a solution must do. A workspace
+/// without guidance has no `remedy` fields, so a finding must not give the design away.
+#[macro_export]
+macro_rules! finding {
+    ($finding:literal $(, remedy: $remedy:literal)? $(,)?) => {
+        concat!($finding $(, " ", $remedy)?)
+    };
+}

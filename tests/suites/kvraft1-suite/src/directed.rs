@@ -4,7 +4,7 @@ use std::{cmp::Ordering, time::Duration};
 
 use kvsrv1::KvClerk;
 use kvsrv1_suite::{CALL_TIME_LIMIT, Endpoints, StatedCause, numbered_keys};
-use simulator::{AllowedFaults, Case, Sim, Symptom, cases};
+use simulator::{AllowedFaults, Case, Sim, Symptom, cases, finding};
 use tokio::time::{sleep, timeout};
 
 use crate::{
@@ -105,9 +105,11 @@ async fn replaced_entry_4a(sim: Sim) {
                 symptom,
                 (
                     "commands_not_applied",
-                    "this server has not applied all committed commands. Every server must apply \
-                     every command, and must not block if no call of submit waits for the \
-                     result.",
+                    finding!(
+                        "this server has not applied all committed commands.",
+                        remedy: "Every server must apply every command, and must not block if no \
+                                 call of submit waits for the result."
+                    ),
                 ),
             );
         }
@@ -163,11 +165,15 @@ async fn restored_counter_4c(sim: Sim) {
     counters.wait_for_value_on_servers(value, SERVER_COUNT - 1).await;
 
     group.cluster.connect(behind);
-    let rule = (
+    let cause = (
         "snapshot_not_installed",
-        "Rsm must restore each snapshot that arrives on the apply channel",
+        finding!(
+            "Raft has saved the snapshot, but the state machine lacks commands.",
+            remedy: "Rsm must restore each snapshot that arrives on the apply channel, and \
+                     continue with the command after it."
+        ),
     );
-    check_restored_value(&counters, behind, value, "got the leader's snapshot", rule).await;
+    check_restored_value(&counters, behind, value, "got the leader's snapshot", cause).await;
 
     let restart = async |value: u64| {
         group.shutdown();
@@ -175,8 +181,15 @@ async fn restored_counter_4c(sim: Sim) {
         // A new leader commits the earlier entries only together with one of its own.
         timeout(CALL_TIME_LIMIT, counters.submit(Command::Null, &group.server_ids())).await.ok();
         for server in group.server_ids() {
-            let rule = ("snapshot_not_restored", "Rsm::make must restore the persister's snapshot");
-            check_restored_value(&counters, server, value, "restarted with its snapshot", rule)
+            let cause = (
+                "snapshot_not_restored",
+                finding!(
+                    "Raft has saved the snapshot, but the state machine lacks commands.",
+                    remedy: "Rsm::make must restore the persister's snapshot, and continue with \
+                             the command after it."
+                ),
+            );
+            check_restored_value(&counters, server, value, "restarted with its snapshot", cause)
                 .await;
         }
     };
@@ -198,7 +211,7 @@ async fn check_restored_value(
     server: usize,
     value: u64,
     event: &str,
-    (id, rule): StatedCause<'_>,
+    cause: StatedCause<'_>,
 ) {
     let CounterCluster { tester, group, .. } = counters;
     let found = wait_for_value(counters, server, value).await.err().unwrap_or(value);
@@ -209,11 +222,7 @@ async fn check_restored_value(
     }
     // The log holds less than half of the commands, so this server has restored no snapshot.
     if 2 * found <= value {
-        let cause = format!(
-            "Raft has saved the snapshot, but the state machine lacks commands. {rule}, and \
-             continue with the command after it."
-        );
-        tester.fail_with_cause(symptom, (id, &cause));
+        tester.fail_with_cause(symptom, cause);
     }
     if found < value {
         // A server that applies the next command is not merely behind.
@@ -226,13 +235,17 @@ async fn check_restored_value(
         Ordering::Equal => return,
         Ordering::Greater => (
             "commands_applied_twice",
-            "commands that the snapshot already contains were applied again. A snapshot's index \
-             must be that of the last command in its state.",
+            finding!(
+                "commands that the snapshot already contains were applied again.",
+                remedy: "A snapshot's index must be that of the last command in its state."
+            ),
         ),
         Ordering::Less => (
             "command_skipped",
-            "a command is neither in the snapshot nor applied after it. A snapshot's index must be \
-             that of the last command in its state.",
+            finding!(
+                "a command is neither in the snapshot nor applied after it.",
+                remedy: "A snapshot's index must be that of the last command in its state."
+            ),
         ),
     };
     tester.fail_with_cause(symptom, (id, cause));

@@ -3,7 +3,7 @@
 use std::{fmt::Display, panic::Location, time::Duration};
 
 use kvsrv1::{Error, KvClerk, Version};
-use simulator::{AllowedFaults, RuleGuard, Symptom};
+use simulator::{AllowedFaults, RuleGuard, Symptom, finding};
 use tokio::time::{sleep, timeout};
 
 use crate::{Client, Tester, client::result_name};
@@ -86,8 +86,11 @@ impl<C: KvClerk> Client<C> {
                 format!("Before any Put, a Get returned {found:?} instead of ErrNoKey."),
                 (
                     "missing_key_found",
-                    "a Get of a missing key succeeds. The server must reply ErrNoKey, and the \
-                     clerk must wait for that reply and return it.",
+                    finding!(
+                        "a Get of a missing key succeeds.",
+                        remedy: "The server must reply ErrNoKey, and the clerk must wait for that \
+                                 reply and return it."
+                    ),
                 ),
             );
         }

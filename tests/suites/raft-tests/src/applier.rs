@@ -217,8 +217,10 @@ fn record_in_order(
         let reason = if expected > 1 || index < interval {
             ""
         } else if logs.has_started_with_snapshot[server] {
-            ": a save has erased the snapshot that its storage had at an earlier start. Raft must \
-             read the snapshot when it starts, and keep it in every save"
+            finding!(
+                ": a save has erased the snapshot that its storage had at an earlier start.",
+                remedy: "Raft must read the snapshot when it starts, and keep it in every save"
+            )
         } else {
             ": its service has received no snapshot, either from Raft or from storage at its start"
         };

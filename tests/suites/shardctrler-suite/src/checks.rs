@@ -1,7 +1,7 @@
 //! The official tests' checks of configurations, with the course's error messages.
 
 use shardctrler::{Config, Gid, N_SHARDS};
-use simulator::Sim;
+use simulator::{Sim, finding};
 
 /// Checks that exactly these groups exist, that every shard belongs to one of them, and that their
 /// shard counts differ by at most one. If `groups` is empty, only the absence of groups is checked,
@@ -54,12 +54,18 @@ pub fn check_same_config(sim: &Sim, one: &Config, other: &Config) {
         )
     };
     let older = if one.num < other.num {
-        "\n  a Query returned an older configuration than an earlier call did: does a Query go through the log?"
+        finding!(
+            "\n  a Query returned an older configuration than an earlier call did.",
+            remedy: "Does a Query go through the log?"
+        )
     } else {
         ""
     };
     sim.check(one.num == other.num, format!("Num wrong{}{older}", seen()));
-    let all = "\n  all servers must assign shards in the same way: the result may depend only on the log, not on the order of a hash map";
+    let all = finding!(
+        "\n  all servers must assign shards in the same way.",
+        remedy: "The result may depend only on the log, not on the order of a hash map"
+    );
     sim.check(one.shards == other.shards, format!("Shards wrong{}{all}", seen()));
     sim.check(
         one.groups.len() == other.groups.len(),

@@ -67,10 +67,29 @@ fn guidance_of(lab: Lab) -> BTreeSet<String> {
     &clauses(&guidance.join("\n\n")) - &clauses(&task.join("\n\n"))
 }
 
+/// Returns the remedies in the messages of all suites.
+fn remedies_of_suites() -> BTreeSet<String> {
+    let workspace = find_workspace_root().expect("the tests run in the workspace");
+    let sources = shell(&workspace, "cat $(grep -rl 'remedy: ' tests/suites)");
+    let fields = sources.split("remedy: \"").skip(1).filter_map(|rest| rest.split('"').next());
+    fields.flat_map(clauses).collect()
+}
+
+/// Returns a message that goes on after its finding to say what must be done, which belongs into
+/// the field `remedy`.
+fn unmarked_remedy(source: &str) -> Option<&str> {
+    let goes_on =
+        |text: &&str| text.split_once(". ").is_some_and(|(_, rest)| rest.contains(" must"));
+    let is_finding = |text: &&str| text.starts_with(char::is_lowercase) && !text.contains("//");
+    source.split('"').filter(is_finding).find(goes_on)
+}
+
 /// This includes the guidance of the other edition, whose labs are similar.
 #[test]
 fn no_file_has_any_of_the_guidance() {
-    let guidance: BTreeSet<String> = Lab::ALL.into_iter().flat_map(guidance_of).collect();
+    let mut guidance = remedies_of_suites();
+    assert!(guidance.len() > 20, "only {} remedies were found", guidance.len());
+    guidance.extend(Lab::ALL.into_iter().flat_map(guidance_of));
     assert!(guidance.len() > 300, "only {} clauses were found", guidance.len());
     let (mut leaks, mut searched) = (BTreeSet::new(), BTreeSet::new());
     for scope in Edition::ALL.map(|edition| HandoutScope::course(edition).without_guidance()) {
@@ -85,7 +104,10 @@ fn no_file_has_any_of_the_guidance() {
         assert_eq!(shell(folder.path(), &compare), "");
         for (path, bytes) in handout.files().filter(|(_, it)| searched.insert(it.to_vec())) {
             let text = output_to_string(bytes);
-            let found = &clauses(&text) & &guidance;
+            let mut found = &clauses(&text) & &guidance;
+            if path.starts_with("tests/suites") && path.extension().is_some_and(|it| it == "rs") {
+                found.extend(unmarked_remedy(&text).map(str::to_owned));
+            }
             leaks.extend(found.iter().map(|clause| format!("{}: {clause}", path.display())));
             let names_a_bug = path.starts_with("tests/suites") && text.contains("/// Error:");
             let is_answer = path.ends_with("questions.md") || path.ends_with("demo.html");

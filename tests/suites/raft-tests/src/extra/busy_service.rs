@@ -2,7 +2,7 @@
 //! takes every command at once.
 
 use raft_storage::Index;
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, cases, finding};
 
 use crate::{applier::ServiceTiming, config::Config};
 
@@ -45,9 +45,12 @@ async fn commit_while_service_is_busy_2b(sim: Sim) {
             sim.fail(format!(
                 "the command at index {last} was submitted while the service was busy, and has \
                  not been delivered to all servers although the service is free again\n\
-                 {whereabouts}\n\
-                 the applier task may have missed a wake-up while it was sending to the service; \
-                 the applier must compare commit_index with last_applied again before it waits"
+                 {whereabouts}\n{}",
+                finding!(
+                    "a wake-up may have been missed.",
+                    remedy: "The applier must compare commit_index with last_applied again before \
+                             it waits"
+                )
             ));
         }
     }

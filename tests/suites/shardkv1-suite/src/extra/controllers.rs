@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kvsrv1_suite::{CALL_TIME_LIMIT, StatedCause};
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, cases, finding};
 use tokio::time::{sleep, timeout};
 
 use super::{
@@ -25,8 +25,10 @@ pub(super) const CASES: &[Case] = cases! {
 
 const EARLY_PUBLICATION_CAUSE: StatedCause<'_> = (
     "published_before_move",
-    "the configuration was published before its shards had moved. Query may return a \
-     configuration only after all its shards are installed.",
+    finding!(
+        "the configuration was published before its shards had moved.",
+        remedy: "Query may return a configuration only after all its shards are installed."
+    ),
 );
 
 /// A change is completed although one of its steps takes effect and has to be sent again.
@@ -39,18 +41,28 @@ async fn lost_controller_replies_5a(sim: Sim) {
         let cause = match step {
             Step::Announce | Step::Publish => (
                 "uncertain_put_not_handled",
-                "the controller does not cope with a Put that took effect but returned ErrMaybe. \
-                 It must read the key to find out whether its configuration was stored.",
+                finding!(
+                    "the controller does not cope with a Put that took effect but returned \
+                     ErrMaybe.",
+                    remedy: "It must read the key to find out whether its configuration was \
+                             stored."
+                ),
             ),
             Step::Freeze => (
                 "freeze_not_repeatable",
-                "the move fails if a freeze has to be repeated. The controller must retry it, and \
-                 the group must return the shard's data again for the same configuration number.",
+                finding!(
+                    "the move fails if a freeze has to be repeated.",
+                    remedy: "The controller must retry it, and the group must return the shard's \
+                             data again for the same configuration number."
+                ),
             ),
             _ => (
                 "step_not_repeatable",
-                "the move fails if this step has to be repeated. The controller must retry it, and \
-                 a step that the group has already carried out must count as a success.",
+                finding!(
+                    "the move fails if this step has to be repeated.",
+                    remedy: "The controller must retry it, and a step that the group has already \
+                             carried out must count as a success."
+                ),
             ),
         };
         let has_returned = timeout(CALL_TIME_LIMIT, call).await.is_ok();
@@ -87,34 +99,47 @@ pub(super) async fn replace_controller_before(
     } else if fixture.is_unannounced(&change) {
         (
             "proposal_not_stored",
-            "the first controller called a group without having stored the next configuration, so \
-             its successor cannot know of the change.",
+            finding!(
+                "the first controller called a group, and its successor cannot know of the \
+                 change.",
+                remedy: "A controller must store the next configuration before it moves a shard."
+            ),
         )
     } else if !successor.has_reached(Step::Freeze) {
         (
             "change_not_resumed",
-            "init_controller called no group. Either the first controller's Put did not store the \
-             next configuration, or init_controller does not complete a stored change.",
+            finding!(
+                "init_controller called no group.",
+                remedy: "Either the first controller's Put did not store the next configuration, \
+                         or init_controller does not complete a stored change."
+            ),
         )
     } else if step == Step::Freeze {
         (
             "change_not_completed",
-            "init_controller called a group, but did not complete the change. It must move all \
-             shards and then publish the configuration.",
+            finding!(
+                "init_controller called a group, but did not complete the change.",
+                remedy: "It must move all shards and then publish the configuration."
+            ),
         )
     } else if step == Step::Install {
         (
             "frozen_move_not_repeatable",
-            "a move cannot be repeated once its shard is frozen. The old group must keep the shard \
-             until it is installed, and return it to every freeze with the same configuration \
-             number.",
+            finding!(
+                "a move cannot be repeated once its shard is frozen.",
+                remedy: "The old group must keep the shard until it is installed, and return it \
+                         to every freeze with the same configuration number."
+            ),
         )
     } else {
         (
             "installed_move_not_repeatable",
-            "a move cannot be repeated once its shard is installed. Repeated steps must count as \
-             successes. If the old group has deleted the shard, a repeated freeze returns no keys, \
-             and installing that empty result must not overwrite the shard at the new group.",
+            finding!(
+                "a move cannot be repeated once its shard is installed.",
+                remedy: "Repeated steps must count as successes. If the old group has deleted the \
+                         shard, a repeated freeze returns no keys, and installing that empty \
+                         result must not overwrite the shard at the new group."
+            ),
         )
     };
     if fixture.observer.query().await != change.config {
@@ -273,24 +298,36 @@ fn cause_of_two_changes(fault: Option<Fault>, is_unannounced: bool) -> StatedCau
     match fault {
         _ if is_unannounced => (
             "proposal_not_stored",
-            "a controller moves shards without having stored the next configuration.",
+            finding!(
+                "a controller moves shards for a change of which no other controller can know.",
+                remedy: "It must store the next configuration first."
+            ),
         ),
         None => (
             "proposal_overwritten",
-            "a controller carries out its proposal although another change with the same number \
-             has begun. It may move shards only if its own proposal is stored as the next \
-             configuration, and must never replace an unfinished one.",
+            finding!(
+                "a controller carries out its proposal although another change with the same \
+                 number has begun.",
+                remedy: "It may move shards only if its own proposal is stored as the next \
+                         configuration, and must never replace an unfinished one."
+            ),
         ),
         Some(Fault::Pause) => (
             "rejected_proposal_carried_out",
-            "a controller carries out its proposal although another one was stored just before its \
-             own Put. ErrVersion means that it has lost, and must stop.",
+            finding!(
+                "a controller carries out its proposal although another one was stored just \
+                 before its own Put.",
+                remedy: "ErrVersion means that it has lost, and must stop."
+            ),
         ),
         Some(_) => (
             "uncertain_proposal_carried_out",
-            "a controller carries out its proposal after its Put returned ErrMaybe, although \
-             another proposal was stored. It must read the key and compare the whole \
-             configuration, not only the number.",
+            finding!(
+                "a controller carries out its proposal after its Put returned ErrMaybe, although \
+                 another proposal was stored.",
+                remedy: "It must read the key and compare the whole configuration, not only the \
+                         number."
+            ),
         ),
     }
 }
@@ -308,8 +345,11 @@ async fn outdated_proposal_5c(sim: Sim) {
     let event = format!("a second configuration {} was proposed", expected.num);
     let cause = (
         "outdated_proposal_carried_out",
-        "a controller carries out a proposal whose number is already used. It must ignore a \
-         proposal unless its number follows that of the current configuration.",
+        finding!(
+            "a controller carries out a proposal whose number is already used.",
+            remedy: "It must ignore a proposal unless its number follows that of the current \
+                     configuration."
+        ),
     );
     let found = fixture.observer.query().await;
     let _judging = sim.judge_rule();

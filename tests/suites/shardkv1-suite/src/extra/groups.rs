@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use kvsrv1::KvClerk;
 use kvsrv1_suite::{SERVER_NAME, StatedCause};
-use simulator::{Case, Sim, cases};
+use simulator::{Case, Sim, cases, finding};
 use tokio::time::{sleep, timeout};
 
 use super::{
@@ -23,8 +23,11 @@ pub(super) const CASES: &[Case] = cases! {
 
 const SNAPSHOT_CAUSE: StatedCause<'_> = (
     "group_state_not_restored",
-    "the restart has changed the state of a group. Its snapshot must contain the keys with their \
-     versions, and each shard's state and configuration number, and all of that must be restored.",
+    finding!(
+        "the restart has changed the state of a group.",
+        remedy: "Its snapshot must contain the keys with their versions, and each shard's state \
+                 and configuration number, and all of that must be restored."
+    ),
 );
 
 pub(super) const REPEATED_STEP_RULE: &str = "shardkv1-repeated-step-ignored";
@@ -47,25 +50,35 @@ impl PutTiming {
                 "A Put was acknowledged between the freeze and the install of its shard",
                 (
                     "frozen_shard_accepts_put",
-                    "the Put is not in the copy that the controller installs. From the freeze \
-                     until the install, every group must reject Puts for the shard.",
+                    finding!(
+                        "the Put is not in the copy that the controller installs.",
+                        remedy: "From the freeze until the install, every group must reject Puts \
+                                 for the shard."
+                    ),
                 ),
             ),
             PutTiming::BeforeFreezeIsApplied => (
                 "A Put that arrived while the freeze was being committed was acknowledged",
                 (
                     "freeze_checked_in_handler",
-                    "the old group rejects Puts after a freeze, but not a Put that is in progress. \
-                     The freeze must go through the log, and the group must check whether it \
-                     serves the shard when it applies a Put, not only in the RPC handler.",
+                    finding!(
+                        "the old group rejects Puts after a freeze, but not a Put that is in \
+                         progress.",
+                        remedy: "The freeze must go through the log, and the group must check \
+                                 whether it serves the shard when it applies a Put, not only in \
+                                 the RPC handler."
+                    ),
                 ),
             ),
             PutTiming::AfterRestart => (
                 "The old group restarted between the freeze and the install, and acknowledged a Put",
                 (
                     "freeze_not_restored",
-                    "the restart has undone the freeze. A freeze must go through the log, and a \
-                     server must also restore from its snapshot which shards are frozen.",
+                    finding!(
+                        "the restart has undone the freeze.",
+                        remedy: "A freeze must go through the log, and a server must also restore \
+                                 from its snapshot which shards are frozen."
+                    ),
                 ),
             ),
         }
@@ -184,9 +197,11 @@ async fn move_after_restart_5a(sim: Sim) {
     fixture.finish(change).await;
     let cause = (
         "step_decided_in_handler",
-        "a move fails if its groups have restarted and not yet applied their logs. A group must \
-         decide about each step when it applies that step, because the state that an RPC handler \
-         sees may be out of date.",
+        finding!(
+            "a move fails if its groups have restarted and not yet applied their logs.",
+            remedy: "A group must decide about each step when it applies that step, because the \
+                     state that an RPC handler sees may be out of date."
+        ),
     );
     fixture.check_keys_after("both groups restarted and shards moved", cause).await;
     fixture.tester.end_section();
@@ -265,25 +280,36 @@ pub(super) async fn check_late_requests(
                     SAVED_NUMBERS_RULE,
                     "step_numbers_not_in_snapshot",
                     format!(
-                        "a group ignores an old {kind}, but not after a restart. Its snapshot must \
-                         contain each shard's configuration number, and that must be restored."
+                        finding!(
+                            "a group ignores an old {kind}, but not after a restart.",
+                            remedy: "Its snapshot must contain each shard's configuration number, \
+                                     and that must be restored."
+                        ),
+                        kind = kind
                     ),
                 ),
                 0 => (
                     REPEATED_STEP_RULE,
                     "repeated_step_applied",
                     format!(
-                        "a repeated {kind} takes effect again. It must change nothing if the group \
-                         has already carried it out with the same configuration number."
+                        finding!(
+                            "a repeated {kind} takes effect again.",
+                            remedy: "It must change nothing if the group has already carried it \
+                                     out with the same configuration number."
+                        ),
+                        kind = kind
                     ),
                 ),
                 _ => (
                     OLD_STEP_RULE,
                     "outdated_step_applied",
                     format!(
-                        "an outdated {kind} takes effect. A group must remember the highest \
-                         configuration number of each shard's steps, and ignore steps with lower \
-                         ones."
+                        finding!(
+                            "an outdated {kind} takes effect.",
+                            remedy: "A group must remember the highest configuration number of \
+                                     each shard's steps, and ignore steps with lower ones."
+                        ),
+                        kind = kind
                     ),
                 ),
             };
