@@ -11,6 +11,7 @@ use raft_storage::{
     Index, Term,
     apply::{ApplyMsg, ApplyReceiver},
 };
+use simulator::finding;
 
 use super::{
     Harness, RaftHandle, Solution,
