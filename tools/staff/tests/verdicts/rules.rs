@@ -5,7 +5,7 @@
 //! A switch `design("NAME")` selects another correct design, which must finish its lab.
 //! `make check-rule RULE=ID` checks only that rule, and prints the screens. `RULE=CRATE` checks a lab.
 
-use std::{collections::BTreeSet, env, fs, path::Path, process::Command, thread};
+use std::{collections::BTreeSet, env, fs, path::Path, process::Command, sync::Mutex, thread};
 
 use milestones::{Milestone, Purpose, Rule, milestones_of};
 use protocol::course::{self, LABS, Lab, Step};
@@ -101,16 +101,23 @@ fn trials_of(lab: &'static Lab, seed: u64) -> Vec<Trial> {
     trials
 }
 
-/// Checks all `cases` at the same time, and asserts that `find_fault` finds nothing. This suits
+/// Checks several `cases` at a time, and asserts that `find_fault` finds nothing. This suits
 /// the checks of Lab 1, which mostly wait.
 pub(crate) fn assert_no_faults<T: Send>(
     cases: impl Iterator<Item = T>,
     find_fault: impl Fn(T) -> Option<String> + Sync,
 ) {
+    /// Each case of Lab 1 starts dozens of processes, which must not starve each other.
+    const CONCURRENT_CASES: usize = 10;
+    let cases: Vec<T> = cases.collect();
+    assert!(!cases.is_empty());
+    // Later milestones wait longer, so the last case starts first.
+    let cases = Mutex::new(cases);
+    let take_case = || cases.lock().expect("no check panics").pop();
+    let check = || std::iter::from_fn(take_case).filter_map(&find_fault).collect::<Vec<_>>();
     let faults: Vec<String> = thread::scope(|scope| {
-        let checks: Vec<_> = cases.map(|case| scope.spawn(|| find_fault(case))).collect();
-        assert!(!checks.is_empty());
-        checks.into_iter().filter_map(|check| check.join().expect("no check panics")).collect()
+        let checks = [(); CONCURRENT_CASES].map(|()| scope.spawn(check));
+        checks.into_iter().flat_map(|check| check.join().expect("no check panics")).collect()
     });
     assert!(faults.is_empty(), "{}", faults.join("\n"));
 }
