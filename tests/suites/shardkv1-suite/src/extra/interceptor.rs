@@ -83,7 +83,7 @@ pub(super) struct Interceptor {
     fault: Lock<Option<(Step, Fault)>>,
     sent: Lock<Vec<SentRequest>>,
     is_paused: watch::Sender<bool>,
-    /// The method of the first request to the server that stores the configurations, which is a Get.
+    /// The method of the first request to the server that stores the configurations: a Get.
     get_method: OnceLock<String>,
     /// Whether a reply of that server has contained the names of a configuration's servers.
     has_seen_names: AtomicBool,
