@@ -194,8 +194,11 @@ impl RunProcess {
             return ProcessExit::Ended(Ok(status));
         }
         self.group.kill();
-        timeout(EXIT_TIME_MAX, self.child.wait()).await.ok();
-        ProcessExit::Killed
+        match timeout(EXIT_TIME_MAX, self.child.wait()).await {
+            // The signal came too late, so the kernel was only slow to finish the process's exit.
+            Ok(Ok(status)) if status.success() => ProcessExit::Ended(Ok(status)),
+            _ => ProcessExit::Killed,
+        }
     }
 
     /// Parses bytes from the socket, and forwards each message together with the output before it.
