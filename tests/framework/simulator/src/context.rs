@@ -303,6 +303,7 @@ impl Sim {
     /// it with the time.
     pub fn narrate(&self, text: impl Display) {
         tracing::trace!(target: "tests", topic = "TEST", text = %text, "scene");
+        self.shared.notes.lock().judging.narration = Some(text.to_string());
     }
 
     /// Reports that a section of the test has passed. Does nothing if the checks have found a
@@ -342,7 +343,8 @@ impl Sim {
                 }
                 None => broken.message,
             };
-            self.store_first_failure(FailureKind::Check, message, "", 0, Vec::new());
+            let story = self.story_of_broken_rule().into_iter().collect();
+            self.store_first_failure(FailureKind::Check, message, "", 0, story);
         }
         if let Some(MessageStorm { whose, places }) = self.shared.checks.take_storm() {
             self.store_first_failure(

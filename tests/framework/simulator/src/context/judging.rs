@@ -26,6 +26,8 @@ pub(super) struct Judging {
     has_judged_own_rule: bool,
     broken: Option<JudgedRule>,
     pub(super) skip_reason: Option<String>,
+    /// What the test has last said about the situation.
+    pub(super) narration: Option<String>,
 }
 
 /// The test judges a rule until this guard is dropped. The newest guard takes precedence.
@@ -111,6 +113,16 @@ impl Sim {
         if let Some(proof) = self.checks().pending_proof() {
             self.attribute_failure(proof);
         }
+    }
+
+    /// Describes the situation in which a rule was broken, which an invariant's message lacks.
+    pub(super) fn story_of_broken_rule(&self) -> Option<String> {
+        let judging = &self.shared.notes.lock().judging;
+        judging
+            .broken
+            .as_ref()
+            .and(judging.narration.as_ref())
+            .map(|it| format!("before that: {it}"))
     }
 
     /// Returns what the finished run proves.
