@@ -1,8 +1,11 @@
-//! Checks that the report of a mistake in async code shows the learner's own lines.
+//! Checks that the report of a mistake in async code shows the learner's own lines, and that the
+//! manual's reports are real.
+
+use std::fs;
 
 use test_support::assert_contains_all;
 
-use crate::actor_stack;
+use crate::{Solution, actor_stack, workspace};
 
 /// Returns the output of one test of the actor stack with this mistake.
 fn report_of(mistake: &str, part: &str, test: &str) -> String {
@@ -33,5 +36,24 @@ fn a_task_of_the_controller_is_not_called_the_test() {
     for (code, waiter) in [("start.notified()", "your code"), ("task.await", "the test")] {
         let line = report.lines().find(|line| line.contains(code)).unwrap_or_default();
         assert!(line.trim_start().starts_with(&format!("{waiter} waits at ")), "{report}");
+    }
+}
+
+#[test]
+fn the_failure_in_the_readme_and_in_the_page_on_debugging_is_real() {
+    let raft = Solution::with_mistakes("votes-count-in-their-term");
+    let trace = "target/vote-of-old-term.jsonl";
+    let printed = [
+        raft.assert_make_fails("next LAB=raft1 ARGS=--milestone=ignore-old-messages SEED=1"),
+        raft.assert_make_fails(&format!("test-2A TEST=TestVoteOfOldTerm2A SEED=1 TRACE={trace}")),
+        raft.assert_make_passes(&format!("logs FILE={trace} ARGS=--list")),
+    ];
+    for (page, index) in
+        [("README.md", 2), ("docs/src/debugging.md", 1), ("docs/src/debugging.md", 2)]
+    {
+        let text = fs::read_to_string(workspace().join(page)).expect("the page exists");
+        let block = text.split("```text\n").nth(index).and_then(|rest| rest.split("```").next());
+        let pieces = block.expect("the page has this block").split(['\n', '…']).map(str::trim);
+        assert_contains_all(&printed.concat(), &pieces.collect::<Vec<_>>());
     }
 }
