@@ -108,9 +108,9 @@ impl Checks {
             return;
         };
         if is_proof {
-            self.fail(found.into(), Proof::SafetyViolation)
+            self.fail(found.into(), Proof::SafetyViolation);
         } else {
-            self.warn(found.into())
+            self.warn(found.into());
         }
     }
 

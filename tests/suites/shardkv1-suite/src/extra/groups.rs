@@ -275,44 +275,7 @@ pub(super) async fn check_late_requests(
         for kind in ["delete", "freeze", "install", "step", "Put"].into_iter().filter(is_sent) {
             let is_answered = send_again(&fixture.harness, &requests, kind).await;
             let change = if round == 0 { "the latest change" } else { "an earlier change" };
-            let (rule, id, cause) = match round {
-                _ if has_restarted => (
-                    SAVED_NUMBERS_RULE,
-                    "step_numbers_not_in_snapshot",
-                    format!(
-                        finding!(
-                            "a group ignores an old {kind}, but not after a restart.",
-                            remedy: "Its snapshot must contain each shard's configuration number, \
-                                     and that must be restored."
-                        ),
-                        kind = kind
-                    ),
-                ),
-                0 => (
-                    REPEATED_STEP_RULE,
-                    "repeated_step_applied",
-                    format!(
-                        finding!(
-                            "a repeated {kind} takes effect again.",
-                            remedy: "It must change nothing if the group has already carried it \
-                                     out with the same configuration number."
-                        ),
-                        kind = kind
-                    ),
-                ),
-                _ => (
-                    OLD_STEP_RULE,
-                    "outdated_step_applied",
-                    format!(
-                        finding!(
-                            "an outdated {kind} takes effect.",
-                            remedy: "A group must remember the highest configuration number of \
-                                     each shard's steps, and ignore steps with lower ones."
-                        ),
-                        kind = kind
-                    ),
-                ),
-            };
+            let (rule, id, cause) = explain_late_step(kind, round, has_restarted);
             let restart = if has_restarted { "both groups restarted and " } else { "" };
             let event = format!("{restart}each {kind} of {change} arrived again");
             let is_decisive =
@@ -326,4 +289,50 @@ pub(super) async fn check_late_requests(
         sim.check(is_same, "old requests have changed the current configuration");
     }
     fixture.tester.end_section();
+}
+
+/// Returns the rule that is broken if a late step takes effect, and the ID and text of the cause.
+fn explain_late_step(
+    kind: &str,
+    round: usize,
+    has_restarted: bool,
+) -> (&'static str, &'static str, String) {
+    match round {
+        _ if has_restarted => (
+            SAVED_NUMBERS_RULE,
+            "step_numbers_not_in_snapshot",
+            format!(
+                finding!(
+                    "a group ignores an old {kind}, but not after a restart.",
+                    remedy: "Its snapshot must contain each shard's configuration number, \
+                             and that must be restored."
+                ),
+                kind = kind
+            ),
+        ),
+        0 => (
+            REPEATED_STEP_RULE,
+            "repeated_step_applied",
+            format!(
+                finding!(
+                    "a repeated {kind} takes effect again.",
+                    remedy: "It must change nothing if the group has already carried it \
+                             out with the same configuration number."
+                ),
+                kind = kind
+            ),
+        ),
+        _ => (
+            OLD_STEP_RULE,
+            "outdated_step_applied",
+            format!(
+                finding!(
+                    "an outdated {kind} takes effect.",
+                    remedy: "A group must remember the highest configuration number of \
+                             each shard's steps, and ignore steps with lower ones."
+                ),
+                kind = kind
+            ),
+        ),
+    }
 }
