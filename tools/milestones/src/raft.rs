@@ -132,7 +132,8 @@ pub(crate) const ELECTION: &[Milestone] = &[
     Milestone {
         title: "Old messages do no harm",
         task: "Count a vote only in the term in which it was requested. Granting a vote must reset \
-               the election timer. Refusing a vote, or a heartbeat from an older term, must not.",
+               the election timer. Refusing a second vote in one term, or a heartbeat from an \
+               older term, must not.",
         section: "ignore-old-messages",
         rules: &[
             Rule {

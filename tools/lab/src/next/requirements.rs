@@ -3,7 +3,7 @@
 use milestones::{Milestone, Purpose, Rule, milestones_of};
 use progress::{extra_tests_id, official_tests_id};
 use protocol::{
-    JudgedRule, Judgement, TestCase, TestKind,
+    FailureKind, JudgedRule, Judgement, TestCase, TestKind,
     course::{Lab, Step, lab_of_part},
 };
 use runner::suites;
@@ -155,4 +155,24 @@ pub(super) fn broken_rule(case: &TestCase, run: &JobOutcome) -> Option<(Place, &
 pub(crate) fn ignores_advice(case: &TestCase, run: &JobOutcome) -> bool {
     !is_official(case)
         && broken_rule(case, run).is_some_and(|(_, rule)| rule.purpose == Purpose::Advice)
+}
+
+/// Returns whether a failed run is only reported, and holds nobody back.
+///
+/// Besides advice, that is a failed check in one of Raft's extra tests that have no rule. Invariants
+/// and the referee judge Raft's safety, so such a check may only have run out of time, for example
+/// because quick backing up comes in a later part. A service's checks also judge its results.
+pub(crate) fn is_tolerated(case: &TestCase, run: &JobOutcome) -> bool {
+    // A violated invariant has no location in a test.
+    let is_own_check = run
+        .record
+        .failure
+        .as_ref()
+        .is_some_and(|failure| failure.kind == FailureKind::Check && !failure.file.is_empty());
+    let may_be_slow = is_own_check
+        && run.record.judgement == Judgement::OtherFailure
+        && lab_of_part(case.part).solution == "raft"
+        && !is_official(case)
+        && position_of_rule(case).is_none();
+    may_be_slow || ignores_advice(case, run)
 }

@@ -167,7 +167,7 @@ fn heading(unmet: &Unmet) -> String {
     format!("{verdict}:\n{}The test `{test}` shows:\n", wrapped(statement))
 }
 
-/// Lists the rules of some milestones that were not checked, and the advice that is not followed.
+/// Lists the rules of some milestones that were not checked, and the tolerated failures.
 pub(super) fn remarks(checker: &Checker, is_shown: impl Fn(Place) -> bool) -> String {
     let mut text = String::new();
     for unchecked in checker.unchecked.iter().filter(|it| is_shown(it.place)) {
@@ -177,8 +177,13 @@ pub(super) fn remarks(checker: &Checker, is_shown: impl Fn(Place) -> bool) -> St
         }
         text += &wrapped(&unchecked.reason);
     }
-    for advice in checker.ignored_advice.iter().filter(|it| is_shown(it.place)) {
-        text += &format!("\n{}", failed_check_in_brief(advice));
+    for unmet in &checker.tolerated {
+        let story = failed_check_in_brief(unmet);
+        match unmet.broken_rule() {
+            Some(_) if is_shown(unmet.place) => text += &format!("\n{story}"),
+            Some(_) => {}
+            None => text += &format!("\nThis proves no rule broken, so you may go on.\n{story}"),
+        }
     }
     text
 }

@@ -15,7 +15,7 @@ use runner::{
 };
 
 use crate::{
-    next::requirements::{ignores_advice, is_official, official_tests, required_tests},
+    next::requirements::{is_official, is_tolerated, official_tests, required_tests},
     running::{
         plan::{Job, Plan},
         replay::{is_hang, replay_command},
@@ -72,7 +72,7 @@ impl SavedResults {
             return;
         }
         self.update(step, &job.case, |record, code| {
-            if outcome.passed() || ignores_advice(&job.case, outcome) {
+            if outcome.passed() || is_tolerated(&job.case, outcome) {
                 return record.add_run_without_failure(job.seed, outcome.skip_reason().is_some());
             }
             // On the real clock a seed does not determine the run, so one is as good as several.

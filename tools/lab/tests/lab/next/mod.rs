@@ -95,13 +95,21 @@ fn a_screen_names_only_the_rule_that_the_run_has_broken() {
 }
 
 #[test]
-fn a_part_is_not_finished_while_a_quick_extra_test_fails() {
+fn a_part_is_not_finished_while_a_quick_extra_test_proves_a_bug() {
     let (workspace, rule) = (Workspace::new(true), rule_of_milestone(0).1);
     workspace.edit(RAFT, &source("TestOther2A:*", "break_first_rule"));
     assert_contains_all(&workspace.expect(1, "next 2A"), &[rule.id, "--skip=extra-tests-2A"]);
     assert!(workspace.progress().status().passes());
     assert_eq!(workspace.progress().standing_of_final_tests(), Standing::Open);
     workspace.expect(0, "next 2A --skip=extra-tests-2A");
+    workspace.edit(RAFT, &source("TestOther2A:*", "fail_in_set_up"));
+    assert_contains_all(
+        &workspace.expect(0, "next 2A"),
+        &["milestones reached", "TEST=TestOther2A"],
+    );
+    assert_eq!(workspace.progress().standing_of_final_tests(), Standing::Passes);
+    workspace.edit(RAFT, &source("TestOther2A:*", "panic"));
+    workspace.expect(1, "next 2A");
     workspace.edit(RAFT, &source("TestOther2A:*", "skip"));
     assert_contains_all(&workspace.expect(0, "next 2A"), &["milestones reached"]);
 }
