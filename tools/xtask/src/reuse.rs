@@ -27,6 +27,7 @@ use std::{
 use crate::{cargo::Metadata, copy, files, freshness};
 
 /// The file in a new handout's folder `target` that names the workspace which made the handout.
+/// The script `run` reads it too.
 const ORIGIN_RECORD_FILE: &str = ".made-from";
 
 /// The subfolders of `target/debug` that may hold compiled crates.
