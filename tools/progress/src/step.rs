@@ -62,6 +62,8 @@ pub enum Status {
     Current {
         /// The number of tests that passed.
         passed: usize,
+        /// The number of tests whose runs were skipped, so that they neither passed nor failed.
+        skipped: usize,
         /// For each test that failed, the command that repeats the failure.
         failures: Vec<String>,
         /// The number of tests.
@@ -70,9 +72,9 @@ pub enum Status {
 }
 
 impl Status {
-    /// Returns whether all of the tests have passed with the present code, and none has failed.
+    /// Returns whether each of the tests has passed or was skipped with the present code.
     pub fn passes(&self) -> bool {
-        matches!(self, Self::Current { passed, total, .. } if passed == total)
+        matches!(self, Self::Current { passed, skipped, total, .. } if passed + skipped == *total)
     }
 }
 
@@ -184,17 +186,18 @@ impl StepProgress {
 
     /// Summarises the official tests.
     pub fn status(&self) -> Status {
-        let (mut passed, mut failures, mut total) = (0, Vec::new(), None);
+        let (mut passed, mut skipped, mut failures, mut total) = (0, 0, Vec::new(), None);
         for test in self.official_tests() {
             match test.failure_with(self.code) {
                 Some(run) => failures.push(run.replay.clone()),
-                None if self.code.is_some() && test.passed_with == self.code => passed += 1,
-                None => continue,
+                None if self.code.is_none() || test.passed_with != self.code => continue,
+                None if test.is_unproven => skipped += 1,
+                None => passed += 1,
             }
             total = test.official_count;
         }
         match total {
-            Some(total) => Status::Current { passed, failures, total },
+            Some(total) => Status::Current { passed, skipped, failures, total },
             None if self.official_tests().next().is_none() && !self.first_format.has_run => {
                 Status::NotRun
             }

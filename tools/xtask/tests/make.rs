@@ -14,7 +14,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use progress::{Build, CodeVersion};
+use progress::{Build, CodeVersion, TestRecord};
 use tempfile::TempDir;
 use xtask::{files, reuse, targets};
 
@@ -487,6 +487,20 @@ fn a_handout_reuses_the_framework_but_not_the_labs() {
 }
 
 #[test]
+fn a_handout_takes_the_driver_of_its_origin_unless_another_user_owns_that() {
+    let workspace = Workspace::new();
+    workspace.run_shell_command(0, "make help");
+    create_handout(&workspace, "handout");
+    workspace.write("../broken-rustc", "#!/bin/sh\n[ \"$1\" = --version ]");
+    workspace.write("../other-id", "#!/bin/sh\necho 54321");
+    workspace.run_shell_command(0, "cd .. && mkdir bin && install broken-rustc bin/rustc");
+    let help = "cd .. && rm -r handout/target/xtask && PATH=$PWD/bin:$PATH make -C handout help";
+    workspace.assert_exit_code_and_output(0, help, "doctor");
+    workspace.run_shell_command(0, "cd .. && install other-id bin/id");
+    workspace.assert_exit_code_and_output(2, help, "did not compile");
+}
+
+#[test]
 fn a_handout_never_runs_a_framework_that_differs_from_its_own() {
     let workspace = workspace_with_framework_crate();
     // This handout's files are older than the crate that is compiled next.
@@ -663,6 +677,38 @@ fn learners_workspace() -> Workspace {
     workspace.write("Cargo.toml", &WORKSPACE_MANIFEST.replace("[workspace]", course));
     workspace.assert_exit_code_and_output(0, "make next LAB=2", ": next|--|2\n");
     workspace
+}
+
+#[test]
+fn the_first_task_needs_no_build_until_the_lab_is_changed() {
+    let workspace = learners_workspace();
+    let pack = "mkdir tools/grading && tar czf tools/grading/given.tar.gz raft";
+    workspace.run_shell_command(0, &format!("{pack} && rm target/debug/raft-suite"));
+    workspace.write("src/bin/raft-suite.rs", "this does not compile");
+    workspace.assert_exit_code_and_output(2, "make next LAB=2", "Milestone 1 is next.");
+    workspace.add_raft_crate("raft", "begun");
+    let text = workspace.run_shell_command(2, "make next LAB=2");
+    assert!(!text.contains("Milestone 1"), "{text}");
+}
+
+#[test]
+fn make_progress_does_not_count_a_skipped_test_as_passed() {
+    let workspace = learners_workspace();
+    let (root, lab) = (&workspace.root, course::lab_named("2").expect("the lab exists"));
+    for step in lab.steps() {
+        for name in ["TestFirst", "TestSecond"] {
+            let record = TestRecord {
+                official_count: Some(2),
+                passed_with: CodeVersion::of_sources(root, lab),
+                is_unproven: (step.name, name) == ("2A", "TestSecond"),
+                ..TestRecord::read(root, step, step.name, name)
+            };
+            record.save(root, step).expect("it can be written");
+        }
+    }
+    for text in ["1 passed, 1 skipped", "all 2 tests pass", "tests that were not skipped."] {
+        workspace.assert_exit_code_and_output(0, "make progress", text);
+    }
 }
 
 #[test]

@@ -71,11 +71,14 @@ pub(super) fn all_reached(checker: &Checker, steps: &[&Step], kind: WorkspaceKin
             .into_iter()
             .filter(|place| checker.mark_of(place.step, place.milestone) == Mark::Skipped)
             .collect();
-        if open.is_empty() {
-            text += &format!("\nLab {} passes its official tests.\n", lab.label());
+        let label = lab.label();
+        text += &if !open.is_empty() {
+            format!("\nApart from what you skipped, Lab {label} passes.\n")
+        } else if checker.unchecked.iter().any(|it| matches!(it.subject, Subject::Official)) {
+            format!("\nLab {label} passes the official tests that were not skipped.\n")
         } else {
-            text += &format!("\nApart from what you skipped, Lab {} passes.\n", lab.label());
-        }
+            format!("\nLab {label} passes its official tests.\n")
+        };
         text += &format!("  make soak-{last:<11} looks for rare failures\n");
         text += &format!("  make {:<16} packs the lab, and shows its points\n", "hand-in");
         if own.len() > 1 {

@@ -72,6 +72,15 @@ fn a_rule_whose_situation_is_rare_is_neither_a_tick_nor_a_task() {
 }
 
 #[test]
+fn a_skipped_official_test_is_not_called_a_pass() {
+    let workspace = Workspace::new(true);
+    workspace.edit(RAFT, &source("TestFirst2A:*", "skip"));
+    assert_contains_all(&workspace.expect(0, "next 2"), &["tests that were not skipped."]);
+    workspace.edit(RAFT, "");
+    assert_contains_all(&workspace.expect(0, "next 2"), &["passes its official tests."]);
+}
+
+#[test]
 fn a_screen_names_only_the_rule_that_the_run_has_broken() {
     let (workspace, (milestone, rule, test)) = (Workspace::new(true), rule_of_milestone(1));
     let (first_milestone, first_rule, _) = rule_of_milestone(0);
