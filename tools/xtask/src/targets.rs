@@ -376,6 +376,7 @@ const MAINTAINER_TARGETS: &[Target] = &[
         .with_variables(&[
             ("BASE=commit", "the commit (required)"),
             ("ROUNDS=3", "how often to measure"),
+            ("PARTS=start", "measure only some of: start test edit write"),
         ]),
     Target::new("bench-cluster", "Compare the real servers with etcd on the same disk (needs etcd)")
         .with_required_path(REAL_SERVER_TESTS_FOLDER),

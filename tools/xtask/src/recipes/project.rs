@@ -275,7 +275,8 @@ pub(crate) fn run_benchmarks(request: &MakeInvocation) -> Result {
 pub(crate) fn compare_build_times(request: &MakeInvocation) -> Result {
     refuse_replacements(request)?;
     let base = request.require("BASE", "make bench-build BASE=commit [ROUNDS=3]")?;
-    Command::new(".ci/bench-build").arg(base).args(request.get("ROUNDS")).replace_process()
+    let settings = ["ROUNDS", "PARTS"].map(|name| request.get(name).unwrap_or_default());
+    Command::new(".ci/bench-build").arg(base).args(settings).replace_process()
 }
 
 /// Implements `make docs`: builds the documentation as a book with interactive pages.
