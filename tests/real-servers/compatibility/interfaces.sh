@@ -24,7 +24,7 @@ PATH=$PATH:$tool/bin
 command -v cargo-semver-checks >/dev/null || {
     echo "Installing cargo-semver-checks in $tool. This takes a few minutes, but only once." >&2
     cargo install --quiet --locked --debug --config 'profile.dev.package."*".opt-level=0' --config profile.dev.debug=false \
-        --root "$tool" "cargo-semver-checks@$version"
+        --config 'profile.dev.package."*".debug-assertions=false' --root "$tool" "cargo-semver-checks@$version"
 } || exit 3
 
 # The tool cannot follow a re-export into another crate, and would report all that `raft` re-exports

@@ -83,18 +83,18 @@ fn grade_on_machine(machine: SimulatedMachine, rig: &GradingFixture) -> Value {
     rig.read_grade_json()
 }
 
-/// Grades an honest submission, the survey and some cheats on `machine`. See `assert_survey_result`.
+/// Grades the survey and some cheats on `machine`. See `assert_survey_result`.
 fn assert_sandbox_access(machine: SimulatedMachine, reached: &str, named: &[&str]) {
     if machine.skip_if_unavailable() {
         return;
     }
-    assert_all_passed(&grade_on_machine(machine, &GradingFixture::with_reference_raft()));
     let survey = grade_survey(|command| machine.run_and_capture_output(command));
     assert_survey_result(&survey, reached, named);
     assert_cheating_fails(machine);
 }
 
-/// Asserts that forged reports give no points, and that no process outlives its run.
+/// Asserts that forged reports give no points, and that no process outlives its run. The
+/// submission that leaves a process behind is otherwise correct, so it must get all points.
 fn assert_cheating_fails(machine: SimulatedMachine) {
     let rig = GradingFixture::with_reference_raft();
     rig.select_misbehaviour(
