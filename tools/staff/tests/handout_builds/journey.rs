@@ -198,12 +198,15 @@ fn run_shell(workspace: &Workspace, line: &str) -> String {
     run(workspace.command("sh").args(["-c", line]))
 }
 
-/// Checks that each course compiles without guidance, and shows the first task of Raft.
+/// Checks that each course compiles without guidance, and shows the first task of Raft. In the
+/// default edition, the guidance of Raft's first part has been released.
 pub(super) fn start_courses_without_guidance(workspace: &Workspace) {
     for edition in Edition::ALL {
-        workspace.write_handout(&HandoutScope::course(edition).without_guidance());
-        workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
         let raft = edition.lab_with_solution(Lab::RAFT.folder()).expect("every course has Raft");
+        let released = if edition == Edition::default() { raft.parts[0] } else { "none" };
+        let scope = HandoutScope::course(edition).without_guidance().with_guidance(released);
+        workspace.write_handout(&scope.expect("the setting is valid"));
+        workspace.run_cargo(&["check", "--workspace", "--all-targets"]);
         let task = run_make(workspace, 0, &["next", &format!("LAB={}", raft.label())]);
         assert_contains_all(&task, &["Milestone 1 is next."]);
     }
