@@ -19,8 +19,10 @@ use tokio::{sync::Notify, time::timeout};
 
 use crate::Sim;
 
-/// The cost of a byte of Raft state that is saved, or of a byte that is sent. The page *Figures*
-/// has the measurement in Go from which it is derived.
+/// The cost of a byte of Raft state that is saved, or of a byte that is sent.
+///
+/// With the course's `labgob`, Go 1.26 and `-race`, encoding and saving a log of 1,000 key/value
+/// operations takes 8.1 µs of CPU time per entry, and such an entry has about 30 bytes here.
 const NANOS_PER_BYTE: u64 = 300;
 /// Clients do not wait for less unfinished work than this, so a short burst delays nobody.
 const BACKLOG_MIN: Duration = Duration::from_millis(20);
