@@ -295,17 +295,4 @@ impl HandoutScope {
         folders.dedup();
         folders
     }
-
-    /// Returns the names of the omitted parts and the numbers of the omitted labs, as they would
-    /// follow `make test-`.
-    pub fn omitted_test_target_suffixes(&self) -> Vec<String> {
-        let mut names = Vec::new();
-        for lab in self.omitted_labs() {
-            names.extend(lab.parts().iter().map(|part| (*part).to_owned()));
-            if lab.edition().properties().has_numbered_parts {
-                names.push(lab.course_table_entry().number.to_string());
-            }
-        }
-        names
-    }
 }
