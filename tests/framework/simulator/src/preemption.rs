@@ -15,6 +15,7 @@
 use std::{
     cell::Cell,
     future::poll_fn,
+    io,
     pin::pin,
     rc::Rc,
     sync::{
@@ -43,7 +44,8 @@ use crate::{
 };
 
 /// The maximum number of rounds in `find_mutex`. If its two threads never wait for each
-/// other in that time, they are assumed to share no mutex. A few dozen are usually enough.
+/// other in that time, they are assumed to share no mutex. One that is held for a thirtieth of the
+/// time is missed in fewer than one of 10^14 searches.
 const MUTEX_SEARCH_ROUNDS_MAX: usize = 1000;
 
 /// Preempts calls at one mutex of the code under test.
@@ -67,7 +69,8 @@ pub struct PreemptedCallOutcome<T, M> {
 impl Sim {
     /// Finds the `std::sync::Mutex` that `locks` acquires. `locks` is called many times, must not
     /// change anything, and must own the mutex or a handle to it. Skips the test if there is no
-    /// such mutex, or if this run does not support preemption.
+    /// such mutex, or if this run does not support preemption. The search samples the calls, so
+    /// `locks` must hold the mutex for a good part of its time: a thirtieth is enough.
     pub fn preemption(&self, locks: impl Fn() + Send + Sync + 'static) -> Preempter {
         self.try_preemption(locks).unwrap_or_else(|reason| self.skip(reason))
     }
@@ -89,7 +92,16 @@ impl Sim {
             return Err("this test preempts a thread, which needs 64-bit Linux with glibc");
         }
         let _own_work = self.begin_framework_work();
-        let mutex = affinity::on_one_cpu(|| find_mutex(&locks)).ok_or(
+        let runtime = Handle::current();
+        let search = || {
+            // A call that prints also locks these two, and chance must not choose among the mutexes.
+            let stdout = find_mutex(&runtime, &|| drop(io::stdout().lock()), &[]);
+            let stderr = find_mutex(&runtime, &|| drop(io::stderr().lock()), &[]);
+            // Verify that the address belongs to a mutex. Anything else that a thread can wait for
+            // is a counter, which does not return to the "unlocked" value.
+            find_mutex(&runtime, &locks, &[stdout, stderr]).filter(|it| it.try_lock().is_some())
+        };
+        let mutex = affinity::on_one_cpu(search).ok_or(
             "this test pauses a thread when the thread unlocks a std::sync::Mutex, but found no such mutex in the code under test",
         )?;
         Ok(Preempter { mutex, owner: Arc::new(locks), rng: Lock::new(self.rng("preemption")) })
@@ -97,15 +109,19 @@ impl Sim {
 }
 
 /// Calls `locks` on two threads until the current thread has to wait for the other, and returns the
-/// mutex that it waited for.
+/// mutex that it waited for. A wait for an `ignored` mutex does not count.
 ///
 /// Call this on one CPU. Each round then interrupts the other thread at a random place, and finds
 /// the mutex if that thread holds it. If the threads run in parallel, a short critical section ends
 /// while the waiting thread still spins, so that no wait is observed.
-fn find_mutex(locks: &(impl Fn() + Sync)) -> Option<ForeignMutex> {
+fn find_mutex(
+    runtime: &Handle,
+    locks: &(impl Fn() + Sync),
+    ignored: &[Option<ForeignMutex>],
+) -> Option<ForeignMutex> {
     let (is_over, calls, found) =
         (AtomicBool::new(false), AtomicU64::new(0), Rc::new(Cell::new(None)));
-    let runtime = Handle::current();
+    let _inside = runtime.enter();
     thread::scope(|scope| {
         let rival = scope.spawn(|| {
             let _inside = runtime.enter();
@@ -119,9 +135,11 @@ fn find_mutex(locks: &(impl Fn() + Sync)) -> Option<ForeignMutex> {
             let before = calls.load(Ordering::Relaxed);
             // The other thread runs while this one sleeps, and is interrupted when it wakes up.
             thread::sleep(Duration::from_micros(20));
-            let found = found.clone();
+            let (found, ignored) = (found.clone(), ignored.to_vec());
             let _observing = futex::install_observer(move |call| {
-                if let FutexCall::Wait { address, expected: CONTENDED } = call {
+                if let FutexCall::Wait { address, expected: CONTENDED } = call
+                    && !ignored.iter().flatten().any(|mutex| mutex.is_at(address))
+                {
                     found.set(Some(ForeignMutex::from_address(address)));
                 }
             });
@@ -132,9 +150,7 @@ fn find_mutex(locks: &(impl Fn() + Sync)) -> Option<ForeignMutex> {
         }
         is_over.store(true, Ordering::Relaxed);
     });
-    // Verify that the address belongs to a mutex. Anything else that a thread can wait for is a
-    // counter, which does not return to the "unlocked" value.
-    found.get().filter(|mutex| mutex.try_lock().is_some())
+    found.get()
 }
 
 impl Preempter {
@@ -304,7 +320,7 @@ impl SecondThreadState {
 
 #[cfg(all(test, target_os = "linux", target_env = "gnu"))]
 mod tests {
-    use std::sync::RwLock;
+    use std::{collections::HashSet, sync::RwLock};
 
     use super::*;
 
@@ -380,12 +396,24 @@ mod tests {
         assert!(preempted.meanwhile.is_some());
     }
 
-    /// `find_mutex` does not mistake another kind of lock for a mutex. Preemption writes to the
+    /// The number of calls varies, so they must not draw from the random numbers of the run.
+    #[tokio::test(start_paused = true)]
+    async fn the_search_makes_no_call_on_the_thread_of_the_run() {
+        let callers = Arc::new(Lock::new(HashSet::new()));
+        let theirs = callers.clone();
+        let locks = move || _ = theirs.lock().insert(thread::current().id());
+        Sim::new_without_watchdog(1).preemption(locks);
+        assert!(!callers.lock().contains(&thread::current().id()));
+    }
+
+    /// The search does not mistake another kind of lock for a mutex. Preemption writes to the
     /// mutex's memory, which would corrupt such a lock.
-    #[tokio::test]
-    async fn find_mutex_ignores_other_kinds_of_lock() {
-        let lock = RwLock::new(0);
-        assert!(find_mutex(&|| ()).is_none());
-        assert!(find_mutex(&|| drop(lock.write())).is_none());
+    #[tokio::test(start_paused = true)]
+    async fn the_search_ignores_other_kinds_of_lock_and_the_locks_for_printing() {
+        let (sim, lock) = (Sim::new_without_watchdog(1), RwLock::new(0));
+        assert!(sim.try_preemption(|| ()).is_err());
+        assert!(sim.try_preemption(move || drop(lock.write())).is_err());
+        assert!(sim.try_preemption(|| drop(io::stdout().lock())).is_err());
+        assert!(sim.try_preemption(|| drop(io::stderr().lock())).is_err());
     }
 }

@@ -2,40 +2,33 @@
 
 #![allow(unsafe_code, reason = "the standard library cannot set the CPUs of a thread")]
 
-/// Runs `work` with this thread bound to its current CPU. Threads that `work` starts inherit that
+use std::{panic::resume_unwind, thread};
+
+/// Runs `work` on a new thread that is bound to one CPU. Threads that `work` starts inherit that
 /// binding. If the system refuses it, `work` runs without it.
-#[cfg(target_os = "linux")]
-pub(crate) fn on_one_cpu<T>(work: impl FnOnce() -> T) -> T {
-    const SIZE: usize = size_of::<libc::cpu_set_t>();
-    // SAFETY: a set of CPUs is an array of integers, and all zeros is the empty set.
-    let [mut allowed, mut one]: [libc::cpu_set_t; 2] = unsafe { std::mem::zeroed() };
-    // SAFETY: both sets have the given size. `sched_getaffinity` fails if the number of any CPU
-    // is too large for a set.
-    let is_bound = unsafe {
-        libc::sched_getaffinity(0, SIZE, &mut allowed) == 0
-            && usize::try_from(libc::sched_getcpu()).is_ok_and(|cpu| {
-                libc::CPU_SET(cpu, &mut one);
-                libc::sched_setaffinity(0, SIZE, &one) == 0
-            })
+pub(crate) fn on_one_cpu<T: Send>(work: impl FnOnce() -> T + Send) -> T {
+    let bound = || {
+        #[cfg(target_os = "linux")]
+        bind_to_current_cpu();
+        work()
     };
-    let result = work();
-    if is_bound {
-        // SAFETY: the set has the given size.
-        unsafe { libc::sched_setaffinity(0, SIZE, &allowed) };
-    }
-    result
+    thread::scope(|scope| scope.spawn(bound).join()).unwrap_or_else(|panic| resume_unwind(panic))
 }
 
-/// Runs `work`. Other systems cannot bind a thread to a CPU.
-#[cfg(not(target_os = "linux"))]
-pub(crate) fn on_one_cpu<T>(work: impl FnOnce() -> T) -> T {
-    work()
+#[cfg(target_os = "linux")]
+fn bind_to_current_cpu() {
+    // SAFETY: a set of CPUs is an array of integers with the given size, and zeros are the empty set.
+    unsafe {
+        let mut one: libc::cpu_set_t = std::mem::zeroed();
+        if let cpu @ 0..libc::CPU_SETSIZE = libc::sched_getcpu() {
+            libc::CPU_SET(cpu as usize, &mut one);
+            libc::sched_setaffinity(0, size_of_val(&one), &one);
+        }
+    }
 }
 
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
-    use std::thread;
-
     use super::*;
 
     #[test]
