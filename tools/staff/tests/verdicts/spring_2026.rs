@@ -11,8 +11,8 @@ use test_support::assert_contains_all;
 use xtask::copy::Replacement;
 
 use crate::{
-    actor_crates, build_lab_program, classic_crates, classic_stack, ordinary::assert_no_remarks,
-    workspace,
+    Solution, actor_crates, build_lab_program, classic_crates, classic_stack,
+    ordinary::assert_no_remarks, workspace,
 };
 
 /// Runs one test with a mistake, and returns the JSON line of that run.
@@ -72,6 +72,14 @@ fn mistakes_in_the_actor_raft_are_traced_to_their_rules() {
         let run = run_with_mistake(&program, [mistake, "raft1", test]);
         assert_contains_all(run["failure"]["message"].as_str().expect("the run fails"), &[rule]);
     }
+}
+
+/// A check that depends on the operating system's scheduler would miss a few of these runs.
+#[test]
+fn every_run_finds_a_put_that_unlocks_tokios_mutex() {
+    let output = Solution::with_mistakes("kvsrv1-put-is-atomic/async-unlock")
+        .assert_make_fails("test-kvsrv1 TEST=TestRacingPuts SEED=1 RUNS=500");
+    assert_contains_all(&output, &["runs: 0 passed, 500 failed"]);
 }
 
 /// Each server sends a Get to its neighbour, through the endpoint that it has for Raft.

@@ -3,16 +3,17 @@
 
 mod rules;
 
-use std::{
-    sync::Arc,
-    task::{Context, Waker},
-    time::Duration,
-};
+use std::{pin::pin, sync::Arc, time::Duration};
 
+use futures::FutureExt;
 use kvsrv1::KvClerk;
 use labrpc::{Latency, Server, Service};
+use protocol::Clock;
 use simulator::{Case, Lock, Preempter, RuleGuard, Sim, cases};
-use tokio::time::sleep;
+use tokio::{
+    task::{coop, yield_now},
+    time::sleep,
+};
 
 use crate::{Reliability::Reliable, SERVER_NAME, Tester, client::result_name, interface};
 
@@ -21,31 +22,42 @@ const CASES: &[Case] = cases! {
     "kvsrv1" Extra "TestPreemptedPut" preempted_put "Test: a Put is preempted between two locks";
 };
 
+/// The key that `find_server_lock` creates.
+const KEY: &str = "k";
+/// How long the handler of the first Put is paused.
+const PAUSE: Duration = Duration::from_millis(10);
+
+/// The kind of lock at which the server's handlers can be paused.
+enum ServerLock {
+    Blocking(Preempter),
+    Async,
+}
+
 pub(crate) fn cases() -> Vec<Case> {
     [CASES, rules::server_and_lock::CASES].concat()
 }
 
 /// Two Puts with the same version arrive at the same instant, and only one may succeed. With any
-/// design, their handlers alternate wherever they wait. If the server has a mutex at which a thread
+/// design, their handlers alternate wherever they wait. If the server has a lock at which a handler
 /// can be paused, the test also makes the checks of `TestPreemptedPut`, which is skipped otherwise.
 async fn racing_handlers(sim: Sim) {
     let (tester, services) = start_server(&sim, Latency::None);
-    let preempter = find_server_mutex(&tester, &services).await;
+    let lock = find_server_lock(&tester, &services).await;
     tester.create_client().check_racing_puts(&mut tester.create_client()).await;
-    if let Ok(preempter) = preempter {
-        check_preempted_puts(&tester, &services, preempter, Sim::judge_rule).await;
+    if let Ok(lock) = lock {
+        check_preempted_puts(&tester, &services, lock, Sim::judge_rule).await;
     }
     tester.end_section();
 }
 
 /// Of two Puts with the same version, exactly one must succeed. The handler of the first is paused
-/// after each unlock of the server's mutex in turn, and the second arrives during the pause.
+/// at each use of the server's lock in turn, and the second arrives during the pause.
 async fn preempted_put(sim: Sim) {
     let (tester, services) = start_server(&sim, Latency::Jitter);
-    let preempter = find_server_mutex(&tester, &services).await;
-    let preempter = preempter.unwrap_or_else(|why| sim.skip(why));
+    let lock = find_server_lock(&tester, &services).await;
+    let lock = lock.unwrap_or_else(|why| sim.skip(why));
     let judge = |sim: &Sim| sim.judge_other_rule("kvsrv1-put-is-atomic");
-    check_preempted_puts(&tester, &services, preempter, judge).await;
+    check_preempted_puts(&tester, &services, lock, judge).await;
     tester.end_section();
 }
 
@@ -60,33 +72,42 @@ fn start_server(sim: &Sim, latency: Latency) -> (Tester, Arc<Server>) {
 async fn check_preempted_puts(
     tester: &Tester,
     services: &Arc<Server>,
-    preempter: Preempter,
+    lock: ServerLock,
     judge: fn(&Sim) -> RuleGuard,
 ) {
     const UNLOCKS_MAX: usize = 4;
-    let preempter = Arc::new(preempter);
+    let lock = Arc::new(lock);
     let [mut first, mut second] = [(); 2].map(|()| tester.create_client());
-    for (version, nth) in (0..).zip(1..=UNLOCKS_MAX) {
-        let preempter = Lock::new(Some(preempter.clone()));
+    let creations = (1..=UNLOCKS_MAX).map(|nth| (format!("new-{nth}"), 0, nth));
+    let updates = (1..).zip(1..=UNLOCKS_MAX).map(|(version, nth)| (KEY.to_owned(), version, nth));
+    for (key, version, nth) in creations.chain(updates) {
+        let lock = Lock::new(Some(lock.clone()));
         intercept_requests(tester, services, move |request| {
-            let preempter = preempter.lock().take();
+            let lock = lock.lock().take();
             async move {
-                let Some(preempter) = preempter else { return request.handle().await };
-                let pause = sleep(Duration::from_millis(10));
-                preempter.run_with_preemption(nth, request.handle(), pause).await.output
+                match lock.as_deref() {
+                    None => request.handle().await,
+                    Some(ServerLock::Async) => {
+                        let task = tokio::spawn(pause_at_await(nth, request.handle()));
+                        task.await.expect("the handler does not panic")
+                    }
+                    Some(ServerLock::Blocking(mutex)) => {
+                        mutex.run_with_preemption(nth, request.handle(), sleep(PAUSE)).await.output
+                    }
+                }
             }
         });
-        let (one, other) = tokio::join!(biased; first.put("k", "first", version), async {
-            sleep(Duration::from_millis(5)).await;
-            second.put("k", "second", version).await
+        let (one, other) = tokio::join!(biased; first.put(&key, "first", version), async {
+            sleep(PAUSE / 2).await;
+            second.put(&key, "second", version).await
         });
         let _judging = one.and(other).is_ok().then(|| judge(tester.sim()));
         tester.sim().check(
             one.is_ok() != other.is_ok(),
             format_args!(
-                "The handler of a Put with version {version} was paused after it had unlocked the \
-                 server's mutex, and a second Put with that version arrived. They returned {} and \
-                 {}, but exactly one must succeed.",
+                "The handler of a Put with version {version} was paused at a use of the server's \
+                 lock, and a second Put with that version arrived. They returned {} and {}, \
+                 but exactly one must succeed.",
                 result_name(&one),
                 result_name(&other)
             ),
@@ -94,30 +115,62 @@ async fn check_preempted_puts(
     }
 }
 
-/// Puts the server on the network, and finds the mutex that the handler of a Get acquires. Each
+/// Runs `handler`, and pauses it when it awaits one of tokio's locks for the `nth` time. Each such
+/// await costs one unit of the task's budget, and yields if none is left. So this function needs a
+/// task of its own.
+async fn pause_at_await<T>(nth: usize, handler: impl Future<Output = T>) -> T {
+    yield_now().await;
+    let budget = use_up_budget().await;
+    yield_now().await;
+    for _ in nth..=budget {
+        coop::consume_budget().await;
+    }
+    let mut handler = pin!(handler);
+    if let Some(output) = handler.as_mut().now_or_never() {
+        return output;
+    }
+    sleep(PAUSE).await;
+    handler.await
+}
+
+/// Uses up the budget that tokio gives this task until it yields, and returns how much was left.
+async fn use_up_budget() -> usize {
+    let mut units = 0;
+    while coop::has_budget_remaining() {
+        coop::consume_budget().await;
+        units += 1;
+    }
+    units
+}
+
+/// Puts the server on the network, and finds the lock that the handler of a Get acquires. Each
 /// solution has its own RPCs, so this function records a request of the clerk and repeats it.
-async fn find_server_mutex(
+async fn find_server_lock(
     tester: &Tester,
     services: &Arc<Server>,
-) -> Result<Preempter, &'static str> {
+) -> Result<ServerLock, &'static str> {
     let last_request = Arc::new(Lock::new(None));
     let recorded = last_request.clone();
     intercept_requests(tester, services, move |request| {
         *recorded.lock() = Some(request.clone());
         request.handle()
     });
-    tester.create_client().get("k").await.ok();
+    // The search for a mutex needs a handler that holds it for long, as copying this value does.
+    let mut client = tester.create_client();
+    client.put(KEY, &"x".repeat(64 * 1024), 0).await.ok();
+    client.get(KEY).await.ok();
     let Some(get) = last_request.lock().take() else {
         tester.sim().fail("Get returned without asking the server");
     };
-    let replies_at_once = move || {
-        let handler = std::pin::pin!(get.clone().handle());
-        handler.poll(&mut Context::from_waker(Waker::noop())).is_ready()
-    };
+    let replies_at_once = move || get.clone().handle().now_or_never().is_some();
     if !replies_at_once() {
         return Err("this test needs a server whose handlers reply without waiting");
     }
-    tester.sim().try_preemption(move || _ = replies_at_once())
+    use_up_budget().await;
+    if !replies_at_once() && tester.sim().clock() == Clock::Virtual {
+        return Ok(ServerLock::Async);
+    }
+    tester.sim().try_preemption(move || _ = replies_at_once()).map(ServerLock::Blocking)
 }
 
 /// An encoded request that has arrived at the server.
