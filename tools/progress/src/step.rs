@@ -55,7 +55,7 @@ pub enum Status {
     NotRun,
     /// None has run since the code changed.
     Outdated {
-        /// Whether every test had passed when it last ran.
+        /// Whether every test had passed or was skipped when it last ran.
         had_passed: bool,
     },
     /// Some or all of them have run on the present code.
@@ -175,13 +175,18 @@ impl StepProgress {
         if is_open { Standing::Open } else { Standing::Passes }
     }
 
-    /// Returns whether every official test had passed when it last ran, with whichever code.
+    /// Returns whether every official test passed or was skipped in its last run, with any code.
     pub fn had_passed(&self) -> bool {
         let had_passed = |test: &TestRecord| {
             test.passed_with.is_some() && test.failure_with(test.passed_with).is_none()
         };
         (self.has_all_official_tests() || self.first_format.had_passed)
             && self.official_tests().all(had_passed)
+    }
+
+    /// Returns whether an official test was skipped when it last ran.
+    pub fn has_skipped_test(&self) -> bool {
+        self.official_tests().any(|test| test.is_unproven)
     }
 
     /// Summarises the official tests.

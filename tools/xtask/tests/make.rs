@@ -694,6 +694,8 @@ fn the_first_task_needs_no_build_until_the_lab_is_changed() {
 #[test]
 fn make_progress_does_not_count_a_skipped_test_as_passed() {
     let workspace = learners_workspace();
+    let one_lab = "[workspace]\nmetadata = { lab = \"2\" }";
+    workspace.write("Cargo.toml", &WORKSPACE_MANIFEST.replace("[workspace]", one_lab));
     let (root, lab) = (&workspace.root, course::lab_named("2").expect("the lab exists"));
     for step in lab.steps() {
         for name in ["TestFirst", "TestSecond"] {
@@ -709,6 +711,9 @@ fn make_progress_does_not_count_a_skipped_test_as_passed() {
     for text in ["1 passed, 1 skipped", "all 2 tests pass", "tests that were not skipped."] {
         workspace.assert_exit_code_and_output(0, "make progress", text);
     }
+    workspace.assert_exit_code_and_output(0, "make progress", "pass, apart from skipped tests.");
+    workspace.add_raft_crate("raft", "edited");
+    workspace.assert_exit_code_and_output(0, "make progress", "passed or skipped, but not run");
 }
 
 #[test]

@@ -23,7 +23,7 @@ const EXPLANATION_LINES_MAX: usize = 12;
 const MESSAGE_LINES_MAX: usize = 6;
 
 /// Describes the first milestone in `steps` that is not reached.
-pub(super) fn open_milestone(checker: &Checker, steps: &[&Step], stop: &Stop) -> String {
+pub(super) fn open_milestone(checker: &Checker, steps: &[&'static Step], stop: &Stop) -> String {
     let Place { step, index, milestone } = stop.unmet.place;
     let mut text = lab_heading(step);
     for earlier in steps.iter().take_while(|earlier| **earlier != step) {
@@ -58,7 +58,11 @@ pub(super) fn open_milestone(checker: &Checker, steps: &[&Step], stop: &Stop) ->
 }
 
 /// Says that no milestone of `steps` holds the learner back, and what the learner can do now.
-pub(super) fn all_reached(checker: &Checker, steps: &[&Step], kind: WorkspaceKind) -> String {
+pub(super) fn all_reached(
+    checker: &Checker,
+    steps: &[&'static Step],
+    kind: WorkspaceKind,
+) -> String {
     let lab = steps[0].lab();
     let mut text = lab_heading(steps[0]);
     text.extend(steps.iter().map(|step| earlier_step(checker, step, false)));
@@ -231,7 +235,7 @@ fn referee_note(checker: &Checker, step: &Step) -> String {
 
 /// Summarises a step that does not hold the learner back. If `is_deferred` is true, its official
 /// tests have not run with the present code.
-fn earlier_step(checker: &Checker, step: &Step, is_deferred: bool) -> String {
+fn earlier_step(checker: &Checker, step: &'static Step, is_deferred: bool) -> String {
     let all = milestones_of(step);
     let mut facts = Vec::new();
     for (milestone, number) in all.iter().zip(1_usize..) {
@@ -250,7 +254,9 @@ fn earlier_step(checker: &Checker, step: &Step, is_deferred: bool) -> String {
             (count, false) => Some(format!("all {count} milestones reached")),
         });
     }
-    facts.extend(is_deferred.then(|| "the official tests passed with earlier code".to_owned()));
+    let has_skips = checker.progress(step).is_some_and(|it| it.has_skipped_test());
+    let result = if has_skips { "passed or were skipped" } else { "passed" };
+    facts.extend(is_deferred.then(|| format!("the official tests {result} with earlier code")));
     format!("Part {}, {}: {}\n", step.name, step.title, facts.join("; "))
 }
 

@@ -76,6 +76,8 @@ fn a_skipped_official_test_is_not_called_a_pass() {
     let workspace = Workspace::new(true);
     workspace.edit(RAFT, &source("TestFirst2A:*", "skip"));
     assert_contains_all(&workspace.expect(0, "next 2"), &["tests that were not skipped."]);
+    workspace.edit(RAFT, &(source("TestFirst2A:*", "skip") + &source("TestFirst2D:*", "fail")));
+    assert_contains_all(&workspace.expect(1, "next 2"), &["passed or were skipped with earlier"]);
     workspace.edit(RAFT, "");
     assert_contains_all(&workspace.expect(0, "next 2"), &["passes its official tests."]);
 }
