@@ -122,7 +122,8 @@ impl ReceivedMessages {
             failure: Some(failure),
             sections: self.sections,
             seconds,
-            ..empty_record(spec, wall)
+            wall_seconds: wall.as_secs_f64(),
+            ..RunRecord::empty(spec)
         }
     }
 }
@@ -222,29 +223,6 @@ pub(crate) fn start_failure_record(spec: &RunSpec, error: &io::Error) -> RunReco
     ReceivedMessages::default().into_failure_record(kind, message, spec, Duration::ZERO)
 }
 
-/// Returns a record for the run of `spec`, without a failure and without sections.
-fn empty_record(spec: &RunSpec, wall: Duration) -> RunRecord {
-    RunRecord {
-        nonce: spec.nonce.clone(),
-        part: spec.part.clone(),
-        test: spec.test.clone(),
-        seed: spec.seed,
-        clock: spec.clock,
-        failure: None,
-        sections: Vec::new(),
-        seconds: 0.0,
-        wall_seconds: wall.as_secs_f64(),
-        trace_hash: None,
-        trace_events: 0,
-        sentences: Vec::new(),
-        warning: None,
-        unchecked: None,
-        broken_rule: None,
-        judgement: protocol::Judgement::OtherFailure,
-        tasks: Vec::new(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -285,7 +263,7 @@ mod tests {
 
     /// Returns the message that reports a passed run, after `change` has modified its record.
     fn result_message(change: impl FnOnce(&mut RunRecord)) -> RunMessage {
-        let mut record = empty_record(&spec(), WALL_TIME);
+        let mut record = RunRecord::empty(&spec());
         change(&mut record);
         RunMessage::Done(Box::new(record))
     }

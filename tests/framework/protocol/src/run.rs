@@ -10,11 +10,12 @@ use std::{fmt::Display, path::PathBuf};
 use serde::{Deserialize, Serialize};
 
 /// Which clock a run uses.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Clock {
     /// A paused tokio clock on one thread. Sleeping takes no real time, and the same seed gives
     /// exactly the same run.
+    #[default]
     Virtual,
     /// Multi-threaded runtime in real time, as the course runs its tests.
     Real,
@@ -331,7 +332,7 @@ pub struct RuleStatistics {
 }
 
 /// The result of one run.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct RunRecord {
     /// The run's secret, copied from [`RunSpec::nonce`].
     pub nonce: String,
@@ -377,6 +378,20 @@ pub struct RunRecord {
     /// The tasks of a run that has reached its time limit, with the most suspicious first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tasks: Vec<crate::TaskLocation>,
+}
+
+impl RunRecord {
+    /// Returns a record for the run of `spec`, without a failure and without sections.
+    pub fn empty(spec: &RunSpec) -> Self {
+        Self {
+            nonce: spec.nonce.clone(),
+            part: spec.part.clone(),
+            test: spec.test.clone(),
+            seed: spec.seed,
+            clock: spec.clock,
+            ..Self::default()
+        }
+    }
 }
 
 #[cfg(test)]

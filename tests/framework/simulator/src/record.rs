@@ -66,25 +66,8 @@ pub(crate) fn failure_without_location(kind: FailureKind, message: String) -> Fa
 pub(crate) fn report_start_failure(wire: &RunOutput, spec: &RunSpec, why: &str) {
     let failure =
         failure_without_location(FailureKind::Machine, format!("the run could not begin: {why}"));
-    wire.send(&RunMessage::Done(Box::new(RunRecord {
-        nonce: spec.nonce.clone(),
-        part: spec.part.clone(),
-        test: spec.test.clone(),
-        seed: spec.seed,
-        clock: spec.clock,
-        failure: Some(failure),
-        sections: Vec::new(),
-        seconds: 0.0,
-        wall_seconds: 0.0,
-        trace_hash: None,
-        trace_events: 0,
-        sentences: Vec::new(),
-        warning: None,
-        unchecked: None,
-        broken_rule: None,
-        judgement: protocol::Judgement::OtherFailure,
-        tasks: Vec::new(),
-    })));
+    let record = RunRecord { failure: Some(failure), ..RunRecord::empty(spec) };
+    wire.send(&RunMessage::Done(Box::new(record)));
 }
 
 #[cfg(test)]

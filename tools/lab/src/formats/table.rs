@@ -142,23 +142,12 @@ mod tests {
 
     fn record(test: &str, seed: u64, wall_seconds: f64, seconds: f64) -> RunRecord {
         RunRecord {
-            nonce: String::new(),
             part: "2A".into(),
             test: test.into(),
             seed,
-            clock: Clock::Virtual,
-            failure: None,
-            sections: Vec::new(),
             seconds,
             wall_seconds,
-            trace_hash: None,
-            trace_events: 0,
-            sentences: Vec::new(),
-            warning: None,
-            unchecked: None,
-            broken_rule: None,
-            judgement: protocol::Judgement::OtherFailure,
-            tasks: Vec::new(),
+            ..RunRecord::default()
         }
     }
 
