@@ -83,7 +83,7 @@ fn grade_on_machine(machine: SimulatedMachine, rig: &GradingFixture) -> Value {
     rig.read_grade_json()
 }
 
-/// Grades the survey and some cheats on `machine`. See `assert_survey_result`.
+/// Asserts what a submission can reach on `machine` (see `assert_survey_result`), and that cheats fail.
 fn assert_sandbox_access(machine: SimulatedMachine, reached: &str, named: &[&str]) {
     if machine.skip_if_unavailable() {
         return;
