@@ -140,7 +140,7 @@ async fn bad_sockets_and_directories(sim: Sim) {
         fs::read(rig.working_directory().join(socket)).is_ok_and(|text| text == b"mine"),
         "--- the file mr-socket was overwritten",
     );
-    if Path::new("/proc/self").exists() {
+    if fs::read_dir("/proc/self").is_ok() {
         // Run the coordinator in `/proc/self`, where even root cannot create files, and which no
         // concurrent run can have locked.
         let process = rig.start_in(

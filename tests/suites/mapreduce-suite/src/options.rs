@@ -3,6 +3,7 @@
 
 use std::{
     fs,
+    net::{TcpListener, TcpStream},
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
@@ -46,6 +47,10 @@ async fn options_do_not_change_results(sim: Sim) {
 /// its address.
 async fn workers_connect_over_tcp(sim: Sim) {
     let rig = JobHarness::new(&sim, "tcp");
+    if TcpListener::bind("127.0.0.1:0").and_then(|it| TcpStream::connect(it.local_addr()?)).is_err()
+    {
+        sim.skip("this run may not use TCP");
+    }
     let correct = rig.run_sequential("wc").await;
     let coordinator =
         rig.start_coordinator_for_books(&["--listen=tcp://127.0.0.1:0", "--workers=2"]);

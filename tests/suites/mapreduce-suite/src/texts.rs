@@ -6,6 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use nix::sys::resource::{Resource, getrlimit};
 use simulator::{Case, Sim, cases};
 
 use super::{bad_input::check_refused, exit::ExpectedExit, harness::JobHarness};
@@ -169,13 +170,17 @@ const REFUSAL_TIME_MAX: Duration = Duration::from_secs(5);
 /// Goal: a job that exceeds the limits stated in `--help` is refused at once. Method: the test uses
 /// a sparse file of 5 GB, and more tasks than a directory can hold files for.
 async fn oversized_job_is_refused(sim: Sim) {
+    const FILE_BYTES: u64 = 5_000_000_000;
     let rig = JobHarness::new(&sim, "too large");
+    if getrlimit(Resource::RLIMIT_FSIZE).is_ok_and(|(limit, _)| limit < FILE_BYTES) {
+        sim.skip("this run may not create a file of 5 GB");
+    }
     let large = rig.write_input("large", "");
     let file = fs::File::options()
         .write(true)
         .open(rig.working_directory().join(&large))
         .expect("it is there");
-    file.set_len(5_000_000_000).expect("a file can have holes");
+    file.set_len(FILE_BYTES).expect("a file can have holes");
     let small = rig.files[0].as_str();
     let cases: [(&str, &[&str], &str); 4] = [
         ("mrcoordinator", &[&large], "a map task can take 4000 MB"),

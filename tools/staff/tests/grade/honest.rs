@@ -10,8 +10,8 @@ use std::{
 use serde_json::Value;
 
 use crate::fixture::{
-    DEFAULT_POLICY, GradingFixture, assert_all_failed, assert_all_passed, grade_notes_text,
-    graded_tests, points, stdout_and_stderr,
+    DEFAULT_POLICY, GradingFixture, assert_all_failed, assert_all_passed, copy_folder,
+    grade_notes_text, graded_tests, points, stdout_and_stderr, workspace,
 };
 
 /// Returns the results without wall times. They must be the same every time a submission is graded.
@@ -21,6 +21,19 @@ fn results_without_wall_times(grade: &Value) -> Vec<Value> {
         run.as_object_mut().expect("a run is an object").remove("wall_seconds");
     }
     tests
+}
+
+/// These extra tests use TCP, `/proc` and a huge file where they can.
+#[test]
+fn what_the_sandbox_forbids_costs_lab_1_no_points() {
+    let tests =
+        ["tcp", "bad places", "too large"].map(|it| format!("[test.{it:?}]\nskip = false\n"));
+    let policy = DEFAULT_POLICY.replace("[\"2\"]", "[\"1\", \"2\"]")
+        + "[part.1]\nskip = true\n"
+        + &tests.concat();
+    let rig = GradingFixture::with_reference_raft().with_policy(&policy);
+    copy_folder(&workspace().join("mapreduce"), &rig.submission_folder().join("mapreduce"));
+    assert_eq!(points(&rig.grade()), 10.0 + 3.0);
 }
 
 #[test]
