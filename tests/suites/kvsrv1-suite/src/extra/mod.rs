@@ -158,6 +158,7 @@ async fn find_server_lock(
     // The search for a mutex needs a handler that holds it for long, as copying this value does.
     let mut client = tester.create_client();
     client.put(KEY, &"x".repeat(64 * 1024), 0).await.ok();
+    *last_request.lock() = None;
     client.get(KEY).await.ok();
     let Some(get) = last_request.lock().take() else {
         tester.sim().fail("Get returned without asking the server");
