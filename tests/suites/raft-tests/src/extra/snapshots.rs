@@ -158,6 +158,8 @@ async fn invalid_snapshot_calls_are_ignored_2d(sim: Sim) {
                 raft.snapshot(index, content(index));
                 check_stored_snapshot(&cfg, i, &content(last - 3), what).await;
             }
+            // With simulated disks, the crash may lose a save that is not durable yet.
+            cfg.shared.cluster.persister(i).expect("the server is running").flushed().await;
             cfg.crash(i);
             raft.snapshot(last - 1, content(last - 1));
             check_stored_snapshot(&cfg, i, &content(last - 3), "a snapshot for a killed server")
