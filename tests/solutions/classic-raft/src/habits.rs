@@ -2,7 +2,8 @@
 //! must accept any combination.
 //!
 //! The environment variable `HABITS` turns them on. It is a list of names separated by commas, or
-//! `random`, with which the test's seed chooses anew for each start of a server.
+//! `random`, with which the test's seed chooses anew for each start of a server, or
+//! `random-except-NAME`.
 
 /// A way in which many solutions differ from this Raft.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -25,7 +26,7 @@ pub(crate) enum Habit {
     NoKill,
     /// The position before the first entry has the term -1.
     TermMinusOne,
-    /// Election timeouts are between one and two seconds.
+    /// Election timeouts are between one and two seconds, which is too slow for Lab 5 of 2026.
     SlowElections,
     /// The election timer reads `std::time::Instant`, and takes its randomness from `SystemTime`.
     StandardClocks,
@@ -48,10 +49,11 @@ const NAMES: [(&str, Habit); 11] = [
 /// Returns the habits that `HABITS` selects for a new server.
 pub(crate) fn from_environment() -> Vec<Habit> {
     let setting = std::env::var("HABITS").unwrap_or_default();
-    if setting == "random" {
+    let excluded = setting.strip_prefix("random-except-");
+    if setting == "random" || excluded.is_some() {
         let works_here =
             |habit: &Habit| cfg!(target_os = "linux") || *habit != Habit::StandardClocks;
-        let all = NAMES.into_iter().map(|(_, habit)| habit);
+        let all = NAMES.into_iter().filter(|it| Some(it.0) != excluded).map(|(_, habit)| habit);
         return all.filter(works_here).filter(|_| rand::random()).collect();
     }
     let parse = |name: &str| match NAMES.iter().find(|(known, _)| *known == name) {

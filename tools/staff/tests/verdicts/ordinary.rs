@@ -30,7 +30,9 @@ pub(crate) fn assert_no_remarks(arguments: &str, output: &str) {
 fn the_stack_passes_both_editions_with_random_habits() {
     let parts = ["2", "3", "4", "kvsrv1", "lock1", "rsm1", "kvraft1", "shardkv1"];
     for part in parts.into_iter().chain(includes_repetitions().then_some("raft1")) {
-        assert_stack_is_accepted(&format!("test-{part} HABITS=random"));
+        // The course's `TestJoinLeave5B` allows two seconds for an election and six shard moves.
+        let habits = if part == "shardkv1" { "random-except-slow-elections" } else { "random" };
+        assert_stack_is_accepted(&format!("test-{part} HABITS={habits}"));
     }
 }
 
