@@ -94,7 +94,7 @@ impl Sim {
         let _own_work = self.begin_framework_work();
         let runtime = Handle::current();
         let search = || {
-            // A call that prints also locks these two, and chance must not choose among the mutexes.
+            // If `locks` prints, the search could mistake the mutex of stdout or stderr for its own.
             let stdout = find_mutex(&runtime, &|| drop(io::stdout().lock()), &[]);
             let stderr = find_mutex(&runtime, &|| drop(io::stderr().lock()), &[]);
             // Verify that the address belongs to a mutex. Anything else that a thread can wait for
@@ -396,7 +396,7 @@ mod tests {
         assert!(preempted.meanwhile.is_some());
     }
 
-    /// The number of calls varies, so they must not draw from the random numbers of the run.
+    /// The search makes a varying number of calls, which on the run's thread would change a replay.
     #[tokio::test(start_paused = true)]
     async fn the_search_makes_no_call_on_the_thread_of_the_run() {
         let callers = Arc::new(Lock::new(HashSet::new()));

@@ -1,9 +1,9 @@
 //! The habits of ordinary solutions, each behind a switch. All of them are correct, so the tests
-//! must accept any combination.
+//! must accept any combination, except `slow-elections` in Lab 5 of 2026.
 //!
 //! The environment variable `HABITS` turns them on. It is a list of names separated by commas, or
 //! `random`, with which the test's seed chooses anew for each start of a server, or
-//! `random-except-NAME`.
+//! `random-except-NAME`, which never chooses the habit `NAME`.
 
 /// A way in which many solutions differ from this Raft.
 #[derive(Clone, Copy, PartialEq, Eq)]

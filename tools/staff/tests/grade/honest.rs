@@ -23,7 +23,7 @@ fn results_without_wall_times(grade: &Value) -> Vec<Value> {
     tests
 }
 
-/// These extra tests use TCP, `/proc` and a huge file where they can.
+/// Three extra tests need TCP, `/proc` or a file of 5 GB, which the sandbox forbids.
 #[test]
 fn what_the_sandbox_forbids_costs_lab_1_no_points() {
     let tests =
