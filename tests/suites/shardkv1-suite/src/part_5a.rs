@@ -205,8 +205,8 @@ async fn progress_shutdown_5a(sim: Sim) {
 
 /// A group keeps serving its other shards while one of its shards moves.
 async fn progress_join_5a(sim: Sim) {
-    /// The number of Gets that must finish while the group joins and leaves.
     const JOINING_GID: u64 = 7;
+    /// The number of Gets that must finish while the group joins and leaves.
     const FINISHED_GETS_MIN: usize = 100;
     let (harness, mut controller) = Harness::start(&sim, RELIABLE_SETTINGS).await;
     let mut data = harness.write_test_keys().await;
