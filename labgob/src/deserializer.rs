@@ -352,7 +352,7 @@ impl<'de> EnumAccess<'de> for Variant<'_, 'de> {
     ) -> Result<(S::Value, Self), UnlocatedDecodeError> {
         let index: U32Deserializer<UnlocatedDecodeError> =
             self.reader.decode_primitive::<u32>()?.into_deserializer();
-        Ok((seed.deserialize(index)?, self))
+        Ok((seed.deserialize(index).map_err(UnlocatedDecodeError::for_unknown_variant)?, self))
     }
 }
 

@@ -20,9 +20,9 @@ pub enum EncodeError {
         /// The limit, in bytes.
         bytes_max: usize,
     },
-    /// The type's `Serialize` implementation failed, or needed something that the format does not
-    /// support: a sequence whose length is not known in advance. `#[serde(flatten)]` causes this
-    /// too.
+    /// The type's `Serialize` implementation failed, or the value could not be decoded again. For
+    /// example, it uses `#[serde(flatten)]`, `skip_serializing_if` omits one of its fields, or it is
+    /// nested more deeply than [`DEPTH_MAX`](crate::DEPTH_MAX).
     #[error("encoding {type_name}: {reason}")]
     Refused {
         /// The type that was being encoded.

@@ -61,6 +61,15 @@ impl UnlocatedDecodeError {
         )
     }
 
+    /// Adds a likely cause to the error for a variant number that the enum does not have.
+    #[cold]
+    pub(crate) fn for_unknown_variant(mut self) -> Self {
+        if let DecodeErrorKind::Invalid(reason) = &mut *self.0 {
+            reason.push_str("; one cause is `#[serde(skip)]` on an earlier variant");
+        }
+        self
+    }
+
     /// Converts this into the public error, adding the type's name and the position.
     pub(crate) fn with_type_and_position(
         self,

@@ -81,9 +81,9 @@
 //!
 //! Three further limits cover what the length of the input does not. [`DEPTH_MAX`] limits nesting,
 //! to protect the stack. [`EMPTY_ELEMENTS_MAX`] limits elements that take no bytes, to bound the
-//! time. [`ENCODED_BYTES_MAX`] limits the whole message, to bound the memory. The first two apply
-//! only to decoding. A value that exceeds them can be encoded, and [`check_round_trip`] reports
-//! that it cannot be decoded again.
+//! time. [`ENCODED_BYTES_MAX`] limits the whole message, to bound the memory. The second applies
+//! only to decoding. A value that exceeds it can be encoded, and [`check_readable`] reports that it
+//! cannot be decoded again.
 //!
 //! Every [`DecodeError`] names the requested type and the position of the problem.
 //!
@@ -91,7 +91,8 @@
 //!
 //! * `tag.rs` computes the type tags.
 //! * `writer.rs` writes bytes, and `reader.rs` reads them and enforces the limits.
-//! * `deserializer.rs` implements serde's `Deserializer` on top of the reader.
+//! * `serializer.rs` and `deserializer.rs` implement serde's traits on top of those two.
+//! * `readable.rs` checks that an encoded value can be decoded again.
 //! * `fault.rs` is the internal error type, and `error.rs` has the public ones.
 //! * `stream.rs` encodes several values in sequence.
 //! * `lent.rs` avoids copying payloads.
@@ -104,14 +105,17 @@ mod fault;
 pub mod fields;
 mod layout;
 pub mod lent;
+mod readable;
 mod reader;
 mod round_trip;
+mod serializer;
 mod stream;
 mod tag;
 mod writer;
 
 pub use error::{DecodeError, EncodeError};
 pub use layout::layout;
+pub use readable::{VariantDigest, check_readable, check_received};
 pub use round_trip::{check_round_trip, warnings};
 pub use stream::{Decoder, Encoder};
 pub use tag::Tag;
@@ -136,7 +140,7 @@ pub const EMPTY_ELEMENTS_MAX: usize = 4096;
 ///
 /// # Errors
 /// Returns [`EncodeError::TooLarge`] if the result would exceed [`ENCODED_BYTES_MAX`], and
-/// [`EncodeError::Refused`] if the type's `Serialize` implementation fails.
+/// [`EncodeError::Refused`] if the format does not support the value.
 #[inline]
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, EncodeError> {
     Tag::of::<T>().encode(value)

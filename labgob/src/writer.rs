@@ -2,11 +2,11 @@
 
 use std::any::type_name;
 
-use bincode::config;
 use bincode::enc::write::Writer;
 use bincode::error::EncodeError as BincodeError;
 use serde::Serialize;
 
+use crate::serializer::ValueSerializer;
 use crate::{ENCODED_BYTES_MAX, EncodeError, Tag};
 
 /// Appends the tag and the value to `out`, using at most `bytes_max` bytes. After an error, `out`
@@ -42,7 +42,12 @@ fn write<T: Serialize + ?Sized>(
 ) -> Result<(), EncodeError> {
     writer
         .write(&tag.bytes())
-        .and_then(|()| bincode::serde::encode_into_writer(value, writer, config::standard()))
+        .and_then(|()| {
+            let mut serializer = ValueSerializer::new(writer);
+            value.serialize(&mut serializer)?;
+            serializer.variants.record_as_encoded();
+            Ok(())
+        })
         .map_err(|error| convert_bincode_error(error, type_name::<T>()))
 }
 
@@ -53,10 +58,7 @@ fn convert_bincode_error(error: BincodeError, type_name: &'static str) -> Encode
         BincodeError::UnexpectedEnd => {
             return EncodeError::TooLarge { type_name, bytes_max: ENCODED_BYTES_MAX };
         }
-        BincodeError::Serde(_) => {
-            "the length of a sequence or map is unknown, perhaps because of `#[serde(flatten)]`"
-                .to_owned()
-        }
+        BincodeError::Other(reason) => reason.to_owned(),
         BincodeError::OtherString(reason) => reason,
         other => other.to_string(),
     };

@@ -211,7 +211,8 @@ fn invalid_bytes_are_reported_with_their_position() {
     );
     assert_eq!(
         decode_error_message::<Role>(&with_tag_of(&Role::Leader, &[2])),
-        "decoding errors::Role at byte 4: invalid value: integer `2`, expected variant index 0 <= i < 2"
+        "decoding errors::Role at byte 4: invalid value: integer `2`, expected variant index 0 <= i < 2; \
+         one cause is `#[serde(skip)]` on an earlier variant"
     );
     assert_eq!(
         decode_error_message::<String>(&with_tag_of(&"", &[2, b'a', 0xFF])),

@@ -20,7 +20,7 @@ struct SkipsField {
     voted_for: Option<usize>,
 }
 
-/// Omits a field when it is encoded, so that decoding fails.
+/// Omits a field when it is encoded, which labgob refuses.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 struct SkipsFieldWhenEncoding {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -49,7 +49,7 @@ fn a_type_that_fails_a_round_trip_causes_only_one_warning() {
 
     assert!(
         !check_round_trip(&SkipsFieldWhenEncoding { hint: None }),
-        "a decoding error fails the round trip"
+        "an encoding error fails the round trip"
     );
     assert_eq!(warnings(), 3);
     assert!(!check_round_trip(&f64::NAN), "NaN must fail the check, as it does not equal itself");
