@@ -1,9 +1,11 @@
 //! A request that is travelling through the network, and the future that its caller awaits.
 
 use std::{
+    any::Any,
     backtrace::Backtrace,
+    convert::Infallible,
     mem,
-    panic::{AssertUnwindSafe, catch_unwind},
+    panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
     pin::Pin,
     sync::Arc,
     task::{self, Poll},
@@ -55,8 +57,11 @@ impl Call {
         });
         let handler = tasks::hand_over(self.sent_at.take(), || {
             // Sender and receiver are in the same program, so an undecodable request is a bug.
-            to.dispatch(&self.service, self.context, bytes, shown)
-                .unwrap_or_else(|problem| panic!("labrpc: {problem}"))
+            to.dispatch(&self.service, self.context, bytes, shown).unwrap_or_else(|problem| {
+                // An unknown service only fails the call, so that a caller can fall back to another.
+                assert!(to.offers(&self.service), "labrpc: {problem}");
+                panic_here_and_in_caller(format!("labrpc: {problem}"))
+            })
         });
         tasks::watched_handler(handler, name)
     }
@@ -74,6 +79,23 @@ impl Call {
             ..*self
         }
     }
+}
+
+/// The payload of a panic that continues in the caller of the RPC.
+struct PanicForCaller(Box<dyn Any + Send>);
+
+/// Panics because a server cannot decode a request or encode a reply. Unlike a panic in a handler,
+/// this panic also ends the caller, which would otherwise retry forever.
+#[cold]
+pub(crate) fn panic_here_and_in_caller(message: String) -> ! {
+    // An ordinary panic comes first, because `resume_unwind` does not call the panic hook.
+    let Err(payload) = catch_unwind(|| -> Infallible { panic!("{message}") });
+    resume_unwind(Box::new(PanicForCaller(payload)))
+}
+
+/// Returns the result of a call during which the server panicked, unless the caller must panic too.
+fn reply_after_panic(payload: Box<dyn Any + Send>) -> EncodedReply {
+    resume_unwind(payload.downcast::<PanicForCaller>().ok()?.0)
 }
 
 /// The encoded reply, or `None` if the call has failed.
@@ -119,18 +141,22 @@ impl Future for PendingCall {
             // where the handler waits.
             self.continue_in_own_task();
         }
-        let reply = match &mut self.0 {
+        // Take the driver out, so that a call that ends with a panic is not resumed when dropped.
+        let mut driver = mem::replace(&mut self.0, CallDriver::Finished);
+        let reply = match &mut driver {
             CallDriver::Caller(path) => {
                 // A panic in the handler fails only this call and not the caller, just as it would
                 // in a separate task.
                 catch_unwind(AssertUnwindSafe(|| tasks::apart(|| path.as_mut().poll(cx))))
-                    .unwrap_or(Poll::Ready(None))
+                    .unwrap_or_else(|payload| Poll::Ready(reply_after_panic(payload)))
             }
-            CallDriver::Task(task) => Pin::new(task).poll(cx).map(|reply| reply.ok().flatten()),
+            CallDriver::Task(task) => Pin::new(task).poll(cx).map(|reply| {
+                reply.unwrap_or_else(|error| reply_after_panic(error.try_into_panic().ok()?))
+            }),
             CallDriver::Finished => Poll::Ready(None),
         };
-        if reply.is_ready() {
-            self.0 = CallDriver::Finished;
+        if reply.is_pending() {
+            self.0 = driver;
         }
         reply
     }

@@ -62,6 +62,9 @@ impl End {
     ///
     /// # Panics
     /// Panics if this end belongs to neither a [`Network`](crate::Network) nor a [`Carrier`].
+    ///
+    /// # Cancel safety
+    /// Dropping the future does not withdraw the request.
     pub fn forward(
         &self,
         method: &str,
@@ -180,8 +183,13 @@ where
     /// The only error is [`no_answer`].
     ///
     /// # Panics
-    /// Panics if the request cannot be encoded or the reply cannot be decoded. As in the course's
-    /// labrpc, these are programming errors.
+    /// Panics if the request cannot be encoded or the reply cannot be decoded. On the simulated
+    /// network, also panics if the server cannot decode the request or encode the reply. As in the
+    /// course's labrpc, these are programming errors, which a retry would only repeat.
+    ///
+    /// # Cancel safety
+    /// Once the future has been polled, dropping it does not withdraw the request. The handler may
+    /// still run, even after later calls through this end.
     pub async fn ask(&self, context: Context, request: impl Borrow<Req>) -> Result<Resp, RpcError> {
         let asked = request.borrow();
         let service = service_name_of(asked.name());

@@ -4,7 +4,10 @@
 use std::{
     io,
     marker::PhantomData,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
     time::Duration,
 };
 
@@ -22,6 +25,9 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// Calls `accept` until it succeeds, because errors such as running out of file descriptors are
 /// temporary. Only the first error is passed to `report`.
+///
+/// # Cancel safety
+/// This is cancel safe if the futures of `accept` are.
 pub async fn accept_with_retry<T, F: Future<Output = io::Result<T>>>(
     mut accept: impl FnMut() -> F,
     report: impl FnOnce(io::Error),
@@ -49,17 +55,31 @@ const LARGE_MESSAGE_BYTES: usize = 16 << 10;
 
 /// The last time at which a large message made progress on a connection.
 #[derive(Clone, Debug, Default)]
-pub struct LastProgress(Arc<Mutex<Option<Instant>>>);
+pub struct LastProgress(Arc<ReceivedData>);
+
+#[derive(Debug, Default)]
+struct ReceivedData {
+    large_message_at: Mutex<Option<Instant>>,
+    /// The number of complete messages of any size.
+    messages: AtomicU64,
+}
 
 impl LastProgress {
     /// Returns the time of the last progress, or `None` if there has been none.
     #[cfg(feature = "tcp")]
     pub(crate) fn time(&self) -> Option<Instant> {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.0.large_message_at.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns how many messages have arrived, including replies that nobody awaited any more.
+    #[cfg(feature = "tcp")]
+    pub(crate) fn messages(&self) -> u64 {
+        self.0.messages.load(Ordering::Relaxed)
     }
 
     pub(crate) fn record_now(&self) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+        *self.0.large_message_at.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some(Instant::now());
     }
 }
 
@@ -97,6 +117,9 @@ impl<In: DeserializeOwned, Out> Decoder for Labgob<In, Out> {
         let frame = self.frames.decode(bytes)?;
         if frame.as_ref().unwrap_or(bytes).len() > LARGE_MESSAGE_BYTES {
             self.progress.record_now();
+        }
+        if frame.is_some() {
+            self.progress.0.messages.fetch_add(1, Ordering::Relaxed);
         }
         frame.map(|frame| self.tag_in.decode(&frame).map_err(io::Error::other)).transpose()
     }

@@ -57,5 +57,5 @@ pub use network::Network;
 pub use observer::{Listener, Message};
 pub use random::Latency;
 pub use server::{Server, Service};
-pub use timeout::{idle_timeout, idle_timeout_with};
+pub use timeout::{AttemptTimer, idle_timeout, idle_timeout_with};
 pub use tokio::tasks;

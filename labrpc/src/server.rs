@@ -15,6 +15,8 @@ use serde::{Serialize, de::DeserializeOwned};
 use tarpc::{RequestName, ServerError, context::Context};
 use tokio::sync::oneshot;
 
+use crate::call::panic_here_and_in_caller;
+
 /// The channel on which a handler also sends its unencoded reply, if a listener or the trace needs
 /// it.
 type UnencodedReplySender = Option<oneshot::Sender<Box<dyn Contents + Send>>>;
@@ -72,8 +74,9 @@ impl Service {
                 Ok(Box::pin(answer.map(move |response| {
                     let response =
                         response.unwrap_or_else(|e| panic!("labrpc: {label} failed: {e}"));
-                    let reply = labgob::encode(&response)
-                        .unwrap_or_else(|e| panic!("labrpc: bad reply of {label}: {e}"));
+                    let reply = labgob::encode(&response).unwrap_or_else(|e| {
+                        panic_here_and_in_caller(format!("labrpc: bad reply of {label}: {e}"))
+                    });
                     if let Some(shown) = shown {
                         // The receiver is gone if the call has already failed.
                         shown.send(Box::new(response)).ok();
@@ -136,6 +139,11 @@ impl Server {
     fn find_service(&self, service: &str) -> Option<&Service> {
         let named = |name: &str| self.services.iter().find(|one| *one.name == *name);
         named(service).or_else(|| named(CATCH_ALL_SERVICE_NAME))
+    }
+
+    /// Returns whether this server has a handler for the requests of `service`.
+    pub(crate) fn offers(&self, service: &str) -> bool {
+        self.find_service(service).is_some()
     }
 
     /// Starts the handler of `service` for an encoded request from another process, and returns a

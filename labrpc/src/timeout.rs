@@ -1,8 +1,9 @@
-//! A timeout that is extended for as long as a large message is being transferred.
+//! Timeouts that do not mistake a slow server for a dead one.
 //!
-//! On a real network such a transfer can take minutes, and a caller that gave up and retried would
-//! never get a reply. On the simulated network the size of a message costs no time, so this is an
-//! ordinary timeout.
+//! [`idle_timeout`] is extended for as long as a large message is being transferred. On a real
+//! network such a transfer can take minutes, and a caller that gave up and retried would never get
+//! a reply. On the simulated network the size of a message costs no time, so this is an ordinary
+//! timeout. [`AttemptTimer`] also grows when attempts keep timing out.
 
 use std::{
     cell::Cell,
@@ -12,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use tokio::time::{AnySleep, Instant, sleep};
+use tokio::time::{AnySleep, Instant, Sleep, sleep};
 
 thread_local! {
     /// The last time at which any call that is being polled made progress.
@@ -27,12 +28,18 @@ pub(crate) fn report_progress(at: Option<Instant>) {
 
 /// Runs `attempt`, and returns its result. Returns `None` once `idle_max` has passed in which
 /// none of its calls has transferred any part of a large message.
+///
+/// # Cancel safety
+/// A timeout drops `attempt`, and so does dropping this future.
 pub async fn idle_timeout<T>(idle_max: Duration, attempt: impl Future<Output = T>) -> Option<T> {
     idle_timeout_with(pin!(sleep(idle_max)), idle_max, pin!(attempt)).await
 }
 
 /// Like [`idle_timeout`], but reuses the caller's timer, which is cheaper than creating one for
 /// each attempt.
+///
+/// # Cancel safety
+/// The timer can be used again after this future has been dropped.
 pub async fn idle_timeout_with<T>(
     mut timer: Pin<&mut impl AnySleep>,
     idle_max: Duration,
@@ -59,6 +66,64 @@ pub async fn idle_timeout_with<T>(
         Poll::Pending
     })
     .await
+}
+
+/// The timeout for a client's attempts at a request. With a fixed timeout, a client whose replies
+/// always take a little longer would never get one. This timeout doubles after every second attempt
+/// that exceeds it, and returns to its initial value as soon as an answer arrives within that time.
+/// A single timeout changes nothing, because it usually means that one server is down.
+#[derive(Debug)]
+pub struct AttemptTimer {
+    initial: Duration,
+    longest: Duration,
+    /// The number of attempts that have timed out since the last prompt answer.
+    timeouts: u32,
+    /// All attempts share this timer. Resetting a timer is almost free, whereas creating one per
+    /// attempt would make a put about 7 % slower.
+    timer: Option<Pin<Box<Sleep>>>,
+}
+
+impl AttemptTimer {
+    /// Creates a timer whose timeout starts at `initial`, and never exceeds `longest`.
+    pub fn new(initial: Duration, longest: Duration) -> Self {
+        AttemptTimer { initial, longest, timeouts: 0, timer: None }
+    }
+
+    /// Returns the timeout of the next attempt.
+    pub fn timeout(&self) -> Duration {
+        self.initial.saturating_mul(2_u32.saturating_pow(self.timeouts / 2)).min(self.longest)
+    }
+
+    /// Returns the result of an attempt, or `None` if it times out as in [`idle_timeout`].
+    /// `is_answer` tells an answer from a failure or a refusal. Only a prompt answer shortens the
+    /// timeout, because a follower may refuse at once although the leader is slow.
+    ///
+    /// # Cancel safety
+    /// An attempt that is cancelled does not change the timeout.
+    pub async fn wait_for<T>(
+        &mut self,
+        attempt: Pin<&mut impl Future<Output = T>>,
+        is_answer: impl FnOnce(&T) -> bool,
+    ) -> Option<T> {
+        let timeout = self.timeout();
+        // Read the clock only if there is something to reset, which is rare.
+        let start = (self.timeouts > 0).then(Instant::now);
+        let timer = self.timer.get_or_insert_with(|| Box::pin(sleep(timeout)));
+        let Some(result) = idle_timeout_with(timer.as_mut(), timeout, attempt).await else {
+            self.timeouts = self.timeouts.saturating_add(1);
+            return None;
+        };
+        if start.is_some_and(|start| start.elapsed() < self.initial) && is_answer(&result) {
+            self.timeouts = 0;
+        }
+        Some(result)
+    }
+}
+
+impl Clone for AttemptTimer {
+    fn clone(&self) -> Self {
+        AttemptTimer { timer: None, ..*self }
+    }
 }
 
 #[cfg(all(test, feature = "tcp"))]

@@ -66,13 +66,21 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Clone)]
 pub(super) struct Connection {
     channel: Channel<Packet, Bytes>,
-    /// The start time of the first call after the latest reply, or `None` if no call has started
-    /// since that reply.
-    silent_since: Arc<std::sync::Mutex<Option<Instant>>>,
+    silent_since: Arc<std::sync::Mutex<Option<Silence>>>,
     progress: LastProgress,
     /// Held while a large request is being sent, so that the pieces of two requests do not
     /// interleave.
     large_request_lock: Arc<Mutex<()>>,
+}
+
+/// The start of a wait for the peer. Any message ends it, even a reply to a call that its caller
+/// has given up, because a peer that replies late is slow and not dead.
+#[derive(Clone, Copy)]
+struct Silence {
+    /// When the first call after the latest message began.
+    start: Instant,
+    /// How many messages had arrived by then.
+    messages: u64,
 }
 
 impl Connection {
@@ -92,10 +100,12 @@ impl Connection {
         }
     }
 
-    /// Locks and returns `silent_since`, the time since which this connection has waited for a
-    /// reply.
-    fn lock_silent_since(&self) -> MutexGuard<'_, Option<Instant>> {
-        self.silent_since.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Locks and returns the current silence, or `None` if no call has started since the latest
+    /// message.
+    fn lock_silent_since(&self) -> MutexGuard<'_, Option<Silence>> {
+        let mut silence = self.silent_since.lock().unwrap_or_else(PoisonError::into_inner);
+        silence.take_if(|silence| silence.messages != self.progress.messages());
+        silence
     }
 
     /// Returns whether a call has had no reply, and no large message has made progress, for longer
@@ -104,22 +114,20 @@ impl Connection {
         let last_activity_after =
             |since: Instant| self.progress.time().map_or(since, |progress| progress.max(since));
         self.lock_silent_since()
-            .is_some_and(|since| last_activity_after(since).elapsed() > SILENCE_TIMEOUT)
+            .is_some_and(|silence| last_activity_after(silence.start).elapsed() > SILENCE_TIMEOUT)
     }
 
     pub(super) async fn call(&self, service: &str, request: Bytes) -> Result<Bytes, RpcError> {
-        self.lock_silent_since().get_or_insert_with(Instant::now);
+        self.lock_silent_since().get_or_insert_with(|| Silence {
+            start: Instant::now(),
+            messages: self.progress.messages(),
+        });
         let mut answer = pin!(self.send(service, request));
         let answer = poll_fn(|context| {
             timeout::report_progress(self.progress.time());
             answer.as_mut().poll(context)
         });
-        let answer =
-            idle_timeout(CALL_MAX, answer).await.unwrap_or(Err(RpcError::DeadlineExceeded));
-        if matches!(answer, Ok(_) | Err(RpcError::Server(_))) {
-            *self.lock_silent_since() = None;
-        }
-        answer
+        idle_timeout(CALL_MAX, answer).await.unwrap_or(Err(RpcError::DeadlineExceeded))
     }
 
     /// Sends a request, in pieces if it is a large one, and waits for the answer.
@@ -184,7 +192,8 @@ mod tests {
     impl Connection {
         /// Makes the connection look as if it had been silent for a long time.
         pub(in crate::tcp) fn fall_silent(&self) {
-            *self.lock_silent_since() = Instant::now().checked_sub(2 * SILENCE_TIMEOUT);
+            let start = Instant::now() - 2 * SILENCE_TIMEOUT;
+            *self.lock_silent_since() = Some(Silence { start, messages: self.progress.messages() });
         }
     }
 
@@ -229,6 +238,58 @@ mod tests {
         assert_eq!(call(&connection).await, Some("x".into()));
         tokio::time::sleep(2 * SILENCE_TIMEOUT).await;
         assert!(!connection.is_dead(), "an idle connection is not dead");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_reply_that_nobody_awaits_stops_the_silence_timer() {
+        let connection = connect_over_slow_link(echo_server());
+        let call = connection.call("Echo", vec![0; 10_000].into());
+        timeout(SECOND * 15 / 1000, call).await.expect_err("the reply takes 20 ms");
+        tokio::time::sleep(2 * SILENCE_TIMEOUT).await;
+        assert!(!connection.is_dead(), "a slow peer is not dead");
+    }
+
+    /// Upgrading tarpc could change the envelope around our messages. Servers of two releases would
+    /// then misread each other, although they announce the same protocol.
+    #[tokio::test(start_paused = true)]
+    async fn the_frames_match_the_protocol_version() {
+        /// A call of `Echo` with the bytes `x`, and its reply. Both start with their length and tag.
+        const REQUEST: &[u8] = b"\0\0\0\x33\xab\xb7\xca\xfb\0\xfc\x7f\x51\x01\0\xfc\xa2\x4c\x99\x3b\
+            \0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\xfd\xa5\xb1\xf1\xe7\xca\x6d\xdd\x4b\x01\0\x04Echo\0\x01\x01x";
+        const REPLY: &[u8] = b"\0\0\0\x08\xab\xb7\xca\xfb\0\0\x01x";
+        /// The kind of message, the time until the deadline, the trace's ID, the span's ID, the
+        /// sampling decision, the request's ID, and our packet.
+        type Envelope = (u32, Duration, [u8; 16], u64, u32, u64, Packet);
+        assert_eq!(crate::tcp::PROTOCOL, 4, "record the frames of the new protocol");
+
+        let (ours, mut theirs) = duplex(1 << 16);
+        tokio::spawn(async move { serve_requests(Box::new(ours), "us", &echo_server()).await });
+        theirs.write_all(REQUEST).await.expect("the server is reading");
+        assert_eq!(read_frame(&mut theirs).await, REPLY, "a server's reply has changed");
+
+        let (ours, mut theirs) = duplex(1 << 16);
+        let connection = Connection::with_stream(Box::new(ours));
+        let (reply, request) = tokio::join!(call(&connection), async {
+            let request = read_frame(&mut theirs).await;
+            theirs.write_all(REPLY).await.expect("the client is reading");
+            request
+        });
+        assert_eq!(reply, Some("x".into()), "a client cannot read the recorded reply");
+        // The deadline and the span's ID differ in every request.
+        let [sent, recorded] = [&request, REQUEST].map(|frame| {
+            let (kind, _, trace, _, sampling, id, packet): Envelope =
+                MESSAGE_TAG.decode(&frame[4..]).expect("a client's request has changed");
+            format!("{:?}", (kind, trace, sampling, id, packet))
+        });
+        assert_eq!(sent, recorded, "a client's request has changed");
+    }
+
+    /// Returns the next frame, with its length prefix.
+    async fn read_frame(stream: &mut DuplexStream) -> Vec<u8> {
+        let length = stream.read_u32().await.expect("a frame follows");
+        let mut frame = [&length.to_be_bytes()[..], &vec![0; length as usize]].concat();
+        stream.read_exact(&mut frame[4..]).await.expect("the frame is complete");
+        frame
     }
 
     /// Copies bytes at one megabyte per second.

@@ -8,7 +8,10 @@ use std::{
 };
 
 use tarpc::client::RpcError;
-use tokio::{sync::Mutex, time::Instant};
+use tokio::{
+    sync::{Mutex, OwnedMutexGuard},
+    time::Instant,
+};
 
 use super::{
     BACK_OFF_MAX, Party,
@@ -27,8 +30,8 @@ pub(crate) struct ServerConnections {
     address: Arc<str>,
     /// The name that the server must have, if it is known.
     name: Option<Arc<str>>,
-    small: Mutex<ConnectionSlot>,
-    large: Mutex<ConnectionSlot>,
+    small: Arc<Mutex<ConnectionSlot>>,
+    large: Arc<Mutex<ConnectionSlot>>,
 }
 
 /// One connection, or the earliest time for the next attempt to connect.
@@ -60,8 +63,8 @@ impl ServerConnections {
             us,
             address,
             name,
-            small: Mutex::default(),
-            large: Mutex::default(),
+            small: Arc::default(),
+            large: Arc::default(),
         })
     }
 
@@ -71,7 +74,7 @@ impl ServerConnections {
     }
 
     /// Sends a request once, and waits for the reply. Returns `None` if there is no reply.
-    pub(crate) async fn call(&self, service: &str, bytes: Vec<u8>) -> Option<Vec<u8>> {
+    pub(crate) async fn call(self: &Arc<Self>, service: &str, bytes: Vec<u8>) -> Option<Vec<u8>> {
         let lane = self.connection_slot_for(bytes.len());
         if let Some(connection) = self.get_or_connect(lane).await {
             match connection.call(service, bytes.into()).await {
@@ -88,14 +91,17 @@ impl ServerConnections {
     }
 
     /// Large requests use a separate connection, so that a heartbeat never waits behind a snapshot.
-    fn connection_slot_for(&self, request_bytes: usize) -> &Mutex<ConnectionSlot> {
+    fn connection_slot_for(&self, request_bytes: usize) -> &Arc<Mutex<ConnectionSlot>> {
         if request_bytes > UNSPLIT_BYTES_MAX { &self.large } else { &self.small }
     }
 
     /// Returns the current connection, or opens a new one if the backoff delay has passed.
     /// Concurrent calls wait for the same attempt.
-    async fn get_or_connect(&self, lane: &Mutex<ConnectionSlot>) -> Option<Connection> {
-        let mut lane = lane.lock().await;
+    async fn get_or_connect(
+        self: &Arc<Self>,
+        lane: &Arc<Mutex<ConnectionSlot>>,
+    ) -> Option<Connection> {
+        let mut lane = lane.clone().lock_owned().await;
         lane.connection.take_if(|connection| connection.is_dead());
         if lane.connection.is_some() {
             return lane.connection.clone();
@@ -103,6 +109,16 @@ impl ServerConnections {
         if lane.not_before.is_some_and(|time| Instant::now() < time) {
             return None;
         }
+        // On a slow network, connecting can take longer than any caller waits. A separate task
+        // completes it, so that the caller's next attempt finds the connection.
+        tokio::spawn(self.clone().connect(lane)).await.ok()?
+    }
+
+    /// Tries to open a connection, and stores the connection or the next backoff delay in `lane`.
+    async fn connect(
+        self: Arc<Self>,
+        mut lane: OwnedMutexGuard<ConnectionSlot>,
+    ) -> Option<Connection> {
         match self.connect_and_check_name().await {
             Ok(wire) => {
                 if lane.failures > 0 {

@@ -34,6 +34,9 @@ const CONNECTIONS_AWAITING_GREETING_MAX: usize = 128;
 
 /// Waits for the next connection, and returns it with the client's address. Retries after errors,
 /// such as running out of file descriptors.
+///
+/// # Cancel safety
+/// If the future is dropped, no connection has been accepted.
 pub async fn next_connection(socket: &TcpListener) -> (TcpStream, SocketAddr) {
     accept_with_retry(
         || socket.accept(),
@@ -63,6 +66,9 @@ impl Listener {
     }
 
     /// Serves requests forever. Each connection and each request runs in its own task.
+    ///
+    /// # Cancel safety
+    /// Dropping the future closes the listening socket. Open connections are still served.
     pub async fn serve(self, server: impl Into<Arc<Server>>) {
         let server = server.into();
         let mut recent = RecentConnections::default();

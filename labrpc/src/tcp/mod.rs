@@ -77,8 +77,9 @@ pub const CALL_MAX: Duration = Duration::from_secs(10);
 /// The longest pause between two attempts to connect to an unreachable server.
 pub const BACK_OFF_MAX: Duration = Duration::from_millis(500);
 
-/// The timeout for each step of opening a connection: connecting, TLS, and the greeting.
-pub const GREETING_MAX: Duration = Duration::from_secs(3);
+/// The timeout for each step of opening a connection: connecting, TLS, and the greeting. It
+/// equals the longest time that the labs' clerks wait for a reply.
+pub const GREETING_MAX: Duration = Duration::from_secs(4);
 
 /// The means by which a real server's calls are delivered.
 #[derive(Clone)]
@@ -192,6 +193,9 @@ impl Party {
     ///
     /// # Errors
     /// Fails if the port is in use, or the address is not local or cannot be resolved.
+    ///
+    /// # Cancel safety
+    /// The future changes nothing, so it can be dropped at any time.
     pub async fn listen(&self, address: &str) -> io::Result<Listener> {
         Listener::bind(self.clone(), address).await
     }
@@ -201,6 +205,9 @@ impl Party {
     ///
     /// # Errors
     /// Fails if the client's certificate is not trusted, or the handshake times out.
+    ///
+    /// # Cancel safety
+    /// Dropping the future closes the connection.
     pub async fn accept(&self, stream: TcpStream) -> io::Result<Box<dyn Wire>> {
         stream.set_nodelay(true)?;
         match &self.tls {
@@ -216,6 +223,9 @@ impl Party {
     /// Returns the reason why the two processes cannot talk. Retrying does not help with
     /// `InvalidInput` (a malformed address) or `InvalidData` (a different protocol, version or
     /// cluster, or a problem with certificates).
+    ///
+    /// # Cancel safety
+    /// The future changes nothing, so it can be dropped at any time.
     pub async fn greet(&self, address: &str) -> io::Result<String> {
         let greeted = async {
             let mut wire = self.open_connection(address).await?;
