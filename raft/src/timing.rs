@@ -19,6 +19,14 @@ pub const ELECTION_TIMEOUT: Range<Duration> =
 /// commit too. If none arrive, it sends an empty AppendEntries request.
 pub const COMMIT_NOTICE_DELAY: Duration = Duration::from_millis(10);
 
+/// How long a server waits after a failed RPC before it may send the request again. A call can fail
+/// immediately, so without this pause the server could resend in a busy loop.
+pub(crate) const RESEND_PAUSE: Duration = Duration::from_millis(10);
+
+/// The largest snapshot, and the largest total size of commands, that the leader keeps sending to a
+/// silent follower. Repeating a small request is cheap, and saves a round trip after a loss.
+pub(crate) const REPEATED_BYTES_MAX: usize = 8 * 1024;
+
 /// The maximum total size of the commands in one AppendEntries request. An entry that is larger
 /// than this is sent on its own.
 pub const APPEND_BYTES_MAX: usize = 256 * 1024;

@@ -1,12 +1,16 @@
 //! The backend of a real server, on which saves and large requests take time.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicU64, Ordering},
+use std::{
+    panic::resume_unwind,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 
 use bytes::Bytes;
 use tarpc::context;
+use tokio::task::JoinError;
 
 use super::{
     RealServerState,
@@ -16,7 +20,7 @@ use crate::{
     Index, Raft, ServerId, Status, Term,
     append_entries::{AppendEntriesArgs, AppendEntriesSent},
     backend::Backend,
-    install_snapshot::{InstallSnapshotArgs, InstallSnapshotSent},
+    install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply, InstallSnapshotSent},
     node::Shared,
     ready::{Message, Request},
     state::Core,
@@ -66,7 +70,7 @@ impl Backend for DurableBackend {
             let shared = shared.clone();
             tokio::spawn(async move {
                 shared.persister.flushed().await;
-                shared.handle_reply(|core, _| core.saved(term, last_index));
+                shared.step(|core, _| core.saved(term, last_index));
             });
         }
     }
@@ -104,8 +108,14 @@ impl InFlightWork {
 
 impl Raft {
     /// Like [`Raft::snapshot`], but waits until the snapshot is on disk and the log is compacted.
+    ///
+    /// # Cancel safety
+    /// Once the future has been polled, the snapshot is saved even if the future is dropped.
     pub async fn save_snapshot(&self, index: Index, snapshot: Bytes) {
-        self.shared.clone().save_snapshot(index, snapshot).await;
+        let saved = tokio::spawn(self.shared.clone().save_snapshot(index, snapshot)).await;
+        if let Err(Ok(panic)) = saved.map_err(JoinError::try_into_panic) {
+            resume_unwind(panic);
+        }
     }
 }
 
@@ -115,14 +125,13 @@ impl Shared {
         let Status { first_index, last_applied, .. } = self.lock().core.status();
         // Ignore an older snapshot, which would replace the newest one in the disk's queue.
         let newest = &self.real_server_state().in_flight.newest_snapshot;
-        if !(first_index..=last_applied).contains(&index)
+        if self.is_killed()
+            || !(first_index..=last_applied).contains(&index)
             || newest.fetch_max(index, Ordering::AcqRel) >= index
         {
             return;
         }
-        if let Some(snapshot) = self.persister.prepared(snapshot).await
-            && !self.is_killed()
-        {
+        if let Some(snapshot) = self.persister.prepared(snapshot).await {
             self.compact_log(index, snapshot);
         }
     }
@@ -138,29 +147,24 @@ impl Shared {
                 Request::AppendEntries(args) => args.term,
                 Request::InstallSnapshot(args) => args.term,
             };
-            // Sleep before reporting the failure, to avoid a busy loop: a candidate retries at
-            // once, and a server of another group answers without delay.
+            // A server of another group stays there, so ask it again only once per heartbeat.
             tokio::time::sleep(crate::timing::HEARTBEAT_INTERVAL).await;
-            return self.handle_reply(|core, _| core.no_answer(to, seq, term));
+            self.step(|core, _| core.no_answer(to, seq, term));
+            return;
         }
         if matches!(request, Request::RequestVote(_)) {
             self.persister.flushed().await;
         }
-        let bytes = |args: &AppendEntriesArgs| {
-            args.entries.iter().map(|entry| entry.command.len()).sum::<usize>()
-        };
         match request {
-            Request::AppendEntries(args) if bytes(&args) > APPEND_BYTES_MAX => {
+            Request::AppendEntries(args) if args.command_bytes() > APPEND_BYTES_MAX => {
                 self.send_large_entry(to, seq, args).await;
             }
             Request::InstallSnapshot(args) => self.send_snapshot(to, seq, args).await,
             Request::AppendEntries(args) => self.send_small_entries(to, seq, args).await,
             Request::RequestVote(args) => {
                 let reply = self.peer(to).request_vote(context::current(), args).await;
-                self.handle_reply(|core, now| match reply {
-                    Ok(reply) => core.request_vote_reply(to, args.term, reply, now),
-                    Err(_) => core.no_answer(to, seq, args.term),
-                });
+                let Ok(reply) = reply else { return self.handle_failure(to, seq, args.term).await };
+                self.step(|core, now| core.request_vote_reply(to, args.term, reply, now));
             }
         }
     }
@@ -169,10 +173,8 @@ impl Shared {
     async fn send_small_entries(self: &Arc<Self>, to: ServerId, seq: u64, args: AppendEntriesArgs) {
         let sent = args.sent(seq);
         let reply = self.peer(to).append_entries(context::current(), args).await;
-        self.handle_reply(|core, now| match reply {
-            Ok(reply) => core.append_entries_reply(to, sent, reply, now),
-            Err(_) => core.no_answer(to, seq, sent.term),
-        });
+        let Ok(reply) = reply else { return self.handle_failure(to, seq, sent.term).await };
+        self.step(|core, now| core.append_entries_reply(to, sent, reply, now));
     }
 
     /// Sends a large entry, unless one is already in flight.
@@ -187,10 +189,10 @@ impl Shared {
         let sent = args.sent(seq);
         let reply = self.send_pieces(to, LargeRequest::Entry(args)).await;
         let sent = AppendEntriesSent { seq: self.finish_large_request(to), ..sent };
-        self.handle_reply(|core, now| match reply {
-            Ok(LargeReply::Entry(reply)) => core.append_entries_reply(to, sent, reply, now),
-            _ => core.no_answer(to, sent.seq, sent.term),
-        });
+        let Ok(LargeReply::Entry(reply)) = reply else {
+            return self.handle_failure(to, sent.seq, sent.term).await;
+        };
+        self.step(|core, now| core.append_entries_reply(to, sent, reply, now));
     }
 
     /// Like [`Shared::send_large_entry`], but for a snapshot.
@@ -202,13 +204,12 @@ impl Shared {
         let reply = self.send_pieces(to, LargeRequest::Snapshot(args)).await;
         let sent =
             InstallSnapshotSent { term, last_included_index, seq: self.finish_large_request(to) };
-        self.handle_reply(|core, now| match reply {
-            // A server that is still rejoining refuses with term 0, and has installed nothing.
-            Ok(LargeReply::Snapshot(reply)) if reply.term >= term => {
-                core.install_snapshot_reply(to, sent, reply, now);
+        match reply {
+            Ok(LargeReply::Snapshot(reply)) if reply != InstallSnapshotReply::REFUSAL => {
+                self.step(|core, now| core.install_snapshot_reply(to, sent, reply, now));
             }
-            _ => core.no_answer(to, sent.seq, sent.term),
-        });
+            _ => self.handle_failure(to, sent.seq, term).await,
+        }
     }
 
     /// Sends a heartbeat, and returns whether the large request `seq` may follow it.
@@ -227,7 +228,7 @@ impl Shared {
         let is_ready = reply.is_ok_and(|reply| reply.term >= term);
         if !is_ready {
             let seq = self.finish_large_request(to);
-            self.handle_reply(|core, _| core.no_answer(to, seq, term));
+            self.handle_failure(to, seq, term).await;
         }
         is_ready
     }

@@ -102,7 +102,8 @@ pub(super) enum PieceReply {
     Part(u64),
     /// The request has been handled.
     All(LargeReply),
-    /// The sender is not the server at the receiver's address for the sender's id.
+    /// The receiver has been killed, or the sender is not the server at the receiver's address for
+    /// the sender's id.
     Refused,
 }
 
@@ -223,9 +224,9 @@ impl Shared {
         let request = piece.request.clone();
         let early_reply = self
             .step(|core, now| request.needs_no_payload(core).then(|| request.apply_to(core, now)));
-        let reply = if let Some(reply) = early_reply {
-            self.persister.flushed().await;
-            reply
+        let Some(early_reply) = early_reply else { return PieceReply::Refused };
+        let reply = if early_reply.is_some() {
+            early_reply
         } else {
             let Some(mut request) = incoming.take(piece) else {
                 return PieceReply::Part(incoming.payload.len() as u64);
@@ -236,10 +237,9 @@ impl Shared {
                     *request.payload() = durable;
                 }
             }
-            let reply = self.step(|core, now| request.apply_to(core, now));
-            self.reply_when_durable(reply).await
+            self.step(|core, now| request.apply_to(core, now))
         };
-        PieceReply::All(reply)
+        self.reply_when_durable(reply).await.map_or(PieceReply::Refused, PieceReply::All)
     }
 }
 

@@ -41,6 +41,9 @@ impl Raft {
     /// Returns `None` if this server is not the leader, or has not committed an entry in its own
     /// term yet. The read must then go through the log. A leader that is cut off from the majority
     /// returns `None` within an election timeout.
+    ///
+    /// # Cancel safety
+    /// Dropping the future affects no other read, because a separate task sends the heartbeats.
     pub async fn read_index(&self) -> Option<Index> {
         let (sender, answer) = oneshot::channel();
         let is_confirming = {

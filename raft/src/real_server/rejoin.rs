@@ -274,7 +274,7 @@ impl Shared {
             for server in unanswered {
                 tokio::spawn(self.clone().ask_peer_for_state(server));
             }
-            if may_campaign && self.persister.saves() > recorded_saves {
+            if may_campaign && self.persister.saves() > recorded_saves && !self.is_killed() {
                 // The note file records the length of the log whenever it is written, so rewriting
                 // it lets the next start detect a log that was truncated in the meantime.
                 recorded_saves = self.persister.saves();
@@ -317,6 +317,9 @@ impl Shared {
         self.update_recovery(rejoining, Recovery::advance);
         let Some(record) = rejoining.lock_recovery().unsaved_record() else { return false };
         self.persister.flushed().await;
+        if self.is_killed() {
+            return false;
+        }
         self.persister.save_note(record.encode().into()).await;
         self.update_recovery(rejoining, |recovery, _, _| recovery.mark_record_saved(record));
         true
@@ -328,7 +331,7 @@ impl Shared {
         rejoining: &RejoinState,
         change: impl FnOnce(&mut Recovery, &mut Core, Time),
     ) {
-        self.handle_reply(|core, now| {
+        self.step(|core, now| {
             let mut recovery = rejoining.lock_recovery();
             let (membership, was_lost) =
                 (recovery.membership_record().membership, recovery.majority_has_lost_data());
@@ -371,6 +374,9 @@ impl Raft {
     ///
     /// # Errors
     /// If the directory or the peers belong to another group.
+    ///
+    /// # Cancel safety
+    /// The future can be dropped at any time.
     pub async fn check_directory(
         directory: &Path,
         peers: &[End],
@@ -402,6 +408,9 @@ impl Raft {
 
     /// Waits until this server finds that its peers belong to another group, which may never
     /// happen. The program should then exit.
+    ///
+    /// # Cancel safety
+    /// The future only waits, so it can be dropped at any time.
     pub async fn mismatch(&self) -> Mismatch {
         let Some(rejoining) = &self.shared.real_server_state().rejoining else {
             return pending().await;
@@ -411,6 +420,9 @@ impl Raft {
 
     /// Waits until the group has been founded, and returns its random id. Never returns if the
     /// storage is not [replaceable](Persister::replaceable).
+    ///
+    /// # Cancel safety
+    /// The future only waits, so it can be dropped at any time.
     pub async fn group_id(&self) -> u64 {
         let Some(rejoining) = &self.shared.real_server_state().rejoining else {
             return pending().await;
@@ -457,15 +469,13 @@ impl Raft {
 fn sender_and_refusal(request: &RaftServiceRequest) -> (ServerId, RaftServiceResponse) {
     match request {
         RaftServiceRequest::RequestVote { args } => {
-            let reply = RequestVoteReply { term: 0, vote_granted: false };
-            (args.candidate_id, RaftServiceResponse::RequestVote(reply))
+            (args.candidate_id, RaftServiceResponse::RequestVote(RequestVoteReply::REFUSAL))
         }
         RaftServiceRequest::AppendEntries { args } => {
-            let reply = AppendEntriesReply { term: 0, success: false, conflict: None };
-            (args.leader_id, RaftServiceResponse::AppendEntries(reply))
+            (args.leader_id, RaftServiceResponse::AppendEntries(AppendEntriesReply::REFUSAL))
         }
         RaftServiceRequest::InstallSnapshot { args } => {
-            (args.leader_id, RaftServiceResponse::InstallSnapshot(InstallSnapshotReply { term: 0 }))
+            (args.leader_id, RaftServiceResponse::InstallSnapshot(InstallSnapshotReply::REFUSAL))
         }
     }
 }
@@ -506,6 +516,10 @@ impl RejoinService for Raft {
                 }
             }
         });
-        self.shared.reply_when_durable(answer).await
+        match self.shared.reply_when_durable(answer).await {
+            Some(answer) => answer,
+            // Every `Answer` is a promise, so a killed server stays silent and the call times out.
+            None => pending().await,
+        }
     }
 }

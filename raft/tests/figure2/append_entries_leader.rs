@@ -72,7 +72,8 @@ fn the_leader_never_backs_up_past_match_index() {
     leader.start(command(4, 7));
     let append = take_request_to(&mut leader, 1, ELECTION_TIME);
     deliver_refusal(&mut leader, &append, (1, 1), ELECTION_TIME);
-    assert_eq!(prev_index_and_term(&take_request_to(&mut leader, 1, ELECTION_TIME)), (3, 3));
+    let again = take_request_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL);
+    assert_eq!(prev_index_and_term(&again), (3, 3));
 }
 
 /// §5.3: a late refusal of an earlier attempt does not make the leader back up again.

@@ -189,6 +189,9 @@ impl ApplySender {
     ///
     /// # Errors
     /// [`Closed`] if the channel was closed before that.
+    ///
+    /// # Cancel safety
+    /// Dropping the future withdraws the message, unless it has been taken.
     pub async fn send(&self, message: ApplyMsg) -> Result<(), Closed> {
         self.send_all([message]).await
     }
@@ -198,6 +201,9 @@ impl ApplySender {
     ///
     /// # Errors
     /// [`Closed`] if the channel was closed before the message was taken.
+    ///
+    /// # Cancel safety
+    /// The same as for [`send`](Self::send).
     pub async fn send_with_term(&self, message: ApplyMsg, term: Term) -> Result<(), Closed> {
         self.wait_or_withdraw(self.shared.enqueue([(message, Some(term))])?).await
     }
@@ -208,7 +214,7 @@ impl ApplySender {
     /// # Errors
     /// [`Closed`] if the channel was closed before that; some of the messages may have been taken.
     ///
-    /// # Cancellation
+    /// # Cancel safety
     /// Dropping the future withdraws those of its messages that have not been taken.
     pub async fn send_all(
         &self,
@@ -258,6 +264,9 @@ impl ApplySender {
     ///
     /// # Errors
     /// [`Closed`] if the channel was closed before that.
+    ///
+    /// # Cancel safety
+    /// The future only waits, so it can be dropped at any time.
     pub async fn taken(&self) -> Result<(), Closed> {
         self.shared.delivered(u64::MAX).await
     }
@@ -334,12 +343,18 @@ impl ApplyReceiver {
     }
 
     /// Waits for the next message and takes it. Returns `None` once the channel is closed and empty.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, no message has been taken.
     pub async fn recv(&self) -> Option<ApplyMsg> {
         self.recv_with_term().await.map(|(message, _)| message)
     }
 
     /// Like [`recv`](Self::recv), and also returns the term of the message's log entry if Raft has
     /// sent it. Many Go solutions add a field `CommandTerm` to `ApplyMsg` for this purpose.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, no message has been taken.
     pub async fn recv_with_term(&self) -> Option<(ApplyMsg, Option<Term>)> {
         loop {
             if let Some(QueuedMessage { message, term, .. }) = self.shared.take() {
@@ -352,6 +367,9 @@ impl ApplyReceiver {
     }
 
     /// Waits until there is a message to take. Returns `false` once the channel is closed and empty.
+    ///
+    /// # Cancel safety
+    /// The future only waits, so it can be dropped at any time.
     pub async fn ready(&self) -> bool {
         loop {
             let arrived = self.shared.arrived.notified();

@@ -224,6 +224,9 @@ impl Persister {
     }
 
     /// Waits until everything saved so far is durable.
+    ///
+    /// # Cancel safety
+    /// The future only waits, so it can be dropped at any time.
     pub async fn flushed(&self) {
         #[cfg(feature = "disk")]
         if let Some(disk) = &self.disk {
@@ -235,6 +238,10 @@ impl Persister {
     /// A [`Change`] that carries the returned bytes then costs no more to write than any other
     /// change, and the operating system can reclaim their memory. Returns `None` if a newer
     /// snapshot has replaced this one. Without a disk, the snapshot is returned at once.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the file may still be written, but the saved state does not
+    /// change.
     pub async fn prepared(&self, snapshot: Bytes) -> Option<Bytes> {
         #[cfg(feature = "disk")]
         if let Some(disk) = &self.disk {

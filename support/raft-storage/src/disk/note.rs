@@ -53,6 +53,10 @@ impl Persister {
     /// Prepares for a clean exit by recording the length of the log, so that the next start notices
     /// if any of it is missing. From now on [`Persister::flushed`] never returns, so the server
     /// acknowledges nothing more. Never returns if the disk has failed.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the storage may already have stopped acknowledging. An exit is
+    /// then like a crash.
     pub async fn close(&self) {
         let Some(disk) = &self.disk else { return };
         disk.flush_and_stop_acknowledging().await;
@@ -96,6 +100,9 @@ impl Persister {
     /// Replaces the note (a small value that is stored beside the log) immediately, and returns a
     /// future that completes when it is durable. As with `Persister::flushed`, the future never
     /// completes if the disk has failed.
+    ///
+    /// # Cancel safety
+    /// The note is saved even if the future is dropped.
     pub fn save_note(&self, note: Bytes) -> impl Future<Output = ()> + Send + use<> {
         let mut stored = self.lock();
         stored.note.bytes = note.clone();

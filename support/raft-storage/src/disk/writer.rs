@@ -80,6 +80,9 @@ impl Persister {
     ///
     /// # Panics
     /// If `work` panics.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, `work` may still run to its end.
     #[expect(clippy::disallowed_methods, reason = "only real disks use a thread")]
     pub async fn run_blocking<T: Send + 'static>(
         &self,
@@ -223,6 +226,9 @@ impl Persister {
     ///
     /// **The program must then exit.** The contents of the disk are unknown, and a retry may appear
     /// to succeed without writing anything.
+    ///
+    /// # Cancel safety
+    /// The future only waits, so it can be dropped at any time.
     pub async fn failure(&self) -> Arc<io::Error> {
         if let Some(disk) = &self.disk
             && let Ok(failed) = disk.progress.clone().wait_for(Result::is_err).await
