@@ -1,13 +1,9 @@
 //! The client side of a service: finds the leader, and retries until it gets a reply.
 
-use std::{
-    pin::{Pin, pin},
-    time::Duration,
-};
+use std::{pin::pin, time::Duration};
 
-use labrpc::{End, idle_timeout_with};
+use labrpc::{AttemptTimer, End};
 use tarpc::{client::RpcError, context};
-use tokio::time::{Sleep, sleep};
 
 use crate::{
     machine::StateMachine,
@@ -18,6 +14,10 @@ use crate::{
 /// How long to wait for a reply before trying another server. A leader that is cut off from its
 /// followers cannot reply, and would otherwise keep us waiting until the partition heals.
 pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The timeout grows to this limit while attempts keep timing out. A server whose replies take
+/// longer counts as dead.
+const ANSWER_TIMEOUT_MAX: Duration = Duration::from_secs(4);
 
 /// How long to pause after trying all servers without finding a leader. An election takes a few
 /// hundred milliseconds. The pause also ensures that time advances on a network where every call
@@ -41,12 +41,26 @@ impl<S: StateMachine> Clerk<S> {
 
     // lab: 3A
     /// Executes a command on the service exactly once, and returns its output. Retries forever.
+    ///
+    /// # Panics
+    /// Panics without sending the command if labgob could not read it back from the log. Also
+    /// panics if the output cannot be read.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the command is executed at most once. That may happen later, but
+    /// not after this clerk's next call has taken effect. The clerk can be used again. Calling
+    /// `submit` again is a new call, so the command may then be executed twice.
     pub async fn submit(&mut self, command: S::Command) -> S::Output {
+        // A log entry holds the command in an `Option`, which adds one level of nesting.
+        labgob::check_readable::<Option<S::Command>>(&Some(&command))
+            .unwrap_or_else(|error| panic!("this command cannot be logged: {error}"));
         let request = self.identity.request(command);
         loop {
             if let Some(output) =
                 self.group.ask_all(|server| send_request_once::<S>(server, &request)).await
             {
+                labgob::check_received(&output)
+                    .unwrap_or_else(|error| panic!("this output cannot be trusted: {error}"));
                 return output;
             }
             tokio::time::sleep(ROUND_PAUSE).await;
@@ -97,19 +111,24 @@ pub struct Group<E> {
     /// The server that answered most recently and is presumed to be the leader, as an index into
     /// `servers`.
     pub(crate) leader: usize,
-    timer: AttemptTimer,
+    pub(crate) timer: AttemptTimer,
 }
 
 impl<E: Clone> Group<E> {
     /// Creates a group from one endpoint per server, in any order.
     pub fn new(servers: Vec<E>) -> Self {
-        Group { servers, leader: 0, timer: AttemptTimer::default() }
+        Group { servers, leader: 0, timer: AttemptTimer::new(ANSWER_TIMEOUT, ANSWER_TIMEOUT_MAX) }
     }
 
     // lab: 3A
     /// Tries the servers in turn, starting with the one that answered last, and returns the first
     /// answer. Returns `None` if no server answers. `ask` makes one attempt at one server, and
     /// returns `Ok(None)` to mean "try another server".
+    ///
+    /// Keep the group for the next call, because its timeout grows if the servers are slow.
+    ///
+    /// # Cancel safety
+    /// Any attempt may still be executed, whether it has timed out or the future was dropped.
     pub async fn ask_all<T, F>(&mut self, ask: impl Fn(E) -> F) -> Option<T>
     where
         F: Future<Output = Result<Option<T>, RpcError>>,
@@ -132,31 +151,13 @@ impl<E: Clone> Group<E> {
         F: Future<Output = Result<Option<T>, RpcError>>,
     {
         for _ in 0..2 {
-            match self.timer.wait_for(pin!(ask(self.servers[self.leader].clone()))).await {
+            let attempt = pin!(ask(self.servers[self.leader].clone()));
+            match self.timer.wait_for(attempt, |result| matches!(result, Ok(Some(_)))).await {
                 Some(Ok(Some(answer))) => return Some(answer),
                 Some(Err(_)) => {}
                 Some(Ok(None)) | None => break,
             }
         }
         None
-    }
-}
-
-/// The timeout timer that all of a clerk's attempts share. Resetting a timer is almost free,
-/// whereas creating one per attempt would make a put about 7 % slower.
-#[derive(Debug, Default)]
-struct AttemptTimer(Option<Pin<Box<Sleep>>>);
-
-impl AttemptTimer {
-    /// Returns the result of an attempt, or `None` if the server is silent for [`ANSWER_TIMEOUT`].
-    async fn wait_for<T>(&mut self, attempt: Pin<&mut impl Future<Output = T>>) -> Option<T> {
-        let timer = self.0.get_or_insert_with(|| Box::pin(sleep(ANSWER_TIMEOUT)));
-        idle_timeout_with(timer.as_mut(), ANSWER_TIMEOUT, attempt).await
-    }
-}
-
-impl Clone for AttemptTimer {
-    fn clone(&self) -> Self {
-        Self::default()
     }
 }

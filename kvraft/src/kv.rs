@@ -128,16 +128,25 @@ impl StateMachine for Kv {
 
 impl Clerk<Kv> {
     /// Returns the value of a key, or an empty string if the key does not exist. Retries forever.
+    ///
+    /// # Cancel safety
+    /// The future can be dropped at any time.
     pub async fn get(&mut self, key: &str) -> String {
         self.submit(Command::Get { key: key.into() }).await
     }
 
     /// Sets the value of a key. Retries forever.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the write may still take effect. See [`Clerk::submit`].
     pub async fn put(&mut self, key: &str, value: &str) {
         self.submit(Command::Put { key: key.into(), value: value.into() }).await;
     }
 
     /// Appends to the value of a key. Retries forever.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the write may still take effect. See [`Clerk::submit`].
     pub async fn append(&mut self, key: &str, value: &str) {
         self.submit(Command::Append { key: key.into(), value: value.into() }).await;
     }

@@ -8,10 +8,14 @@ impl<S: StateMachine> Rsm<S> {
     /// ensures that the state reflects every operation that has already completed (section 6.4 of
     /// Ongaro's dissertation). Returns `None` if this server cannot ensure that. The caller should
     /// then pass the read to [`Rsm::submit`].
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, `read` is not called.
     pub async fn read<T>(&self, read: impl FnOnce(&mut S) -> T) -> Option<T> {
         let index = self.shared.raft.read_index().await?;
         let mut applied = self.shared.applied_index.subscribe();
-        applied.wait_for(|applied| *applied >= index).await.ok()?;
+        let is_applied = applied.wait_for(|applied| *applied >= index);
+        self.shared.killed.run_until_cancelled(is_applied).await?.ok()?;
         Some(read(&mut self.shared.lock_replica().machine))
     }
 }

@@ -1,9 +1,13 @@
 //! One server's copy of the state machine, and the decision when to take a snapshot of it.
 
-use labgob::Decoder;
+use labgob::{DecodeError, Decoder, VariantDigest};
 use raft::Persister;
 
 use crate::machine::StateMachine;
+
+/// The largest snapshot that is restored on trial before it is saved. The trial needs a second
+/// state machine, so it would double the memory that a large state needs.
+const TRIAL_SNAPSHOT_BYTES_MAX: usize = 64 << 10;
 
 /// A state machine together with its storage.
 pub(crate) struct Replica<S> {
@@ -15,6 +19,8 @@ pub(crate) struct Replica<S> {
     pub(crate) applied_bytes: usize,
     /// The size of the last snapshot, used to estimate the size of the next.
     snapshot_bytes: usize,
+    /// Creates a state machine into which a snapshot can be restored on trial.
+    pub(crate) new_machine: Option<fn() -> S>,
 }
 
 impl<S: StateMachine> Replica<S> {
@@ -31,6 +37,7 @@ impl<S: StateMachine> Replica<S> {
             raft_state_bytes_max,
             applied_bytes: 0,
             snapshot_bytes: 0,
+            new_machine: None,
         };
         if !snapshot.is_empty() {
             replica.install_snapshot(&snapshot);
@@ -54,8 +61,7 @@ impl<S: StateMachine> Replica<S> {
     // lab: 3B
     /// Replaces the state machine's state with a snapshot.
     pub(crate) fn install_snapshot(&mut self, snapshot: &[u8]) {
-        let mut decoder = Decoder::new(snapshot);
-        let restored = self.machine.restore(&mut decoder).and_then(|()| decoder.finish());
+        let restored = restore(&mut self.machine, snapshot);
         restored.unwrap_or_else(|error| panic!("this service cannot read its snapshot: {error}"));
         self.applied_bytes = 0;
         self.snapshot_bytes = snapshot.len();
@@ -79,8 +85,8 @@ impl<S: StateMachine> Replica<S> {
         if !self.snapshot_is_due(bytes_max) {
             return None;
         }
-        let mut snapshot = Vec::with_capacity(self.snapshot_bytes + self.snapshot_bytes / 4);
-        self.machine.snapshot(&mut snapshot);
+        let capacity = self.snapshot_bytes + self.snapshot_bytes / 4;
+        let snapshot = encode_snapshot(&self.machine, capacity, self.new_machine);
         self.applied_bytes = 0;
         self.snapshot_bytes = snapshot.len();
         Some(snapshot)
@@ -102,4 +108,38 @@ impl<S: StateMachine> Replica<S> {
             self.persister.count(self.machine.bytes());
         }
     }
+}
+
+// lab: 3B, helper
+/// Restores `machine` from a snapshot, of which no byte may be left over.
+fn restore(machine: &mut impl StateMachine, snapshot: &[u8]) -> Result<(), DecodeError> {
+    let mut decoder = Decoder::new(snapshot);
+    machine.restore(&mut decoder).and_then(|()| decoder.finish())
+}
+
+// lab: 3B, helper
+/// Returns a snapshot of `machine`. If it is small, first restores it on trial into a state machine
+/// from `new_machine`.
+///
+/// # Panics
+/// Panics if the trial fails, because the snapshot would replace a log that is still readable.
+pub(crate) fn encode_snapshot<S: StateMachine>(
+    machine: &S,
+    capacity: usize,
+    new_machine: Option<fn() -> S>,
+) -> Vec<u8> {
+    let encode = |machine: &S| {
+        let mut snapshot = Vec::with_capacity(capacity);
+        let ((), variants) =
+            VariantDigest::of_values_encoded_by(|| machine.snapshot(&mut snapshot));
+        (snapshot, variants)
+    };
+    let (snapshot, variants) = encode(machine);
+    if let Some(new_machine) = new_machine.filter(|_| snapshot.len() <= TRIAL_SNAPSHOT_BYTES_MAX) {
+        const UNREADABLE: &str = "this service has written a snapshot that it cannot read";
+        let mut trial = new_machine();
+        restore(&mut trial, &snapshot).expect(UNREADABLE);
+        variants.check_decoded::<S>(encode(&trial).1).expect(UNREADABLE);
+    }
+    snapshot
 }

@@ -20,18 +20,23 @@ impl<S: StateMachine + Default> Server<S> {
     /// Starts a server and returns immediately. The state machine is restored from `persister`, or
     /// starts with its default value. `raft_state_bytes_max` is the labs' `maxraftstate`. `None`
     /// corresponds to -1 there, and means that no snapshots are taken.
+    ///
+    /// A small snapshot is restored on trial into another default state machine before it replaces
+    /// the log. If that fails, the server panics and stops.
     pub fn start(
         peers: Vec<RaftEnd>,
         me: ServerId,
         persister: Persister,
         raft_state_bytes_max: Option<usize>,
     ) -> Server<S> {
-        Self::start_with(peers, me, persister, raft_state_bytes_max, S::default())
+        let server = Self::start_with(peers, me, persister, raft_state_bytes_max, S::default());
+        server.rsm.shared.lock_replica().new_machine = Some(|| ExactlyOnce::new(S::default()));
+        server
     }
 }
 
 impl<S: StateMachine> Server<S> {
-    /// Like `start`, but uses `machine` as the initial state.
+    /// Like `start`, but uses `machine` as the initial state. Snapshots are not restored on trial.
     pub fn start_with(
         peers: Vec<RaftEnd>,
         me: ServerId,
@@ -58,7 +63,7 @@ impl<S: StateMachine> Server<S> {
         labrpc::Server::new().with(create_rpc_service(&self.rsm)).with(self.raft().service())
     }
 
-    /// Stops the server.
+    /// Stops the server. See [`Rsm::kill`].
     pub fn kill(&self) {
         self.rsm.kill();
     }

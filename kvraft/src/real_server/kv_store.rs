@@ -98,6 +98,10 @@ impl KvFrontEnd {
     ///
     /// # Errors
     /// Returns an error if the connection fails or the client violates the protocol.
+    ///
+    /// # Cancel safety
+    /// Dropping the future closes the connection. Commands that have been read may still be
+    /// executed.
     pub async fn converse(self, wire: Box<dyn Wire>) -> io::Result<()> {
         self.0.serve(wire).await
     }

@@ -21,7 +21,7 @@ use tokio::{
 
 use crate::{
     KvClerk,
-    clerk::{ANSWER_TIMEOUT, Group, ROUND_PAUSE, send_request_once},
+    clerk::{Group, ROUND_PAUSE, send_request_once},
     kv::{Command, Kv},
     session::Request,
 };
@@ -65,6 +65,9 @@ impl Request<Command> {
 impl<E: Clone> Group<E> {
     /// Sends a request only to the server that answered most recently, with a timeout that grows
     /// with the request's size. Returns `None` if that server does not answer or is not the leader.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the request may still be executed.
     pub async fn ask_last<T, F>(
         &self,
         request: &Request<Command>,
@@ -73,8 +76,8 @@ impl<E: Clone> Group<E> {
     where
         F: Future<Output = Result<Option<T>, RpcError>>,
     {
-        let longest =
-            ANSWER_TIMEOUT + TIME_PER_MEGABYTE * (request.command.added_bytes_max() >> 20) as u32;
+        let longest = self.timer.timeout()
+            + TIME_PER_MEGABYTE * (request.command.added_bytes_max() >> 20) as u32;
         // Without the box, every future of a clerk would reserve space for several copies of this
         // future.
         let answer = Box::pin(ask(self.servers[self.leader].clone()));
@@ -94,6 +97,9 @@ async fn poll_blocking<T>(work: impl Future<Output = T>) -> T {
 
 impl KvClerk {
     /// Like [`Clerk::submit`](crate::Clerk::submit), but suitable for commands of any size.
+    ///
+    /// # Cancel safety
+    /// The same as for [`Clerk::submit`](crate::Clerk::submit).
     pub async fn submit_any_size(&mut self, command: Command) -> String {
         let request = self.identity.request(command);
         self.retry_until_answered(&request).await
@@ -154,7 +160,10 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
-    use crate::{clerk::Identity, service::Reply};
+    use crate::{
+        clerk::{ANSWER_TIMEOUT, Identity},
+        service::Reply,
+    };
 
     /// Adds a server with this service to the network, and returns an endpoint for it.
     fn add_server_and_connect(net: &Network, server: usize, service: Service) -> End {

@@ -47,6 +47,9 @@ impl ServerProcess {
     ///
     /// # Errors
     /// Returns an error if the settings are invalid, or a port or the directory is in use.
+    ///
+    /// # Cancel safety
+    /// Dropping the future releases the ports and the directory.
     pub async fn take(settings: Settings, group: &str) -> anyhow::Result<ServerProcess> {
         log::start_logging();
         let me = settings.id;
@@ -164,6 +167,10 @@ impl ServerProcess {
     /// # Errors
     /// Returns an error if the disk fails, the peers belong to another group, or the signal
     /// handlers cannot be installed.
+    ///
+    /// # Cancel safety
+    /// Dropping the future stops neither Raft nor the open connections, and a failure of the disk
+    /// then goes unnoticed, so the process should exit.
     pub async fn serve(self, services: Arc<Server>, raft: &Raft) -> anyhow::Result<()> {
         if self.redis.is_some() {
             return Err(

@@ -82,6 +82,9 @@ pub use self::StatusReporter as Informant;
 
 impl StatusReporter {
     /// Returns the server's current status.
+    ///
+    /// # Cancel safety
+    /// The future changes nothing, so it can be dropped at any time.
     pub async fn report(&self) -> ServerStatus {
         // `Raft::status` returns `None` while Raft is locked.
         let status = loop {
@@ -122,12 +125,18 @@ impl StatusService for StatusReporter {
 
 /// Requests the status of several servers concurrently. The result has `None` for each server that
 /// does not answer.
+///
+/// # Cancel safety
+/// The future changes nothing, so it can be dropped at any time.
 pub async fn ask(servers: &[End]) -> Vec<Option<ServerStatus>> {
     ask_within(servers, STATUS_TIMEOUT).await
 }
 
 /// Like [`ask`], but with `patience` as the timeout. The first call to a server may need a longer
 /// timeout, because a TLS handshake can take half a second on a busy machine.
+///
+/// # Cancel safety
+/// The future changes nothing, so it can be dropped at any time.
 pub async fn ask_within(servers: &[End], patience: Duration) -> Vec<Option<ServerStatus>> {
     join_all(servers.iter().map(|server| async {
         let client = StatusServiceClient::from(server.client());
@@ -153,6 +162,9 @@ impl Members {
     /// Requests the status of a group's servers. A server that does not answer is reported with its
     /// last known status and the role `silent`. The most recent leader comes first, whatever its
     /// role is now, and the other silent servers come last.
+    ///
+    /// # Cancel safety
+    /// The future changes nothing, so it can be dropped at any time.
     pub async fn ask(&self, group: Vec<(String, End)>) -> Vec<ServerStatus> {
         let (names, ends): (Vec<_>, Vec<_>) = group.into_iter().unzip();
         self.merge_with_cache(names.into_iter().zip(ask(&ends).await).collect())

@@ -56,6 +56,10 @@ impl<S: Store> Dispatcher<S> {
     ///
     /// # Errors
     /// Returns an error if the connection fails or the client violates the protocol.
+    ///
+    /// # Cancel safety
+    /// Dropping the future closes the connection. Commands that have been read may still be
+    /// executed.
     pub async fn serve(self: Arc<Self>, stream: impl AsyncRead + AsyncWrite) -> io::Result<()> {
         let (reader, writer) = split(stream);
         let (mut reader, mut client) = (CommandReader::new(reader), Client::new());

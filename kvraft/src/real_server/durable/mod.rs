@@ -24,7 +24,7 @@ use tokio::{sync::oneshot, task::JoinHandle};
 use self::replies::ReplySweeper;
 use crate::{
     machine::StateMachine,
-    replica::Replica,
+    replica::{Replica, encode_snapshot},
     rsm::{NotLeader, Shared},
     session::{ClientId, Serial},
     waiting::{AnswerReceiver, WaitingCallers},
@@ -77,7 +77,7 @@ impl DurableBackend {
                     // The copy is swept separately, because the original keeps its replies.
                     sweeper.clone().sweep(&mut copy, persister.bytes_max());
                     let save = server.clone().save_snapshot(persister.clone(), applied, copy);
-                    snapshot = Some(tokio::spawn(save));
+                    snapshot = Some(tokio::spawn(server.clone().run_until_killed(save)));
                     threshold = rand::random_range(SNAPSHOT_THRESHOLD_RANGE);
                 }
                 let Some(message) = receiver.try_take() else { break };
@@ -96,7 +96,6 @@ impl DurableBackend {
                 }
             }
         }
-        server.lock_waiting_callers().fail_all_callers();
     }
 
     /// Appends a command to the log, and returns the channel for its result. A retry whose first
@@ -171,10 +170,9 @@ impl<T> WaitingCallers<T> {
 impl<S: StateMachine> Shared<S> {
     /// Encodes `copy`, which is the state at `index`, and returns when that snapshot is on disk.
     async fn save_snapshot(self: Arc<Self>, persister: Persister, index: Index, copy: S) {
+        let new_machine = self.lock_replica().new_machine;
         let encode = move || {
-            let mut snapshot = Vec::with_capacity(copy.bytes().unwrap_or_default());
-            copy.snapshot(&mut snapshot);
-            Bytes::from(snapshot)
+            Bytes::from(encode_snapshot(&copy, copy.bytes().unwrap_or_default(), new_machine))
         };
         let snapshot = persister.run_blocking(encode).await;
         self.raft.save_snapshot(index, snapshot).await;
