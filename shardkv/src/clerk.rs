@@ -46,16 +46,25 @@ impl Clerk {
     }
 
     /// Returns the value of a key, or an empty string if the key does not exist. Retries forever.
+    ///
+    /// # Cancel safety
+    /// The future can be dropped at any time.
     pub async fn get(&mut self, key: &str) -> String {
         self.submit(Command::Get { key: key.into() }).await
     }
 
     /// Sets the value of a key. Retries forever.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the write may still take effect. See [`Clerk::submit`].
     pub async fn put(&mut self, key: &str, value: &str) {
         self.submit(Command::Put { key: key.into(), value: value.into() }).await;
     }
 
     /// Appends to the value of a key. If the key does not exist, acts like a Put. Retries forever.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the write may still take effect. See [`Clerk::submit`].
     pub async fn append(&mut self, key: &str, value: &str) {
         self.submit(Command::Append { key: key.into(), value: value.into() }).await;
     }
@@ -64,6 +73,11 @@ impl Clerk {
     /// Sends a command to the group that owns its key's shard. If that group rejects it or does not
     /// reply, asks the controller for a newer configuration and retries. Every attempt must send
     /// the same request, so that the servers can recognise a retry.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the command is executed at most once. That may happen later, but
+    /// not after this clerk's next call on the same shard has taken effect. The clerk can be used
+    /// again.
     pub async fn submit(&mut self, command: Command) -> String {
         let shard = key2shard(command.key());
         // Use one request for all attempts and all groups. Its serial number identifies the

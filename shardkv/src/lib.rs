@@ -69,6 +69,7 @@
 //! | A shard is not deleted before the destination has committed it (challenge 1). | `Shared::run_incoming_transfer` calls `complete_transfer` only after the shard is installed. |
 //! | Unaffected shards are served during a configuration change (challenge 2). | Each shard has its own status. |
 //! | A shard is served as soon as it has arrived, without waiting for others (challenge 2). | `Shared::move_shards` runs one task per transfer. |
+//! | A gid that joins again on new servers serves nothing while it replays old configurations. | `Shared::has_caught_up` |
 //! | A group that has restarted continues without client requests. | The no-op of `kvraft` commits the existing log, and then the leader resumes the unfinished transfers. |
 //!
 //! # Why groups do not wait for each other
@@ -87,6 +88,9 @@
 //!
 //! In the lab, a shard is sent in one message and stored in one log entry (`transport.rs`). The
 //! real servers send a large shard in chunks.
+//!
+//! When a gid joins again on new servers, the transfers of its old servers stay listed as unfinished
+//! in the new state. They hold no data and delay no shard, but the leader keeps asking for them.
 
 #![warn(clippy::disallowed_methods)]
 

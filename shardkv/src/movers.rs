@@ -27,7 +27,7 @@ impl Shared {
         let mut running = BTreeSet::new();
         let mut tasks = JoinSet::new();
         loop {
-            if self.is_leader() {
+            if self.is_leader() && self.has_caught_up() {
                 for (id, arrival) in self.rsm.inspect(|group| group.arrivals().clone()) {
                     if running.insert(id) {
                         let source = self.directory.group(&arrival.from);

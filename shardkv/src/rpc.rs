@@ -17,7 +17,8 @@ pub enum Refusal {
     /// nevertheless be executed.
     WrongLeader,
     /// This server has not applied the transfer's configuration yet, or has not yet received the
-    /// shard that it is asked to send.
+    /// shard that it is asked to send. A clerk gets this reply from a new group that is still
+    /// replaying old configurations.
     NotReady,
 }
 

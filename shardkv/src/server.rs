@@ -1,6 +1,6 @@
 //! A server of a group: its RPC handlers, and the background tasks that it starts.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use kvraft::{Rsm, kv, session::Request};
@@ -28,6 +28,8 @@ pub struct ShardKvServer {
 
 impl ShardKvServer {
     /// Starts a server from the state in its storage, if any. Returns immediately.
+    ///
+    /// To reuse a gid on empty storage, see [`shardctrler::Clerk::join`].
     pub fn start(place: Place) -> ShardKvServer {
         let Place { peers, me, persister, raft_state_bytes_max, gid, controller, make_end } = place;
         let name = peers[me].server_name().unwrap_or_default();
@@ -39,6 +41,7 @@ impl ShardKvServer {
             behind: Notify::new(),
             reconfigured: Notify::new(),
             killed: CancellationToken::new(),
+            catch_up_target: OnceLock::new(),
         });
         let server = ShardKvServer { shared };
         server.spawn_until_killed(
@@ -75,7 +78,7 @@ impl ShardKvServer {
         ActiveTransport::add_services(self, services)
     }
 
-    /// Stops the server.
+    /// Stops the server. See [`Rsm::kill`].
     pub fn kill(&self) {
         self.shared.killed.cancel();
         self.shared.rsm.kill();
@@ -86,6 +89,10 @@ impl ShardKvService for ShardKvServer {
     // lab: 4B
     /// Executes a clerk's request by sending it through the log.
     async fn submit(self, _: Context, request: Request<kv::Command>) -> Result<String, Refusal> {
+        if !self.shared.has_caught_up() {
+            let is_leader = self.shared.is_leader();
+            return Err(if is_leader { Refusal::NotReady } else { Refusal::WrongLeader });
+        }
         // Ownership is checked when the request is applied. A check here would be useless, because
         // the shard can move between now and then.
         match self.shared.rsm.submit(Command::Client(request)).await {
@@ -99,6 +106,9 @@ impl ShardKvService for ShardKvServer {
     /// Returns the data of a departing shard to the destination group. `ActiveTransport::encode`
     /// encodes it.
     async fn pull(self, _: Context, id: HandOver) -> Result<Bytes, Refusal> {
+        if self.shared.killed.is_cancelled() {
+            return Err(Refusal::NotReady);
+        }
         if self.shared.rsm.inspect(|group| group.config().num) < id.num {
             // The caller has a newer configuration than we do, so poll the controller now.
             self.shared.behind.notify_one();

@@ -1,11 +1,16 @@
 //! The state that a server's handlers and background tasks share.
 
+use std::sync::OnceLock;
+
 use kvraft::Rsm;
-use shardctrler::Gid;
+use shardctrler::{ConfigNum, Gid};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
-use crate::{directory::EndpointCache, machine::ShardKv};
+use crate::{
+    directory::EndpointCache,
+    machine::{ShardKv, Status},
+};
 
 /// One server's identity, its replicated state machine, and the signals that wake its tasks.
 pub(crate) struct Shared {
@@ -19,6 +24,8 @@ pub(crate) struct Shared {
     /// Notified when a configuration has been applied, because there may be shards to move.
     pub(crate) reconfigured: Notify,
     pub(crate) killed: CancellationToken,
+    /// A configuration that was the controller's newest at some time after this server started.
+    pub(crate) catch_up_target: OnceLock<ConfigNum>,
 }
 
 impl Shared {
@@ -26,5 +33,24 @@ impl Shared {
     /// of date, because nothing takes effect until it has been committed.
     pub(crate) fn is_leader(&self) -> bool {
         self.rsm.raft().get_state().1
+    }
+
+    // lab: 4B, helper
+    /// Returns whether this group is past all configurations that may have meant other servers.
+    ///
+    /// A gid can join again on new servers. They replay the configurations from the start, and
+    /// meanwhile seem to own shards whose data the old servers had. A write that they accepted then
+    /// would be lost, so they neither serve nor pull a shard until they have caught up. It follows
+    /// that a group with any client's session has caught up before, so it needs no controller to
+    /// resume after a restart.
+    pub(crate) fn has_caught_up(&self) -> bool {
+        let has_sessions = |status: &Status| match status {
+            Status::Serving(shard) | Status::Parked(shard) => !shard.sessions().is_empty(),
+            Status::Absent | Status::Arriving => false,
+        };
+        self.rsm.inspect(|group| {
+            self.catch_up_target.get().is_some_and(|target| group.config().num >= *target)
+                || group.shards().iter().any(has_sessions)
+        })
     }
 }

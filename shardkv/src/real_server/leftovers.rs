@@ -15,9 +15,17 @@ use crate::{Command, Departure, HandOver, ShardKv, ShardKvServer};
 
 /// How long a shard waits to be fetched before its owner is asked whether it has the shard already.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// How long to wait for the servers of a shard's owner to identify themselves.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(4);
+/// How often to try the owner's servers in one check. In the last round, even the timeout for a
+/// group of one server has grown to its limit.
+const ROUNDS_MAX: usize = 7;
 
 /// While `server` leads its group, deletes each departing shard that its current owner has already
 /// received. Never returns.
+///
+/// # Cancel safety
+/// If the future is dropped, a deletion that it has submitted may still be applied, which is safe.
 pub async fn delete_leftover_shards(server: ShardKvServer, directory: Directory) {
     loop {
         let earlier = server.rsm().inspect(ready_departures);
@@ -49,7 +57,8 @@ async fn has_reached_owner(id: HandOver, config: &Config, directory: &Directory)
     let ends: Vec<End> = addresses.iter().map(|address| directory.end(address)).collect();
     // Another group may have taken over these addresses, and it does not await the shard either.
     let prefix = format!("group-{}-", config.shards[id.shard]);
-    let members = status::ask(&ends).await.into_iter().zip(&ends).filter_map(|(status, end)| {
+    let statuses = status::ask_within(&ends, STATUS_TIMEOUT).await;
+    let members = statuses.into_iter().zip(&ends).filter_map(|(status, end)| {
         status?.name.starts_with(&prefix).then(|| TransferServiceClient::from(end.client()))
     });
     let mut owner = Group::new(members.collect());
@@ -57,7 +66,14 @@ async fn has_reached_owner(id: HandOver, config: &Config, directory: &Directory)
         let awaits = |server: TransferServiceClient<TransferEnd>| async move {
             Ok(server.awaits(context::current(), HandOver { num, ..id }).await?.ok())
         };
-        if owner.ask_all(awaits).await != Some(false) {
+        let mut answer = None;
+        for _ in 0..ROUNDS_MAX {
+            answer = owner.ask_all(awaits).await;
+            if answer.is_some() {
+                break;
+            }
+        }
+        if answer != Some(false) {
             return false;
         }
     }

@@ -80,6 +80,9 @@ pub enum AnyClerk {
 
 impl AnyClerk {
     /// Executes a command exactly once. Retries forever.
+    ///
+    /// # Cancel safety
+    /// The same as for [`Clerk::submit`].
     pub async fn submit(&mut self, mut command: Command) -> String {
         match self {
             AnyClerk::Lab3(clerk) => clerk.submit_any_size(command).await,
@@ -100,6 +103,9 @@ impl AnyClerk {
     /// # Errors
     /// Returns the server's message if the value would become too large. The value is then
     /// unchanged.
+    ///
+    /// # Cancel safety
+    /// The same as for [`Clerk::submit`].
     pub async fn append(&mut self, key: String, value: String) -> Result<(), String> {
         let key = match self {
             AnyClerk::Lab3(_) => key,

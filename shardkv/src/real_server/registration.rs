@@ -64,6 +64,10 @@ impl Registration {
     ///
     /// # Errors
     /// Returns an error if the group has joined under another ID. The server should then exit.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the controller may still record the ID. Calling this again is
+    /// harmless.
     pub async fn register(&self, raft: &Raft) -> anyhow::Result<()> {
         let (gid, id) = (self.gid, raft.group_id().await);
         self.apply(Application { gid, id, has_data: true, accepts_loss: false }).await
@@ -75,6 +79,10 @@ impl Registration {
     /// # Errors
     /// Returns an error if the group has joined with other directories. The server should then
     /// exit.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the controller may still record the ID. Calling this again is
+    /// harmless.
     pub async fn register_server(
         &self,
         server: &ShardKvServer,

@@ -11,6 +11,7 @@ use std::{
     time::Duration,
 };
 
+use futures::{StreamExt, stream::FuturesUnordered};
 use kvraft::{
     clerk::ROUND_PAUSE,
     real_server::registration::{
@@ -32,7 +33,7 @@ use super::Directory;
 
 /// How often a server asks the controller for changes of address.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// How long to wait for a server of the controller.
+/// How long to wait for the servers of the controller. A later answer is still recorded.
 const VIEW_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Routes calls to the groups of one controller. Clones share their state.
@@ -80,6 +81,9 @@ impl Router {
     }
 
     /// Keeps the changes of address up to date. Never returns.
+    ///
+    /// # Cancel safety
+    /// Dropping the future only ends the updates.
     pub async fn follow_controller(self) {
         loop {
             self.refresh().await;
@@ -88,6 +92,9 @@ impl Router {
     }
 
     /// Asks all servers of the controller for their state.
+    ///
+    /// # Cancel safety
+    /// Answers are recorded even if the future is dropped.
     pub async fn refresh(&self) {
         self.refresh_until(|_| false).await;
     }
@@ -107,12 +114,18 @@ impl Router {
 
     /// Returns whether the server at `address` uses another controller. Returns false if that
     /// server or a controller does not answer.
+    ///
+    /// # Cancel safety
+    /// The future can be dropped at any time.
     pub async fn is_foreign(&self, address: &str) -> bool {
         self.confirm(address).await == Some(false)
     }
 
     /// Returns a message for the clients of group `gid` if its `addresses` lead only into another
     /// cluster. Sends no request once a server of the group has confirmed that it belongs here.
+    ///
+    /// # Cancel safety
+    /// The future can be dropped at any time.
     pub async fn refusal(&self, gid: Gid, addresses: &[String]) -> Option<String> {
         let current = || addresses.iter().map(|address| self.current_address(address));
         if current().any(|address| self.lock().confirmed.contains(&address)) {
@@ -148,7 +161,13 @@ impl Router {
     async fn route(self, address: Arc<str>) -> Option<End> {
         self.refresh_until(|state| !state.views.is_empty()).await;
         let address = self.current_address(&address);
-        if self.confirm(&address).await? {
+        let is_confirmed = self.lock().confirmed.contains(&address);
+        // On a slow network, confirming takes longer than a clerk waits for one attempt. A separate
+        // task completes it, so that the clerk's next attempt gets through.
+        let (router, asked) = (self.clone(), address.clone());
+        if is_confirmed
+            || tokio::spawn(async move { router.confirm(&asked).await }).await.ok()??
+        {
             return Some(self.connections.end(&address));
         }
         // Like any failed call, this one takes time, so that the caller does not retry in a busy
@@ -183,25 +202,23 @@ impl Router {
         server.uses_controller(context::current(), processes).await.ok()?
     }
 
-    /// Asks the servers of the controller for their state, until `is_enough` holds or all calls
-    /// have ended.
+    /// Asks the servers of the controller for their state, and waits until `is_enough` holds, all
+    /// calls have ended, or [`VIEW_TIMEOUT`] has passed.
     async fn refresh_until(&self, is_enough: impl Fn(&State) -> bool) {
         if is_enough(&self.lock()) {
             return;
         }
-        let mut calls = JoinSet::new();
-        for (number, end) in self.controller.iter().enumerate() {
-            let server = RegistryServiceClient::from(end.client());
-            calls.spawn(async move {
-                (number, timeout(VIEW_TIMEOUT, server.view(context::current())).await)
-            });
-        }
-        while !is_enough(&self.lock()) {
-            let Some(call) = calls.join_next().await else { return };
-            if let Ok((number, Ok(Ok(view)))) = call {
-                self.lock().views.insert(number, view);
-            }
-        }
+        let ask = |(number, end): (usize, &End)| {
+            let (router, server) = (self.clone(), RegistryServiceClient::from(end.client()));
+            tokio::spawn(async move {
+                if let Ok(view) = server.view(context::current()).await {
+                    router.lock().views.insert(number, view);
+                }
+            })
+        };
+        let mut calls: FuturesUnordered<_> = self.controller.iter().enumerate().map(ask).collect();
+        let answers = async { while calls.next().await.is_some() && !is_enough(&self.lock()) {} };
+        timeout(VIEW_TIMEOUT, answers).await.ok();
     }
 }
 
