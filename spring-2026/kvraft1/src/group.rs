@@ -2,17 +2,20 @@
 //!
 //! The request is a command, and the reply is its output, or `None` for `ErrWrongLeader`.
 
-use std::time::Duration;
+use std::{mem, pin::pin, time::Duration};
 
-use labrpc::{ClientEnd, End, Server, Service};
+use labrpc::{AttemptTimer, ClientEnd, End, Server, Service};
 use tarpc::{RequestName, context};
-use tokio::time::timeout;
 
 use crate::rsm::{Rsm, StateMachine};
 
 /// How long to wait for a reply before trying another server. A leader that is cut off from its
 /// followers does not reply until the partition heals.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The timeout grows to this limit while attempts keep timing out. A server whose replies take
+/// longer counts as dead.
+const REPLY_TIMEOUT_MAX: Duration = Duration::from_secs(4);
 
 /// How long a caller should pause after no server has executed its request, for example during an
 /// election.
@@ -53,6 +56,7 @@ impl<C> Request<C> {
 pub struct GroupClerk<S: StateMachine> {
     servers: Vec<ClientEnd<S::Command, Option<S::Output>>>,
     leader: usize,
+    timer: AttemptTimer,
 }
 
 impl<S: StateMachine<Command: RequestName>> GroupClerk<S> {
@@ -61,6 +65,7 @@ impl<S: StateMachine<Command: RequestName>> GroupClerk<S> {
         GroupClerk {
             servers: servers.iter().map(|end| end.client().attended()).collect(),
             leader: 0,
+            timer: AttemptTimer::new(REPLY_TIMEOUT, REPLY_TIMEOUT_MAX),
         }
     }
 
@@ -71,14 +76,30 @@ impl<S: StateMachine<Command: RequestName>> GroupClerk<S> {
 
     /// Tries each server once, starting with the last known leader. Returns the first output, or
     /// `None` if no server returns one.
+    ///
+    /// # Panics
+    /// Panics without sending the command if labgob could not read it back from the log. Also
+    /// panics if the output cannot be read.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the command may still be executed. `request` records this as an
+    /// unanswered attempt, so it can be submitted again.
     pub async fn try_submit(&mut self, request: &mut Request<S::Command>) -> Option<S::Output> {
+        // A log entry holds the command in an `Option`, which adds one level of nesting.
+        labgob::check_readable::<Option<S::Command>>(&Some(&request.command))
+            .unwrap_or_else(|error| panic!("this command cannot be logged: {error}"));
         for index in (self.leader..self.servers.len()).chain(0..self.leader) {
-            let attempt = self.servers[index].ask(context::current(), &request.command);
-            if let Ok(Ok(Some(output))) = timeout(REPLY_TIMEOUT, attempt).await {
+            // The attempt counts as unanswered from the start, because this future may be dropped.
+            let had_unanswered_attempt = mem::replace(&mut request.has_unanswered_attempt, true);
+            let attempt = pin!(self.servers[index].ask(context::current(), &request.command));
+            let reply = self.timer.wait_for(attempt, |reply| matches!(reply, Ok(Some(_)))).await;
+            if let Some(Ok(Some(output))) = reply {
+                labgob::check_received(&output)
+                    .unwrap_or_else(|error| panic!("this output cannot be trusted: {error}"));
+                request.has_unanswered_attempt = had_unanswered_attempt;
                 self.leader = index;
                 return Some(output);
             }
-            request.has_unanswered_attempt = true;
         }
         None
     }

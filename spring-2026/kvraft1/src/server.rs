@@ -91,7 +91,7 @@ impl KvServer {
         group::services(&self.rsm)
     }
 
-    /// Stops the server.
+    /// Stops the server. See [`Rsm::kill`].
     pub fn kill(&self) {
         self.rsm.kill();
     }

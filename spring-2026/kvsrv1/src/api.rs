@@ -37,9 +37,20 @@ impl std::error::Error for Error {}
 /// An implementation can write both methods as `async fn`.
 pub trait KvClerk: Send {
     /// Returns the value and version of a key, or [`Error::NoKey`].
+    ///
+    /// # Cancel safety
+    /// The future can be dropped at any time.
     fn get(&mut self, key: &str) -> impl Future<Output = Result<(String, Version), Error>> + Send;
 
     /// Sets the value of a key and increments its version, if the key currently has `version`.
+    ///
+    /// [`Error::NoKey`] describes only the last attempt, because the course allows `Maybe` only in
+    /// place of [`Error::Version`]. An earlier attempt that the network has delayed can still take
+    /// effect, if the key is created and reaches `version` first.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the Put may still take effect at any time at which the key has
+    /// `version`. It takes effect at most once, and the clerk can be used again.
     fn put(
         &mut self,
         key: &str,

@@ -56,6 +56,6 @@ impl KvClerk for Clerk {
 pub fn result_of_retried_put(answer: Result<(), Error>) -> Result<(), Error> {
     match answer {
         Err(Error::Version) => Err(Error::Maybe),
-        certain => certain,
+        other => other,
     }
 }

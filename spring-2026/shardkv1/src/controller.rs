@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 
 use crate::{
-    groups::{GroupClerks, MakeEnd, has_owner},
+    groups::{GroupClerks, MakeEnd, changes_servers_of_owner, has_owner},
     server::{Command, Output},
     shardcfg::{CONFIG_SERVER, SHARDS, ShardConfig},
 };
@@ -44,11 +44,17 @@ impl ShardCtrler {
     /// Stores the first configuration, unless one is stored already. No shards are moved, so
     /// `config` must assign them all to [`FIRST_GID`](crate::shardcfg::FIRST_GID) or have no
     /// groups.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the configuration may still be stored.
     pub async fn init_config(&mut self, config: ShardConfig) {
         self.try_write(&Record { current: config, next: None }, 0).await;
     }
 
     /// Returns the latest configuration whose shards have all been moved.
+    ///
+    /// # Cancel safety
+    /// The future can be dropped at any time.
     pub async fn query(&mut self) -> ShardConfig {
         self.read_record().await.0.current
     }
@@ -56,6 +62,9 @@ impl ShardCtrler {
     /// Completes the configuration change that is in progress, if there is one, because the
     /// controller that started it may have crashed. Call this on a controller that replaces
     /// another.
+    ///
+    /// # Cancel safety
+    /// The same as for [`change_config_to`](Self::change_config_to).
     pub async fn init_controller(&mut self) {
         if let (Record { current, next: Some(next) }, version) = self.read_record().await {
             self.complete_config_change(&current, next, version).await;
@@ -68,13 +77,24 @@ impl ShardCtrler {
     /// ignores `new` and only completes any change in progress.
     ///
     /// A proposal that leaves a shard without a group is ignored, because the shard's keys would
-    /// have nowhere to go. The last group therefore cannot leave.
+    /// have nowhere to go. The last group therefore cannot leave. A proposal that gives a group
+    /// other servers while it keeps a shard is ignored too, because the keys would stay on the old
+    /// servers. Let the new servers join under another gid instead.
+    ///
+    /// # Cancel safety
+    /// Dropping the future is like a crash of this controller. The proposal may still be stored, and
+    /// shards may stay frozen until any controller completes this method or
+    /// [`init_controller`](Self::init_controller).
     pub async fn change_config_to(&mut self, new: ShardConfig) {
         if !(0..SHARDS).all(|shard| has_owner(&new, shard)) {
             return;
         }
         let (record, version) = self.read_record().await;
-        if record.next.is_none() && record.current.num + 1 == new.num {
+        let strands_keys = |shard| changes_servers_of_owner(&record.current, &new, shard);
+        if record.next.is_none()
+            && record.current.num + 1 == new.num
+            && !(0..SHARDS).any(strands_keys)
+        {
             self.try_write(&Record { next: Some(new), ..record }, version).await;
         }
         // The Put in `try_write` may end with `Maybe`, but we need not know whose proposal was

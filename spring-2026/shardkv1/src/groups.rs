@@ -1,6 +1,9 @@
 //! The connections of a clerk or controller to the groups.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use kvraft1::group::GroupClerk;
 use labrpc::End;
@@ -34,9 +37,7 @@ impl GroupClerks {
     ) -> Option<&mut GroupClerk<GroupState>> {
         let gid = config.shards[shard];
         let names = config.groups.get(&gid)?;
-        // A group may leave, and join again with other servers. It must keep its state or use new
-        // server names. Otherwise a clerk with an old configuration could read wrong values,
-        // because a fresh group accepts late installs, and a fresh group 1 serves every shard.
+        // A group may leave, and join again with other servers.
         if self.clerks.get(&gid).is_none_or(|(known, _)| known != names) {
             let ends: Vec<End> = names.iter().map(|name| (self.make_end)(name)).collect();
             self.clerks.insert(gid, (names.clone(), GroupClerk::new(&ends)));
@@ -48,6 +49,13 @@ impl GroupClerks {
     pub(crate) fn leader(&self, gid: Gid) -> Option<usize> {
         self.clerks.get(&gid).map(|(_, clerk)| clerk.leader())
     }
+}
+
+/// Returns whether a shard stays with its gid from `old` to `new`, but that gid gets other servers.
+pub(crate) fn changes_servers_of_owner(old: &ShardConfig, new: &ShardConfig, shard: usize) -> bool {
+    let gid = old.shards[shard];
+    let [before, after] = [old, new].map(|config| config.groups.get(&gid).map(BTreeSet::from_iter));
+    new.shards[shard] == gid && before != after
 }
 
 /// Returns whether `config` assigns a shard to a group that has servers.

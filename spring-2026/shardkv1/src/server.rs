@@ -110,6 +110,10 @@ impl ShardServer {
     /// Starts a server of group `gid` from the state in `persister`, and returns immediately. It
     /// takes a snapshot when Raft's state approaches `maxraftstate` bytes, or never if that is
     /// `None`.
+    ///
+    /// A group that joins again without its storage needs new server names. Otherwise a clerk with
+    /// an old configuration could read wrong values, because a fresh group accepts late installs,
+    /// and a fresh group [`FIRST_GID`] serves every shard.
     pub fn start(
         gid: Gid,
         peers: Vec<RaftEnd>,
@@ -131,7 +135,7 @@ impl ShardServer {
         kvraft1::group::services(&self.rsm)
     }
 
-    /// Stops the server.
+    /// Stops the server. See [`Rsm::kill`].
     pub fn kill(&self) {
         self.rsm.kill();
     }
