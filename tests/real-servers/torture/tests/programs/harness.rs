@@ -16,7 +16,7 @@ use shardctrler::{Clerk, Config, Refusal};
 use tempfile::TempDir;
 
 /// How long a test waits for an event before it fails, so that a failing test does not hang.
-const WAIT_MAX: Duration = Duration::from_secs(120);
+pub(crate) const WAIT_MAX: Duration = Duration::from_secs(120);
 
 /// Returns a command for one of the programs. Cargo builds each program only with the tests of its
 /// own crate, which is why `make test-cluster` tests all those crates together.

@@ -1,20 +1,23 @@
-//! On a slow network, a request does not time out while its bytes are still being transmitted.
+//! On a slow network, a request does not time out while its bytes are still being transmitted, and
+//! a call succeeds even if its reply takes seconds.
 
 use std::{
     collections::BTreeMap,
     io::{Read, Write},
     net::{Shutdown, TcpListener, TcpStream},
-    sync::{Arc, Mutex},
+    sync::{Arc, Mutex, mpsc},
     thread,
     time::{Duration, Instant},
 };
 
-use kvraft::{KvClerk, kv::Command};
+use kvraft::{KvClerk, kv::Command, real_server::slot};
 use labrpc::{End, tcp::Party};
 use redis::Commands;
+use shardkv::real_server::{Directory, stored_key};
 
 use crate::harness::{
-    Group, kvctl_output, random_loopback_host, reconfigure_directly, wait_until, wait_until_healthy,
+    Group, WAIT_MAX, kvctl_output, random_loopback_host, reconfigure_directly, wait_until,
+    wait_until_healthy,
 };
 
 /// A network link with limited bandwidth, which several connections share.
@@ -23,12 +26,19 @@ struct SlowLink {
     bytes_per_second: f64,
     /// The time at which all bytes that have been sent so far will have arrived.
     busy_until: Arc<Mutex<Instant>>,
+    /// An additional delay for everything that the servers send.
+    reply_delay: Duration,
 }
 
 impl SlowLink {
     fn new(megabits: u32) -> SlowLink {
         let bytes_per_second = f64::from(megabits) * 1e6 / 8.0;
-        SlowLink { bytes_per_second, busy_until: Arc::new(Mutex::new(Instant::now())) }
+        let busy_until = Arc::new(Mutex::new(Instant::now()));
+        SlowLink { bytes_per_second, busy_until, reply_delay: Duration::ZERO }
+    }
+
+    fn with_replies_after_three_seconds() -> SlowLink {
+        SlowLink { reply_delay: Duration::from_secs(3), ..SlowLink::new(1000) }
     }
 
     /// Starts a proxy for each server of a group, and returns the proxies' addresses.
@@ -44,13 +54,15 @@ impl SlowLink {
             thread::spawn(move || {
                 for near in listener.incoming().map_while(Result::ok) {
                     let Ok(far) = TcpStream::connect(&address) else { continue };
-                    for (from, to) in [(&near, &far), (&far, &near)] {
+                    for (from, to, delay) in
+                        [(&near, &far, Duration::ZERO), (&far, &near, link.reply_delay)]
+                    {
                         let ends = (
                             from.try_clone().expect("the socket can be cloned"),
                             to.try_clone().expect("the socket can be cloned"),
                         );
                         let link = link.clone();
-                        thread::spawn(move || link.forward(ends));
+                        thread::spawn(move || link.forward(ends, delay));
                     }
                 }
             });
@@ -59,22 +71,33 @@ impl SlowLink {
         through.collect::<Vec<_>>().join(",")
     }
 
-    fn forward(&self, (mut from, mut to): (TcpStream, TcpStream)) {
+    fn forward(&self, (mut from, mut to): (TcpStream, TcpStream), delay: Duration) {
+        let sleep_until =
+            |time: Instant| thread::sleep(time.saturating_duration_since(Instant::now()));
+        let (sender, in_flight) = mpsc::channel::<(Instant, Vec<u8>)>();
+        thread::spawn(move || {
+            for (arrival, bytes) in in_flight {
+                sleep_until(arrival);
+                if to.write_all(&bytes).is_err() {
+                    break;
+                }
+            }
+            // Either side may already have disconnected.
+            to.shutdown(Shutdown::Write).ok();
+        });
         let mut buffer = [0; 16 << 10];
         while let Ok(length @ 1..) = from.read(&mut buffer) {
             let time = Duration::from_secs_f64(length as f64 / self.bytes_per_second);
-            let arrival = {
+            let sent = {
                 let mut busy_until = self.busy_until.lock().expect("not poisoned");
                 *busy_until = (*busy_until).max(Instant::now()) + time;
                 *busy_until
             };
-            thread::sleep(arrival.saturating_duration_since(Instant::now()));
-            if to.write_all(&buffer[..length]).is_err() {
+            sleep_until(sent);
+            if sender.send((sent + delay, buffer[..length].to_vec())).is_err() {
                 break;
             }
         }
-        // Either side may already have disconnected.
-        to.shutdown(Shutdown::Write).ok();
     }
 }
 
@@ -181,4 +204,29 @@ fn a_large_value_does_not_time_out_on_a_slow_network() {
         let found = tokio::time::timeout(Duration::from_secs(60), both).await;
         assert!(found.expect("the transfer makes steady progress") == value);
     });
+}
+
+/// Group 2 reaches group 1 only through the slow link, and so does a clerk with a large write. The
+/// greeting on each new connection is delayed too.
+#[test]
+fn clerks_and_transfers_finish_if_replies_take_three_seconds() {
+    let lab = ShardedCluster::start(&SlowLink::with_replies_after_three_seconds());
+    let join = |gid, addresses: &str| {
+        let group = BTreeMap::from([(gid, addresses.split(',').map(String::from).collect())]);
+        reconfigure_directly(&lab.controller.addresses(), async |clerk| clerk.join(group).await);
+    };
+    join(1, &lab.first_proxies);
+    let value = "v".repeat(2 * MEGABYTE);
+    tokio::runtime::Runtime::new().expect("a runtime").block_on(async {
+        let directory = Directory::new(Party::new("lab", "test").expect("the names are valid"));
+        let addresses = lab.controller.addresses();
+        let controller: Vec<End> = addresses.split(',').map(|one| directory.end(one)).collect();
+        let mut clerk = shardkv::Clerk::new(&controller, directory.make_end());
+        let key = stored_key("k", slot("k"));
+        let put = tokio::time::timeout(WAIT_MAX, clerk.put(&key, &value));
+        put.await.expect("the clerk gets its reply");
+    });
+    join(2, &lab.second.addresses());
+    reconfigure_directly(&lab.controller.addresses(), async |clerk| clerk.leave(&[1]).await);
+    assert!(lab.run_kvctl(&["get", "k"]) == value);
 }
