@@ -73,6 +73,7 @@ struct RunNotes {
     counter: Option<WorkDoneFn>,
     symptom: Option<symptom::DeclaredSymptom>,
     judging: judging::Judging,
+    event_sources: Vec<other_processes::EventSource>,
 }
 
 /// A function that describes how much work the test has done, e.g. `300 operations`.
@@ -439,6 +440,7 @@ impl Sim {
         let seconds = self.now().as_secs_f64();
         let mut notes = self.shared.notes.lock();
         if notes.failure.is_none() {
+            notes.trace_event_sources();
             self.trace_failure(kind, notes.symptom, &message, (file, line));
             let step =
                 notes.steps.iter().map(|(_, step)| step.as_str()).collect::<Vec<_>>().join("; ");
@@ -483,6 +485,7 @@ impl Sim {
 }
 
 mod judging;
+mod other_processes;
 mod symptom;
 #[cfg(test)]
 mod tests;

@@ -19,6 +19,7 @@ fn send_run_record(sim: &Sim, recorder: Option<&Recorder>) {
         None => failure,
     };
     let spec = &sim.shared.spec;
+    sim.trace_event_sources_at_end();
     let (trace_hash, trace_events) = recorder.and_then(Recorder::finish).unzip();
     let record = RunRecord {
         nonce: spec.nonce.clone(),

@@ -18,7 +18,7 @@ use std::{
 };
 
 use protocol::{RunSpec, TraceMode};
-use serde::Serializer as _;
+use serde::{Serialize, Serializer as _};
 use tokio::{tasks, time::Instant};
 use trace::{Fields as _, Name};
 use tracing::{Event, Level, Metadata, Subscriber, span};
@@ -169,6 +169,15 @@ impl Recorder {
         line
     }
 
+    /// Writes an event that already has its time and its target. The checks do not see it.
+    pub(crate) fn write_complete_event(&self, event: &serde_json::Value) {
+        if let (Some(tape), Some(event)) = (&self.tape, event.as_object()) {
+            let mut fields: Vec<_> = event.iter().map(|(name, value)| (&**name, value)).collect();
+            fields.sort_unstable_by_key(|(name, _)| *name);
+            tape.lock().write(&fields);
+        }
+    }
+
     /// Adds the current time and the target to an event, and writes it to the trace.
     fn write(&self, tape: &Lock<TraceWriter>, row: &EventFields, target: &str) {
         let micros = self.start.elapsed().as_micros() as u64;
@@ -191,7 +200,7 @@ impl TraceWriter {
     }
 
     /// Writes an event whose fields are sorted by name.
-    fn write(&mut self, event: &[(&str, Value<'_>)]) {
+    fn write(&mut self, event: &[(&str, impl Serialize)]) {
         self.line.clear();
         let fields = event.iter().map(|(name, value)| (name, value));
         serde_json::Serializer::new(&mut self.line)

@@ -118,6 +118,11 @@ impl Trace {
         Ok(Trace { header: first.ok_or(TraceReadError::NoTrace)?, events, payloads, broken })
     }
 
+    /// Returns whether the trace is the timeline of real processes, as in a MapReduce job.
+    pub fn has_processes(&self) -> bool {
+        self.events.iter().any(|event| event.topic() == "PROC")
+    }
+
     /// Returns the servers that any event names, in natural order.
     pub fn servers(&self) -> Vec<String> {
         let mut servers: Vec<String> = Vec::new();

@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 
 use crate::{
-    Event, Name,
+    Event, Name, format_micros_as_seconds,
     row::{
         EventFieldType, EventPresentation, Fields, FoldSummarizer, FoldingEffect::*, Importance::*,
         Lane::*, Wording::By, events,
@@ -97,7 +97,7 @@ events! {
     }
     "NET", weight: Fault => {
         /// A request is sent. All further events of this message have the same number in `call`.
-        Sends { call: u64, from: &'a str, to: &'a str, method: &'a str, bytes: u64 } = "send",
+        Sends { call: u64, from: &'a str, to: &'a str, method: &'a str, bytes: u64 = 0 } = "send",
             lane: Sender, line: "#{call} → {to} {method}[: {says}]", tally: FoldSummarizer(summarize_repeated_requests);
         /// The request's handler starts. The delivery is late if no caller is waiting for the
         /// reply.
@@ -105,7 +105,7 @@ events! {
         /// The reply leaves the server.
         Replies { call: u64 } = "reply", lane: Receiver, line: "#{call} reply → {from}[: {says}]";
         /// The reply has reached the caller.
-        Returns { call: u64, bytes: u64 } = "return", lane: Sender, line: "#{call} ← {to}";
+        Returns { call: u64, bytes: u64 = 0 } = "return", lane: Sender, line: "#{call} ← {to}";
         /// The caller gets no reply.
         Drops { call: u64, why: &'a str } = "drop", lane: Sender, line: "#{call} ✗ {why}";
         /// A server sends more requests than any solution needs.
@@ -155,6 +155,36 @@ events! {
         Serves { gid: u64, num: u64, shard: u64, owner: u64 } = "served";
         /// A step of a shard transfer.
         Moves { gid: u64, num: u64, shard: u64 } = "pulled" | "installed" | "deleted" | "settled";
+    }
+    "PROC", effect: Step => {
+        /// A process of a MapReduce job starts.
+        ProcessStarts = "started", line: "starts with PID {pid}", label: "starts";
+        /// The test pauses the process.
+        ProcessPauses = "paused", line: "is paused by the test", label: "is paused";
+        /// The test resumes the process.
+        ProcessResumes = "resumed", line: "is resumed", label: "is resumed";
+        /// The process ends by itself.
+        ProcessExits = "exited", line: "exits[ ({status})]", label: "exits[ ({status})]";
+        /// The test kills the process.
+        ProcessIsKilled = "killed", line: "is killed by the test", label: "is killed";
+        /// The process has had too many events, and some are not in the trace.
+        EventsAreOmitted = "omitted", line: "[{count} ]events are left out", label: "[{count} ]events are left out";
+    }
+    "APP", effect: Step => {
+        /// A worker calls the application's `map`.
+        Maps = "map", line: "map({file})", label: "map({file})";
+        /// A worker calls the application's `reduce`, and then `more` times with further keys.
+        Reduces = "reduce", line: "reduce({key}, values: {values})[, then {more} more]", label: "reduce({key})[ +{more}]";
+    }
+    "RPC" => {
+        /// A process makes a call that does not end soon.
+        WaitsForReply = "waits", line: "{request} waits for its reply", label: "{request} waits";
+        /// A call has ended after `waited` microseconds, with a `reply` or an `error`.
+        CallEnds = "ended", line: By(describe_ended_call), label: By(describe_ended_call), tally: FoldSummarizer(summarize_polling);
+    }
+    "PRINT" => {
+        /// A process prints a line.
+        Prints = "line", line: "{text}", label: "{text}";
     }
     "TEST", effect: Step => {
         /// A section of the test begins.
@@ -218,6 +248,24 @@ fn describe_client_event(event: &Event) -> Option<String> {
         }
         _ => None,
     }
+}
+
+/// Describes a process's RPC with its outcome, and with its duration unless that is short.
+fn describe_ended_call(event: &Event) -> Option<String> {
+    const SHOWN_MICROS_MIN: u64 = 100_000;
+    let outcome = match event.text("error") {
+        Some(error) => format!("fails: {error}"),
+        None => format!("→ {}", event.text("reply").unwrap_or("?")),
+    };
+    let waited = event.number("waited").filter(|micros| *micros >= SHOWN_MICROS_MIN);
+    let waited = waited.map(|micros| format!(" after {}", format_micros_as_seconds(micros)));
+    Some(format!("{} {outcome}{}", event.text(Name::Request)?, waited.unwrap_or_default()))
+}
+
+/// Summarizes repeated RPCs, with one phrase for each process.
+fn summarize_polling(events: &[&Event]) -> Vec<String> {
+    let by_process = group_events_by(events, Event::server).into_iter();
+    by_process.map(|(process, events)| format!("{} calls of {process}", events.len())).collect()
 }
 
 /// How many characters a trace keeps of the end of a client's value. The beginning of an appended

@@ -52,6 +52,8 @@ function drawMessage(pen, m, alpha) {
   const sendX = x(positionOfEvent(messages.send[m]));
   if (deliver >= 0) drawSegment(colour, sendX, from, x(positionOfEvent(deliver)), to, false);
   else if (lost >= 0) drawLostRequest(drawSegment, colour, m, sendX, from, to);
+  // If only the caller has recorded the call, the time of its delivery is not known.
+  else if (back >= 0) drawSegment(colour, sendX, from, sendX, to, false);
   if (reply >= 0 && back >= 0) drawSegment(replyColour(m), x(positionOfEvent(reply)), to, x(positionOfEvent(back)), from, false);
   else if (lost >= 0 && deliver >= 0) {
     const left = x(positionOfEvent(reply >= 0 ? reply : lost));

@@ -217,6 +217,7 @@ function updatePageTitle() {
 function updatePageHeader() {
   const unreadableLinesNote = data.broken.length ? ` · ${data.broken.length} unreadable lines of the trace are omitted, starting with line ${data.broken[0]}` : "";
   element("summary").textContent = `seed ${data.seed} · ${data.clock} clock · ${COUNT} events · ${formatSeconds(end.plain)}${unreadableLinesNote}`;
+  document.body.classList.toggle("processes", hasProcesses());
   element("jump").hidden = data.failure === null;
   element("suspect").hidden = element("failure").hidden = !data.suspects.length;
   element("failure").textContent = data.suspects.map(({ at, why }) => `${why} (at ${formatSeconds(ev.t[at])})`).join("\n");
@@ -270,7 +271,7 @@ const EVENTS_SHOWN_BEFORE_WRONG_EVENT = 150;
 function showFirstWrongEvent() {
   // If most of the run only repeats itself, start with the repetitions folded.
   const repeatedDuration = data.folds.reduce((sum, fold) => sum + plain[fold.to] - plain[fold.from], 0);
-  if (repeatedDuration > end.plain / 2) setFold(true);
+  if (repeatedDuration > end.plain / 2 || hasProcesses()) setFold(true);
   const firstWrongEvent = data.suspects.length ? data.suspects[0].at : data.failure;
   let first = firstWrongEvent;
   for (let words = 0; first > 0 && words < EVENTS_SHOWN_BEFORE_WRONG_EVENT; first--) if (!isFolded(first)) words++;

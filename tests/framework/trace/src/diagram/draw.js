@@ -7,18 +7,20 @@ const ARROWS_MAX = 1500, FAINT_ARROWS_THRESHOLD = 500;
 // If a lane has more marks than this, they are drawn as dots without labels.
 const CAPTIONS_MAX = 120;
 // The priority of topics when marks overlap, from lowest to highest.
-const TOPICS_BY_PRIORITY = ["PERSIST", "APPLY", "NET", "LOG", "TERM", "COMMIT", "TIMER", "VOTE", "SNAP", "CLIENT", "SHARD", "CRASH", "LEADER", "TEST"];
+const TOPICS_BY_PRIORITY = ["PERSIST", "APPLY", "NET", "LOG", "TERM", "COMMIT", "TIMER", "VOTE", "SNAP", "CLIENT", "SHARD", "PRINT", "RPC", "APP", "PROC", "CRASH", "LEADER", "TEST"];
 /** @type {any} The colours that the style sheet defines. */
 let colours = {};
 // The colour of each topic in light mode.
 const TOPIC_COLOURS_LIGHT = { TIMER: "#8a6d00", VOTE: "#8e44c9", LEADER: "#d2342b", TERM: "#a0718f", LOG: "#2d7dd2", COMMIT: "#1f8a4c", APPLY: "#63a583",
-  PERSIST: "#9aa3ad", SNAP: "#0b8f8f", NET: "#5b6470", CRASH: "#23272d", CLIENT: "#c26a00", SHARD: "#0b8f8f", TEST: "#b0007a" };
+  PERSIST: "#9aa3ad", SNAP: "#0b8f8f", NET: "#5b6470", CRASH: "#23272d", CLIENT: "#c26a00", SHARD: "#0b8f8f", TEST: "#b0007a",
+  PROC: "#23272d", APP: "#1f8a4c", RPC: "#2d7dd2", PRINT: "#c26a00" };
 const [FONT, FONT_SMALL, FONT_TINY] = [12, 11, 9].map((size) => `${size}px system-ui, "Segoe UI", "Liberation Sans", "DejaVu Sans", sans-serif`);
 // In a crowded view, marks of topics that rank below this are not drawn.
 const CROWDED_VIEW_PRIORITY_MIN = TOPICS_BY_PRIORITY.indexOf("TIMER");
 // The colours for dark mode.
 const TOPIC_COLOURS_DARK = { TIMER: "#d8b83c", VOTE: "#c99af2", LEADER: "#ff8a80", TERM: "#d3a5c2", LOG: "#7fb4ee", COMMIT: "#5fce8e", APPLY: "#8fd0ad",
-  PERSIST: "#9aa3ad", SNAP: "#4cc9c9", NET: "#aab4c0", CRASH: "#e6e9ed", CLIENT: "#f0a04b", SHARD: "#4cc9c9", TEST: "#f08ad0" };
+  PERSIST: "#9aa3ad", SNAP: "#4cc9c9", NET: "#aab4c0", CRASH: "#e6e9ed", CLIENT: "#f0a04b", SHARD: "#4cc9c9", TEST: "#f08ad0",
+  PROC: "#e6e9ed", APP: "#5fce8e", RPC: "#7fb4ee", PRINT: "#f0a04b" };
 const topicColour = (topic) => (colours.dark ? TOPIC_COLOURS_DARK : TOPIC_COLOURS_LIGHT)[topic] ?? colours.soft;
 // The error message of each wrong event, the rank of each topic, and the events that concern all
 // lanes (the test's own events and partitions).
@@ -169,6 +171,13 @@ function drawSpans(pen, range) {
   }
 }
 
+// Draws a period in which a server or a process does not run.
+function drawInactiveSpan(pen, span, left, width) {
+  pen.fillStyle = colours.down;
+  pen.fillRect(left, laneTop[span.lane] + 4, width, laneHeight[span.lane] - 8);
+  if (width > 70) drawTextInsideBar(pen, span.kind === "down" ? "crashed" : span.kind, left, width, laneCentreY(span.lane));
+}
+
 // The function that draws each kind of span.
 const spanDrawersByKind = {
   leader(pen, span, left, width) {
@@ -184,11 +193,9 @@ const spanDrawersByKind = {
     pen.strokeRect(left + 0.5, laneCentreY(span.lane) - BAR_HEIGHT / 2, width, BAR_HEIGHT);
     pen.setLineDash([]);
   },
-  down(pen, span, left, width) {
-    pen.fillStyle = colours.down;
-    pen.fillRect(left, laneTop[span.lane] + 4, width, laneHeight[span.lane] - 8);
-    if (width > 70) drawTextInsideBar(pen, "crashed", left, width, laneCentreY(span.lane));
-  },
+  down: drawInactiveSpan,
+  paused: drawInactiveSpan,
+  ended: drawInactiveSpan,
   cut(pen, span, left, width) {
     pen.strokeStyle = colours.lost;
     pen.setLineDash([5, 4]);

@@ -14,7 +14,7 @@ const element = (id) => document.getElementById(id);
 /**
  * A run, as `data.rs` writes it. Events, lanes and texts are indexes into their lists, or -1 for none.
  * @typedef {{ name: string, group: string, kind: "clients" | "server" | "shards" }} Lane
- * @typedef {{ kind: "leader" | "candidate" | "down" | "cut", lane: number, from: number, to: number | null, term: number }} Span
+ * @typedef {{ kind: "leader" | "candidate" | "down" | "cut" | "paused" | "ended", lane: number, from: number, to: number | null, term: number }} Span
  * @typedef {{ client: number, text: number, from: number, to: number | null }} Operation
  * @typedef {[term: number, role: number, vote: number, commit: number, log: number]} State
  * @typedef {Record<"t" | "line" | "row", number[]>} Events
@@ -217,5 +217,7 @@ function positionOfTime(time) {
   return positionOfEvent(next - 1) + fractionOfInterval * (positionOfEvent(next) - positionOfEvent(next - 1));
 }
 const formatSeconds = (time, digits = 3) => `${(time / 1e6).toFixed(digits)} s`;
+// Returns whether the run is the timeline of real processes, which have no Raft state.
+const hasProcesses = () => ev.topic.includes(data.topics.indexOf("PROC"));
 const topicOf = (at) => data.topics[ev.topic[at]];
 const isElection = (at) => topicOf(at) === "LEADER" && strings[data.states[ev.state[at]]?.[1]] !== "follower";

@@ -11,7 +11,8 @@ use crate::{Event, Name};
 /// A period between two events. `to` is `None` if it lasts until the end of the trace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Span {
-    /// The kind of period: `leader`, `candidate`, `down` (crashed) or `cut` (disconnected).
+    /// The kind of period: `leader`, `candidate`, `down` (crashed), `cut` (disconnected), or for a
+    /// process `paused` or `ended`.
     pub(super) kind: &'static str,
     pub(super) lane: usize,
     pub(super) from: usize,
@@ -62,7 +63,14 @@ fn update_spans(
     event: &Event,
 ) {
     let plain = |kind| Span { kind, lane, from: at, to: None, term: 0 };
+    let is_process = event.topic() == "PROC";
     match event.name() {
+        "paused" if is_process => begin_span(spans, &mut open.down, plain("paused")),
+        "resumed" if is_process => end_open_span(spans, &mut open.down, lane, at),
+        "exited" | "killed" if is_process => {
+            end_open_span(spans, &mut open.down, lane, at);
+            begin_span(spans, &mut open.down, plain("ended"));
+        }
         "crash" => {
             // A crashed server is not a leader, whatever it last reported.
             end_open_span(spans, &mut open.role, lane, at);

@@ -42,6 +42,11 @@ function fillServerStateRow(row, lane, at, position) {
   const faults = [isDown && "crashed", hasSpanAt("cut", at, position) && "cut off"].filter(Boolean);
   row.classList.toggle("chosen", view.lane === at || (view.selected !== null && ev.lane[view.selected] === at));
   appendCell(row, lane.name);
+  if (hasProcesses()) {
+    const hasStarted = positionOfEvent(shown[at][0]) <= position;
+    appendCell(row, ["paused", "ended"].find((kind) => hasSpanAt(kind, at, position)) ?? (hasStarted ? "running" : "not started"));
+    return;
+  }
   const role = appendCell(row, [!isDown && state ? strings[state[1]] : "", ...faults].filter(Boolean).join(", ") || "?");
   if (!isDown && state && strings[state[1]] === "leader") role.style.background = termColour(state[0]);
   const [term, , vote, commit, log] = state ?? [null, 0, null, null, null];
@@ -65,7 +70,7 @@ function messageLines(m) {
   const times = messageSteps.filter(([, column]) => column[m] >= 0).map(([word, column]) => `${word} at ${formatSeconds(ev.t[column[m]])}`);
   const answer = strings[messages.answer[m]] && `answer: ${strings[messages.answer[m]]}`;
   return [`${laneName(messages.from[m])} → ${laneName(messages.to[m])}: ${strings[messages.method[m]]}`, strings[messages.says[m]], answer,
-    `${messages.bytes[m]} bytes`, ...times].filter(Boolean);
+    messages.bytes[m] && `${messages.bytes[m]} bytes`, ...times].filter(Boolean);
 }
 
 function eventLines(at) {

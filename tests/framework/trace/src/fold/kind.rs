@@ -11,7 +11,7 @@ use crate::{Event, EventKind, Name, row::FoldingEffect};
 /// The fields that are ignored when deciding whether one event repeats another: the time, counters
 /// that grow with each repetition, and the server's state, whose changes have their own events. The
 /// reason (`why`) is compared separately, [without its numbers](without_digits).
-const IGNORED_FIELDS: [&str; 13] = [
+const IGNORED_FIELDS: [&str; 14] = [
     "t",
     "target",
     "life",
@@ -24,6 +24,7 @@ const IGNORED_FIELDS: [&str; 13] = [
     "call",
     "bytes",
     "says",
+    "waited",
     "why",
 ];
 /// The fields that hold indexes of a growing log. They are ignored only if their value is a number,
