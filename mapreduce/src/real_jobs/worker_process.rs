@@ -2,7 +2,8 @@
 //! loops to the coordinator.
 
 use std::{
-    io::ErrorKind,
+    future,
+    io::{self, ErrorKind},
     num::NonZeroUsize,
     path::Path,
     sync::{
@@ -13,7 +14,11 @@ use std::{
 };
 
 use anyhow::{Result, bail, ensure};
-use tarpc::client::{self, NewClient};
+use futures::{SinkExt, TryStreamExt};
+use tarpc::{
+    ClientMessage, Response,
+    client::{self, NewClient},
+};
 use tokio::time::Instant;
 
 use super::{
@@ -24,7 +29,8 @@ use super::{
 };
 use crate::{
     Address, Application,
-    rpc::CoordinatorClient,
+    apps::timeline::Call,
+    rpc::{CoordinatorClient, CoordinatorRequest, CoordinatorResponse},
     task::TaskRunner,
     worker::{ConnectionOutcome, Worker},
 };
@@ -197,13 +203,30 @@ impl JobFinder {
 ///
 /// # Errors
 /// Fails if there is no coordinator at `address`.
-pub async fn client(address: &Address) -> std::io::Result<CoordinatorClient> {
+pub async fn client(address: &Address) -> io::Result<CoordinatorClient> {
     connect(address).await.map(client_on_connection)
 }
 
+/// Returns a client whose calls appear in the timeline of a test.
 fn client_on_connection(wire: Box<dyn Wire>) -> CoordinatorClient {
+    // Each connection numbers its requests from 0, so it gets its own range of the process's calls.
+    const CALLS_PER_CONNECTION: u64 = 1 << 20;
+    static CONNECTIONS: AtomicU64 = AtomicU64::new(0);
+    let first = CONNECTIONS.fetch_add(CALLS_PER_CONNECTION, Ordering::Relaxed);
+    let report_request = move |message: ClientMessage<CoordinatorRequest>| {
+        if let ClientMessage::Request(request) = &message {
+            Call::numbered(first + request.id).report_request(&request.message);
+        }
+        future::ready(io::Result::Ok(message))
+    };
+    let report_reply = move |response: &Response<CoordinatorResponse>| {
+        let call = Call::numbered(first.wrapping_add(response.request_id));
+        response.message.iter().for_each(|reply| call.report_reply(reply));
+        call.report_end(None);
+    };
+    let transport = transport(wire, REPLY, REQUEST).with(report_request).inspect_ok(report_reply);
     let NewClient { client, dispatch } =
-        CoordinatorClient::new(client::Config::default(), transport(wire, REPLY, REQUEST));
+        CoordinatorClient::new(client::Config::default(), transport);
     // The dispatcher ends when the connection closes. Pending calls then fail and report the error.
     drop(tokio::spawn(dispatch));
     client

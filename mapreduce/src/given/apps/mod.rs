@@ -7,6 +7,7 @@ mod indexer;
 mod jobcount;
 mod parallel;
 mod stop;
+pub mod timeline;
 mod timing;
 mod wc;
 
@@ -30,6 +31,9 @@ pub const APPLICATIONS: &[(&str, &str, Make)] = &[
     }),
     ("jobcount", "test: how many map tasks are run in total?", |argument| {
         plain(argument, jobcount::JobCount::default())
+    }),
+    ("reducecount", "test: how many reduce tasks are run in total?", |argument| {
+        plain(argument, jobcount::ReduceCount::default())
     }),
     ("early_exit", "test: does a worker exit before the job is done?", |argument| {
         plain(argument, early_exit::EarlyExit)
@@ -64,7 +68,7 @@ pub fn application(name: &str) -> Result<Box<dyn Application>> {
     let (name, argument) =
         name.split_once(':').map_or((name, None), |(name, argument)| (name, Some(argument)));
     match APPLICATIONS.iter().find(|(known, ..)| *known == name) {
-        Some((_, _, make)) => make(argument),
+        Some((_, _, make)) => make(argument).map(timeline::observe),
         None => bail!("{}", unknown_application_message(name)),
     }
 }

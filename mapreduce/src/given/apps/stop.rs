@@ -1,7 +1,9 @@
 use std::fs;
 
 use nix::sys::signal::{Signal, raise};
+use serde_json::json;
 
+use super::timeline;
 use crate::{Application, Emit, Values, for_each_word};
 
 /// Counts words, and lets a test stop a worker in the middle of a task.
@@ -12,7 +14,9 @@ pub(super) struct Stop;
 
 fn stop_if_requested(request: &str) {
     if fs::remove_file(request).is_ok() {
+        timeline::report("paused", || json!({}));
         raise(Signal::SIGSTOP).expect("a process can signal itself");
+        timeline::report("resumed", || json!({}));
     }
 }
 
